@@ -1,7 +1,7 @@
 //! Checks a history of client and publisher activity against the delivery guarantees.
 //!
 //! The checker knows nothing about the cluster except which faults were injected and when. Process tests, the
-//! simulation and `engage check-history` can therefore all use it. Start with [`judge`].
+//! simulation and `engage check-history` can therefore all use it. Start with [`check_history`].
 //!
 //! [`record`] defines the entries, [`recorder`] collects them, and [`mod@file`] writes and reads them. The format is
 //! documented in `docs/reference/history-format.md`.
@@ -119,17 +119,17 @@ const RULES_OF_IDS: &[fn(&Facts<'_>) -> Vec<Violation>] =
 
 /// Checks a history against all rules.
 #[must_use]
-pub fn judge(entries: &[Entry]) -> Verdict {
+pub fn check_history(entries: &[Entry]) -> Verdict {
     let without_erased = erased::without_erased(entries);
     let remaining = without_erased.as_deref().unwrap_or(entries);
-    let as_one = merged::as_one(remaining);
-    let facts = Facts::of(as_one.as_deref().unwrap_or(remaining));
-    let as_noted = as_one.as_ref().map(|_| Facts::of(remaining));
+    let with_merged_ids = merged::with_final_ids(remaining);
+    let facts = Facts::of(with_merged_ids.as_deref().unwrap_or(remaining));
+    let as_recorded = with_merged_ids.as_ref().map(|_| Facts::of(remaining));
     let (mut violations, moves) = one_holder::violations(&facts);
     let (unbalanced, balance) = conservation::violations(&facts);
     violations.extend(unbalanced);
     violations.extend(facts.oddities.iter().cloned());
-    violations.extend(RULES_OF_IDS.iter().flat_map(|rule| rule(as_noted.as_ref().unwrap_or(&facts))));
+    violations.extend(RULES_OF_IDS.iter().flat_map(|rule| rule(as_recorded.as_ref().unwrap_or(&facts))));
     violations.extend(RULES.iter().flat_map(|rule| rule(&facts)));
     violations.extend(responses::violations(entries));
     violations.sort_by(|one, other| (one.t, one.rule).cmp(&(other.t, other.rule)));
@@ -139,9 +139,11 @@ pub fn judge(entries: &[Entry]) -> Verdict {
     Verdict { violations, counts, balance, moves, longest_publish_ms, longest_ack_ms }
 }
 
-// Module paths of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::rules::{
     acks_first, answered, buffer, campaigns, conservation, first_wins, hooked, live, merged, never_again, nothing_lost, offer_count,
     one_holder, phantom, replicas, resume, server_time, undisturbed, withdrawn,
 };
+#[doc(hidden)]
+pub use self::check_history as judge;

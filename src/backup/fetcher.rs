@@ -140,7 +140,7 @@ impl Fetcher {
 
     async fn copy_from(&self, owner: NodeId, shard: ShardId, draft: &mut Draft) -> Result<(), BackupError> {
         let cause = loop {
-            let response = self.ask(owner, Request::Next).await;
+            let response = self.send_request(owner, Request::Next).await;
             match response {
                 Ok(Some(Response::Chunk(chunk))) => draft.write(&chunk).await?,
                 Ok(Some(Response::End)) => return Ok(()),
@@ -156,7 +156,7 @@ impl Fetcher {
         if node == self.owners.me() {
             return self.exports.export(shard, id).await.map(ShardSource::Local).map_err(|rejection| rejection.to_string());
         }
-        match self.ask(node, id.map_or(Request::Open(shard), |id| Request::OpenCut(id, shard))).await {
+        match self.send_request(node, id.map_or(Request::Open(shard), |id| Request::OpenCut(id, shard))).await {
             Ok(Some(Response::Opened)) => Ok(ShardSource::Remote(node)),
             Err(PeerError::NoAnswer) if cut.is_none() => Err(format!(
                 "{} did not respond; hint: nodes of older releases do not serve scheduled backups; finish the upgrade, and use engage backup until then",
@@ -172,7 +172,7 @@ impl Fetcher {
     }
 
     /// Returns `None` for a response that cannot be decoded.
-    async fn ask(&self, owner: NodeId, request: Request) -> Result<Option<Response>, PeerError> {
+    async fn send_request(&self, owner: NodeId, request: Request) -> Result<Option<Response>, PeerError> {
         let body = self.peers.ask(owner, Lane::Snapshot, Service::Backup, encode(&request), TIMEOUT).await?;
         Ok(postcard::from_bytes::<Response>(&body).ok())
     }

@@ -95,13 +95,13 @@ impl Export {
                 warn!(node = reader.0, "shard export ended because the node stopped reading it");
                 return;
             };
-            let Some(answer) = request else { return };
+            let Some(responder) = request else { return };
             match self.next_chunk().await {
-                Ok(Some(chunk)) => answer.send(encode(&Response::Chunk(chunk))),
+                Ok(Some(chunk)) => responder.send(encode(&Response::Chunk(chunk))),
                 ended => {
                     // Free the permit before the reader opens its next shard.
                     drop(self);
-                    return answer.send(encode(&ended.map_or_else(Response::Rejected, |_| Response::End)));
+                    return responder.send(encode(&ended.map_or_else(Response::Rejected, |_| Response::End)));
                 }
             }
         }
@@ -138,15 +138,15 @@ impl Exports {
         }
     }
 
-    fn run_step(&self, cut: CutId, step: Step, answer: PeerAnswer) {
+    fn run_step(&self, cut: CutId, step: Step, responder: PeerAnswer) {
         let cuts = Arc::clone(&self.cuts);
         self.runtime.spawn(async move {
             let result = cuts.run(cut, step).await;
-            answer.send(encode(&result.map_or_else(|error| Response::Rejected(error.into()), |()| Response::End)));
+            responder.send(encode(&result.map_or_else(|error| Response::Rejected(error.into()), |()| Response::End)));
         });
     }
 
-    fn open(&self, reader: NodeId, (shard, cut): (ShardId, Option<CutId>), answer: PeerAnswer) {
+    fn open(&self, reader: NodeId, (shard, cut): (ShardId, Option<CutId>), responder: PeerAnswer) {
         let (sender, requests) = mpsc::channel(1);
         let mut readers = self.readers();
         readers.retain(|_, sender| !sender.is_closed());
@@ -155,21 +155,21 @@ impl Exports {
         self.runtime.spawn(async move {
             match opening.await {
                 Ok(export) => {
-                    answer.send(encode(&Response::Opened));
+                    responder.send(encode(&Response::Opened));
                     export.serve(reader, requests).await;
                 }
-                Err(rejection) => answer.send(encode(&Response::Rejected(rejection))),
+                Err(rejection) => responder.send(encode(&Response::Rejected(rejection))),
             }
         });
     }
 
-    fn request_chunk(&self, reader: NodeId, answer: PeerAnswer) {
-        let unanswered = match self.readers().get(&reader) {
-            Some(sender) => sender.try_send(answer).err().map(mpsc::error::TrySendError::into_inner),
-            None => Some(answer),
+    fn request_chunk(&self, reader: NodeId, responder: PeerAnswer) {
+        let unsent = match self.readers().get(&reader) {
+            Some(sender) => sender.try_send(responder).err().map(mpsc::error::TrySendError::into_inner),
+            None => Some(responder),
         };
-        if let Some(answer) = unanswered {
-            answer.send(encode(&Response::Rejected(Rejection::NotOpen)));
+        if let Some(responder) = unsent {
+            responder.send(encode(&Response::Rejected(Rejection::NotOpen)));
         }
     }
 
@@ -187,12 +187,12 @@ impl Serve for Exports {
         }
     }
 
-    fn asked(&self, from: NodeId, body: Bytes, answer: PeerAnswer) {
+    fn asked(&self, from: NodeId, body: Bytes, responder: PeerAnswer) {
         match postcard::from_bytes::<Request>(&body) {
-            Ok(Request::Open(shard)) => self.open(from, (shard, None), answer),
-            Ok(Request::OpenCut(cut, shard)) => self.open(from, (shard, Some(cut)), answer),
-            Ok(Request::Cut(cut, step)) => self.run_step(cut, step, answer),
-            Ok(Request::Next) => self.request_chunk(from, answer),
+            Ok(Request::Open(shard)) => self.open(from, (shard, None), responder),
+            Ok(Request::OpenCut(cut, shard)) => self.open(from, (shard, Some(cut)), responder),
+            Ok(Request::Cut(cut, step)) => self.run_step(cut, step, responder),
+            Ok(Request::Next) => self.request_chunk(from, responder),
             Ok(Request::Close) | Err(_) => debug!(node = from.0, "dropped unknown request to the backup service"),
         }
     }

@@ -14,7 +14,7 @@ use bytes::Bytes;
 use tokio::sync::oneshot;
 
 use super::BenchError;
-use super::in_process::{InProcessCluster, ask};
+use super::in_process::{InProcessCluster, propose};
 use super::options::{LoadTarget, Options};
 use super::report::Report;
 use super::resources;
@@ -37,8 +37,8 @@ const PAUSE: Duration = Duration::from_secs(2);
 pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
     show(Stage::Say(format!("starting {} nodes in this process", own.node_count)));
-    let inside = InProcessCluster::start(own, CONFIGURATION).await?;
-    let cluster = AbsentCluster { inside: &inside, options, show };
+    let in_process = InProcessCluster::start(own, CONFIGURATION).await?;
+    let cluster = AbsentCluster { in_process: &in_process, options, show };
     let feed = OUTCOMES_PER_SHARD * usize::from(own.shard_count) * 11 / 10;
     cluster.fill_feeds(feed).await?;
     let storage = if own.is_durable { "synced to disk" } else { "in memory" };
@@ -61,17 +61,17 @@ pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, Ben
         report.add("waiting_kib_per_user", &label, cluster.kib_per_user(before, after));
         before = after;
     }
-    let told = inside.ledger_bytes();
+    let estimated = in_process.ledger_bytes();
     cluster.forget_all().await?;
     // The erase commands are themselves logged. A second snapshot releases what the first one retained.
     cluster.resident().await?;
     let left = cluster.resident().await?;
     report.add("empty_mib", "baseline resident MiB with full outcome feeds", mib(empty));
     report.add("full_mib", "resident MiB with all users", mib(before));
-    report.add("ledger_mib", "ledger size estimate, MiB", mib(told));
+    report.add("ledger_mib", "ledger size estimate, MiB", mib(estimated));
     report.add("forgotten_mib", "resident MiB after erasing all users", mib(left));
     report.add("peak_mib", "peak resident MiB", mib(resources::peak_bytes(std::process::id()).unwrap_or(0)));
-    inside.stop().await;
+    in_process.stop().await;
     Ok(report)
 }
 
@@ -87,12 +87,12 @@ enum UserGroup {
 }
 
 struct AbsentCluster<'a> {
-    inside: &'a InProcessCluster,
+    in_process: &'a InProcessCluster,
     options: &'a Options,
     show: Show<'a>,
 }
 
-pub(super) type Answer = oneshot::Receiver<Option<Reply>>;
+pub(super) type PendingReply = oneshot::Receiver<Option<Reply>>;
 
 impl AbsentCluster<'_> {
     fn kib_per_user(&self, before: u64, after: u64) -> f64 {
@@ -100,12 +100,12 @@ impl AbsentCluster<'_> {
     }
 
     async fn resident(&self) -> Result<u64, BenchError> {
-        resident(self.inside, self.show).await
+        resident(self.in_process, self.show).await
     }
 
-    fn send(&self, command: Command) -> Answer {
+    fn send(&self, command: Command) -> PendingReply {
         let user = command.user().expect("invariant: every command of this job has a user");
-        ask(self.inside.owner_of(user), command)
+        propose(self.in_process.owner_of(user), command)
     }
 
     /// Fills the feeds with notices, which leave an outcome but no user state.
@@ -117,9 +117,9 @@ impl AbsentCluster<'_> {
                 device: Some(device(number)),
                 outcome: NoticeOutcome::Sent,
             };
-            let answers: Vec<Answer> = (first..count.min(first + CONCURRENCY)).map(|number| self.send(notice(number))).collect();
-            for answer in answers {
-                taken(answer).await?;
+            let replies: Vec<PendingReply> = (first..count.min(first + CONCURRENCY)).map(|number| self.send(notice(number))).collect();
+            for reply in replies {
+                await_reply(reply).await?;
             }
             (self.show)(Stage::Count { done: first as u64, all: count as u64, what: "outcomes" });
         }
@@ -130,17 +130,17 @@ impl AbsentCluster<'_> {
         let (all, each) = (self.options.user_count, self.options.settled_count);
         let step = (CONCURRENCY / each).max(1);
         for first in (0..all).step_by(step) {
-            let some = first..all.min(first + step);
-            let windows = self.publish(UserGroup::Settled, some.clone(), each).await?;
-            let mut answers = Vec::with_capacity(CONCURRENCY);
-            for (number, window) in some.zip(windows) {
-                for place in 0..each {
-                    let ack = Ack::new(engagement_id(number * each + place), window, 0, None);
-                    answers.push(self.send(Command::Ack { user: user(UserGroup::Settled, number), by: By::posted(device(number)), ack }));
+            let chunk = first..all.min(first + step);
+            let windows = self.publish(UserGroup::Settled, chunk.clone(), each).await?;
+            let mut replies = Vec::with_capacity(CONCURRENCY);
+            for (number, window) in chunk.zip(windows) {
+                for offset in 0..each {
+                    let ack = Ack::new(engagement_id(number * each + offset), window, 0, None);
+                    replies.push(self.send(Command::Ack { user: user(UserGroup::Settled, number), by: By::posted(device(number)), ack }));
                 }
             }
-            for answer in answers {
-                let Reply::Ack(AckReply::Confirm(_)) = taken(answer).await? else { return Err(not_taken()) };
+            for reply in replies {
+                let Reply::Ack(AckReply::Confirm(_)) = await_reply(reply).await? else { return Err(setup_rejected()) };
             }
             (self.show)(Stage::Count { done: first as u64, all: all as u64, what: "users with settled deliveries" });
         }
@@ -158,17 +158,17 @@ impl AbsentCluster<'_> {
     }
 
     /// Publishes `each` engagements to every user in the range and returns each user's window.
-    async fn publish(&self, group: UserGroup, some: std::ops::Range<usize>, each: usize) -> Result<Vec<WindowId>, BenchError> {
-        let mut answers = Vec::with_capacity(CONCURRENCY);
-        for number in some {
-            for place in 0..each {
-                let engagement = engagement(number * each + place, self.options.payload_bytes);
-                answers.push(self.send(Command::Publish { user: user(group, number), engagement }));
+    async fn publish(&self, group: UserGroup, chunk: std::ops::Range<usize>, each: usize) -> Result<Vec<WindowId>, BenchError> {
+        let mut replies = Vec::with_capacity(CONCURRENCY);
+        for number in chunk {
+            for offset in 0..each {
+                let engagement = engagement(number * each + offset, self.options.payload_bytes);
+                replies.push(self.send(Command::Publish { user: user(group, number), engagement }));
             }
         }
-        let mut windows = Vec::with_capacity(answers.len() / each);
-        for (index, answer) in answers.into_iter().enumerate() {
-            let Reply::Publish(PublishReply::Queued { window, .. }) = taken(answer).await? else { return Err(not_taken()) };
+        let mut windows = Vec::with_capacity(replies.len() / each);
+        for (index, reply) in replies.into_iter().enumerate() {
+            let Reply::Publish(PublishReply::Queued { window, .. }) = await_reply(reply).await? else { return Err(setup_rejected()) };
             if index % each == 0 {
                 windows.push(window);
             }
@@ -179,10 +179,10 @@ impl AbsentCluster<'_> {
     async fn forget_all(&self) -> Result<(), BenchError> {
         for group in [UserGroup::Settled, UserGroup::Waiting] {
             for first in (0..self.options.user_count).step_by(CONCURRENCY) {
-                let some = first..self.options.user_count.min(first + CONCURRENCY);
-                let answers: Vec<Answer> = some.map(|number| self.send(Command::Forget { user: user(group, number) })).collect();
-                for answer in answers {
-                    taken(answer).await?;
+                let chunk = first..self.options.user_count.min(first + CONCURRENCY);
+                let replies: Vec<PendingReply> = chunk.map(|number| self.send(Command::Forget { user: user(group, number) })).collect();
+                for reply in replies {
+                    await_reply(reply).await?;
                 }
                 (self.show)(Stage::Count { done: first as u64, all: self.options.user_count as u64, what: "users erased" });
             }
@@ -192,18 +192,18 @@ impl AbsentCluster<'_> {
 }
 
 /// Returns the resident memory after all shards have taken a snapshot and memory has stabilized.
-pub(super) async fn resident(inside: &InProcessCluster, show: Show<'_>) -> Result<u64, BenchError> {
+pub(super) async fn resident(in_process: &InProcessCluster, show: Show<'_>) -> Result<u64, BenchError> {
     show(Stage::Say("waiting for the snapshots of all shards".to_owned()));
-    inside.snapshots().await?;
+    in_process.snapshots().await?;
     tokio::time::sleep(PAUSE).await;
     resources::resident_bytes(std::process::id()).ok_or(BenchError::NoMemoryFigures)
 }
 
-pub(super) async fn taken(answer: Answer) -> Result<Reply, BenchError> {
-    answer.await.ok().flatten().ok_or_else(not_taken)
+pub(super) async fn await_reply(reply: PendingReply) -> Result<Reply, BenchError> {
+    reply.await.ok().flatten().ok_or_else(setup_rejected)
 }
 
-pub(super) fn not_taken() -> BenchError {
+pub(super) fn setup_rejected() -> BenchError {
     BenchError::Refused { status: 503, body: "the ledger rejected a setup command".to_owned() }
 }
 

@@ -15,8 +15,8 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 
 use super::BenchError;
-use super::absent::{Answer, CONCURRENCY, device, mib, not_taken, resident, taken};
-use super::in_process::{InProcessCluster, ask};
+use super::absent::{PendingReply, CONCURRENCY, device, mib, setup_rejected, resident, await_reply};
+use super::in_process::{InProcessCluster, propose};
 use super::options::{LoadTarget, Options, Own};
 use super::report::Report;
 use super::resources::cpu_seconds;
@@ -60,12 +60,12 @@ async fn measure_outcomes(report: &mut Report, own: Own, options: &Options, show
     show(Stage::Say(format!("starting {} nodes in this process for the outcomes", own.node_count)));
     // Memory is measured after every shard has taken a snapshot. These snapshots are larger than the first part's.
     let interval_ms = snapshot_interval(options.span.saturating_mul(3)).as_millis();
-    let inside = InProcessCluster::start(own, &format!("snapshot_interval = \"{interval_ms}ms\"\n{LIMITS}")).await?;
-    let mut small = Survey::start(&inside, SMALL_RESPONSES, options.payload_bytes).await?;
+    let in_process = InProcessCluster::start(own, &format!("snapshot_interval = \"{interval_ms}ms\"\n{LIMITS}")).await?;
+    let mut small = Survey::start(&in_process, SMALL_RESPONSES, options.payload_bytes).await?;
     small.answer(&(0..SMALL_RESPONSES).collect::<Vec<_>>()).await?;
-    let empty = resident(&inside, show).await?;
+    let empty = resident(&in_process, show).await?;
     let before_ms = median_read_ms(report, &small).await?;
-    let mut campaign = Campaign { inside: &inside, answer_bytes: options.payload_bytes, rng: StdRng::seed_from_u64(SEED) };
+    let mut campaign = Campaign { in_process: &in_process, answer_bytes: options.payload_bytes, rng: StdRng::seed_from_u64(SEED) };
     let mut costs = Vec::with_capacity(PARTS);
     let all = options.user_count;
     for part in 0..PARTS {
@@ -74,9 +74,9 @@ async fn measure_outcomes(report: &mut Report, own: Own, options: &Options, show
         let count = campaign.reach(first..end, &|done| show(Stage::Count { done: done as u64, all: all as u64, what: "users" })).await?;
         costs.push((cpu_seconds(std::process::id()).unwrap_or(0.0) - before) * 1e6 / count.max(1) as f64);
     }
-    let full = resident(&inside, show).await?;
+    let full = resident(&in_process, show).await?;
     let after_ms = median_read_ms(report, &small).await?;
-    let read = read_all(&inside, own.shard_count).await?;
+    let read = read_all(&in_process, own.shard_count).await?;
     report.add("small_read_before_ms", &format!("ms to read {SMALL_RESPONSES} responses"), before_ms);
     report.add("small_read_after_ms", &format!("ms to read them after {all} unrelated publishes"), after_ms);
     report.add("outcomes", "outcomes retained", read.count as f64);
@@ -85,11 +85,11 @@ async fn measure_outcomes(report: &mut Report, own: Own, options: &Options, show
     report.add("bytes_per_outcome", "bytes per outcome, including answers", read.packed_bytes as f64 / read.count.max(1) as f64);
     report.add("resident_mib", "resident MiB with all users", mib(full));
     report.add("empty_mib", "resident MiB before the run", mib(empty));
-    report.add("disk_mib", "MiB in the data directories", mib(inside.disk_bytes()));
+    report.add("disk_mib", "MiB in the data directories", mib(in_process.disk_bytes()));
     report.add("first_cpu_us", "CPU µs per command, first tenth", costs[0]);
     report.add("last_cpu_us", "CPU µs per command, last tenth", costs[PARTS - 1]);
     report.add("read_s", "seconds to read all outcomes", read.seconds);
-    inside.stop().await;
+    in_process.stop().await;
     Ok(())
 }
 
@@ -107,33 +107,33 @@ async fn median_read_ms(report: &mut Report, small: &Survey<'_>) -> Result<f64, 
 }
 
 struct Campaign<'a> {
-    inside: &'a InProcessCluster,
+    in_process: &'a InProcessCluster,
     answer_bytes: usize,
     rng: StdRng,
 }
 
 impl Campaign<'_> {
     /// Publishes to a range of users and answers for some of them. Returns the number of commands sent.
-    async fn reach(&mut self, people: std::ops::Range<usize>, show: &dyn Fn(usize)) -> Result<usize, BenchError> {
+    async fn reach(&mut self, users: std::ops::Range<usize>, show: &dyn Fn(usize)) -> Result<usize, BenchError> {
         let mut count = 0;
-        for first in people.clone().step_by(CONCURRENCY) {
-            let some = first..people.end.min(first + CONCURRENCY);
-            let published: Vec<Answer> =
-                some.clone().map(|number| self.send(Command::Publish { user: user(number), engagement: survey() })).collect();
+        for first in users.clone().step_by(CONCURRENCY) {
+            let chunk = first..users.end.min(first + CONCURRENCY);
+            let published: Vec<PendingReply> =
+                chunk.clone().map(|number| self.send(Command::Publish { user: user(number), engagement: survey() })).collect();
             count += published.len();
             let mut answering = Vec::new();
-            for (number, answer) in some.zip(published) {
-                let Reply::Publish(PublishReply::Queued { window, .. }) = taken(answer).await? else { return Err(not_taken()) };
+            for (number, pending) in chunk.zip(published) {
+                let Reply::Publish(PublishReply::Queued { window, .. }) = await_reply(pending).await? else { return Err(setup_rejected()) };
                 if number % ANSWERS_EACH == 0 {
                     answering.push((number, window));
                 }
             }
             // Shown, then answered.
             for step in [0, 1] {
-                let acks: Vec<Answer> = answering.iter().map(|(number, window)| self.ack(*number, *window, step)).collect();
+                let acks: Vec<PendingReply> = answering.iter().map(|(number, window)| self.ack(*number, *window, step)).collect();
                 count += acks.len();
                 for ack in acks {
-                    let Reply::Ack(AckReply::Confirm(_)) = taken(ack).await? else { return Err(not_taken()) };
+                    let Reply::Ack(AckReply::Confirm(_)) = await_reply(ack).await? else { return Err(setup_rejected()) };
                 }
             }
             show(first);
@@ -141,15 +141,15 @@ impl Campaign<'_> {
         Ok(count)
     }
 
-    fn ack(&mut self, number: usize, window: WindowId, step: u32) -> Answer {
+    fn ack(&mut self, number: usize, window: WindowId, step: u32) -> PendingReply {
         let data = (step > 0).then(|| survey::answer(&mut self.rng, self.answer_bytes));
         let ack = Ack::new(survey_id(), window, step, data);
         self.send(Command::Ack { user: user(number), by: By::posted(device(number)), ack })
     }
 
-    fn send(&self, command: Command) -> Answer {
+    fn send(&self, command: Command) -> PendingReply {
         let user = command.user().expect("invariant: every command of this job has a user");
-        ask(self.inside.owner_of(user), command)
+        propose(self.in_process.owner_of(user), command)
     }
 }
 
@@ -161,17 +161,17 @@ struct ReadAll {
     seconds: f64,
 }
 
-async fn read_all(inside: &InProcessCluster, shard_count: u16) -> Result<ReadAll, BenchError> {
+async fn read_all(in_process: &InProcessCluster, shard_count: u16) -> Result<ReadAll, BenchError> {
     let mut read = ReadAll { count: 0, lost_count: 0, packed_bytes: 0, seconds: 0.0 };
     let started = clock::monotonic();
     for shard in (0..shard_count).map(ShardId) {
-        let owner = inside.owner(shard);
-        let state = owner.feed_state(shard).await.map_err(|_| not_taken())?;
+        let owner = in_process.owner(shard);
+        let state = owner.feed_state(shard).await.map_err(|_| setup_rejected())?;
         read.lost_count += state.ever - (state.last - state.before_oldest);
         read.packed_bytes += state.bytes;
         let mut after = state.before_oldest;
         while after < state.last {
-            let page = owner.outcomes(shard, after, PAGE).await.ok().and_then(Result::ok).ok_or_else(not_taken)?;
+            let page = owner.outcomes(shard, after, PAGE).await.ok().and_then(Result::ok).ok_or_else(setup_rejected)?;
             read.count += page.len() as u64;
             after = page.last().map_or(state.last, |(number, _)| *number);
         }

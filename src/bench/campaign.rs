@@ -27,8 +27,8 @@ pub(super) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
     nodes.put_campaign(ID, json!("everyone"), options.payload_bytes).await?;
     workers.reach((options.user_count as u64, "users reached"), |shared| &shared.reached_count, show).await?;
     let cpu = nodes.cpu_seconds().zip(cpu_before).map(|(after, before)| after - before);
-    let unfinished = deliver::rest(&workers).await;
-    let not_begun = workers.shared.not_begun_count.load(Ordering::Relaxed);
+    let unfinished = deliver::drain(&workers).await;
+    let skipped = workers.shared.skipped_count.load(Ordering::Relaxed);
     let tally = workers.finish().await?;
 
     let beside = options.rate.map_or_else(String::new, |rate| format!(", beside {rate} deliveries/s"));
@@ -42,7 +42,7 @@ pub(super) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
     if options.rate.is_some() {
         report.add("deliveries", "other deliveries during the sweep", tally.offered.count() as f64);
         report.add_waits(("publish_to_offer", "publish to offer during the sweep"), &tally.offered);
-        report.add("not_begun", "rounds skipped (too many in flight)", not_begun as f64);
+        report.add("not_begun", "rounds skipped (too many in flight)", skipped as f64);
         report.series.push(("publish to offer".to_owned(), tally.offered.points()));
     }
     report.add_guarantee_counts(&tally);

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 
 use super::BenchError;
-use super::in_process::{InProcessCluster, ask};
+use super::in_process::{InProcessCluster, propose};
 use super::options::{LoadTarget, Options, Own};
 use super::report::Report;
 use super::resources;
@@ -34,10 +34,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
     show(Stage::Say(format!("starting {} nodes in this process", own.node_count)));
-    let inside = InProcessCluster::start(own, "").await?;
-    let load = Arc::new(Load::prepare(&inside, options, show).await?);
+    let in_process = InProcessCluster::start(own, "").await?;
+    let load = Arc::new(Load::prepare(&in_process, options, show).await?);
     let report = load.measure(own, options, show).await;
-    inside.stop().await;
+    in_process.stop().await;
     Ok(report)
 }
 
@@ -67,19 +67,19 @@ struct Load {
 const HISTOGRAMS: u64 = 8;
 
 impl Load {
-    async fn prepare(inside: &InProcessCluster, options: &Options, show: Show<'_>) -> Result<Load, BenchError> {
+    async fn prepare(in_process: &InProcessCluster, options: &Options, show: Show<'_>) -> Result<Load, BenchError> {
         let survey = survey(options.payload_bytes);
         let mut slots = Vec::with_capacity(options.user_count);
         let users: Vec<UserId> = (0..options.user_count).map(|number| UserId::parse(&user_name(number)).expect("valid ID")).collect();
-        for some in users.chunks(CONCURRENCY) {
-            let mut answers = Vec::new();
-            for user in some {
-                let owner = Arc::clone(inside.owner_of(user));
+        for chunk in users.chunks(CONCURRENCY) {
+            let mut replies = Vec::new();
+            for user in chunk {
+                let owner = Arc::clone(in_process.owner_of(user));
                 let command = Command::Publish { user: user.clone(), engagement: Arc::clone(&survey) };
-                answers.push((user, Arc::clone(&owner), ask(&owner, command)));
+                replies.push((user, Arc::clone(&owner), propose(&owner, command)));
             }
-            for (user, owner, answer) in answers {
-                let reply = answer.await.map_err(|_| BenchError::ThreadEnded)?;
+            for (user, owner, reply) in replies {
+                let reply = reply.await.map_err(|_| BenchError::ThreadEnded)?;
                 let Some(Reply::Publish(PublishReply::Queued { window, .. })) = reply else {
                     return Err(BenchError::Refused { status: 503, body: "the ledger rejected a setup publish".to_owned() });
                 };
@@ -122,7 +122,7 @@ impl Load {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
         let mut waits = Waits::new();
-        self.waits.iter().for_each(|some| waits.merge(&some.lock().unwrap_or_else(PoisonError::into_inner)));
+        self.waits.iter().for_each(|chunk| waits.merge(&chunk.lock().unwrap_or_else(PoisonError::into_inner)));
 
         let storage = if own.is_durable { "synced to disk" } else { "in memory" };
         let (nodes, shards, writers) = (own.node_count, own.shard_count, options.writer_count);
@@ -143,8 +143,8 @@ impl Load {
             self.running.fetch_sub(1, Ordering::AcqRel);
             return;
         }
-        let place = self.next.fetch_add(1, Ordering::Relaxed) % self.slots.len() as u64;
-        let slot = &self.slots[usize::try_from(place).expect("index fits in usize")];
+        let index = self.next.fetch_add(1, Ordering::Relaxed) % self.slots.len() as u64;
+        let slot = &self.slots[usize::try_from(index).expect("index fits in usize")];
         // Skip the last step, which would settle the delivery.
         let step = 1 + slot.step.fetch_add(1, Ordering::Relaxed) % u64::from(STEPS - 1);
         let data = Some(Payload(Bytes::from_static(b"{\"q1\":9}")));
@@ -156,7 +156,7 @@ impl Load {
             command,
             Box::new(move |result| {
                 match result.map(|applied| applied.reply) {
-                    Ok(Reply::Ack(AckReply::Confirm(_))) => load.note(writer, sent),
+                    Ok(Reply::Ack(AckReply::Confirm(_))) => load.record_commit(writer, sent),
                     _ => drop(load.failed.fetch_add(1, Ordering::Relaxed)),
                 }
                 // Spawn a task, because the callback may run before `propose` returns and recursion would overflow the
@@ -166,13 +166,13 @@ impl Load {
         );
     }
 
-    fn note(&self, writer: u64, sent: Instant) {
+    fn record_commit(&self, writer: u64, sent: Instant) {
         self.committed.fetch_add(1, Ordering::Relaxed);
         let from = *self.measured_from.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(from) = from.filter(|from| *from <= sent) {
             let now = clock::monotonic();
-            let place = usize::try_from(writer % HISTOGRAMS).expect("index fits in usize");
-            self.waits[place].lock().unwrap_or_else(PoisonError::into_inner).note(now - from, now - sent);
+            let index = usize::try_from(writer % HISTOGRAMS).expect("index fits in usize");
+            self.waits[index].lock().unwrap_or_else(PoisonError::into_inner).note(now - from, now - sent);
         }
     }
 }

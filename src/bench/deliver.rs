@@ -56,7 +56,7 @@ pub(super) async fn begin(nodes: &TargetNodes, options: &Options, show: Show<'_>
 }
 
 /// Stops starting rounds and waits for those in flight. Returns how many did not finish in time.
-pub(super) async fn rest(workers: &Workers) -> u64 {
+pub(super) async fn drain(workers: &Workers) -> u64 {
     let until = clock::monotonic();
     workers.shared.directive.send_modify(|directive| directive.until = Some(until));
     while clock::monotonic() < until + DRAIN_TIMEOUT && workers.shared.in_flight_count.load(Ordering::Relaxed) > 0 {
@@ -88,8 +88,8 @@ pub(super) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
     let cpu = nodes.cpu_seconds().zip(cpu_before).map(|(after, before)| after - before);
     let wakeups = nodes.wakeups();
     let metrics = nodes.metrics().await?;
-    let unfinished = rest(&workers).await;
-    let not_begun = workers.shared.not_begun_count.load(Ordering::Relaxed);
+    let unfinished = drain(&workers).await;
+    let skipped = workers.shared.skipped_count.load(Ordering::Relaxed);
     let tally = workers.finish().await?;
 
     let pace = options.rate.map_or("closed loop".to_owned(), |rate| format!("target {rate}/s"));
@@ -119,7 +119,7 @@ pub(super) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
     if let Some(count) = elected.reduce(|all, more| all + more) {
         report.add("elections", "leader elections", count);
     }
-    report.add("not_begun", "rounds skipped (too many in flight)", not_begun as f64);
+    report.add("not_begun", "rounds skipped (too many in flight)", skipped as f64);
     report.add("unfinished", "rounds unfinished 15 s after the end", unfinished as f64);
     report.add_guarantee_counts(&tally);
     report.series.push(("publish to confirm".to_owned(), tally.confirmed.points()));
@@ -162,7 +162,7 @@ async fn run_worker(context: Rc<WorkerContext>, share: WorkerShare, plan: Plan) 
     for (user, socket) in users {
         let (sender, due) = mpsc::channel(ROUNDS_MAX);
         senders.push(sender);
-        tasks.spawn_local(user.live(socket, due));
+        tasks.spawn_local(user.run(socket, due));
     }
     match plan.every {
         None if context.is_closed_loop() => {

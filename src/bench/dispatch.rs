@@ -37,7 +37,7 @@ pub(super) fn start(
             }
             // A full queue means that the user has too many rounds in flight.
             if users[user].try_send(due).is_err() {
-                shared.not_begun_count.fetch_add(1, Ordering::Relaxed);
+                shared.skipped_count.fetch_add(1, Ordering::Relaxed);
             }
             due += every;
         }

@@ -44,7 +44,7 @@ pub(super) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
         lost += led.len() - took.len();
         took.iter().for_each(|took| outages.note(Duration::ZERO, *took));
         tokio::time::sleep(PAUSE).await;
-        let slowest = come_back(&workers, (nodes, victim), &shards).await?;
+        let slowest = restart_and_rebalance(&workers, (nodes, victim), &shards).await?;
         let led = led_by(nodes, victim).await?;
         for (shard, took) in slowest {
             let waits = if led.contains(&shard) { &mut moved } else { &mut stayed };
@@ -53,9 +53,9 @@ pub(super) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
         workers.shared.directive.send_modify(|directive| directive.dead = None);
     }
     tokio::time::sleep(PAUSE).await;
-    let unfinished = deliver::rest(&workers).await;
+    let unfinished = deliver::drain(&workers).await;
     let rounds = workers.shared.round_count.load(Ordering::Relaxed);
-    let not_begun = workers.shared.not_begun_count.load(Ordering::Relaxed);
+    let skipped = workers.shared.skipped_count.load(Ordering::Relaxed);
     let tally = workers.finish().await?;
 
     let rate = options.rate.unwrap_or_default();
@@ -77,7 +77,7 @@ pub(super) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
         }
     }
     report.add("rounds", "deliveries confirmed", rounds as f64);
-    report.add("not_begun", "rounds skipped (too many in flight)", not_begun as f64);
+    report.add("not_begun", "rounds skipped (too many in flight)", skipped as f64);
     report.add("unfinished", "published but never confirmed", unfinished as f64);
     report.add("reconnects", "reconnects", tally.reconnects as f64);
     report.add_guarantee_counts(&tally);
@@ -122,14 +122,14 @@ async fn next_confirms(workers: &Workers, since: Instant, (shards, count): (Vec<
 
 /// Restarts a node and waits until leaders are balanced. Returns each shard's highest publish-to-confirm latency during
 /// that time.
-async fn come_back(
+async fn restart_and_rebalance(
     workers: &Workers,
     (nodes, victim): (&TargetNodes, usize),
     shards: &[u32],
 ) -> Result<BTreeMap<u32, Duration>, BenchError> {
     let slowest = || workers.shared.slowest.lock().expect("lock is not poisoned");
     *slowest() = Some(Slowest { since: clock::monotonic(), took: vec![Duration::ZERO; shards.len()] });
-    nodes.bring_back(victim).await?;
+    nodes.restart(victim).await?;
     // Include rounds that a leader move delayed, even if they finish later.
     let shard_count = shards.iter().collect::<BTreeSet<_>>().len();
     next_confirms(workers, clock::monotonic(), (shards.iter().copied().map(Some).collect(), shard_count)).await;
@@ -143,35 +143,35 @@ async fn come_back(
 }
 
 /// The shards that a node leads.
-async fn led_by(nodes: &TargetNodes, place: usize) -> Result<Vec<u32>, BenchError> {
-    let name = nodes.name(place);
-    let cluster = nodes.cluster((place + 1) % nodes.addresses.len()).await?;
+async fn led_by(nodes: &TargetNodes, node_index: usize) -> Result<Vec<u32>, BenchError> {
+    let name = nodes.name(node_index);
+    let cluster = nodes.cluster((node_index + 1) % nodes.addresses.len()).await?;
     Ok(cluster.shards.iter().filter(|shard| shard.leader == name).map(|shard| shard.shard).collect())
 }
 
 /// Asks a node for each user's shard.
 async fn shards_of_users(api: &Api, count: usize, show: Show<'_>) -> Result<Vec<u32>, BenchError> {
     let mut shards = BTreeMap::new();
-    let mut asked = tokio::task::JoinSet::new();
+    let mut lookups = tokio::task::JoinSet::new();
     for number in 0..count {
-        if asked.len() >= LOOKUPS_MAX {
-            note(asked.join_next().await, &mut shards)?;
+        if lookups.len() >= LOOKUPS_MAX {
+            record_shard(lookups.join_next().await, &mut shards)?;
             show(Stage::Count { done: shards.len() as u64, all: count as u64, what: "users located" });
         }
         let api = api.clone();
-        asked.spawn(async move { (number, api.user(&user_name(number)).await) });
+        lookups.spawn(async move { (number, api.user(&user_name(number)).await) });
     }
-    while let Some(answer) = asked.join_next().await {
-        note(Some(answer), &mut shards)?;
+    while let Some(lookup) = lookups.join_next().await {
+        record_shard(Some(lookup), &mut shards)?;
     }
     Ok(shards.into_values().collect())
 }
 
-type Asked = Result<(usize, Result<crate::client::User, crate::client::ApiError>), tokio::task::JoinError>;
+type LookupResult = Result<(usize, Result<crate::client::User, crate::client::ApiError>), tokio::task::JoinError>;
 
-fn note(answer: Option<Asked>, shards: &mut BTreeMap<usize, u32>) -> Result<(), BenchError> {
-    if let Some(answer) = answer {
-        let (number, user) = answer.map_err(|_| BenchError::ThreadEnded)?;
+fn record_shard(lookup: Option<LookupResult>, shards: &mut BTreeMap<usize, u32>) -> Result<(), BenchError> {
+    if let Some(lookup) = lookup {
+        let (number, user) = lookup.map_err(|_| BenchError::ThreadEnded)?;
         shards.insert(number, user?.shard);
     }
     Ok(())

@@ -161,7 +161,7 @@ async fn owners(nodes: &[Node], own: Own) -> Result<Vec<Arc<Shards>>, BenchError
 const REPLICATION: usize = 3;
 
 /// Proposes a command. The receiver yields `None` if the command was not applied.
-pub(super) fn ask(owner: &Arc<Shards>, command: Command) -> oneshot::Receiver<Option<Reply>> {
+pub(super) fn propose(owner: &Arc<Shards>, command: Command) -> oneshot::Receiver<Option<Reply>> {
     let (sender, receiver) = oneshot::channel();
     let done = move |result: Result<Applied, _>| drop(sender.send(result.ok().map(|applied| applied.reply)));
     owner.propose(command, Box::new(done));

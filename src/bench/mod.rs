@@ -21,7 +21,7 @@ mod socket;
 pub mod frames;
 mod server_message;
 mod publisher;
-mod inbox;
+mod batcher;
 mod body;
 #[doc(hidden)]
 pub mod waits;

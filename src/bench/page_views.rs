@@ -124,7 +124,7 @@ async fn browse(context: Rc<WorkerContext>, share: WorkerShare, plan: Plan) -> T
 /// Connects, waits for `caught_up`, stays and closes. Like a load balancer, it picks another node for each view.
 async fn view(context: &WorkerContext, (number, pass): (usize, usize), intended: Instant) -> io::Result<()> {
     let token = context.tagged_token(&user_name(number), [("plan".to_owned(), "free".to_owned())]);
-    let mut socket = Socket::open(context.place_of(number + pass), context.rank_of(number)).await?;
+    let mut socket = Socket::open(context.address_of(number + pass), context.rank_of(number)).await?;
     socket.send(&body::hello(&token, &[], &[])).await?;
     let mut is_caught_up = false;
     while !is_caught_up {
@@ -137,7 +137,7 @@ async fn view(context: &WorkerContext, (number, pass): (usize, usize), intended:
         });
         read.await?;
     }
-    context.note(intended, |tally| &mut tally.caught_up);
+    context.record_latency(intended, |tally| &mut tally.caught_up);
     tokio::time::sleep(STAY).await;
     socket.close().await
 }

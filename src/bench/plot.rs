@@ -55,10 +55,10 @@ pub(super) fn svg(report: &Report) -> Option<String> {
         );
         let _ = writeln!(out, "<text x=\"{:.1}\" y=\"{:.1}\" fill=\"#374151\">{}</text>", x + 4.0, TOP + 12.0, escape(what));
     }
-    for (place, (word, color, of)) in LINES.iter().enumerate() {
+    for (index, (word, color, of)) in LINES.iter().enumerate() {
         let path: Vec<String> = points.iter().map(|point| format!("{:.1},{:.1}", scale.x(point.at_s), scale.y(of(point)))).collect();
         let _ = writeln!(out, "<polyline fill=\"none\" stroke=\"{color}\" stroke-width=\"1.5\" points=\"{}\"/>", path.join(" "));
-        let x = WIDTH - RIGHT - 150.0 + 50.0 * place as f64;
+        let x = WIDTH - RIGHT - 150.0 + 50.0 * index as f64;
         let _ = writeln!(out, "<text x=\"{x:.1}\" y=\"24\" fill=\"{color}\">{word}</text>");
     }
     out.push_str("</svg>\n");

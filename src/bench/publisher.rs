@@ -9,11 +9,11 @@ use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 
 /// Concurrent requests per thread. Further requests wait.
-const LINES_MAX: usize = 256;
-const ANSWER_MAX_BYTES: usize = 16 * 1024 * 1024;
+const CONNECTIONS_MAX: usize = 256;
+const RESPONSE_MAX_BYTES: usize = 16 * 1024 * 1024;
 
 /// An HTTP response.
-pub(super) struct Answer {
+pub(super) struct Response {
     pub(super) status: u16,
     pub(super) body: Vec<u8>,
 }
@@ -21,52 +21,52 @@ pub(super) struct Answer {
 /// A publisher, with its connections to all nodes.
 pub(super) struct Publisher {
     /// Each node's address and its idle connections.
-    places: Vec<(SocketAddr, RefCell<Vec<Line>>)>,
+    pools: Vec<(SocketAddr, RefCell<Vec<Connection>>)>,
     key: String,
     turns: Semaphore,
 }
 
 impl Publisher {
     pub(super) fn new(addresses: &[SocketAddr], key: &str) -> Publisher {
-        let places = addresses.iter().map(|address| (*address, RefCell::default())).collect();
-        Publisher { places, key: key.to_owned(), turns: Semaphore::new(LINES_MAX) }
+        let pools = addresses.iter().map(|address| (*address, RefCell::default())).collect();
+        Publisher { pools, key: key.to_owned(), turns: Semaphore::new(CONNECTIONS_MAX) }
     }
 
     /// Posts JSON to a node. After an error, the request may or may not have taken effect.
-    pub(super) async fn post(&self, place: usize, path: &str, body: &str) -> io::Result<Answer> {
+    pub(super) async fn post(&self, node_index: usize, path: &str, body: &str) -> io::Result<Response> {
         let _turn = self.turns.acquire().await.map_err(io::Error::other)?;
-        let (address, free) = &self.places[place % self.places.len()];
+        let (address, free) = &self.pools[node_index % self.pools.len()];
         let head = format!(
             "POST {path} HTTP/1.1\r\nHost: {address}\r\nAuthorization: Bearer {}\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n",
             self.key,
             body.len()
         );
         let request = head + body;
-        let kept = free.borrow_mut().pop();
-        let mut line = match kept {
-            Some(line) => line,
-            None => Line::open(*address).await?,
+        let idle = free.borrow_mut().pop();
+        let mut connection = match idle {
+            Some(connection) => connection,
+            None => Connection::open(*address).await?,
         };
-        let answer = line.ask(request.as_bytes()).await?;
-        free.borrow_mut().push(line);
-        Ok(answer)
+        let response = connection.send(request.as_bytes()).await?;
+        free.borrow_mut().push(connection);
+        Ok(response)
     }
 }
 
 /// One connection.
-struct Line {
+struct Connection {
     stream: TcpStream,
     read: Vec<u8>,
 }
 
-impl Line {
-    async fn open(address: SocketAddr) -> io::Result<Line> {
+impl Connection {
+    async fn open(address: SocketAddr) -> io::Result<Connection> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
-        Ok(Line { stream, read: Vec::with_capacity(1_024) })
+        Ok(Connection { stream, read: Vec::with_capacity(1_024) })
     }
 
-    async fn ask(&mut self, request: &[u8]) -> io::Result<Answer> {
+    async fn send(&mut self, request: &[u8]) -> io::Result<Response> {
         self.stream.write_all(request).await?;
         self.read.clear();
         let (head, length) = loop {
@@ -84,7 +84,7 @@ impl Line {
         }
         let status = std::str::from_utf8(&self.read[9..12]).ok().and_then(|status| status.parse().ok());
         let status = status.ok_or_else(|| io::Error::other("response has no status code"))?;
-        Ok(Answer { status, body: self.read[head..head + length].to_vec() })
+        Ok(Response { status, body: self.read[head..head + length].to_vec() })
     }
 }
 
@@ -95,7 +95,7 @@ fn length_of(head: &[u8]) -> io::Result<usize> {
         name.eq_ignore_ascii_case("content-length").then(|| value.trim().parse::<usize>().ok())?
     });
     length
-        .filter(|length| *length <= ANSWER_MAX_BYTES && head.len() > 12)
+        .filter(|length| *length <= RESPONSE_MAX_BYTES && head.len() > 12)
         .ok_or_else(|| io::Error::other("response has no valid content length"))
 }
 

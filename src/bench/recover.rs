@@ -28,7 +28,7 @@ pub(super) const FIRST_WAIT: Duration = Duration::from_millis(250);
 pub(super) const LONGEST_WAIT: Duration = Duration::from_secs(30);
 
 /// Users per publish request.
-const MANY: usize = 1_000;
+const USERS_PER_REQUEST: usize = 1_000;
 /// How long a user keeps trying to connect.
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// Time for the nodes to notice the closed connections between the two storms.
@@ -76,15 +76,15 @@ async fn publish(nodes: &TargetNodes, options: &Options, show: Show<'_>) -> Resu
     let mut done = 0;
     for number in 0..options.waiting_count {
         let engagement = body::engagement(&body::id(number as u64), options.payload_bytes);
-        for (place, some) in users.chunks(MANY).enumerate() {
-            let failed = |error| BenchError::Connect { address: nodes.addresses[place % nodes.addresses.len()].to_string(), error };
-            let answer = publisher.post(place, "/v1/engagements", &body::many(some, &engagement)).await.map_err(failed)?;
-            let text = String::from_utf8_lossy(&answer.body);
-            let taken = text.matches(r#""status":"queued""#).count();
-            if answer.status != 200 || taken != some.len() {
-                return Err(BenchError::Refused { status: answer.status, body: text.chars().take(300).collect() });
+        for (node_index, chunk) in users.chunks(USERS_PER_REQUEST).enumerate() {
+            let failed = |error| BenchError::Connect { address: nodes.addresses[node_index % nodes.addresses.len()].to_string(), error };
+            let response = publisher.post(node_index, "/v1/engagements", &body::many(chunk, &engagement)).await.map_err(failed)?;
+            let text = String::from_utf8_lossy(&response.body);
+            let accepted = text.matches(r#""status":"queued""#).count();
+            if response.status != 200 || accepted != chunk.len() {
+                return Err(BenchError::Refused { status: response.status, body: text.chars().take(300).collect() });
             }
-            done += some.len() as u64;
+            done += chunk.len() as u64;
             show(Stage::Count { done, all, what: "published" });
         }
     }
@@ -99,7 +99,7 @@ async fn storm(
 ) -> Result<(Tally, Option<u64>), BenchError> {
     let count = options.user_count;
     let workers = Workers::start(Shared::new(nodes, options), options.thread_count, move |context, share| {
-        all_at_once(context, share, (count, waiting))
+        connect_all(context, share, (count, waiting))
     })?;
     let begun = clock::monotonic();
     workers.shared.directive.send_replace(Directive { begun: Some(begun), from: Some(begun), ..Directive::default() });
@@ -108,7 +108,7 @@ async fn storm(
     Ok((workers.finish().await?, peak))
 }
 
-async fn all_at_once(context: Rc<WorkerContext>, share: WorkerShare, (count, waiting): (usize, usize)) -> Tally {
+async fn connect_all(context: Rc<WorkerContext>, share: WorkerShare, (count, waiting): (usize, usize)) -> Tally {
     let mut directive = context.shared.directive.subscribe();
     let begun = directive
         .wait_for(|directive| directive.begun.is_some())
@@ -120,8 +120,8 @@ async fn all_at_once(context: Rc<WorkerContext>, share: WorkerShare, (count, wai
     for number in share.of(count) {
         let context = Rc::clone(&context);
         users.spawn_local(async move {
-            let mut user = Returning { context, number, begun, seen: BTreeSet::new(), confirmed: BTreeSet::new(), waiting };
-            user.come_back().await
+            let mut user = ReconnectingUser { context, number, begun, seen: BTreeSet::new(), confirmed: BTreeSet::new(), waiting };
+            user.reconnect().await
         });
     }
     // Keep the sockets open until all users have connected.
@@ -136,7 +136,7 @@ async fn all_at_once(context: Rc<WorkerContext>, share: WorkerShare, (count, wai
 }
 
 /// A user who reconnects during a storm.
-struct Returning {
+struct ReconnectingUser {
     context: Rc<WorkerContext>,
     number: usize,
     begun: Instant,
@@ -145,13 +145,13 @@ struct Returning {
     waiting: usize,
 }
 
-impl Returning {
-    async fn come_back(&mut self) -> Option<Socket> {
+impl ReconnectingUser {
+    async fn reconnect(&mut self) -> Option<Socket> {
         let mut backoff = Backoff::new(FIRST_WAIT, LONGEST_WAIT);
         while clock::monotonic() < self.begun + TIMEOUT {
-            match self.once().await {
+            match self.connect_once().await {
                 Ok(socket) => {
-                    self.context.note(self.begun, |tally| &mut tally.published);
+                    self.context.record_latency(self.begun, |tally| &mut tally.published);
                     self.context.shared.connected_count.fetch_add(1, Ordering::Relaxed);
                     return Some(socket);
                 }
@@ -163,8 +163,8 @@ impl Returning {
         None
     }
 
-    async fn once(&mut self) -> io::Result<Socket> {
-        let mut socket = Socket::open(self.context.place_of(self.number), self.context.rank_of(self.number)).await?;
+    async fn connect_once(&mut self) -> io::Result<Socket> {
+        let mut socket = Socket::open(self.context.address_of(self.number), self.context.rank_of(self.number)).await?;
         let user = user_name(self.number);
         socket.send(&body::hello(&self.context.token(&user), &[], &[])).await?;
         let mut is_caught_up = false;
@@ -191,7 +191,7 @@ impl Returning {
         let Some(number) = message.id.as_deref().and_then(body::number) else { return };
         match message.kind.as_ref() {
             "offer" => {
-                self.context.note(self.begun, |tally| &mut tally.offered);
+                self.context.record_latency(self.begun, |tally| &mut tally.offered);
                 let mut tally = self.context.tally.borrow_mut();
                 tally.again_after_confirm += u64::from(self.confirmed.contains(&number));
                 tally.again_before_confirm += u64::from(!self.seen.insert(number));
@@ -200,7 +200,7 @@ impl Returning {
                 }
                 acks.push_str(&body::ack(&body::id(number), message.window()));
             }
-            "confirm" if self.confirmed.insert(number) => self.context.note(self.begun, |tally| &mut tally.confirmed),
+            "confirm" if self.confirmed.insert(number) => self.context.record_latency(self.begun, |tally| &mut tally.confirmed),
             "error" => self.context.tally.borrow_mut().error(format!("error {}", message.code.as_deref().unwrap_or("without a code"))),
             _ => {}
         }

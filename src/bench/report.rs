@@ -7,7 +7,7 @@ use super::waits::{Point, Waits};
 
 /// One measured value.
 #[derive(Clone, Debug)]
-pub(super) struct Figure {
+pub(super) struct Metric {
     /// The JSON key, which ends with the unit.
     pub(super) key: String,
     /// The label in the table.
@@ -20,7 +20,7 @@ pub(super) struct Figure {
 pub struct Report {
     /// A description of the job and its parameters.
     pub title: String,
-    pub(super) figures: Vec<Figure>,
+    pub(super) metrics: Vec<Metric>,
     /// Named series of latency over time.
     pub(super) series: Vec<(String, Vec<Point>)>,
     /// Events to mark in the plot, such as kills, with their time in seconds.
@@ -32,11 +32,11 @@ pub struct Report {
 
 impl Report {
     pub(super) fn new(title: String) -> Report {
-        Report { title, figures: Vec::new(), series: Vec::new(), marks: Vec::new(), errors: Vec::new(), broken: Vec::new() }
+        Report { title, metrics: Vec::new(), series: Vec::new(), marks: Vec::new(), errors: Vec::new(), broken: Vec::new() }
     }
 
     pub(super) fn add(&mut self, key: &str, label: &str, value: f64) {
-        self.figures.push(Figure { key: key.to_owned(), label: label.to_owned(), value });
+        self.metrics.push(Metric { key: key.to_owned(), label: label.to_owned(), value });
     }
 
     /// Adds the p50, p99, p99.9 and maximum of a latency histogram.
@@ -61,26 +61,26 @@ impl Report {
     /// Looks up a value by its JSON key.
     #[must_use]
     pub fn figure(&self, key: &str) -> Option<f64> {
-        self.figures.iter().find(|figure| figure.key == key).map(|figure| figure.value)
+        self.metrics.iter().find(|metric| metric.key == key).map(|metric| metric.value)
     }
 
     /// Returns one table row per value and per error kind.
     #[must_use]
     pub fn rows(&self) -> Vec<Vec<String>> {
-        let figures = self.figures.iter().map(|figure| vec![figure.label.clone(), number(figure.value)]);
+        let metrics = self.metrics.iter().map(|metric| vec![metric.label.clone(), number(metric.value)]);
         let errors = self.errors.iter().map(|(kind, count)| vec![format!("error: {kind}"), count.to_string()]);
-        figures.chain(errors).collect()
+        metrics.chain(errors).collect()
     }
 
     /// Returns the report as JSON, including the latency series.
     #[must_use]
     pub fn json(&self) -> Value {
-        let figures: Map<String, Value> = self.figures.iter().map(|figure| (figure.key.clone(), json!(figure.value))).collect();
+        let metrics: Map<String, Value> = self.metrics.iter().map(|metric| (metric.key.clone(), json!(metric.value))).collect();
         let errors: Map<String, Value> = self.errors.iter().map(|(kind, count)| (kind.clone(), json!(count))).collect();
         let point = |point: &Point| json!({"at_s": point.at_s, "p50_ms": point.p50_ms, "p99_ms": point.p99_ms, "max_ms": point.max_ms});
         let series: Map<String, Value> =
             self.series.iter().map(|(name, points)| (name.clone(), points.iter().map(point).collect())).collect();
-        json!({"title": self.title, "figures": figures, "errors": errors, "series": series, "broken": self.broken})
+        json!({"title": self.title, "figures": metrics, "errors": errors, "series": series, "broken": self.broken})
     }
 }
 
@@ -92,11 +92,11 @@ fn number(value: f64) -> String {
         _ => 0,
     };
     let text = format!("{value:.digits$}");
-    let (whole, rest) = text.split_at(text.find('.').unwrap_or(text.len()));
-    let (sign, whole) = whole.strip_prefix('-').map_or(("", whole), |whole| ("-", whole));
+    let (integer, rest) = text.split_at(text.find('.').unwrap_or(text.len()));
+    let (sign, integer) = integer.strip_prefix('-').map_or(("", integer), |integer| ("-", integer));
     let mut grouped = String::new();
-    for (place, digit) in whole.chars().enumerate() {
-        if place > 0 && (whole.len() - place).is_multiple_of(3) {
+    for (index, digit) in integer.chars().enumerate() {
+        if index > 0 && (integer.len() - index).is_multiple_of(3) {
             grouped.push(',');
         }
         grouped.push(digit);

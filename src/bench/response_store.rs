@@ -46,8 +46,8 @@ pub(super) async fn measure(
 }
 
 /// Limits a snapshot interval to what the configuration allows and [`InProcessCluster::snapshots`] waits for.
-pub(super) fn snapshot_interval(wanted: Duration) -> Duration {
-    wanted.clamp(Duration::from_secs(1), Duration::from_secs(30))
+pub(super) fn snapshot_interval(requested: Duration) -> Duration {
+    requested.clamp(Duration::from_secs(1), Duration::from_secs(30))
 }
 
 struct StoreRun<'a> {

@@ -38,7 +38,7 @@ pub(super) struct SimulatedUser {
 }
 
 /// An action to take after reading a frame.
-enum Todo {
+enum Action {
     Ack { number: u64, window: String },
     Confirmed(u64),
     ShowCampaign,
@@ -61,15 +61,15 @@ impl SimulatedUser {
 
     /// Connects, sends a hello and waits for `caught_up`.
     pub(super) async fn connect(&mut self) -> io::Result<Socket> {
-        let place = self.context.place_of(self.number);
+        let node_index = self.context.address_of(self.number);
         let attempt = async {
-            let mut socket = Socket::open(place, self.context.rank_of(self.number)).await?;
+            let mut socket = Socket::open(node_index, self.context.rank_of(self.number)).await?;
             let keys: Vec<(String, String)> = self.held.iter().map(|(number, window)| (body::id(*number), window.clone())).collect();
             // Every held delivery has been acked, but the ack may have been lost.
             socket.send(&body::hello(&self.context.token(&self.name), &keys, &keys)).await?;
             let mut is_caught_up = false;
             while !is_caught_up {
-                is_caught_up = self.listen(&mut socket).await?;
+                is_caught_up = self.receive(&mut socket).await?;
             }
             Ok(socket)
         };
@@ -78,7 +78,7 @@ impl SimulatedUser {
 
     /// Runs until the benchmark ends. `due` yields the intended start times of rounds. In a closed loop, each confirm
     /// starts the next round.
-    pub(super) async fn live(mut self, socket: Socket, mut due: mpsc::Receiver<Instant>) {
+    pub(super) async fn run(mut self, socket: Socket, mut due: mpsc::Receiver<Instant>) {
         let mut socket = Some(socket);
         let mut backoff = Backoff::new(FIRST_WAIT, LONGEST_WAIT);
         let mut over = self.context.over.clone();
@@ -98,7 +98,7 @@ impl SimulatedUser {
                     Some(intended) => self.begin(intended),
                     None => return,
                 },
-                heard = self.listen(open) => if let Err(error) = heard {
+                received = self.receive(open) => if let Err(error) = received {
                     context.tally.borrow_mut().error(format!("connection: {}", error.kind()));
                     socket = None;
                 }
@@ -123,7 +123,7 @@ impl SimulatedUser {
     /// Starts a round by publishing in a separate task.
     pub(super) fn begin(&mut self, intended: Instant) {
         if self.begun.borrow().len() >= ROUNDS_MAX {
-            self.context.shared.not_begun_count.fetch_add(1, Ordering::Relaxed);
+            self.context.shared.skipped_count.fetch_add(1, Ordering::Relaxed);
             return;
         }
         let number = self.next_number;
@@ -131,9 +131,9 @@ impl SimulatedUser {
         self.begun.borrow_mut().insert(number, intended);
         self.context.shared.in_flight_count.fetch_add(1, Ordering::Relaxed);
         let (context, name, begun) = (Rc::clone(&self.context), self.name.clone(), Rc::clone(&self.begun));
-        let place = self.number + usize::try_from(number).unwrap_or(0);
+        let node_index = self.number + usize::try_from(number).unwrap_or(0);
         tokio::task::spawn_local(async move {
-            if !context.publish(place, (&name, number), intended).await {
+            if !context.publish(node_index, (&name, number), intended).await {
                 // The publish failed. If its offer arrives anyway, it is acked but not counted.
                 if begun.borrow_mut().remove(&number).is_some() {
                     context.shared.in_flight_count.fetch_sub(1, Ordering::Relaxed);
@@ -143,8 +143,8 @@ impl SimulatedUser {
     }
 
     /// Reads and handles the available messages. Returns whether they included `caught_up`.
-    async fn listen(&mut self, socket: &mut Socket) -> io::Result<bool> {
-        let mut todo = Vec::new();
+    async fn receive(&mut self, socket: &mut Socket) -> io::Result<bool> {
+        let mut actions = Vec::new();
         let mut is_caught_up = false;
         let held = &self.held;
         let confirmed = &self.confirmed;
@@ -153,25 +153,25 @@ impl SimulatedUser {
             .read(|text| {
                 server_message::each(text, |message| match message {
                     Some(message) if message.kind == "caught_up" => is_caught_up = true,
-                    Some(message) => todo.extend(action_for(&message, (held, confirmed), context)),
+                    Some(message) => actions.extend(action_for(&message, (held, confirmed), context)),
                     None => context.tally.borrow_mut().error("a message that can't be read"),
                 });
             })
             .await?;
-        for what in todo {
+        for what in actions {
             self.carry_out(what, socket).await?;
         }
         Ok(is_caught_up)
     }
 
-    async fn carry_out(&mut self, what: Todo, socket: &Socket) -> io::Result<()> {
+    async fn carry_out(&mut self, what: Action, socket: &Socket) -> io::Result<()> {
         match what {
-            Todo::Ack { number, window } => {
+            Action::Ack { number, window } => {
                 if let Some(intended) = self.begun.borrow().get(&number) {
-                    self.context.note(*intended, |tally| &mut tally.offered);
+                    self.context.record_latency(*intended, |tally| &mut tally.offered);
                     match self.context.shared.on_slow_disk.get().map(|users| users[self.number]) {
-                        Some(true) => self.context.note(*intended, |tally| &mut tally.offered_on_slow_disk),
-                        Some(false) => self.context.note(*intended, |tally| &mut tally.offered_elsewhere),
+                        Some(true) => self.context.record_latency(*intended, |tally| &mut tally.offered_on_slow_disk),
+                        Some(false) => self.context.record_latency(*intended, |tally| &mut tally.offered_elsewhere),
                         None => {}
                     }
                 }
@@ -179,7 +179,7 @@ impl SimulatedUser {
                 self.held.insert(number, window);
                 socket.send(&ack).await
             }
-            Todo::Confirmed(number) => {
+            Action::Confirmed(number) => {
                 self.held.remove(&number);
                 self.confirmed.insert(number);
                 let intended = self.begun.borrow_mut().remove(&number);
@@ -191,13 +191,13 @@ impl SimulatedUser {
                 }
                 Ok(())
             }
-            Todo::ShowCampaign => {
+            Action::ShowCampaign => {
                 if !std::mem::replace(&mut self.has_campaign, true) {
                     self.context.reached();
                 }
                 Ok(())
             }
-            Todo::Leave => Err(io::ErrorKind::ConnectionAborted.into()),
+            Action::Leave => Err(io::ErrorKind::ConnectionAborted.into()),
         }
     }
 }
@@ -207,24 +207,24 @@ fn action_for(
     message: &ServerMessage<'_>,
     (held, confirmed): (&BTreeMap<u64, String>, &BTreeSet<u64>),
     context: &WorkerContext,
-) -> Option<Todo> {
+) -> Option<Action> {
     let number = message.id.as_deref().and_then(body::number);
     match message.kind.as_ref() {
-        "offer" if message.id.as_deref() == Some(campaign::ID) => Some(Todo::ShowCampaign),
+        "offer" if message.id.as_deref() == Some(campaign::ID) => Some(Action::ShowCampaign),
         "offer" => {
             let number = number?;
             let mut tally = context.tally.borrow_mut();
             tally.again_after_confirm += u64::from(confirmed.contains(&number));
             tally.again_before_confirm += u64::from(held.contains_key(&number));
-            Some(Todo::Ack { number, window: message.window().to_owned() })
+            Some(Action::Ack { number, window: message.window().to_owned() })
         }
-        "confirm" => number.map(Todo::Confirmed),
+        "confirm" => number.map(Action::Confirmed),
         "error" => {
             context.tally.borrow_mut().error(format!("error {}", message.code.as_deref().unwrap_or("without a code")));
             // The ack is sent again in the next hello.
-            message.retry.then_some(Todo::Leave)
+            message.retry.then_some(Action::Leave)
         }
-        "bye" => Some(Todo::Leave),
+        "bye" => Some(Action::Leave),
         _ => None,
     }
 }

@@ -15,8 +15,8 @@ use serde_json::value::to_raw_value;
 use tokio::sync::oneshot;
 
 use super::BenchError;
-use super::absent::{Answer, device, not_taken, taken};
-use super::in_process::{InProcessCluster, ask};
+use super::absent::{PendingReply, device, setup_rejected, await_reply};
+use super::in_process::{InProcessCluster, propose};
 use crate::client::{Api, ResponsesQuery, SummaryQuery};
 use crate::clock;
 use crate::ledger::campaign::tags::Tags;
@@ -61,13 +61,13 @@ impl<'a> Survey<'a> {
         // A new shard starts its response store at the first read of results.
         api.campaign_summary(ID, &SummaryQuery::default()).await?;
         let respondents: Vec<UserId> = (0..respondent_count).map(respondent).collect();
-        let hellos: Vec<Answer> = respondents
+        let hellos: Vec<PendingReply> = respondents
             .iter()
             .enumerate()
-            .map(|(number, user)| ask(cluster.owner_of(user), Command::Attach { user: user.clone(), attach: hello(number) }))
+            .map(|(number, user)| propose(cluster.owner_of(user), Command::Attach { user: user.clone(), attach: hello(number) }))
             .collect();
         for reply in hellos {
-            taken(reply).await?;
+            await_reply(reply).await?;
         }
         let id = EngagementId::parse(ID).expect("valid ID");
         Ok(Survey { cluster, api, id, respondents, answer_bytes, rng: StdRng::seed_from_u64(SEED) })
@@ -78,13 +78,13 @@ impl<'a> Survey<'a> {
         let offers: Vec<_> = numbers.iter().map(|number| self.offer_again(&self.respondents[*number])).collect();
         let mut acks = Vec::with_capacity(numbers.len());
         for (&number, offer) in numbers.iter().zip(offers) {
-            let window = offer.await.ok().flatten().ok_or_else(not_taken)?;
+            let window = offer.await.ok().flatten().ok_or_else(setup_rejected)?;
             let ack = Ack::new(self.id.clone(), window, STEPS, Some(answer(&mut self.rng, self.answer_bytes)));
             let user = &self.respondents[number];
-            acks.push(ask(self.cluster.owner_of(user), Command::Ack { user: user.clone(), by: By::posted(device(number)), ack }));
+            acks.push(propose(self.cluster.owner_of(user), Command::Ack { user: user.clone(), by: By::posted(device(number)), ack }));
         }
         for ack in acks {
-            let Reply::Ack(AckReply::Confirm(_)) = taken(ack).await? else { return Err(not_taken()) };
+            let Reply::Ack(AckReply::Confirm(_)) = await_reply(ack).await? else { return Err(setup_rejected()) };
         }
         Ok(())
     }

@@ -53,12 +53,12 @@ impl Syncs {
 
     /// Interpolates linearly within a bucket. Returns `None` if there were no syncs.
     fn quantile_ms(&self, part: f64) -> Option<f64> {
-        let wanted = self.0.last().map(|(_, all)| all * part).filter(|wanted| *wanted > 0.0)?;
-        let place = self.0.iter().position(|(_, count)| *count >= wanted)?;
-        let (low, below) = place.checked_sub(1).map_or((0.0, 0.0), |before| self.0[before]);
-        let (high, count) = self.0[place];
+        let rank = self.0.last().map(|(_, all)| all * part).filter(|rank| *rank > 0.0)?;
+        let index = self.0.iter().position(|(_, count)| *count >= rank)?;
+        let (low, below) = index.checked_sub(1).map_or((0.0, 0.0), |before| self.0[before]);
+        let (high, count) = self.0[index];
         // The last bucket has no upper bound, so use its lower bound.
-        let seconds = if high.is_finite() { low + (high - low) * (wanted - below) / (count - below) } else { low };
+        let seconds = if high.is_finite() { low + (high - low) * (rank - below) / (count - below) } else { low };
         Some(seconds * 1_000.0)
     }
 }

@@ -30,9 +30,9 @@ pub(super) struct TargetNodes {
 
 impl TargetNodes {
     /// Starts the nodes, or uses the given addresses.
-    pub(super) async fn prepare(options: &Options, say: &dyn Fn(Progress)) -> Result<TargetNodes, BenchError> {
+    pub(super) async fn prepare(options: &Options, on_progress: &dyn Fn(Progress)) -> Result<TargetNodes, BenchError> {
         match &options.place {
-            LoadTarget::Own(own) => TargetNodes::own(*own, options, say).await,
+            LoadTarget::Own(own) => TargetNodes::own(*own, options, on_progress).await,
             LoadTarget::Given { addresses, key, jwt_secret } => {
                 let (addresses, key, jwt_secret) = (addresses.clone(), key.clone(), jwt_secret.clone());
                 allow_files(options.user_count, options.user_count as u64 + OTHER_FILES)?;
@@ -41,7 +41,7 @@ impl TargetNodes {
         }
     }
 
-    async fn own(own: Own, options: &Options, say: &dyn Fn(Progress)) -> Result<TargetNodes, BenchError> {
+    async fn own(own: Own, options: &Options, on_progress: &dyn Fn(Progress)) -> Result<TargetNodes, BenchError> {
         let user_count = options.user_count;
         // A node rejects connections when it runs short of file descriptors, so the run would never have all its users.
         let of_a_node = user_count.div_ceil(own.node_count) as u64 + files::OTHER_FILES;
@@ -61,7 +61,7 @@ impl TargetNodes {
             disks: options.disks.clone(),
             slower_syncs: options.slower_syncs,
         };
-        let fleet = Fleet::start(plan, say).await?;
+        let fleet = Fleet::start(plan, on_progress).await?;
         let addresses = fleet.all().map(|(process, _)| process.settings().address()).collect();
         Ok(TargetNodes { addresses, key: Secret::new(fleet.key()), jwt_secret: Secret::new(fleet.jwt_secret()), fleet: Some(fleet) })
     }
@@ -100,13 +100,13 @@ impl TargetNodes {
     }
 
     /// Returns an API client for a node.
-    pub(super) fn api(&self, place: usize) -> Result<Api, BenchError> {
-        Ok(Api::new(&format!("http://{}", self.addresses[place]), Some(self.key.expose()))?)
+    pub(super) fn api(&self, node_index: usize) -> Result<Api, BenchError> {
+        Ok(Api::new(&format!("http://{}", self.addresses[node_index]), Some(self.key.expose()))?)
     }
 
     /// Returns the cluster status from a node, which must be running.
-    pub(super) async fn cluster(&self, place: usize) -> Result<Cluster, BenchError> {
-        Ok(self.api(place)?.cluster().await?)
+    pub(super) async fn cluster(&self, node_index: usize) -> Result<Cluster, BenchError> {
+        Ok(self.api(node_index)?.cluster().await?)
     }
 
     /// Creates a campaign with a payload of about `payload_bytes`.
@@ -125,27 +125,27 @@ impl TargetNodes {
     /// Fetches `/metrics` from each node. The text is empty for a node that does not respond.
     pub(super) async fn metrics(&self) -> Result<Vec<String>, BenchError> {
         let mut all = Vec::new();
-        for place in 0..self.addresses.len() {
-            all.push(self.api(place)?.text("/metrics").await.unwrap_or_default());
+        for node_index in 0..self.addresses.len() {
+            all.push(self.api(node_index)?.text("/metrics").await.unwrap_or_default());
         }
         Ok(all)
     }
 
-    pub(super) fn name(&self, place: usize) -> Option<String> {
-        self.fleet.as_ref()?.all().nth(place).map(|(process, _)| process.settings().name.clone())
+    pub(super) fn name(&self, node_index: usize) -> Option<String> {
+        self.fleet.as_ref()?.all().nth(node_index).map(|(process, _)| process.settings().name.clone())
     }
 
     /// Kills a node to simulate a crash.
-    pub(super) fn kill(&self, place: usize) {
-        if let Some((process, _)) = self.fleet.as_ref().and_then(|fleet| fleet.all().nth(place)) {
+    pub(super) fn kill(&self, node_index: usize) {
+        if let Some((process, _)) = self.fleet.as_ref().and_then(|fleet| fleet.all().nth(node_index)) {
             process.kill();
         }
     }
 
     /// Restarts a node and waits until every shard is fully replicated.
-    pub(super) async fn bring_back(&self, place: usize) -> Result<(), BenchError> {
+    pub(super) async fn restart(&self, node_index: usize) -> Result<(), BenchError> {
         if let Some(fleet) = &self.fleet {
-            fleet.bring_back(place).await?;
+            fleet.restart(node_index).await?;
         }
         Ok(())
     }

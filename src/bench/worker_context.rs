@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
 use super::body;
-use super::inbox::{Inbox, Taken};
+use super::batcher::{PublishBatcher, Accepted};
 use super::publisher::Publisher;
 use super::tally::Tally;
 use super::waits::Waits;
@@ -29,7 +29,7 @@ const TOKEN_TTL_MS: u64 = 24 * 3_600 * 1_000;
 pub(super) struct WorkerContext {
     pub(super) shared: Arc<Shared>,
     pub(super) publisher: Rc<Publisher>,
-    inbox: Rc<Inbox>,
+    batcher: Rc<PublishBatcher>,
     pub(super) tally: RefCell<Tally>,
     pub(super) over: watch::Receiver<bool>,
 }
@@ -37,16 +37,16 @@ pub(super) struct WorkerContext {
 impl WorkerContext {
     pub(super) fn new(shared: Arc<Shared>) -> WorkerContext {
         let publisher = Rc::new(Publisher::new(&shared.addresses, shared.key.expose()));
-        let inbox = Rc::new(Inbox::new(Rc::clone(&publisher), shared.addresses.len(), shared.batch_count));
+        let batcher = Rc::new(PublishBatcher::new(Rc::clone(&publisher), shared.addresses.len(), shared.batch_count));
         let over = shared.over.subscribe();
-        WorkerContext { shared, publisher, inbox, tally: RefCell::new(Tally::new()), over }
+        WorkerContext { shared, publisher, batcher, tally: RefCell::new(Tally::new()), over }
     }
 
     /// Returns the node that a user connects to. Users are assigned round-robin, skipping a killed node.
-    pub(super) fn place_of(&self, number: usize) -> SocketAddr {
+    pub(super) fn address_of(&self, number: usize) -> SocketAddr {
         let addresses = &self.shared.addresses;
-        let places = (0..addresses.len()).map(|more| (number + more) % addresses.len());
-        let alive = places.into_iter().find(|place| Some(*place) != self.directive().dead);
+        let node_indexes = (0..addresses.len()).map(|more| (number + more) % addresses.len());
+        let alive = node_indexes.into_iter().find(|node_index| Some(*node_index) != self.directive().dead);
         addresses[alive.unwrap_or(number % addresses.len())]
     }
 
@@ -78,7 +78,7 @@ impl WorkerContext {
     }
 
     /// Records the latency from `intended` until now, if `intended` is within the measurement period.
-    pub(super) fn note(&self, intended: Instant, which: impl Fn(&mut Tally) -> &mut Waits) {
+    pub(super) fn record_latency(&self, intended: Instant, which: impl Fn(&mut Tally) -> &mut Waits) {
         let directive = self.directive();
         let Some(from) = directive.from.filter(|from| *from <= intended) else { return };
         if directive.until.is_some_and(|until| intended >= until) {
@@ -90,7 +90,7 @@ impl WorkerContext {
 
     /// Records a completed round.
     pub(super) fn confirmed(&self, user: usize, intended: Instant) {
-        self.note(intended, |tally| &mut tally.confirmed);
+        self.record_latency(intended, |tally| &mut tally.confirmed);
         self.shared.round_count.fetch_add(1, Ordering::Relaxed);
         self.shared.in_flight_count.fetch_sub(1, Ordering::Relaxed);
         self.shared.served(user, intended);
@@ -99,21 +99,21 @@ impl WorkerContext {
     /// Records a user's first offer of the campaign, which was created at the start of the measurement period.
     pub(super) fn reached(&self) {
         if let Some(created) = self.directive().from {
-            self.note(created, |tally| &mut tally.reached);
+            self.record_latency(created, |tally| &mut tally.reached);
         }
         self.shared.reached_count.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Retries a publish until a node accepts it or time runs out. Returns whether it was accepted.
-    pub(super) async fn publish(&self, place: usize, (user, number): (&str, u64), intended: Instant) -> bool {
+    pub(super) async fn publish(&self, node_index: usize, (user, number): (&str, u64), intended: Instant) -> bool {
         let give_up = clock::monotonic() + PUBLISH_TIMEOUT;
         for attempt in 0.. {
-            match self.publish_once(place + attempt, user, number).await {
-                Ok(Taken::Yes) => {
-                    self.note(intended, |tally| &mut tally.published);
+            match self.publish_once(node_index + attempt, user, number).await {
+                Ok(Accepted::Yes) => {
+                    self.record_latency(intended, |tally| &mut tally.published);
                     return true;
                 }
-                Ok(Taken::No) => self.tally.borrow_mut().error("publish refused"),
+                Ok(Accepted::No) => self.tally.borrow_mut().error("publish refused"),
                 Err(error) => self.tally.borrow_mut().error(format!("publish: {}", error.kind())),
             }
             if clock::monotonic() >= give_up || *self.over.borrow() {
@@ -124,13 +124,13 @@ impl WorkerContext {
         false
     }
 
-    async fn publish_once(&self, place: usize, user: &str, number: u64) -> io::Result<Taken> {
+    async fn publish_once(&self, node_index: usize, user: &str, number: u64) -> io::Result<Accepted> {
         let engagement = body::engagement(&body::id(number), self.shared.payload_bytes);
         if self.shared.batch_count > 1 {
-            return self.inbox.post(place, body::item(user, &engagement)).await;
+            return self.batcher.post(node_index, body::item(user, &engagement)).await;
         }
-        let answer = self.publisher.post(place, &format!("/v1/users/{user}/engagements"), &engagement).await?;
-        Ok(if matches!(answer.status, 200 | 201) { Taken::Yes } else { Taken::No })
+        let response = self.publisher.post(node_index, &format!("/v1/users/{user}/engagements"), &engagement).await?;
+        Ok(if matches!(response.status, 200 | 201) { Accepted::Yes } else { Accepted::No })
     }
 
     /// Returns the results so far and resets them.

@@ -53,7 +53,7 @@ pub(super) struct Shared {
     /// Rounds in flight.
     pub(super) in_flight_count: AtomicU64,
     /// Rounds that were skipped because their user had too many in flight.
-    pub(super) not_begun_count: AtomicU64,
+    pub(super) skipped_count: AtomicU64,
     pub(super) outage: Mutex<Option<Outage>>,
     pub(super) slowest: Mutex<Option<Slowest>>,
     /// For each user, whether the node with the slow disk leads their shard. Unset if no disk is slow.
@@ -92,7 +92,7 @@ impl Shared {
             round_count: AtomicU64::new(0),
             reached_count: AtomicU64::new(0),
             in_flight_count: AtomicU64::new(0),
-            not_begun_count: AtomicU64::new(0),
+            skipped_count: AtomicU64::new(0),
             outage: Mutex::new(None),
             slowest: Mutex::new(None),
             on_slow_disk: OnceLock::new(),

@@ -21,7 +21,7 @@ use crate::ports::network::Network;
 use crate::ports::peers::{Lane, NodeId, PeerAnswer, Serve, Service};
 
 /// How often a changed sync count is sent to peers.
-const TELL_EVERY: Duration = Duration::from_millis(100);
+const REPORT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The sync count of a node's disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,7 +46,7 @@ impl DiskState {
 /// A disk has lost acknowledged writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the node started at disk sync {found} but had already reported {known}")]
-pub struct WentBack {
+pub struct DiskRollback {
     pub found: u64,
     pub known: u64,
 }
@@ -57,15 +57,15 @@ pub struct KnownDisks {
     run: EdgeId,
     /// This node's initial and current count. Set when its log is opened.
     own: OnceLock<(u64, Arc<AtomicU64>)>,
-    heard: Mutex<BTreeMap<NodeId, DiskState>>,
+    peer_states: Mutex<BTreeMap<NodeId, DiskState>>,
     second_run: Notify,
 }
 
 impl KnownDisks {
     /// Starts from the counts saved by an earlier run.
     #[must_use]
-    pub fn new(run: EdgeId, heard: BTreeMap<NodeId, DiskState>) -> KnownDisks {
-        KnownDisks { run, own: OnceLock::new(), heard: Mutex::new(heard), second_run: Notify::new() }
+    pub fn new(run: EdgeId, peer_states: BTreeMap<NodeId, DiskState>) -> KnownDisks {
+        KnownDisks { run, own: OnceLock::new(), peer_states: Mutex::new(peer_states), second_run: Notify::new() }
     }
 
     /// Registers the sync counter of this node's log.
@@ -85,13 +85,13 @@ impl KnownDisks {
     /// same disk, the one seen first wins.
     ///
     /// # Errors
-    /// [`WentBack`].
-    pub fn judge(&self, node: NodeId, said: DiskState) -> Result<(), WentBack> {
-        let known = self.heard().get(&node).copied();
-        match known.filter(|known| known.run != said.run && said.began_at > 0 && said.began_at <= known.sync_count) {
-            Some(known) if !mutant!(OldDiskIsHeard) => Err(WentBack { found: said.began_at, known: known.sync_count }),
+    /// [`DiskRollback`].
+    pub fn judge(&self, node: NodeId, reported: DiskState) -> Result<(), DiskRollback> {
+        let known = self.peer_states().get(&node).copied();
+        match known.filter(|known| known.run != reported.run && reported.began_at > 0 && reported.began_at <= known.sync_count) {
+            Some(known) if !mutant!(OldDiskIsHeard) => Err(DiskRollback { found: reported.began_at, known: known.sync_count }),
             _ => {
-                self.hear(node, said);
+                self.record(node, reported);
                 Ok(())
             }
         }
@@ -108,69 +108,69 @@ impl KnownDisks {
     /// report its count. Supports a single caller.
     pub async fn until_second_run(&self, longest: Duration) {
         if tokio::time::timeout(longest, self.second_run.notified()).await.is_ok() {
-            tokio::time::sleep(2 * TELL_EVERY).await;
+            tokio::time::sleep(2 * REPORT_INTERVAL).await;
         }
     }
 
     /// Records the count of an admitted member.
-    fn hear(&self, node: NodeId, said: DiskState) {
-        if said.sync_count == 0 {
+    fn record(&self, node: NodeId, reported: DiskState) {
+        if reported.sync_count == 0 {
             return;
         }
-        let mut heard = self.heard();
-        let known = heard.entry(node).or_insert(said);
+        let mut peer_states = self.peer_states();
+        let known = peer_states.entry(node).or_insert(reported);
         // A report from an earlier run may arrive late.
-        if said.sync_count > known.sync_count {
-            *known = said;
+        if reported.sync_count > known.sync_count {
+            *known = reported;
         }
     }
 
     /// Drops the count of a removed node. Its ID is never reused.
     pub fn forget(&self, node: NodeId) {
-        self.heard().remove(&node);
+        self.peer_states().remove(&node);
     }
 
     /// Returns all known counts, to be saved across restarts.
     #[must_use]
     pub fn all(&self) -> BTreeMap<NodeId, DiskState> {
-        self.heard().clone()
+        self.peer_states().clone()
     }
 
     /// Sends this node's count to its peers until dropped.
     pub async fn tell(self: Arc<Self>, directory: Arc<Directory>, peers: Arc<dyn Network>) {
-        let mut told = DiskState { run: self.run, began_at: 0, sync_count: 0 };
+        let mut last_sent = DiskState { run: self.run, began_at: 0, sync_count: 0 };
         loop {
-            tokio::time::sleep(TELL_EVERY).await;
+            tokio::time::sleep(REPORT_INTERVAL).await;
             let own = self.own();
-            if !peers.is_heard() || own == told {
+            if !peers.is_heard() || own == last_sent {
                 continue;
             }
             let body = format::encode(&own);
-            let mut is_told = true;
+            let mut is_sent_to_all = true;
             for (node, _) in directory.echoes() {
                 // A peer whose link is down gets the count in the next handshake.
-                is_told &= peers.tell(node, Lane::Raft, Service::Disk, body.clone()).is_ok();
+                is_sent_to_all &= peers.tell(node, Lane::Raft, Service::Disk, body.clone()).is_ok();
             }
-            if is_told {
-                told = own;
+            if is_sent_to_all {
+                last_sent = own;
             }
         }
     }
 
-    fn heard(&self) -> MutexGuard<'_, BTreeMap<NodeId, DiskState>> {
-        self.heard.lock().unwrap_or_else(PoisonError::into_inner)
+    fn peer_states(&self) -> MutexGuard<'_, BTreeMap<NodeId, DiskState>> {
+        self.peer_states.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Serve for KnownDisks {
     fn told(&self, from: NodeId, body: Bytes) {
         match format::decode::<DiskState>(&body) {
-            Ok(said) => self.hear(from, said),
+            Ok(reported) => self.record(from, reported),
             Err(error) => debug!(node = from.0, %error, "failed to decode disk state"),
         }
     }
 
-    fn asked(&self, from: NodeId, _body: Bytes, _answer: PeerAnswer) {
+    fn asked(&self, from: NodeId, _body: Bytes, _responder: PeerAnswer) {
         debug!(node = from.0, "dropped request to the disk service");
     }
 }
@@ -192,8 +192,8 @@ mod tests {
 
     #[test]
     fn rollback_is_detected_by_sync_count() {
-        assert_eq!(known(1, 60).judge(NODE, state(2, 40)), Err(WentBack { found: 40, known: 60 }));
-        assert_eq!(known(1, 60).judge(NODE, state(2, 60)), Err(WentBack { found: 60, known: 60 }), "two runs have counted the same sync");
+        assert_eq!(known(1, 60).judge(NODE, state(2, 40)), Err(DiskRollback { found: 40, known: 60 }));
+        assert_eq!(known(1, 60).judge(NODE, state(2, 60)), Err(DiskRollback { found: 60, known: 60 }), "two runs have counted the same sync");
         assert_eq!(known(1, 60).judge(NODE, state(2, 61)), Ok(()), "a restart");
         assert_eq!(known(1, 60).judge(NODE, state(1, 40)), Ok(()), "an earlier report from the same run");
     }
@@ -202,7 +202,7 @@ mod tests {
     fn first_run_seen_from_a_disk_wins() {
         let original = DiskState { run: EdgeId(1), began_at: 50, sync_count: 90 };
         // The isolated original has the higher count, but the cluster has accepted its copy in the meantime.
-        assert_eq!(known(2, 60).judge(NODE, original), Err(WentBack { found: 50, known: 60 }));
+        assert_eq!(known(2, 60).judge(NODE, original), Err(DiskRollback { found: 50, known: 60 }));
     }
 
     #[test]
@@ -211,7 +211,7 @@ mod tests {
         let copy = DiskState { run: EdgeId(2), began_at: 61, sync_count: 0 };
         assert_eq!(disks.judge(NODE, copy), Ok(()));
         assert_eq!(disks.all()[&NODE], state(1, 60));
-        assert_eq!(disks.judge(NODE, DiskState { began_at: 40, ..copy }), Err(WentBack { found: 40, known: 60 }));
+        assert_eq!(disks.judge(NODE, DiskState { began_at: 40, ..copy }), Err(DiskRollback { found: 40, known: 60 }));
     }
 
     #[test]
@@ -232,3 +232,7 @@ mod tests {
         assert_eq!(disks.judge(NODE, state(2, 1)), Ok(()));
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::DiskRollback as WentBack;

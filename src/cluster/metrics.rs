@@ -20,30 +20,30 @@ use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
 /// Short, because callers poll every second.
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(700);
 /// Maximum concurrent requests from other nodes. More are dropped.
-const ANSWERS_MAX: usize = 16;
+const REQUESTS_MAX: usize = 16;
 
 /// Implements [`Figures`].
-pub struct AllFigures {
+pub struct MetricsCollector {
     directory: Arc<Directory>,
     peers: Arc<dyn Peers>,
     own: Arc<dyn Measure>,
 }
 
-impl AllFigures {
+impl MetricsCollector {
     #[must_use]
-    pub fn new(directory: Arc<Directory>, peers: Arc<dyn Peers>, own: Arc<dyn Measure>) -> AllFigures {
-        AllFigures { directory, peers, own }
+    pub fn new(directory: Arc<Directory>, peers: Arc<dyn Peers>, own: Arc<dyn Measure>) -> MetricsCollector {
+        MetricsCollector { directory, peers, own }
     }
 
     async fn of(&self, id: NodeId, name: String) -> MemberFigures {
         if id == self.directory.node() {
             return MemberFigures { name, id, figures: Some(self.own.measure().await), clock_ahead_ms: Some(0) };
         }
-        let (asked_at, started) = (clock::wall_ms(), clock::monotonic_ms());
-        let answer = self.peers.ask(id, Lane::Session, Service::Figures, Bytes::new(), REQUEST_TIMEOUT).await;
+        let (sent_at, started) = (clock::wall_ms(), clock::monotonic_ms());
+        let response = self.peers.ask(id, Lane::Session, Service::Figures, Bytes::new(), REQUEST_TIMEOUT).await;
         let took_ms = clock::monotonic_ms().saturating_sub(started);
-        let figures = answer.ok().and_then(|bytes| format::decode::<NodeFigures>(&bytes).ok());
-        let clock_ahead_ms = figures.as_ref().map(|figures| difference(figures.at, asked_at + took_ms / 2));
+        let figures = response.ok().and_then(|bytes| format::decode::<NodeFigures>(&bytes).ok());
+        let clock_ahead_ms = figures.as_ref().map(|figures| difference(figures.at, sent_at + took_ms / 2));
         MemberFigures { name, id, figures, clock_ahead_ms }
     }
 }
@@ -53,7 +53,7 @@ fn difference(there: u64, here: u64) -> i64 {
 }
 
 #[async_trait]
-impl Figures for AllFigures {
+impl Figures for MetricsCollector {
     fn me(&self) -> String {
         let (state, me) = (self.directory.meta().state(), self.directory.node());
         state.members().find(|(id, _)| *id == me).map(|(_, member)| member.name.clone()).unwrap_or_default()
@@ -66,37 +66,41 @@ impl Figures for AllFigures {
 }
 
 /// Serves this node's metrics to other nodes.
-pub struct ServeFigures {
+pub struct MetricsService {
     own: Arc<dyn Measure>,
     runtime: Handle,
     permits: Arc<Semaphore>,
 }
 
-impl ServeFigures {
+impl MetricsService {
     /// Collects metrics on `runtime`.
     #[must_use]
-    pub fn new(own: Arc<dyn Measure>, runtime: Handle) -> ServeFigures {
-        ServeFigures { own, runtime, permits: Arc::new(Semaphore::new(ANSWERS_MAX)) }
+    pub fn new(own: Arc<dyn Measure>, runtime: Handle) -> MetricsService {
+        MetricsService { own, runtime, permits: Arc::new(Semaphore::new(REQUESTS_MAX)) }
     }
 }
 
-impl Serve for ServeFigures {
+impl Serve for MetricsService {
     fn told(&self, from: NodeId, _body: Bytes) {
         debug!(node = from.0, "dropped one-way message to the metrics service");
     }
 
-    fn asked(&self, from: NodeId, _body: Bytes, answer: PeerAnswer) {
-        let Ok(place) = Arc::clone(&self.permits).try_acquire_owned() else {
+    fn asked(&self, from: NodeId, _body: Bytes, responder: PeerAnswer) {
+        let Ok(permit) = Arc::clone(&self.permits).try_acquire_owned() else {
             debug!(node = from.0, "too many metrics requests in flight");
             return;
         };
         let own = Arc::clone(&self.own);
         self.runtime.spawn(async move {
-            answer.send(format::encode(&own.measure().await));
-            drop(place);
+            responder.send(format::encode(&own.measure().await));
+            drop(permit);
         });
     }
 }
 
 #[cfg(test)]
 mod tests;
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::{MetricsCollector as AllFigures, MetricsService as ServeFigures};

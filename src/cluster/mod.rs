@@ -38,7 +38,7 @@ mod testing;
 #[path = "../../tests/fuzz/checks/cluster.rs"]
 mod fuzz_checks;
 
-// Module paths of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::balancer::{ops as balancer_ops, placement, step as balancer_step};
 #[doc(hidden)]

@@ -79,9 +79,9 @@ impl Serve for ShedRouter {
         debug!(node = from.0, "dropped one-way message to the shed service");
     }
 
-    fn asked(&self, from: NodeId, body: Bytes, answer: PeerAnswer) {
+    fn asked(&self, from: NodeId, body: Bytes, responder: PeerAnswer) {
         match format::decode::<u64>(&body) {
-            Ok(count) => self.execute(count, move |result| answer.send(format::encode(&result))),
+            Ok(count) => self.execute(count, move |result| responder.send(format::encode(&result))),
             Err(error) => warn!(node = from.0, %error, "invalid shed request"),
         }
     }

@@ -67,19 +67,19 @@ pub fn meta_of(count: u64) -> Arc<Meta> {
 pub fn meta_with_shards(count: u64, shards: u16) -> Arc<Meta> {
     let settings = || Settings { shards, ..settings() };
     let meta = Arc::new(Meta::default());
-    assert_eq!(do_to(&meta, Command::Found { node: NodeId(1), introduction: introduction("n1", 1), settings: settings() }), Reply::Done);
+    assert_eq!(apply_to(&meta, Command::Found { node: NodeId(1), introduction: introduction("n1", 1), settings: settings() }), Reply::Done);
     for node in 2..=count {
         let introduction = introduction(&format!("n{node}"), node);
         let add = Command::AddNode { introduction: introduction.clone(), settings: settings(), replaces: None };
-        assert_eq!(do_to(&meta, add), Reply::Added { node: NodeId(node) });
+        assert_eq!(apply_to(&meta, add), Reply::Added { node: NodeId(node) });
         let announce = Command::Announce { node: NodeId(node), introduction, settings: settings() };
-        assert_eq!(do_to(&meta, announce), Reply::Announced { changed: None });
+        assert_eq!(apply_to(&meta, announce), Reply::Announced { changed: None });
     }
     meta
 }
 
 /// Applies a command.
-pub fn do_to(meta: &Meta, command: Command) -> Reply {
+pub fn apply_to(meta: &Meta, command: Command) -> Reply {
     format::decode(&meta.apply(&format::encode(&command))).unwrap()
 }
 
@@ -161,10 +161,10 @@ impl Peers for FakePeers {
 
     async fn ask(&self, to: NodeId, _lane: Lane, service: Service, body: Bytes, timeout: Duration) -> Result<Bytes, PeerError> {
         let (sender, receiver) = oneshot::channel();
-        let answer = PeerAnswer::new(move |body| {
+        let responder = PeerAnswer::new(move |body| {
             let _ = sender.send(body);
         });
-        self.find(to, service)?.asked(self.me, body, answer);
+        self.find(to, service)?.asked(self.me, body, responder);
         tokio::time::timeout(timeout, receiver).await.map_err(|_| PeerError::NoAnswer)?.map_err(|_| PeerError::NoAnswer)
     }
 }
@@ -186,11 +186,11 @@ impl FakeLocalReport {
     pub fn now_owns(&self, shards: impl IntoIterator<Item = (u16, u64)>) {
         let owned = |(shard, term)| (ShardId(shard), Owned { term, ..Owned::default() });
         *self.owned.lock().unwrap() = shards.into_iter().map(owned).collect();
-        self.tell();
+        self.notify_changed();
     }
 
     /// Signals a change.
-    pub fn tell(&self) {
+    pub fn notify_changed(&self) {
         self.changed.send_modify(|count| *count += 1);
     }
 }
@@ -308,9 +308,9 @@ impl ShardOps for FakeOps {
 }
 
 /// Waits until a condition holds.
-pub async fn until(what: &str, mut is_so: impl FnMut() -> bool) {
+pub async fn until(what: &str, mut condition: impl FnMut() -> bool) {
     let deadline = crate::clock::monotonic() + Duration::from_secs(10);
-    while !is_so() {
+    while !condition() {
         assert!(crate::clock::monotonic() < deadline, "timed out waiting until {what}");
         tokio::time::sleep(Duration::from_millis(2)).await;
     }

@@ -50,7 +50,7 @@ impl WallClocks {
         let first = (!self.readings().contains_key(&node)).then(clock::asking);
         let clocks = Arc::clone(self);
         self.runtime.spawn(async move {
-            clocks.ask(node).await;
+            clocks.query(node).await;
             drop(first);
         });
     }
@@ -59,8 +59,8 @@ impl WallClocks {
     pub async fn run(self: Arc<Self>) {
         loop {
             tokio::time::sleep(INTERVAL).await;
-            join_all(self.directory.linked().into_iter().map(|node| self.ask(node))).await;
-            self.judge();
+            join_all(self.directory.linked().into_iter().map(|node| self.query(node))).await;
+            self.check_own_offset();
         }
     }
 
@@ -72,14 +72,14 @@ impl WallClocks {
         Some(reading.saturating_sub(self.band().middle(own)))
     }
 
-    async fn ask(&self, node: NodeId) {
-        let asked_ms = clock::monotonic_ms();
-        let answer = self.peers.ask(node, Lane::Raft, Service::Clock, Bytes::new(), REQUEST_TIMEOUT).await;
-        let took_ms = clock::monotonic_ms().saturating_sub(asked_ms);
+    async fn query(&self, node: NodeId) {
+        let sent_ms = clock::monotonic_ms();
+        let response = self.peers.ask(node, Lane::Raft, Service::Clock, Bytes::new(), REQUEST_TIMEOUT).await;
+        let took_ms = clock::monotonic_ms().saturating_sub(sent_ms);
         // Earlier versions do not respond and are not counted.
-        let Some(wall_ms) = answer.ok().and_then(|body| format::decode::<u64>(&body).ok()) else { return };
+        let Some(wall_ms) = response.ok().and_then(|body| format::decode::<u64>(&body).ok()) else { return };
         if u128::from(took_ms) <= REQUEST_TIMEOUT.as_millis() {
-            self.readings().insert(node, clock::reading_of(wall_ms, asked_ms + took_ms / 2));
+            self.readings().insert(node, clock::reading_of(wall_ms, sent_ms + took_ms / 2));
             clock::agree_on(self.band());
         }
     }
@@ -92,7 +92,7 @@ impl WallClocks {
         Band::of(readings.values().copied())
     }
 
-    fn judge(&self) {
+    fn check_own_offset(&self) {
         let offset_ms = self.offset_ms(self.directory.node()).unwrap_or_default();
         gauge!(names::CLOCK_OFFSET_SECONDS).set(offset_ms as f64 / 1_000.0);
         let is_off = offset_ms.unsigned_abs() >= OFF_MS;
@@ -119,8 +119,8 @@ impl Serve for WallClocks {
         debug!(node = from.0, "dropped one-way message to the clock service");
     }
 
-    fn asked(&self, _from: NodeId, _body: Bytes, answer: PeerAnswer) {
-        answer.send(format::encode(&clock::wall_ms()));
+    fn asked(&self, _from: NodeId, _body: Bytes, responder: PeerAnswer) {
+        responder.send(format::encode(&clock::wall_ms()));
     }
 }
 

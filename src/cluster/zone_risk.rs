@@ -53,18 +53,18 @@ mod tests {
     use super::*;
     use crate::cluster::meta::NodeProfile;
     use crate::cluster::meta::command::Command;
-    use crate::cluster::testing::{SHARDS, do_to, meta_of};
+    use crate::cluster::testing::{SHARDS, apply_to, meta_of};
 
     /// Builds a placed cluster with one node per letter, in the zone of that name.
     fn cluster(zones: &str) -> Arc<MetaState> {
         let meta = meta_of(zones.len() as u64);
         for (node, zone) in (1..).map(NodeId).zip(zones.chars()) {
-            let _ = do_to(&meta, Command::SetProfile { node, profile: NodeProfile { zone: Some(zone.to_string()), is_edge: false } });
+            let _ = apply_to(&meta, Command::SetProfile { node, profile: NodeProfile { zone: Some(zone.to_string()), is_edge: false } });
         }
         let nodes = Nodes::of(&meta.state());
         let placement = placement::place(&nodes, Size { shards: SHARDS, replication: 3 }, &placement::Placement::new());
         let (nodes_revision, meta_voters) = (meta.state().nodes_revision, placement::meta_voters(&nodes, &[]));
-        let _ = do_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters });
+        let _ = apply_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters });
         meta.state()
     }
 

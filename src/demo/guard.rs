@@ -10,7 +10,7 @@ use actix_web::http::header::{self, HeaderMap, HeaderName, HeaderValue};
 use actix_web::middleware::Next;
 use actix_web::{Error, HttpRequest, ResponseError as _, web};
 
-use super::answer::Refusal;
+use super::problem::Problem;
 
 /// The accepted host names and the page's content security policy.
 pub(super) struct Guard {
@@ -20,32 +20,32 @@ pub(super) struct Guard {
 }
 
 impl Guard {
-    /// Creates a guard for a page on `port` that may connect to the URLs in `reaches`.
-    pub(super) fn new(port: u16, reaches: &[String]) -> Guard {
-        let sockets = reaches.iter().map(|url| url.replacen("http://", "ws://", 1));
-        let reaches: Vec<String> = reaches.iter().cloned().chain(sockets).collect();
+    /// Creates a guard for a page on `port` that may connect to the URLs in `connect_urls`.
+    pub(super) fn new(port: u16, connect_urls: &[String]) -> Guard {
+        let sockets = connect_urls.iter().map(|url| url.replacen("http://", "ws://", 1));
+        let connect_urls: Vec<String> = connect_urls.iter().cloned().chain(sockets).collect();
         // `frame-src` is needed because each device is an iframe.
         let policy = format!(
             "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self' {}; frame-src 'self'; frame-ancestors 'self'; \
              base-uri 'none'; form-action 'none'; require-trusted-types-for 'script'; trusted-types 'none'",
-            reaches.join(" ")
+            connect_urls.join(" ")
         );
         let content_security_policy = HeaderValue::from_str(&policy).expect("the policy is a valid header value");
         Guard { hosts: hosts(port), content_security_policy }
     }
 
-    fn check(&self, request: &HttpRequest) -> Result<(), Refusal> {
+    fn check(&self, request: &HttpRequest) -> Result<(), Problem> {
         let headers = request.headers();
         let host = only(headers, &header::HOST);
         if !host.is_some_and(|host| self.hosts.iter().any(|own| own == host)) {
-            return Err(Refusal::foreign("the demo only accepts requests for 127.0.0.1 and localhost"));
+            return Err(Problem::foreign("the demo only accepts requests for 127.0.0.1 and localhost"));
         }
         let is_own = |origin: &str| origin.strip_prefix("http://") == host;
         // Browsers send `Origin` with every method other than GET and HEAD.
-        let may_lack = [Method::GET, Method::HEAD].contains(request.method());
+        let may_omit_origin = [Method::GET, Method::HEAD].contains(request.method());
         let is_from_here = match only(headers, &header::ORIGIN) {
             Some(origin) => is_own(origin),
-            None => may_lack && !headers.contains_key(header::ORIGIN),
+            None => may_omit_origin && !headers.contains_key(header::ORIGIN),
         };
         // Other sites may link to the page but must not fetch data.
         let site = headers.get("sec-fetch-site").and_then(|value| value.to_str().ok());
@@ -53,16 +53,16 @@ impl Guard {
         if is_from_here && is_same_site {
             return Ok(());
         }
-        Err(Refusal::foreign("the demo only accepts requests from its own page"))
+        Err(Problem::foreign("the demo only accepts requests from its own page"))
     }
 
     fn add_security_headers(&self, headers: &mut HeaderMap) {
-        let mut say = |name: HeaderName, value: &'static str| headers.insert(name, HeaderValue::from_static(value));
-        say(header::X_CONTENT_TYPE_OPTIONS, "nosniff");
-        say(header::REFERRER_POLICY, "no-referrer");
-        say(header::CACHE_CONTROL, "no-store");
-        say(HeaderName::from_static("cross-origin-resource-policy"), "same-origin");
-        say(HeaderName::from_static("cross-origin-opener-policy"), "same-origin");
+        let mut set = |name: HeaderName, value: &'static str| headers.insert(name, HeaderValue::from_static(value));
+        set(header::X_CONTENT_TYPE_OPTIONS, "nosniff");
+        set(header::REFERRER_POLICY, "no-referrer");
+        set(header::CACHE_CONTROL, "no-store");
+        set(HeaderName::from_static("cross-origin-resource-policy"), "same-origin");
+        set(HeaderName::from_static("cross-origin-opener-policy"), "same-origin");
         headers.insert(header::CONTENT_SECURITY_POLICY, self.content_security_policy.clone());
     }
 }
@@ -89,12 +89,12 @@ pub(super) async fn middleware(
     request: ServiceRequest,
     next: Next<impl MessageBody + 'static>,
 ) -> Result<ServiceResponse<BoxBody>, Error> {
-    let mut answer = match guard.check(request.request()) {
+    let mut response = match guard.check(request.request()) {
         Ok(()) => next.call(request).await?.map_into_boxed_body(),
-        Err(refusal) => request.into_response(refusal.error_response()),
+        Err(problem) => request.into_response(problem.error_response()),
     };
-    guard.add_security_headers(answer.headers_mut());
-    Ok(answer)
+    guard.add_security_headers(response.headers_mut());
+    Ok(response)
 }
 
 #[cfg(test)]

@@ -13,11 +13,11 @@
 mod error;
 mod ports;
 mod wire;
-mod lines;
-mod person;
+mod proxies;
+mod user;
 mod assets;
 mod guard;
-mod answer;
+mod problem;
 mod view;
 mod control;
 mod publisher;

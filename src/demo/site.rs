@@ -8,10 +8,10 @@ use actix_web::dev::Server;
 use actix_web::middleware::from_fn;
 use actix_web::{App, HttpRequest, HttpResponse, HttpServer, web};
 
-use super::answer::Refusal;
+use super::problem::Problem;
 use super::assets::{ASSETS, Asset};
 use super::guard::{self, Guard};
-use super::lines::Lines;
+use super::proxies::Proxies;
 use super::{DemoError, control, publisher};
 use crate::fleet::Fleet;
 
@@ -22,7 +22,7 @@ const CONNECTIONS_MAX: usize = 256;
 /// State shared by all routes.
 pub(super) struct Shared {
     pub(super) nodes: Fleet,
-    pub(super) lines: Lines,
+    pub(super) lines: Proxies,
     /// The shard that the user is on, once it is known.
     pub(super) shard: OnceLock<u32>,
     /// When the user was last erased, in milliseconds since the Unix epoch. The page hides earlier outcomes, which
@@ -53,13 +53,13 @@ fn routes(app: &mut web::ServiceConfig) {
         .route("/demo/engagements/{id}", web::delete().to(publisher::withdraw))
         .route("/demo/outcomes", web::get().to(publisher::outcomes))
         .route("/demo/forget", web::post().to(publisher::forget))
-        .default_service(web::to(nothing));
+        .default_service(web::to(not_found));
 }
 
 async fn file(asset: &'static Asset) -> HttpResponse {
     HttpResponse::Ok().content_type(asset.content_type).body(asset.body)
 }
 
-async fn nothing(request: HttpRequest) -> Result<HttpResponse, Refusal> {
-    Err(Refusal::unknown(&format!("route {} {}", request.method(), request.path())))
+async fn not_found(request: HttpRequest) -> Result<HttpResponse, Problem> {
+    Err(Problem::unknown(&format!("route {} {}", request.method(), request.path())))
 }

@@ -9,9 +9,9 @@ use actix_web::dev::Server;
 use actix_web::web;
 
 use super::guard::{self, Guard};
-use super::lines::Lines;
+use super::proxies::Proxies;
 use super::site::{self, Shared};
-use super::{DemoError, person, ports, view};
+use super::{DemoError, user, ports, view};
 use crate::fleet::{Fleet, Plan, Progress};
 
 /// Short enough to watch a device lose its delivery, but longer than two elections.
@@ -34,21 +34,21 @@ pub struct Demo {
 }
 
 impl Demo {
-    /// Starts the cluster and the page server. This takes a few seconds and reports progress through `say`.
+    /// Starts the cluster and the page server. This takes a few seconds and reports progress through `on_progress`.
     ///
     /// # Errors
     /// Returns [`DemoError`] after stopping everything that was started.
-    pub async fn start(options: DemoOptions, say: impl Fn(Progress)) -> Result<Demo, DemoError> {
+    pub async fn start(options: DemoOptions, on_progress: impl Fn(Progress)) -> Result<Demo, DemoError> {
         let listener = ports::listen(options.port)?;
         let port = listener.local_addr().map_err(DemoError::NoPort)?.port();
-        let nodes = Fleet::start(plan(port), &say).await?;
+        let nodes = Fleet::start(plan(port), &on_progress).await?;
         let settings: Vec<_> = nodes.all().map(|(process, _)| process.settings()).collect();
-        let lines = Lines::lay(&person::DEVICES, &settings).await?;
-        person::introduce(&nodes).await?;
+        let lines = Proxies::start(&user::DEVICES, &settings).await?;
+        user::introduce(&nodes).await?;
         let shard = view::shard(&nodes).await.map(OnceLock::from).unwrap_or_default();
-        let reaches: Vec<String> = lines.all().iter().flat_map(|device| &device.lines).map(|line| line.url.clone()).collect();
+        let connect_urls: Vec<String> = lines.all().iter().flat_map(|device| &device.lines).map(|line| line.url.clone()).collect();
         let shared = web::Data::new(Shared { nodes, lines, shard, forgotten_at: AtomicU64::new(0) });
-        let server = site::serve(listener, shared.clone(), Guard::new(port, &reaches))?;
+        let server = site::serve(listener, shared.clone(), Guard::new(port, &connect_urls))?;
         Ok(Demo { server, port, shared })
     }
 

@@ -6,12 +6,12 @@ use futures_util::future::join_all;
 use serde::Serialize;
 use tokio::time::timeout;
 
-use super::lines::Line;
-use super::person::{self, USER};
+use super::proxies::Proxy;
+use super::user::{self, USER};
 use super::site::Shared;
 use super::start::LEASE;
 use crate::client::{Api, Cluster, UserDevice};
-use crate::fleet::{ANSWER_TIMEOUT, Fleet, Process, is_ready};
+use crate::fleet::{RESPONSE_TIMEOUT, Fleet, Process, is_ready};
 
 /// The response to `GET /demo/state`.
 #[derive(Debug, Serialize)]
@@ -52,17 +52,17 @@ enum NodeState {
 struct DeviceView {
     device: &'static str,
     is_cut: bool,
-    lines: Vec<Line>,
+    lines: Vec<Proxy>,
 }
 
 /// Queries the nodes for the current state.
-pub(super) async fn look(shared: &Shared) -> View {
+pub(super) async fn collect(shared: &Shared) -> View {
     let nodes = &shared.nodes;
     let states = join_all(nodes.all().map(|(process, api)| state(process, api))).await;
     let first_up = nodes.all().zip(&states).find(|(_, state)| **state == NodeState::Up).map(|((_, api), _)| api);
     let (cluster, user) = match first_up {
         Some(api) => {
-            let (cluster, user) = tokio::join!(timeout(ANSWER_TIMEOUT, api.cluster()), timeout(ANSWER_TIMEOUT, api.user(USER)));
+            let (cluster, user) = tokio::join!(timeout(RESPONSE_TIMEOUT, api.cluster()), timeout(RESPONSE_TIMEOUT, api.user(USER)));
             (cluster.ok().and_then(Result::ok), user.ok().and_then(Result::ok))
         }
         None => (None, None),
@@ -82,7 +82,7 @@ pub(super) async fn look(shared: &Shared) -> View {
 }
 
 async fn state(process: &Process, api: &Api) -> NodeState {
-    match process.runs() {
+    match process.is_running() {
         false => NodeState::Down,
         true if is_ready(api).await => NodeState::Up,
         true => NodeState::Starting,
@@ -92,7 +92,7 @@ async fn state(process: &Process, api: &Api) -> NodeState {
 /// Returns the shard's leader if it is running. Other nodes may still report a leader that was just killed.
 fn owner(nodes: &Fleet, cluster: &Cluster, shard: u32) -> Option<String> {
     let leader = cluster.shards.iter().find(|known| known.shard == shard)?.leader.clone()?;
-    nodes.named(&leader)?.runs().then_some(leader)
+    nodes.named(&leader)?.is_running().then_some(leader)
 }
 
 fn views(nodes: &Fleet, states: &[NodeState], cluster: Option<&Cluster>) -> Vec<NodeView> {
@@ -112,12 +112,12 @@ fn views(nodes: &Fleet, states: &[NodeState], cluster: Option<&Cluster>) -> Vec<
 
 fn devices(shared: &Shared) -> Vec<DeviceView> {
     let view =
-        |device: &super::lines::Device| DeviceView { device: device.name, is_cut: device.wire.is_cut(), lines: device.lines.clone() };
+        |device: &super::proxies::Device| DeviceView { device: device.name, is_cut: device.wire.is_cut(), lines: device.lines.clone() };
     shared.lines.all().iter().map(view).collect()
 }
 
 /// Looks up the user's shard. Called once at startup.
 pub(super) async fn shard(nodes: &Fleet) -> Option<u32> {
     let (_, api) = nodes.running().next()?;
-    timeout(ANSWER_TIMEOUT, person::shard(api)).await.ok().flatten()
+    timeout(RESPONSE_TIMEOUT, user::shard(api)).await.ok().flatten()
 }

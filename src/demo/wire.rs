@@ -1,4 +1,4 @@
-//! A switch for a device's simulated network. The proxies in `lines` watch it and reset their connections.
+//! A switch for a device's simulated network. The proxies in `proxies` watch it and reset their connections.
 
 use tokio::sync::watch;
 
@@ -11,7 +11,7 @@ pub(super) struct Wire {
 struct WireState {
     is_cut: bool,
     /// Number of times that the connections were reset, whether or not the wire stayed cut.
-    torn_count: u64,
+    reset_count: u64,
 }
 
 /// One connection's subscription to a [`Wire`].
@@ -25,18 +25,18 @@ impl Wire {
         Wire { state: watch::Sender::new(WireState::default()) }
     }
 
-    /// Resets all connections and blocks new ones until [`Wire::mend`] is called.
+    /// Resets all connections and blocks new ones until [`Wire::restore`] is called.
     pub(super) fn cut(&self) {
-        self.state.send_modify(|state| *state = WireState { is_cut: true, torn_count: state.torn_count + 1 });
+        self.state.send_modify(|state| *state = WireState { is_cut: true, reset_count: state.reset_count + 1 });
     }
 
     /// Resets all connections but allows new ones.
-    pub(super) fn tear(&self) {
-        self.state.send_modify(|state| state.torn_count += 1);
+    pub(super) fn reset(&self) {
+        self.state.send_modify(|state| state.reset_count += 1);
     }
 
     /// Allows new connections again.
-    pub(super) fn mend(&self) {
+    pub(super) fn restore(&self) {
         self.state.send_modify(|state| state.is_cut = false);
     }
 
@@ -58,10 +58,10 @@ impl Watch {
     }
 
     /// Completes when the connection that this watch belongs to must be reset.
-    pub(super) async fn torn(&mut self) {
-        let torn_count = self.at_first.torn_count;
+    pub(super) async fn until_reset(&mut self) {
+        let reset_count = self.at_first.reset_count;
         // A dropped wire also resets the connection.
-        let _ = self.state.wait_for(|state| state.is_cut || state.torn_count != torn_count).await;
+        let _ = self.state.wait_for(|state| state.is_cut || state.reset_count != reset_count).await;
     }
 }
 
@@ -74,12 +74,12 @@ mod tests {
     fn tear_resets_only_existing_connections() {
         let wire = Wire::new();
         let mut before = wire.watch();
-        assert_eq!(before.torn().now_or_never(), None);
-        wire.tear();
-        assert_eq!(before.torn().now_or_never(), Some(()));
+        assert_eq!(before.until_reset().now_or_never(), None);
+        wire.reset();
+        assert_eq!(before.until_reset().now_or_never(), Some(()));
         let mut after = wire.watch();
         assert!(!after.is_cut());
-        assert_eq!(after.torn().now_or_never(), None);
+        assert_eq!(after.until_reset().now_or_never(), None);
     }
 
     #[test]
@@ -88,8 +88,8 @@ mod tests {
         let mut before = wire.watch();
         wire.cut();
         assert!(wire.watch().is_cut() && wire.is_cut());
-        wire.mend();
+        wire.restore();
         assert!(!wire.watch().is_cut());
-        assert_eq!(before.torn().now_or_never(), Some(()), "it was cut in between");
+        assert_eq!(before.until_reset().now_or_never(), Some(()), "it was cut in between");
     }
 }

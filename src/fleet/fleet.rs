@@ -88,29 +88,29 @@ impl Fleet {
     ///
     /// # Errors
     /// Returns [`FleetError`] after stopping the nodes and removing their files.
-    pub async fn start(plan: Plan, say: &dyn Fn(Progress)) -> Result<Fleet, FleetError> {
-        let mut first_port = plan.first_port.unwrap_or_else(ports::anywhere);
+    pub async fn start(plan: Plan, on_progress: &dyn Fn(Progress)) -> Result<Fleet, FleetError> {
+        let mut first_port = plan.first_port.unwrap_or_else(ports::random_start);
         for _ in 1..ATTEMPTS {
-            match Fleet::attempt(&plan, first_port, say).await {
+            match Fleet::attempt(&plan, first_port, on_progress).await {
                 // Most likely another process has just taken one of the ports.
-                Err(FleetError::NodeEnded { .. }) => first_port = ports::anywhere(),
+                Err(FleetError::NodeEnded { .. }) => first_port = ports::random_start(),
                 done => return done,
             }
         }
-        Fleet::attempt(&plan, first_port, say).await
+        Fleet::attempt(&plan, first_port, on_progress).await
     }
 
-    async fn attempt(plan: &Plan, first_port: u16, say: &dyn Fn(Progress)) -> Result<Fleet, FleetError> {
-        let folder = Folder::make(plan.prefix)?;
-        let disks = plan.disks.iter().map(|place| Folder::make_in(place, plan.prefix)).collect::<Result<Vec<_>, _>>()?;
-        let processes = places(&folder, &disks, plan, first_port)?;
+    async fn attempt(plan: &Plan, first_port: u16, on_progress: &dyn Fn(Progress)) -> Result<Fleet, FleetError> {
+        let folder = Folder::create(plan.prefix)?;
+        let disks = plan.disks.iter().map(|parent| Folder::create_in(parent, plan.prefix)).collect::<Result<Vec<_>, _>>()?;
+        let processes = configure_nodes(&folder, &disks, plan, first_port)?;
         let limit = WaitLimit::new(START_TIMEOUT);
         let (first, others) = processes.split_first().expect("a fleet has a node");
-        say(Progress::First);
+        on_progress(Progress::First);
         first.start(&["serve"])?;
         let (api, secrets) = health::ready(first, limit).await?;
         let mut apis = vec![api];
-        say(Progress::Joining);
+        on_progress(Progress::Joining);
         let peer = format!("127.0.0.1:{}", first.settings().cluster_port);
         let secrets_file = first.settings().data_dir().join(secrets::FILE_NAME);
         let secrets_file = secrets_file.to_string_lossy();
@@ -120,7 +120,7 @@ impl Fleet {
         for process in others {
             apis.push(health::ready(process, limit).await?.0);
         }
-        health::whole(&apis[0], (plan.count, limit), say).await?;
+        health::replicated(&apis[0], (plan.count, limit), on_progress).await?;
         Ok(Fleet { processes, secrets, apis, folder, _disks: disks })
     }
 
@@ -131,7 +131,7 @@ impl Fleet {
 
     /// Returns the nodes whose process is running.
     pub(crate) fn running(&self) -> impl Iterator<Item = (&Process, &Api)> {
-        self.all().filter(|(process, _)| process.runs())
+        self.all().filter(|(process, _)| process.is_running())
     }
 
     pub(crate) fn named(&self, name: &str) -> Option<&Process> {
@@ -155,11 +155,11 @@ impl Fleet {
     }
 
     /// Restarts a node with its existing data and waits until every shard is fully replicated.
-    pub(crate) async fn bring_back(&self, place: usize) -> Result<(), FleetError> {
+    pub(crate) async fn restart(&self, node_index: usize) -> Result<(), FleetError> {
         let limit = WaitLimit::new(START_TIMEOUT);
-        self.processes[place].start(&["serve"])?;
-        drop(health::ready(&self.processes[place], limit).await?);
-        health::whole(&self.apis[place], (self.processes.len(), limit), &|_| ()).await
+        self.processes[node_index].start(&["serve"])?;
+        drop(health::ready(&self.processes[node_index], limit).await?);
+        health::replicated(&self.apis[node_index], (self.processes.len(), limit), &|_| ()).await
     }
 
     /// Kills all nodes.
@@ -175,7 +175,7 @@ fn name(number: usize) -> String {
 }
 
 /// Writes each node's configuration without starting it.
-fn places(folder: &Folder, disks: &[Folder], plan: &Plan, first_port: u16) -> Result<Vec<Process>, FleetError> {
+fn configure_nodes(folder: &Folder, disks: &[Folder], plan: &Plan, first_port: u16) -> Result<Vec<Process>, FleetError> {
     let ports = ports::free(first_port, 2 * plan.count)?;
     let (http_ports, cluster_ports) = ports.split_at(plan.count);
     let ports = http_ports.iter().zip(cluster_ports).zip(1..);

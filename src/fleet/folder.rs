@@ -22,15 +22,15 @@ pub(crate) struct Folder {
 
 impl Folder {
     /// Creates a directory in the system's temporary directory and removes abandoned ones with the same prefix.
-    pub(crate) fn make(prefix: &str) -> Result<Folder, FleetError> {
-        Folder::make_in(&std::env::temp_dir(), prefix)
+    pub(crate) fn create(prefix: &str) -> Result<Folder, FleetError> {
+        Folder::create_in(&std::env::temp_dir(), prefix)
     }
 
-    /// Like [`Folder::make`], but in `place`.
-    pub(crate) fn make_in(place: &Path, prefix: &str) -> Result<Folder, FleetError> {
-        let failed = |error| FleetError::Folder { place: place.to_owned(), error };
-        remove_abandoned(place, prefix);
-        let directory = tempfile::Builder::new().prefix(prefix).tempdir_in(place).map_err(failed)?;
+    /// Like [`Folder::create`], but in `parent`.
+    pub(crate) fn create_in(parent: &Path, prefix: &str) -> Result<Folder, FleetError> {
+        let failed = |error| FleetError::Folder { place: parent.to_owned(), error };
+        remove_abandoned(parent, prefix);
+        let directory = tempfile::Builder::new().prefix(prefix).tempdir_in(parent).map_err(failed)?;
         let lock = File::create(directory.path().join(LOCK)).map_err(failed)?;
         lock.lock().map_err(failed)?;
         Ok(Folder { directory, _lock: lock })
@@ -42,9 +42,9 @@ impl Folder {
 }
 
 /// Removes unlocked directories that belong to the current user. Errors are ignored, since leftovers do no harm.
-fn remove_abandoned(place: &Path, prefix: &str) {
+fn remove_abandoned(parent: &Path, prefix: &str) {
     let own_user = rustix::process::geteuid().as_raw();
-    let Ok(entries) = fs::read_dir(place) else { return };
+    let Ok(entries) = fs::read_dir(parent) else { return };
     for entry in entries.flatten().filter(|entry| entry.file_name().to_string_lossy().starts_with(prefix)) {
         // `DirEntry::metadata` does not follow symlinks.
         let is_ours = entry.metadata().is_ok_and(|metadata| metadata.is_dir() && metadata.uid() == own_user);
@@ -68,9 +68,9 @@ mod tests {
 
     #[test]
     fn cleanup_removes_only_abandoned_folders() {
-        let place = tempfile::tempdir().expect("a temporary directory");
+        let parent = tempfile::tempdir().expect("a temporary directory");
         let folder = |name: &str| {
-            let folder = place.path().join(format!("{PREFIX}{name}"));
+            let folder = parent.path().join(format!("{PREFIX}{name}"));
             fs::create_dir(&folder).expect("creation succeeds");
             folder
         };
@@ -78,15 +78,15 @@ mod tests {
         fs::write(left.join(LOCK), "").expect("write succeeds");
         let lock = File::create(used.join(LOCK)).expect("creation succeeds");
         lock.lock().expect("the lock is free");
-        let other = place.path().join("other");
+        let other = parent.path().join("other");
         fs::create_dir(&other).expect("creation succeeds");
-        remove_abandoned(place.path(), PREFIX);
+        remove_abandoned(parent.path(), PREFIX);
         assert!(!left.exists() && used.exists() && young.exists() && other.exists());
     }
 
     #[test]
     fn folder_is_removed_on_drop() {
-        let folder = Folder::make(PREFIX).expect("write succeeds");
+        let folder = Folder::create(PREFIX).expect("write succeeds");
         let path = folder.path().to_owned();
         assert!(path.is_dir() && !is_abandoned(&path));
         drop(folder);

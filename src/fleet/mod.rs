@@ -15,6 +15,6 @@ mod fleet;
 pub use error::FleetError;
 pub(crate) use fleet::SLOW_NODE;
 pub use fleet::{Fleet, Plan, Progress};
-pub(crate) use health::{ANSWER_TIMEOUT, is_ready};
+pub(crate) use health::{RESPONSE_TIMEOUT, is_ready};
 pub(crate) use process::Process;
 pub(crate) use settings::Settings;

@@ -9,13 +9,13 @@ use super::FleetError;
 use crate::rng::rng;
 
 /// The range from which a random first port is chosen.
-const ANYWHERE: std::ops::Range<u16> = 10_000..30_000;
+const START_RANGE: std::ops::Range<u16> = 10_000..30_000;
 /// Number of ports to try before giving up.
 const TRIED_MAX: u16 = 10_000;
 
 /// Returns a random port at which to start the search.
-pub(super) fn anywhere() -> u16 {
-    rng().random_range(ANYWHERE)
+pub(super) fn random_start() -> u16 {
+    rng().random_range(START_RANGE)
 }
 
 /// Finds `count` free ports, starting at `first`.

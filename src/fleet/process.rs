@@ -48,7 +48,7 @@ impl Process {
     /// Starts the node with a subcommand (`serve`, or `join` and its arguments). Does nothing if it is running.
     pub(crate) fn start(&self, verb: &[&str]) -> Result<(), FleetError> {
         let mut child = self.child();
-        if child.as_mut().is_some_and(runs) {
+        if child.as_mut().is_some_and(is_running) {
             return Ok(());
         }
         let failed = |error| FleetError::Spawn { name: self.settings.name.clone(), error };
@@ -86,22 +86,22 @@ impl Process {
     fn close_stdin(&self) {
         drop(self.child().as_mut().and_then(|child| child.stdin.take()));
         let deadline = clock::monotonic() + EXIT_TIMEOUT;
-        while self.runs() && clock::monotonic() < deadline {
+        while self.is_running() && clock::monotonic() < deadline {
             std::thread::sleep(POLL_INTERVAL);
         }
     }
 
-    pub(crate) fn runs(&self) -> bool {
-        self.child().as_mut().is_some_and(runs)
+    pub(crate) fn is_running(&self) -> bool {
+        self.child().as_mut().is_some_and(is_running)
     }
 
     /// Returns the process ID while the node is running.
     pub(crate) fn id(&self) -> Option<u32> {
-        self.child().as_mut().and_then(|child| runs(child).then(|| child.id()))
+        self.child().as_mut().and_then(|child| is_running(child).then(|| child.id()))
     }
 
     /// Returns an error with the end of the log if the node exited unexpectedly.
-    pub(crate) fn has_ended(&self) -> Option<FleetError> {
+    pub(crate) fn exit_error(&self) -> Option<FleetError> {
         let status = self.child().as_mut().and_then(ended)?;
         let log = std::fs::read_to_string(self.settings.log()).unwrap_or_default();
         let lines: Vec<&str> = log.lines().collect();
@@ -126,6 +126,6 @@ fn ended(child: &mut Child) -> Option<ExitStatus> {
     child.try_wait().unwrap_or_default()
 }
 
-fn runs(child: &mut Child) -> bool {
+fn is_running(child: &mut Child) -> bool {
     matches!(child.try_wait(), Ok(None))
 }

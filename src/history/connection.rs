@@ -6,7 +6,7 @@ use super::record::{Key, Leave, Session, Transport};
 
 /// An ack or dismiss, with the time of its response.
 #[derive(Clone, Debug)]
-pub struct AckAndAnswer<'a> {
+pub struct AckRecord<'a> {
     pub t: u64,
     pub key: &'a Key,
     pub is_dismiss: bool,
@@ -37,7 +37,7 @@ pub struct Connection<'a> {
     /// When the client first reported that it was hidden.
     pub hidden: Option<u64>,
     /// Acks and dismisses by reference.
-    pub asked: BTreeMap<i64, AckAndAnswer<'a>>,
+    pub asked: BTreeMap<i64, AckRecord<'a>>,
     /// The time, code and retry flag of each error.
     pub errors: Vec<(u64, &'a str, bool)>,
     /// The receive time and ledger time of each withdraw.
@@ -62,9 +62,13 @@ impl Connection<'_> {
         self.transport == Transport::Stream && reference.is_some()
     }
 
-    pub(super) fn answer(&mut self, reference: i64, t: u64) {
-        if let Some(asked) = self.asked.get_mut(&reference) {
-            asked.answered.get_or_insert(t);
+    pub(super) fn record_response(&mut self, reference: i64, t: u64) {
+        if let Some(ack) = self.asked.get_mut(&reference) {
+            ack.answered.get_or_insert(t);
         }
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::AckRecord as AckAndAnswer;

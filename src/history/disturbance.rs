@@ -45,7 +45,7 @@ impl Spans {
 
 /// A recorded fault.
 #[derive(Clone, Copy, Debug)]
-pub struct Noted {
+pub struct RecordedFault {
     pub t: u64,
     pub kind: Fault,
 }
@@ -53,7 +53,7 @@ pub struct Noted {
 /// All faults of a history.
 #[derive(Clone, Debug, Default)]
 pub struct Faults {
-    of_node: HashMap<String, Vec<Noted>>,
+    of_node: HashMap<String, Vec<RecordedFault>>,
     disturbed: HashMap<String, Spans>,
     without_majority: Spans,
     slow: Spans,
@@ -66,16 +66,16 @@ pub struct Faults {
 impl Faults {
     /// Indexes faults given in time order. A fault that never ends lasts until `last`.
     #[must_use]
-    pub fn of(noted: &[(u64, String, Fault)], last: u64) -> Faults {
-        let mut of_node: HashMap<String, Vec<Noted>> = HashMap::new();
-        for (t, node, kind) in noted {
-            of_node.entry(node.clone()).or_default().push(Noted { t: *t, kind: *kind });
+    pub fn of(recorded: &[(u64, String, Fault)], last: u64) -> Faults {
+        let mut of_node: HashMap<String, Vec<RecordedFault>> = HashMap::new();
+        for (t, node, kind) in recorded {
+            of_node.entry(node.clone()).or_default().push(RecordedFault { t: *t, kind: *kind });
         }
         let disturbs = |kind: Fault| !kind.is_harmless();
         let disturbed = of_node.iter().map(|(node, faults)| (node.clone(), Spans::of(spans(faults, last, disturbs)))).collect();
         let is_of_majority = |kind: Fault| matches!(kind, Fault::NoMajority | Fault::Majority);
         let lost = of_node.values().flat_map(|faults| {
-            let of_all: Vec<Noted> = faults.iter().filter(|noted| is_of_majority(noted.kind)).copied().collect();
+            let of_all: Vec<RecordedFault> = faults.iter().filter(|recorded| is_of_majority(recorded.kind)).copied().collect();
             spans(&of_all, last, |_| true)
         });
         let of_links = of_node.values().flat_map(|faults| spans(faults, last, Fault::breaks_links));
@@ -87,7 +87,7 @@ impl Faults {
             of_links: Spans::of(of_links.collect()),
             shaky: Spans::of(shaky.collect()),
             disturbed,
-            has_jumps: noted.iter().any(|(_, _, kind)| *kind == Fault::ClockJump),
+            has_jumps: recorded.iter().any(|(_, _, kind)| *kind == Fault::ClockJump),
             of_node,
         }
     }
@@ -129,17 +129,17 @@ impl Faults {
     }
 
     /// Returns a node's faults from time `t` onwards, in order.
-    pub fn since(&self, node: &str, t: u64) -> impl Iterator<Item = Noted> {
+    pub fn since(&self, node: &str, t: u64) -> impl Iterator<Item = RecordedFault> {
         let faults = self.of_node.get(node).map_or(&[][..], Vec::as_slice);
-        faults[faults.partition_point(|noted| noted.t < t)..].iter().copied()
+        faults[faults.partition_point(|recorded| recorded.t < t)..].iter().copied()
     }
 }
 
 /// Returns the span of each fault that `counts` selects.
-fn spans(faults: &[Noted], last: u64, counts: impl Fn(Fault) -> bool) -> Vec<Span> {
+fn spans(faults: &[RecordedFault], last: u64, counts: impl Fn(Fault) -> bool) -> Vec<Span> {
     let mut spans = Vec::new();
     let mut began: BTreeMap<Fault, u64> = BTreeMap::new();
-    for Noted { t, kind } in faults {
+    for RecordedFault { t, kind } in faults {
         let ended = kind.ends().iter().filter_map(|earlier| began.remove(earlier));
         spans.extend(ended.map(|from| Span { from, to: *t }));
         if kind.is_momentary() && counts(*kind) {
@@ -158,10 +158,10 @@ mod tests {
 
     #[test]
     fn spans_extend_by_their_grace_period() {
-        let noted: Vec<_> = [(10, Fault::Kill), (20, Fault::Start), (40, Fault::ClockJump), (50, Fault::Delay), (60, Fault::Heal)]
+        let recorded: Vec<_> = [(10, Fault::Kill), (20, Fault::Start), (40, Fault::ClockJump), (50, Fault::Delay), (60, Fault::Heal)]
             .map(|(t, kind)| (t, "n1".to_owned(), kind))
             .to_vec();
-        let faults = Faults::of(&noted, 100);
+        let faults = Faults::of(&recorded, 100);
         let disturbs: Vec<bool> = [5, 15, 24, 30, 45, 55, 70].map(|t| faults.disturbs("n1", (t, t), 5)).to_vec();
         assert_eq!(disturbs, [false, true, true, false, false, true, false]);
         assert!(faults.slow().meets(58, 59, 0) && !faults.slow().meets(15, 16, 0) && faults.has_jumps());
@@ -169,6 +169,10 @@ mod tests {
         assert_eq!([49, 55, 65, 66].map(|t| faults.shaky().since(t, 5)), [None, Some(50), Some(50), None]);
         let broken = Faults::of(&[(10, "n1".to_owned(), Fault::DropClients)], 100);
         assert!(broken.disturbs("n1", (0, 15), 0) && !broken.disturbs("n1", (16, 100), 5));
-        assert_eq!(faults.since("n1", 45).map(|noted| noted.t).collect::<Vec<_>>(), [50, 60]);
+        assert_eq!(faults.since("n1", 45).map(|recorded| recorded.t).collect::<Vec<_>>(), [50, 60]);
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::RecordedFault as Noted;

@@ -7,7 +7,7 @@ use std::collections::HashMap;
 
 use serde_json::Value;
 
-use super::connection::{AckAndAnswer, Connection};
+use super::connection::{AckRecord, Connection};
 use super::disturbance::Faults;
 use super::order::{Moment, Order};
 use super::record::{Entry, Event, Fault, Key, Publish, Run, Scope, Session, Targets};
@@ -110,51 +110,51 @@ impl<'a> Facts<'a> {
         if run.is_none() {
             facts.oddities.push(Violation::new("history", 0, "the history has no run entry".to_owned()));
         }
-        let mut noted: Vec<(u64, String, Fault)> = Vec::new();
-        for (place, entry) in entries.iter().enumerate() {
-            facts.take(place, entry);
+        let mut faults: Vec<(u64, String, Fault)> = Vec::new();
+        for (position, entry) in entries.iter().enumerate() {
+            facts.index_entry(position, entry);
             match &entry.what {
-                Event::Fault { node, kind } => noted.push((entry.t, node.clone(), *kind)),
+                Event::Fault { node, kind } => faults.push((entry.t, node.clone(), *kind)),
                 Event::Outcome { .. } => facts.has_end = true,
                 _ => {}
             }
         }
-        facts.faults = Faults::of(&noted, last);
+        facts.faults = Faults::of(&faults, last);
         facts
     }
 
-    fn take(&mut self, place: usize, entry: &'a Entry) {
+    fn index_entry(&mut self, position: usize, entry: &'a Entry) {
         let Entry { t, what, .. } = entry;
         if let Some(key) = what.key() {
             let key = self.key(key);
-            self.keys[key].seen.push(place);
+            self.keys[key].seen.push(position);
         }
         match what {
-            Event::Hello { .. } => self.begin(place, entry),
-            Event::Publish(publish) => self.publish(place, publish),
+            Event::Hello { .. } => self.begin(position, entry),
+            Event::Publish(publish) => self.publish(position, publish),
             Event::Campaign { id, payload } => {
-                let moment = self.moment(place);
+                let moment = self.moment(position);
                 self.campaigns.entry(id).or_default().push((payload, moment));
             }
             Event::TakeBack { call, user, id } => {
                 let name = self.name(user, id);
-                self.call(Call { call: *call, place, name, publish: None, answered: None, refused: None, is_unknown: false });
+                self.call(Call { call: *call, place: position, name, publish: None, answered: None, refused: None, is_unknown: false });
             }
             _ => {
                 if let Some(call) = call_of(what) {
-                    self.on_call(place, call, entry);
+                    self.on_call(position, call, entry);
                 }
                 if let Some(session) = session_of(what) {
                     match self.index.sessions.get(&session) {
-                        Some(index) => on_connection(&mut self.connections[*index], place, entry),
-                        None => self.odd(*t, format!("session {session} has no hello before its {} entry", what.kind())),
+                        Some(index) => on_connection(&mut self.connections[*index], position, entry),
+                        None => self.report_malformed(*t, format!("session {session} has no hello before its {} entry", what.kind())),
                     }
                 }
             }
         }
     }
 
-    fn odd(&mut self, t: u64, text: String) {
+    fn report_malformed(&mut self, t: u64, text: String) {
         self.oddities.push(Violation::new("history", t, text));
     }
 
@@ -170,14 +170,14 @@ impl<'a> Facts<'a> {
         if let Some(known) = self.index.keys.get(key) {
             return *known;
         }
-        let (name, place) = (self.name(&key.user, &key.id), self.keys.len());
-        self.names[name].keys.push(place);
+        let (name, position) = (self.name(&key.user, &key.id), self.keys.len());
+        self.names[name].keys.push(position);
         self.keys.push(Delivery { key, name, seen: Vec::new() });
-        self.index.keys.insert(key, place);
-        place
+        self.index.keys.insert(key, position);
+        position
     }
 
-    fn publish(&mut self, place: usize, publish: &'a Publish) {
+    fn publish(&mut self, position: usize, publish: &'a Publish) {
         let name = self.name(&publish.user, &publish.id);
         let known = &mut self.names[name];
         // If any publish targets all devices or is device-scoped, several devices may hold the engagement, even if
@@ -185,31 +185,31 @@ impl<'a> Facts<'a> {
         known.scope = if publish.scope == Scope::Device { Scope::Device } else { known.scope };
         known.targets = if publish.targets == Targets::All { Targets::All } else { known.targets };
         let call = publish.call;
-        self.call(Call { call, place, name, publish: Some(publish), answered: None, refused: None, is_unknown: false });
+        self.call(Call { call, place: position, name, publish: Some(publish), answered: None, refused: None, is_unknown: false });
     }
 
     fn call(&mut self, call: Call<'a>) {
         let t = self.entries[call.place].t;
         self.names[call.name].calls.push(self.calls.len());
         if self.index.calls.insert(call.call, self.calls.len()).is_some() {
-            self.odd(t, format!("call {} starts twice", call.call));
+            self.report_malformed(t, format!("call {} starts twice", call.call));
         }
         self.calls.push(call);
     }
 
-    fn on_call(&mut self, place: usize, call: u64, Entry { t, what, .. }: &'a Entry) {
+    fn on_call(&mut self, position: usize, call: u64, Entry { t, what, .. }: &'a Entry) {
         let Some(known) = self.index.calls.get(&call) else {
-            return self.odd(*t, format!("call {call} has not started before its {} entry", what.kind()));
+            return self.report_malformed(*t, format!("call {call} has not started before its {} entry", what.kind()));
         };
         let known = &mut self.calls[*known];
         match what {
             Event::Unanswered { .. } | Event::GaveUp { .. } => known.is_unknown = true,
-            Event::Refused { code, .. } => (known.answered, known.refused) = (Some(place), Some(code.as_str())),
-            _ => known.answered = Some(place),
+            Event::Refused { code, .. } => (known.answered, known.refused) = (Some(position), Some(code.as_str())),
+            _ => known.answered = Some(position),
         }
     }
 
-    fn begin(&mut self, place: usize, Entry { t, what, .. }: &'a Entry) {
+    fn begin(&mut self, position: usize, Entry { t, what, .. }: &'a Entry) {
         let Event::Hello { session, user, device, node, open, visible, max_in_flight, transport } = what else { return };
         let sessions = self.devices.entry((user, device)).or_default();
         let connection = Connection {
@@ -218,7 +218,7 @@ impl<'a> Facts<'a> {
             device,
             node,
             hello: *t,
-            place,
+            place: position,
             index: sessions.len(),
             open,
             max_in_flight: *max_in_flight,
@@ -231,19 +231,19 @@ impl<'a> Facts<'a> {
             errors: Vec::new(),
             withdraws: HashMap::new(),
             dismisses: HashMap::new(),
-            seen: vec![place],
+            seen: vec![position],
         };
         sessions.push(self.connections.len());
         if self.index.sessions.insert(*session, self.connections.len()).is_some() {
-            self.odd(*t, format!("session {session} has two hello entries"));
+            self.report_malformed(*t, format!("session {session} has two hello entries"));
         }
         self.connections.push(connection);
     }
 
-    /// Returns the moment of the entry at index `place`.
+    /// Returns the moment of the entry at index `position`.
     #[must_use]
-    pub fn moment(&self, place: usize) -> Moment {
-        self.order.moment(self.entries, place)
+    pub fn moment(&self, position: usize) -> Moment {
+        self.order.moment(self.entries, position)
     }
 
     /// Returns a session's connection, or `None` if it has no hello.
@@ -282,8 +282,8 @@ impl<'a> Facts<'a> {
     }
 }
 
-fn on_connection<'a>(connection: &mut Connection<'a>, place: usize, Entry { t, what, .. }: &'a Entry) {
-    connection.seen.push(place);
+fn on_connection<'a>(connection: &mut Connection<'a>, position: usize, Entry { t, what, .. }: &'a Entry) {
+    connection.seen.push(position);
     match what {
         Event::Welcome { .. } => connection.welcome = Some(*t),
         Event::Withdraw { key, at, .. } => connection.withdraws.entry(key).or_default().push((*t, *at)),
@@ -292,19 +292,19 @@ fn on_connection<'a>(connection: &mut Connection<'a>, place: usize, Entry { t, w
                 connection.dismisses.entry(key).or_default().push(*t);
             }
             if let Some(reference) = reference {
-                connection.asked.insert(*reference, AckAndAnswer { t: *t, key, is_dismiss: step.is_none(), answered: None });
+                connection.asked.insert(*reference, AckRecord { t: *t, key, is_dismiss: step.is_none(), answered: None });
             }
         }
         Event::Confirm { key, reference: Some(reference), .. } => {
-            connection.answer(*reference, *t);
+            connection.record_response(*reference, *t);
             // The confirm of a dismiss also snoozes an offer that was in flight when the client sent the dismiss.
-            if connection.asked.get(reference).is_some_and(|asked| asked.is_dismiss) {
+            if connection.asked.get(reference).is_some_and(|ack| ack.is_dismiss) {
                 connection.dismisses.entry(key).or_default().push(*t);
             }
         }
         Event::Error { code, retry, reference, .. } => {
             connection.errors.push((*t, code, *retry));
-            reference.iter().for_each(|reference| connection.answer(*reference, *t));
+            reference.iter().for_each(|reference| connection.record_response(*reference, *t));
         }
         Event::Visible { visible: false, .. } => {
             connection.hidden.get_or_insert(*t);

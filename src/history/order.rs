@@ -36,10 +36,10 @@ impl Order {
         self.slack_us.is_some()
     }
 
-    /// Returns the moment of the entry at index `place`. Moments never decrease with the index.
+    /// Returns the moment of the entry at index `position`. Moments never decrease with the index.
     #[must_use]
-    pub fn moment(self, entries: &[Entry], place: usize) -> Moment {
-        if self.is_loose() { entries[place].t } else { place as Moment }
+    pub fn moment(self, entries: &[Entry], position: usize) -> Moment {
+        if self.is_loose() { entries[position].t } else { position as Moment }
     }
 
     /// Returns whether `first` definitely happened before `second`.

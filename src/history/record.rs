@@ -422,6 +422,6 @@ pub fn is_settled(state: &str) -> bool {
     matches!(state, "completed" | "dismissed" | "expired" | "withdrawn" | "dropped")
 }
 
-// Type names of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::Event as What;

@@ -85,10 +85,10 @@ impl Recorder {
         std::mem::take(&mut *self.entries_now())
     }
 
-    /// Visits the entries from index `place` onwards and returns the index to continue from.
-    pub fn since(&self, place: usize, mut look: impl FnMut(&Entry)) -> usize {
+    /// Visits the entries from index `position` onwards and returns the index to continue from.
+    pub fn since(&self, position: usize, mut visit: impl FnMut(&Entry)) -> usize {
         let entries = self.entries_now();
-        entries.iter().skip(place).for_each(&mut look);
+        entries.iter().skip(position).for_each(&mut visit);
         entries.len()
     }
 

@@ -51,9 +51,9 @@ impl fmt::Display for Violation {
 #[must_use]
 pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> {
     let Some(key) = &violation.key else {
-        let is_meant =
+        let is_relevant =
             |entry: &&Entry| is_fault(&entry.what) || (violation.session.is_some() && session_of(&entry.what) == violation.session);
-        return entries.iter().filter(is_meant).collect();
+        return entries.iter().filter(is_relevant).collect();
     };
     let names = |user: &str, id: &str| user == key.user && id == key.id;
     let is_of_key = |what: &Event| what.key().is_some_and(|other| names(&other.user, &other.id));
@@ -67,7 +67,7 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
             _ => None,
         })
         .collect();
-    let is_of_line = |what: &Event| match what {
+    let is_of_connection = |what: &Event| match what {
         Event::Hello { session, .. }
         | Event::Welcome { session, .. }
         | Event::Visible { session, .. }
@@ -86,15 +86,15 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
         Event::Track { campaign, user, .. } | Event::Tracked { campaign, user, .. } => names(user, campaign),
         _ => false,
     };
-    let is_meant = |entry: &&Entry| {
+    let is_relevant = |entry: &&Entry| {
         let what = &entry.what;
         is_fault(what)
             || is_of_campaign_or_user(what)
             || is_of_key(what)
             || call_of(what).is_some_and(|call| calls.contains(&call))
-            || is_of_line(what)
+            || is_of_connection(what)
     };
-    entries.iter().filter(is_meant).collect()
+    entries.iter().filter(is_relevant).collect()
 }
 
 fn is_fault(what: &Event) -> bool {

@@ -64,7 +64,7 @@ impl Erasures {
 
     /// Durably records that a rewrite is needed. Call this before a snapshot covers the erasure, because a restart then
     /// no longer replays it. Blocks.
-    pub fn note(&self) -> io::Result<()> {
+    pub fn record(&self) -> io::Result<()> {
         let Some(marker) = &self.marker else { return Ok(()) };
         let _marking = self.marking.lock().expect("lock poisoned");
         if self.pending().is_none() {

@@ -51,7 +51,7 @@ pub enum ShardError {
     OtherVersion { path: PathBuf, found: u32 },
     /// A log record failed verification.
     #[error("the log in {path} is damaged at {place}: {reason}; hint: {hint}", hint = DAMAGED_HINT)]
-    LogDamaged { path: PathBuf, place: LogPlace, reason: String },
+    LogDamaged { path: PathBuf, place: LogLocation, reason: String },
     /// The log's database found damage.
     #[error("the log in {path} is unusable: {reason}; hint: {hint}", hint = DAMAGED_HINT)]
     Log { path: PathBuf, reason: String },
@@ -59,7 +59,7 @@ pub enum ShardError {
     #[error("cannot read or write the log in {path}: {source}{hint}", hint = hint_of(source))]
     LogIo { path: PathBuf, source: io::Error },
     /// The log's database rejects all writes after one has failed. Synced data is intact.
-    #[error("the log in {path} rejects writes because an earlier write failed; hint: fix the cause logged above, then restart this node: {kept}", kept = KEPT)]
+    #[error("the log in {path} rejects writes because an earlier write failed; hint: fix the cause logged above, then restart this node: {no_data_lost}", no_data_lost = NO_DATA_LOST)]
     LogHalted { path: PathBuf },
     /// A snapshot failed verification.
     #[error("the snapshot {path} of {name} is damaged: {reason}; hint: {hint}", name = named(*shard), hint = DAMAGED_HINT)]
@@ -91,12 +91,12 @@ const DAMAGED_HINT: &str = "run `engage status` on another node and check that e
 /// For an unreadable disk, which has no data to set aside.
 const LOST_HINT: &str = "run `engage status` on another node and check that every shard has a leader; then run `engage join <a \
                          member>` with a data_dir on another disk to rejoin as a new node";
-const KEPT: &str = "no accepted or confirmed data is lost";
+const NO_DATA_LOST: &str = "no accepted or confirmed data is lost";
 
 /// Returns the hint for an I/O error, including the leading separator.
 fn hint_of(error: &io::Error) -> String {
     match remedy(error) {
-        Some(first) => format!("; hint: {first}, then restart this node: {KEPT}"),
+        Some(first) => format!("; hint: {first}, then restart this node: {NO_DATA_LOST}"),
         None => {
             format!("; hint: check the system log, repair the disk, then restart this node; if the disk is lost, {LOST_HINT}")
         }
@@ -154,18 +154,18 @@ fn io_of(error: &fjall::Error) -> Option<io::Error> {
 
 /// The location of damage in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LogPlace {
+pub enum LogLocation {
     /// An entry of a shard.
     Entry { shard: ShardId, index: u64 },
     /// A shard's vote, or one of its marks.
     Mark { shard: ShardId, mark: &'static str },
 }
 
-impl std::fmt::Display for LogPlace {
+impl std::fmt::Display for LogLocation {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            LogPlace::Entry { shard, index } => write!(f, "entry {index} of {}", named(*shard)),
-            LogPlace::Mark { shard, mark } => write!(f, "the {mark} of {}", named(*shard)),
+            LogLocation::Entry { shard, index } => write!(f, "entry {index} of {}", named(*shard)),
+            LogLocation::Mark { shard, mark } => write!(f, "the {mark} of {}", named(*shard)),
         }
     }
 }
@@ -182,12 +182,12 @@ mod tests {
 
     #[test]
     fn recoverable_errors_do_not_suggest_discarding_data() {
-        let refused = |number| ShardError::of_log(Path::new("log"), &fjall::Error::Io(io::Error::from_raw_os_error(number))).to_string();
+        let error_for = |number| ShardError::of_log(Path::new("log"), &fjall::Error::Io(io::Error::from_raw_os_error(number))).to_string();
         for (errno, first) in
             [(28, "free up space"), (122, "free up space"), (13, "give this process"), (30, "give this process"), (24, "raise the open")]
         {
-            let error = refused(errno);
-            assert!(error.contains(&format!("hint: {first}")) && error.contains("restart this node") && error.contains(KEPT), "{error}");
+            let error = error_for(errno);
+            assert!(error.contains(&format!("hint: {first}")) && error.contains("restart this node") && error.contains(NO_DATA_LOST), "{error}");
             assert!(!error.contains("--set-aside") && !error.contains("backup"), "{error}");
         }
         let full = ShardError::Io { what: "writing", path: "node.json".into(), source: io::Error::from_raw_os_error(28) }.to_string();
@@ -211,3 +211,7 @@ mod tests {
         }
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::LogLocation as LogPlace;

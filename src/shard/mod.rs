@@ -60,7 +60,7 @@ pub use replication::wipe::Leave;
 pub use shards::{ShardPorts, Shards};
 pub use state::replicated::{Replicated, SavedStateError};
 
-// Module paths of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::backup::{file as backup_file, restore};
 #[doc(hidden)]

@@ -288,7 +288,7 @@ async fn open(config: ShardsConfig, home: &Home, ports: ShardPorts, identity: &I
         outcomes_changed: Arc::new(outcomes_sender),
         ownership_changed: Arc::new(ownership_sender),
         snapshot_turns: Arc::new(Semaphore::new(1)),
-        refused: Arc::default(),
+        version_mismatch_log: Arc::default(),
         erasures: Arc::new(Erasures::open(config.data_dir.as_deref())),
         config,
     });
@@ -366,11 +366,11 @@ fn assemble(opened: OpenedGroups, home: Home, identity: Identity, runtime: Handl
 /// Records that bootstrap is complete once all groups are on disk, retrying until the write succeeds. From then on, a
 /// missing log counts as data loss.
 async fn record_bootstrap(shards: std::sync::Weak<Shards>) {
-    const LOOK: Duration = Duration::from_millis(100);
+    const POLL_INTERVAL: Duration = Duration::from_millis(100);
     let (mut was_led, mut has_failed) = (false, false);
     while let Some(shards) = shards.upgrade() {
         // Leading once is enough. Leadership may have moved by the time the write succeeds.
-        was_led = was_led || shards.wait_until_led(LOOK).await.is_ok();
+        was_led = was_led || shards.wait_until_led(POLL_INTERVAL).await.is_ok();
         if was_led {
             match blocking::run(move || shards.home.founded()).await {
                 Ok(Err(error)) if !has_failed => {
@@ -385,10 +385,10 @@ async fn record_bootstrap(shards: std::sync::Weak<Shards>) {
         } else {
             drop(shards);
         }
-        tokio::time::sleep(LOOK).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
-// Type names of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::ShardPorts as Seams;

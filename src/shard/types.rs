@@ -179,11 +179,11 @@ pub fn command_bytes(command: &Command) -> u64 {
 }
 
 fn campaign_bytes(spec: &CampaignSpec) -> usize {
-    let words = match &spec.audience {
+    let tag_bytes = match &spec.audience {
         Audience::Tags(tags) => tags.iter().flat_map(|(key, values)| values.iter().chain([key])).map(String::len).sum(),
         Audience::Everyone | Audience::Listed | Audience::Match(_) => 0,
     };
-    256 + spec.engagement.payload.0.len() + words + spec.targeting_bytes()
+    256 + spec.engagement.payload.0.len() + tag_bytes + spec.targeting_bytes()
 }
 
 fn ack_bytes(ack: &crate::ledger::model::command::Ack) -> usize {

@@ -27,7 +27,7 @@ pub(in crate::bench) async fn run(options: &Options, show: Show<'_>) -> Result<R
     let unconnected = Options { user_count: 0, ..options.clone() };
     let nodes = TargetNodes::prepare(&unconnected, &|progress| show(Stage::Nodes(progress))).await?;
     put_triggered_campaign(&nodes, options.payload_bytes).await?;
-    let apis = (0..nodes.addresses.len()).map(|place| nodes.api(place)).collect::<Result<Vec<Api>, BenchError>>()?;
+    let apis = (0..nodes.addresses.len()).map(|node_index| nodes.api(node_index)).collect::<Result<Vec<Api>, BenchError>>()?;
     let batches = prepare(options);
     show(Stage::Say("warming up".to_owned()));
     send_for(options.warm_up, &apis, &batches).await?;

@@ -131,7 +131,7 @@ impl User {
     async fn connect(&self, opening: &Semaphore) -> io::Result<Socket> {
         let _permit = opening.acquire().await.map_err(io::Error::other)?;
         let attempt = async {
-            let mut socket = Socket::open(self.context.place_of(self.number), self.context.rank_of(self.number)).await?;
+            let mut socket = Socket::open(self.context.address_of(self.number), self.context.rank_of(self.number)).await?;
             socket.send(&body::hello(&self.context.token(&user_name(self.number)), &[], &[])).await?;
             receive(&mut socket, "caught_up").await?;
             Ok::<Socket, io::Error>(socket)
@@ -183,7 +183,7 @@ impl User {
         let window = receive(socket, "offer").await?;
         if self.number >= self.plan.warm_up_count {
             let gets_event = self.gets_event();
-            self.context.note(started, |tally| if gets_event { &mut tally.triggered } else { &mut tally.offered });
+            self.context.record_latency(started, |tally| if gets_event { &mut tally.triggered } else { &mut tally.offered });
         }
         socket.send(&body::ack(if self.gets_event() { TRIGGERED_ID } else { PUBLISHED_ID }, &window)).await?;
         receive(socket, "confirm").await.map(drop)

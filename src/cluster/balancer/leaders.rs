@@ -28,7 +28,7 @@ pub(crate) fn choose(
         }
     }
     // Terminates because each round brings the loads of two nodes closer together, or else those of two zones.
-    while choice.even_once(zones) {}
+    while choice.balance_once(zones) {}
     choice.leaders
 }
 
@@ -41,8 +41,8 @@ struct Choice {
 
 impl Choice {
     fn new(may_lead: &BTreeSet<NodeId>, voters: &BTreeMap<ShardId, Vec<NodeId>>) -> Choice {
-        let able = |voters: &Vec<NodeId>| voters.iter().copied().filter(|node| may_lead.contains(node)).collect::<Vec<_>>();
-        let candidates = voters.iter().map(|(shard, voters)| (*shard, able(voters))).filter(|(_, able)| !able.is_empty()).collect();
+        let eligible = |voters: &Vec<NodeId>| voters.iter().copied().filter(|node| may_lead.contains(node)).collect::<Vec<_>>();
+        let candidates = voters.iter().map(|(shard, voters)| (*shard, eligible(voters))).filter(|(_, eligible)| !eligible.is_empty()).collect();
         Choice { candidates, leaders: BTreeMap::new(), loads: may_lead.iter().map(|node| (*node, 0)).collect() }
     }
 
@@ -55,11 +55,11 @@ impl Choice {
 
     /// Shifts one leadership to a less loaded node, along the shortest chain of transfers. Returns `false` if the loads
     /// are already as even as possible.
-    fn even_once(&mut self, zones: &Zones) -> bool {
+    fn balance_once(&mut self, zones: &Zones) -> bool {
         let mut nodes: Vec<NodeId> = self.loads.keys().copied().collect();
         nodes.sort_by_key(|node| (std::cmp::Reverse(self.loads[node]), *node));
         for from in nodes {
-            if let Some(path) = self.path_down(from, zones) {
+            if let Some(path) = self.find_transfer_chain(from, zones) {
                 for (shard, to) in path {
                     self.set(shard, to);
                 }
@@ -71,7 +71,7 @@ impl Choice {
 
     /// Finds the shortest chain of transfers from `from` to a node that leads at least two fewer shards, or that
     /// leads one fewer in a zone that leads at least two fewer.
-    fn path_down(&self, from: NodeId, zones: &Zones) -> Option<Vec<(ShardId, NodeId)>> {
+    fn find_transfer_chain(&self, from: NodeId, zones: &Zones) -> Option<Vec<(ShardId, NodeId)>> {
         let zone_load = |node: NodeId| -> usize {
             self.loads.iter().filter(|(other, _)| zones.are_together(node, **other)).map(|(_, load)| load).sum()
         };
@@ -80,16 +80,16 @@ impl Choice {
             1 => zone_load(node) + 2 <= zone_load(from),
             _ => true,
         };
-        let mut came_by: BTreeMap<NodeId, (NodeId, ShardId)> = BTreeMap::new();
+        let mut predecessors: BTreeMap<NodeId, (NodeId, ShardId)> = BTreeMap::new();
         let mut waiting = VecDeque::from([from]);
         while let Some(node) = waiting.pop_front() {
             if is_lighter(node) {
-                return Some(walk_back(&came_by, node, from));
+                return Some(trace_path(&predecessors, node, from));
             }
             for (shard, _) in self.leaders.iter().filter(|(_, leader)| **leader == node) {
                 for next in &self.candidates[shard] {
-                    if *next != from && !came_by.contains_key(next) && *next != node {
-                        came_by.insert(*next, (node, *shard));
+                    if *next != from && !predecessors.contains_key(next) && *next != node {
+                        predecessors.insert(*next, (node, *shard));
                         waiting.push_back(*next);
                     }
                 }
@@ -99,11 +99,11 @@ impl Choice {
     }
 }
 
-fn walk_back(came_by: &BTreeMap<NodeId, (NodeId, ShardId)>, to: NodeId, from: NodeId) -> Vec<(ShardId, NodeId)> {
+fn trace_path(predecessors: &BTreeMap<NodeId, (NodeId, ShardId)>, to: NodeId, from: NodeId) -> Vec<(ShardId, NodeId)> {
     let mut path = Vec::new();
     let mut node = to;
     while node != from {
-        let (before, shard) = came_by[&node];
+        let (before, shard) = predecessors[&node];
         path.push((shard, node));
         node = before;
     }

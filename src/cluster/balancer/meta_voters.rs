@@ -64,7 +64,7 @@ fn rank(nodes: &Nodes, current: &[NodeId]) -> Vec<NodeId> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::meta::Placed;
+    use crate::cluster::meta::ShardPlacement;
     use crate::ledger::model::ids::ShardId;
 
     fn ids<T: FromIterator<NodeId>>(digits: &str) -> T {
@@ -82,7 +82,7 @@ mod tests {
             ("returned", "", "", "123", "123", "12345"),
         ] {
             let nodes = Nodes { ready: ids("12345"), unreachable: ids(unreachable), failed: ids(failed), ..Nodes::default() };
-            let placement = Placement::from([(ShardId(0), Placed { voters: ids(holders), leader: None })]);
+            let placement = Placement::from([(ShardId(0), ShardPlacement { voters: ids(holders), leader: None })]);
             let current: Vec<NodeId> = ids(current);
             assert_eq!(meta_voters(&without_replaced(&nodes, &placement, &current), &current), ids::<Vec<_>>(expected), "{case}");
         }

@@ -21,10 +21,10 @@ use tracing::{debug, info, warn};
 use self::absences::Absences;
 use self::ops::{Group, GroupMembers, Leaders, OpError};
 use self::placement::{Nodes, Size};
-use self::step::{GroupTarget, Live, Next, is_copying, next_step};
+use self::step::{GroupTarget, LiveNodes, NextAction, is_copying, next_step};
 use self::zones::Zones;
 use super::directory::Directory;
-use super::meta::command::{Command, MetaRefusal, Reply};
+use super::meta::command::{Command, MetaRejection, Reply};
 use super::meta::group::{MetaLog, propose};
 use super::meta::{Member, MemberStatus, MetaState};
 use crate::clock;
@@ -34,7 +34,7 @@ use crate::ports::owners::Owners;
 use crate::ports::peers::NodeId;
 
 /// Maximum number of groups changed concurrently.
-const GROUPS_AT_ONCE: usize = 4;
+const CONCURRENT_GROUPS_MAX: usize = 4;
 /// Maximum number of shards that are copied to new replicas concurrently. A copy can outlast many passes.
 const COPIES_MAX: usize = 4;
 /// Maximum duration of one pass over a group, so that other groups get a turn.
@@ -63,7 +63,7 @@ pub struct Balancer {
     /// When each group's cooldown ends.
     cooldowns: BTreeMap<Group, Instant>,
     /// When each group's leader may next be transferred.
-    leader_stays: BTreeMap<Group, Instant>,
+    leader_fixed_until: BTreeMap<Group, Instant>,
     /// The group started last, for round-robin order.
     last: Option<Group>,
     /// Steps performed since the cluster was last logged as balanced.
@@ -74,14 +74,14 @@ pub struct Balancer {
 #[derive(Clone, Copy)]
 struct PassLimits {
     /// The leader is not transferred before this time.
-    leader_stays: Option<Instant>,
+    leader_fixed_until: Option<Instant>,
     may_copy: bool,
 }
 
 impl PassLimits {
-    fn restrict(self, live: &Live) -> Live {
-        let is_leader_fixed = self.leader_stays.is_some_and(|until| clock::monotonic() < until);
-        Live { defers_copies: !self.may_copy, ..if is_leader_fixed { live.without_moves() } else { live.clone() } }
+    fn restrict(self, live: &LiveNodes) -> LiveNodes {
+        let is_leader_fixed = self.leader_fixed_until.is_some_and(|until| clock::monotonic() < until);
+        LiveNodes { defers_copies: !self.may_copy, ..if is_leader_fixed { live.without_moves() } else { live.clone() } }
     }
 }
 
@@ -112,7 +112,7 @@ impl Balancer {
             absences: Absences::default(),
             reported_failed: BTreeSet::new(),
             cooldowns: BTreeMap::new(),
-            leader_stays: BTreeMap::new(),
+            leader_fixed_until: BTreeMap::new(),
             last: None,
             step_count: 0,
         }
@@ -141,7 +141,7 @@ impl Balancer {
             let has_work = context.leads() && self.round().await;
             let tick = if has_work { BUSY_TICK } else { IDLE_TICK };
             tokio::select! {
-                Some(ended) = self.working.join_next() => self.note_end(ended.ok()),
+                Some(ended) = self.working.join_next() => self.record_pass_result(ended.ok()),
                 Ok(()) = state.changed() => {}
                 Ok(()) = owners.changed() => {}
                 Ok(()) = leading.changed() => {}
@@ -176,7 +176,7 @@ impl Balancer {
         Nodes { unreachable, failed, on_probation: self.absences.on_probation().collect(), ..Nodes::of(state) }
     }
 
-    fn note_end(&mut self, ended: Option<PassResult>) {
+    fn record_pass_result(&mut self, ended: Option<PassResult>) {
         match ended {
             Some(PassResult { group, moved_leader, step_count }) => {
                 let now = clock::monotonic();
@@ -184,7 +184,7 @@ impl Balancer {
                 self.busy.remove(&group);
                 self.cooldowns.insert(group, now + COOLDOWN);
                 if moved_leader {
-                    self.leader_stays.insert(group, now + LEADER_COOLDOWN);
+                    self.leader_fixed_until.insert(group, now + LEADER_COOLDOWN);
                 }
             }
             // A pass that panicked does not identify its group.
@@ -212,12 +212,12 @@ impl Balancer {
         let first = to_do.iter().position(|group| Some(*group) > self.last).unwrap_or(0);
         for group in to_do.iter().cycle().skip(first).take(to_do.len()).copied() {
             let is_cooled_down = self.cooldowns.get(&group).is_none_or(|until| *until <= now);
-            if self.busy.len() >= GROUPS_AT_ONCE || !is_cooled_down || self.busy.contains_key(&group) {
+            if self.busy.len() >= CONCURRENT_GROUPS_MAX || !is_cooled_down || self.busy.contains_key(&group) {
                 continue;
             }
             // The metadata is small, and a new node cannot serve without it.
             let may_copy = group == Group::Meta || copying.contains(&group) || copying.len() < COPIES_MAX;
-            let limits = PassLimits { leader_stays: self.leader_stays.get(&group).copied(), may_copy };
+            let limits = PassLimits { leader_fixed_until: self.leader_fixed_until.get(&group).copied(), may_copy };
             if self.context.has_work(group, &state, meta.as_ref(), &limits.restrict(&live)) {
                 copying.extend((may_copy && group != Group::Meta).then_some(group));
                 self.busy.insert(group, limits);
@@ -260,7 +260,7 @@ impl PassContext {
         match self.propose(command).await {
             Some(Reply::Done) => info!(nodes_revision = state.nodes_revision, "replica placement updated"),
             // The next round retries.
-            Some(Reply::Refused(MetaRefusal::Stale)) | None => {}
+            Some(Reply::Refused(MetaRejection::Stale)) | None => {}
             Some(reply) => warn!(?reply, "replica placement rejected"),
         }
         true
@@ -270,7 +270,7 @@ impl PassContext {
     async fn finish_removals(&self, state: &MetaState, meta: Option<&GroupMembers>) -> bool {
         let leaving: Vec<(NodeId, &Member)> = state.members().filter(|(_, member)| member.standing == MemberStatus::Leaving).collect();
         for (node, member) in &leaving {
-            if !state.is_placed(*node) && self.is_nowhere(*node, meta) {
+            if !state.is_placed(*node) && self.is_in_no_group(*node, meta) {
                 info!(node = node.0, name = member.name, "removing node that no longer holds replicas");
                 let _ = self.propose(Command::Gone { node: *node }).await;
             }
@@ -279,7 +279,7 @@ impl PassContext {
     }
 
     /// Whether every group has confirmed that `node` is not one of its members.
-    fn is_nowhere(&self, node: NodeId, meta: Option<&GroupMembers>) -> bool {
+    fn is_in_no_group(&self, node: NodeId, meta: Option<&GroupMembers>) -> bool {
         let is_out = |members: &GroupMembers| !members.voters.contains(&node) && !members.learners.contains(&node) && !members.is_changing;
         let shards = (0..self.directory.shard_count()).map(ShardId);
         meta.is_some_and(is_out)
@@ -291,17 +291,17 @@ impl PassContext {
         [Group::Meta].into_iter().chain(shards)
     }
 
-    fn live(&self, state: &MetaState) -> Live {
-        let is_ready = |(node, member): &(NodeId, &Member)| member.standing == MemberStatus::Ready && !self.is_going_away(*node);
+    fn live(&self, state: &MetaState) -> LiveNodes {
+        let is_ready = |(node, member): &(NodeId, &Member)| member.standing == MemberStatus::Ready && !self.is_shutting_down(*node);
         let may_lead =
             state.members().filter(is_ready).map(|(node, _)| node).filter(|node| !self.directory.should_not_lead(*node)).collect();
         let names = state.members().map(|(node, member)| (node, member.name.clone())).collect();
         let staying = state.members().filter(|(_, member)| member.standing != MemberStatus::Leaving).map(|(node, _)| node).collect();
-        Live { reachable: self.directory.reachable(), may_lead, staying, zones: Zones::of(state), names, defers_copies: false }
+        LiveNodes { reachable: self.directory.reachable(), may_lead, staying, zones: Zones::of(state), names, defers_copies: false }
     }
 
     /// Whether a node is shutting down. It hands over its leaderships and must not get them back, whatever its status.
-    fn is_going_away(&self, node: NodeId) -> bool {
+    fn is_shutting_down(&self, node: NodeId) -> bool {
         if node == self.directory.node() {
             return self.directory.is_stopping();
         }
@@ -309,17 +309,17 @@ impl PassContext {
     }
 
     /// Whether a group differs from its target, according to its leader's last report.
-    fn has_work(&self, group: Group, state: &MetaState, meta: Option<&GroupMembers>, live: &Live) -> bool {
+    fn has_work(&self, group: Group, state: &MetaState, meta: Option<&GroupMembers>, live: &LiveNodes) -> bool {
         let Some(desired) = desired(group, state) else { return false };
         let known = match group {
             Group::Meta => meta.map(|members| (self.directory.node(), members.clone())),
             Group::Shard(shard) => self.directory.members_of(shard),
         };
-        known.is_some_and(|(leader, members)| next_step(&desired, leader, &members, live) != Next::Done)
+        known.is_some_and(|(leader, members)| next_step(&desired, leader, &members, live) != NextAction::Done)
     }
 
     /// Whether a shard is being copied, according to its leader's last report.
-    fn is_copying(&self, group: Group, state: &MetaState, live: &Live) -> bool {
+    fn is_copying(&self, group: Group, state: &MetaState, live: &LiveNodes) -> bool {
         let Group::Shard(shard) = group else { return false };
         let known = desired(group, state).zip(self.directory.members_of(shard));
         known.is_some_and(|(desired, (_, members))| is_copying(&desired, &members, live))
@@ -331,7 +331,7 @@ impl PassContext {
         let end = clock::monotonic() + PASS_MAX;
         while clock::monotonic() < end && self.leads() {
             match self.step(&mut pass, limits).await {
-                Ok(Pace::GoOn) => {}
+                Ok(Pace::Continue) => {}
                 Ok(Pace::Wait) => tokio::time::sleep(CATCH_UP_TICK).await,
                 Ok(Pace::Stop) => break,
                 Err(error) => {
@@ -354,12 +354,12 @@ impl PassContext {
         let members = self.leaders.members(leader, group).await?;
         let live = limits.restrict(&self.live(&state));
         let step = match next_step(&desired, leader, &members, &live) {
-            Next::Done => return Ok(Pace::Stop),
-            Next::Wait => return Ok(Pace::Wait),
-            Next::Do(step) => step,
+            NextAction::Done => return Ok(Pace::Stop),
+            NextAction::Wait => return Ok(Pace::Wait),
+            NextAction::Do(step) => step,
         };
         debug!(%group, leader = leader.0, ?step, "balancing");
-        let pace = if step.moves_leader() { Pace::Stop } else { Pace::GoOn };
+        let pace = if step.moves_leader() { Pace::Stop } else { Pace::Continue };
         pass.moved_leader |= step.moves_leader();
         self.leaders.perform(leader, group, step).await?;
         pass.step_count += 1;
@@ -369,7 +369,7 @@ impl PassContext {
 
 /// The next action of a pass.
 enum Pace {
-    GoOn,
+    Continue,
     Wait,
     Stop,
 }

@@ -98,7 +98,7 @@ pub trait ShardOps: Send + Sync {
 
 /// A request to a group's leader.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct LeaderQuestion {
+pub(crate) struct LeaderRequest {
     pub(crate) group: Group,
     /// `None` only queries the membership.
     pub(crate) step: Option<Step>,
@@ -121,7 +121,7 @@ impl Leaders {
         if leader == self.me {
             return self.ops.members(group).await;
         }
-        self.ask(leader, LeaderQuestion { group, step: None }).await
+        self.send_request(leader, LeaderRequest { group, step: None }).await
     }
 
     /// Asks `leader` to perform a step.
@@ -132,17 +132,17 @@ impl Leaders {
         if leader == self.me {
             return tokio::time::timeout(STEP_TIMEOUT, self.ops.perform(group, step)).await.unwrap_or(Err(OpError::NoAnswer));
         }
-        self.ask(leader, LeaderQuestion { group, step: Some(step) }).await.map(drop)
+        self.send_request(leader, LeaderRequest { group, step: Some(step) }).await.map(drop)
     }
 
-    async fn ask(&self, leader: NodeId, question: LeaderQuestion) -> Result<GroupMembers, OpError> {
-        let timeout = if question.step.is_some() { STEP_TIMEOUT } else { MEMBERS_TIMEOUT };
-        let answer = self.peers.ask(leader, Lane::Raft, Service::Shard, format::encode(&question), timeout).await;
-        let answer = answer.map_err(|error| match error {
+    async fn send_request(&self, leader: NodeId, request: LeaderRequest) -> Result<GroupMembers, OpError> {
+        let timeout = if request.step.is_some() { STEP_TIMEOUT } else { MEMBERS_TIMEOUT };
+        let response = self.peers.ask(leader, Lane::Raft, Service::Shard, format::encode(&request), timeout).await;
+        let response = response.map_err(|error| match error {
             PeerError::NotSent => OpError::Busy,
             PeerError::NoAnswer => OpError::NoAnswer,
         })?;
-        format::decode::<Result<GroupMembers, OpError>>(&answer).unwrap_or_else(|error| Err(OpError::Failed(error.to_string())))
+        format::decode::<Result<GroupMembers, OpError>>(&response).unwrap_or_else(|error| Err(OpError::Failed(error.to_string())))
     }
 }
 
@@ -166,25 +166,25 @@ impl Serve for ServeSteps {
         debug!(node = from.0, "dropped one-way message to the shard service");
     }
 
-    fn asked(&self, from: NodeId, body: Bytes, answer: PeerAnswer) {
-        let Ok(LeaderQuestion { group, step }) = format::decode(&body) else {
+    fn asked(&self, from: NodeId, body: Bytes, responder: PeerAnswer) {
+        let Ok(LeaderRequest { group, step }) = format::decode(&body) else {
             debug!(node = from.0, "failed to decode shard request");
             return;
         };
-        let Ok(place) = self.permits.clone().try_acquire_owned() else {
-            return answer.send(format::encode(&Err::<GroupMembers, _>(OpError::Busy)));
+        let Ok(permit) = self.permits.clone().try_acquire_owned() else {
+            return responder.send(format::encode(&Err::<GroupMembers, _>(OpError::Busy)));
         };
         let ops = self.ops.clone();
         self.runtime.spawn(async move {
-            let answering = answer_to(ops.as_ref(), group, step);
-            let members = tokio::time::timeout(STEP_TIMEOUT, answering).await.unwrap_or(Err(OpError::NoAnswer));
-            answer.send(format::encode(&members));
-            drop(place);
+            let handling = handle_request(ops.as_ref(), group, step);
+            let members = tokio::time::timeout(STEP_TIMEOUT, handling).await.unwrap_or(Err(OpError::NoAnswer));
+            responder.send(format::encode(&members));
+            drop(permit);
         });
     }
 }
 
-async fn answer_to(ops: &dyn ShardOps, group: Group, step: Option<Step>) -> Result<GroupMembers, OpError> {
+async fn handle_request(ops: &dyn ShardOps, group: Group, step: Option<Step>) -> Result<GroupMembers, OpError> {
     match step {
         None => ops.members(group).await,
         Some(step) => ops.perform(group, step).await.map(|()| GroupMembers::default()),

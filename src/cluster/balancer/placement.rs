@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::leaders;
 pub use super::meta_voters::meta_voters;
 use super::zones::Zones;
-use crate::cluster::meta::{MemberStatus, MetaState, Placed};
+use crate::cluster::meta::{MemberStatus, MetaState, ShardPlacement};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
 
@@ -42,7 +42,7 @@ pub struct Size {
 }
 
 /// The target replicas of each shard.
-pub type Placement = BTreeMap<ShardId, Placed>;
+pub type Placement = BTreeMap<ShardId, ShardPlacement>;
 
 impl Nodes {
     /// Collects the ready and draining members, except edge nodes. All count as reachable.
@@ -76,11 +76,11 @@ pub fn place(nodes: &Nodes, size: Size, current: &Placement) -> Placement {
     builder.fill(usize::from(size.replication.max(1)));
     // One kind of move can make another possible. This ends, because each move improves the spread, or else leaves a
     // failed node, or else brings two loads closer together.
-    while builder.repair() | builder.even() {}
+    while builder.repair() | builder.balance_loads() {}
     let voters: BTreeMap<ShardId, Vec<NodeId>> = builder.voters;
     let may_lead = nodes.ready.difference(&nodes.failed).copied().collect();
     let leaders = leaders::choose((&may_lead, &nodes.zones), &voters, |shard| current.get(&shard).and_then(|placed| placed.leader));
-    voters.into_iter().map(|(shard, voters)| (shard, Placed { leader: leaders.get(&shard).copied(), voters })).collect()
+    voters.into_iter().map(|(shard, voters)| (shard, ShardPlacement { leader: leaders.get(&shard).copied(), voters })).collect()
 }
 
 struct PlacementBuilder<'a> {
@@ -122,13 +122,13 @@ impl<'a> PlacementBuilder<'a> {
         }
         for &shard in &shards {
             while self.voters[&shard].len() < replication {
-                let Some(node) = self.emptiest_without(shard) else { break };
-                self.put(shard, node);
+                let Some(node) = self.least_loaded_without(shard) else { break };
+                self.add_replica(shard, node);
             }
             if !self.voters[&shard].iter().any(|node| self.nodes.ready.contains(node)) {
                 self.drop_one(shard);
-                let node = self.emptiest_without(shard).expect("a ready node exists and does not hold this shard");
-                self.put(shard, node);
+                let node = self.least_loaded_without(shard).expect("a ready node exists and does not hold this shard");
+                self.add_replica(shard, node);
             }
         }
     }
@@ -137,9 +137,9 @@ impl<'a> PlacementBuilder<'a> {
     fn repair(&mut self) -> bool {
         let mut has_moved = false;
         for shard in self.voters.keys().copied().collect::<Vec<_>>() {
-            while let Some((from, to)) = self.repair_of(shard) {
-                self.take(shard, from);
-                self.put(shard, to);
+            while let Some((from, to)) = self.find_repair_move(shard) {
+                self.remove_replica(shard, from);
+                self.add_replica(shard, to);
                 has_moved = true;
             }
         }
@@ -147,7 +147,7 @@ impl<'a> PlacementBuilder<'a> {
     }
 
     /// Finds a move that improves the spread of a shard, or that leaves a failed node and keeps the spread.
-    fn repair_of(&self, shard: ShardId) -> Option<(NodeId, NodeId)> {
+    fn find_repair_move(&self, shard: ShardId) -> Option<(NodeId, NodeId)> {
         let (nodes, mut voters) = (self.nodes, self.voters[&shard].clone());
         // A shard without a quorum cannot change. It recovers only when its own nodes return, and then needs no copy.
         if 2 * voters.iter().filter(|node| nodes.unreachable.contains(node)).count() >= voters.len() {
@@ -160,7 +160,7 @@ impl<'a> PlacementBuilder<'a> {
                 return None;
             }
             let targets = nodes.available().filter(|to| !voters.contains(to));
-            let to = targets.min_by_key(|to| (self.crowding(shard, from, *to), self.loads[to], mix(shard, *to)))?;
+            let to = targets.min_by_key(|to| (self.zone_replica_count(shard, from, *to), self.loads[to], tie_breaker(shard, *to)))?;
             let change = self.spread_change(shard, from, to);
             (change.is_gt() || (change.is_eq() && is_failed)).then_some((from, to))
         })
@@ -168,14 +168,14 @@ impl<'a> PlacementBuilder<'a> {
 
     /// Moves replicas from more to less loaded nodes until the loads differ by at most one, or the zones allow no more
     /// moves. Returns whether any moved.
-    fn even(&mut self) -> bool {
+    fn balance_loads(&mut self) -> bool {
         let (mut sources, mut has_moved): (BTreeSet<NodeId>, _) = (self.nodes.available().collect(), false);
         while let Some(from) = sources.iter().copied().max_by_key(|node| (self.loads[node], Reverse(*node))) {
             let mut targets: Vec<NodeId> = self.nodes.available().filter(|to| self.loads[to] + 1 < self.loads[&from]).collect();
             targets.sort_by_key(|to| self.loads[to]);
             if let Some((shard, to)) = targets.into_iter().find_map(|to| Some((self.movable(from, to)?, to))) {
-                self.take(shard, from);
-                self.put(shard, to);
+                self.remove_replica(shard, from);
+                self.add_replica(shard, to);
                 has_moved = true;
             } else {
                 sources.remove(&from);
@@ -192,30 +192,30 @@ impl<'a> PlacementBuilder<'a> {
 
     /// Returns `Greater` if moving a replica improves the spread of a shard, and `Less` if it weakens the spread.
     fn spread_change(&self, shard: ShardId, from: NodeId, to: NodeId) -> Ordering {
-        self.crowding(shard, from, from).cmp(&self.crowding(shard, from, to))
+        self.zone_replica_count(shard, from, from).cmp(&self.zone_replica_count(shard, from, to))
     }
 
     /// Counts the replicas of a shard in the zone of `node`, except the one on `from`.
-    fn crowding(&self, shard: ShardId, from: NodeId, node: NodeId) -> usize {
+    fn zone_replica_count(&self, shard: ShardId, from: NodeId, node: NodeId) -> usize {
         let zones = &self.nodes.zones;
         zones.count_with(node, &self.voters[&shard]) - usize::from(zones.are_together(node, from))
     }
 
     /// Returns the best ready node for a replica that a shard lacks.
-    fn emptiest_without(&self, shard: ShardId) -> Option<NodeId> {
+    fn least_loaded_without(&self, shard: ShardId) -> Option<NodeId> {
         let (nodes, voters) = (self.nodes, &self.voters[&shard]);
         let without = nodes.ready.iter().copied().filter(|node| !voters.contains(node));
         // Break ties by hash so that nodes do not hold identical sets of shards. A failed node's load then spreads over
         // all others.
         without.min_by_key(|&node| {
-            let crowding = nodes.zones.count_with(node, voters);
-            (nodes.failed.contains(&node), crowding, !nodes.is_available(node), self.loads[&node], mix(shard, node))
+            let zone_replica_count = nodes.zones.count_with(node, voters);
+            (nodes.failed.contains(&node), zone_replica_count, !nodes.is_available(node), self.loads[&node], tie_breaker(shard, node))
         })
     }
 
     fn drop_one(&mut self, shard: ShardId) {
         if let Some(node) = self.voters[&shard].iter().copied().max_by_key(|node| self.removal_rank(shard, *node)) {
-            self.take(shard, node);
+            self.remove_replica(shard, node);
         }
     }
 
@@ -226,12 +226,12 @@ impl<'a> PlacementBuilder<'a> {
         (zones.count_with(node, &self.voters[&shard]), failed.contains(&node), draining.contains(&node), is_follower, self.loads[&node])
     }
 
-    fn put(&mut self, shard: ShardId, node: NodeId) {
+    fn add_replica(&mut self, shard: ShardId, node: NodeId) {
         self.voters.entry(shard).or_default().push(node);
         self.add_load(node);
     }
 
-    fn take(&mut self, shard: ShardId, node: NodeId) {
+    fn remove_replica(&mut self, shard: ShardId, node: NodeId) {
         self.voters.entry(shard).or_default().retain(|voter| *voter != node);
         *self.loads.get_mut(&node).expect("every replica holder has a load entry") -= 1;
     }
@@ -242,7 +242,7 @@ impl<'a> PlacementBuilder<'a> {
 }
 
 /// A deterministic, uniform hash of a shard and a node.
-fn mix(shard: ShardId, node: NodeId) -> u64 {
+fn tie_breaker(shard: ShardId, node: NodeId) -> u64 {
     let mut bytes = [0; 10];
     bytes[..2].copy_from_slice(&shard.0.to_le_bytes());
     bytes[2..].copy_from_slice(&node.0.to_le_bytes());

@@ -22,7 +22,7 @@ pub struct GroupTarget {
 
 /// The current state of the nodes.
 #[derive(Clone, Debug, Default)]
-pub struct Live {
+pub struct LiveNodes {
     pub reachable: BTreeSet<NodeId>,
     pub may_lead: BTreeSet<NodeId>,
     /// The members that are not being removed.
@@ -34,17 +34,17 @@ pub struct Live {
     pub defers_copies: bool,
 }
 
-impl Live {
+impl LiveNodes {
     /// Returns a copy that allows voter changes but no leader transfers.
     #[must_use]
-    pub fn without_moves(&self) -> Live {
-        Live { may_lead: BTreeSet::new(), ..self.clone() }
+    pub fn without_moves(&self) -> LiveNodes {
+        LiveNodes { may_lead: BTreeSet::new(), ..self.clone() }
     }
 }
 
 /// The next action for a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Next {
+pub enum NextAction {
     /// The group matches its target as closely as the reachable nodes and the limit on copies allow.
     Done,
     /// A learner is catching up.
@@ -54,26 +54,26 @@ pub enum Next {
 
 /// Returns the next action for a group.
 #[must_use]
-pub fn next_step(desired: &GroupTarget, leader: NodeId, members: &GroupMembers, live: &Live) -> Next {
+pub fn next_step(desired: &GroupTarget, leader: NodeId, members: &GroupMembers, live: &LiveNodes) -> NextAction {
     let view = View { desired, leader, members, live };
     if let Some(node) = view.to_add() {
-        return Next::Do(Step::AddLearner { node, name: live.names.get(&node).cloned().unwrap_or_default() });
+        return NextAction::Do(Step::AddLearner { node, name: live.names.get(&node).cloned().unwrap_or_default() });
     }
     if let Some(step) = view.voters_step() {
-        return Next::Do(step);
+        return NextAction::Do(step);
     }
     if let Some(to) = view.better_leader() {
-        return Next::Do(Step::Transfer { to });
+        return NextAction::Do(Step::Transfer { to });
     }
     if let Some(node) = view.to_remove() {
-        return Next::Do(Step::RemoveLearner { node });
+        return NextAction::Do(Step::RemoveLearner { node });
     }
-    if view.catching_up().any(|node| view.is_member(node)) { Next::Wait } else { Next::Done }
+    if view.catching_up().any(|node| view.is_member(node)) { NextAction::Wait } else { NextAction::Done }
 }
 
 /// Whether a group is copying its data to a future voter.
 #[must_use]
-pub fn is_copying(desired: &GroupTarget, members: &GroupMembers, live: &Live) -> bool {
+pub fn is_copying(desired: &GroupTarget, members: &GroupMembers, live: &LiveNodes) -> bool {
     members.learners.iter().any(|node| desired.voters.contains(node) && live.reachable.contains(node))
 }
 
@@ -81,7 +81,7 @@ struct View<'a> {
     desired: &'a GroupTarget,
     leader: NodeId,
     members: &'a GroupMembers,
-    live: &'a Live,
+    live: &'a LiveNodes,
 }
 
 impl View<'_> {
@@ -120,8 +120,8 @@ impl View<'_> {
 
     fn voters_step(&self) -> Option<Step> {
         let target = self.target()?;
-        let is_there = same(&target, &self.members.voters);
-        if is_there && !self.members.is_joint {
+        let is_at_target = same(&target, &self.members.voters);
+        if is_at_target && !self.members.is_joint {
             return None;
         }
         if target.contains(&self.leader) {
@@ -129,7 +129,7 @@ impl View<'_> {
         }
         // The leader is being removed, so it first hands over to a voter that stays.
         let staying = target.iter().copied().filter(|node| self.is_voter(*node));
-        match self.fit_leader(staying) {
+        match self.first_eligible_leader(staying) {
             Some(to) if !self.members.is_joint => Some(Step::Transfer { to }),
             Some(_) => Some(Step::SetVoters { voters: self.with_leader(target) }),
             // No current voter can take over yet, so add the new voters alongside the leader.
@@ -176,25 +176,25 @@ impl View<'_> {
         if self.desired.leader == Some(self.leader) {
             return None;
         }
-        if let Some(to) = self.fit_leader(self.desired.leader.into_iter()) {
+        if let Some(to) = self.first_eligible_leader(self.desired.leader.into_iter()) {
             return Some(to);
         }
         if self.live.may_lead.contains(&self.leader) {
             return None;
         }
-        self.fit_leader(self.members.voters.iter().copied())
+        self.first_eligible_leader(self.members.voters.iter().copied())
     }
 
     /// Returns the first node that could take over as leader immediately.
-    fn fit_leader(&self, mut nodes: impl Iterator<Item = NodeId>) -> Option<NodeId> {
-        let is_fit = |node: &NodeId| {
+    fn first_eligible_leader(&self, mut nodes: impl Iterator<Item = NodeId>) -> Option<NodeId> {
+        let is_eligible = |node: &NodeId| {
             *node != self.leader
                 && self.is_voter(*node)
                 && self.is_reachable(*node)
                 && self.is_caught_up(*node)
                 && self.live.may_lead.contains(node)
         };
-        nodes.find(is_fit)
+        nodes.find(is_eligible)
     }
 }
 
@@ -203,9 +203,9 @@ fn same(one: &[NodeId], other: &[NodeId]) -> bool {
     set(one) == set(other)
 }
 
-// Type names of version 0.1.0.
-#[doc(hidden)]
-pub use self::GroupTarget as Wanted;
-
 #[cfg(test)]
 mod tests;
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::{GroupTarget as Wanted, LiveNodes as Live, NextAction as Next};

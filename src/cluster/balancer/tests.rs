@@ -11,7 +11,7 @@ use crate::cluster::directory::heartbeat::{Heartbeats, LocalReport, Owned};
 use crate::cluster::meta::command::Reach;
 use crate::cluster::meta::group::Meta;
 use crate::cluster::testing::{
-    FakeGroups, FakeLocalReport, FakeMetaLog, FakeOps, Logged, Net, SHARDS, directory, do_to, meta_with_shards, until,
+    FakeGroups, FakeLocalReport, FakeMetaLog, FakeOps, Logged, Net, SHARDS, directory, apply_to, meta_with_shards, until,
 };
 use crate::ports::peers::Service;
 
@@ -155,10 +155,10 @@ async fn drain_moves_leaders_and_removal_moves_replicas() {
     let mut cluster = Cluster::of(4);
     cluster.balance_on(1);
     until("the cluster is balanced", || cluster.is_settled()).await;
-    let _ = do_to(&cluster.meta, Command::Drain { node: NodeId(2) });
+    let _ = apply_to(&cluster.meta, Command::Drain { node: NodeId(2) });
     until("it leads nothing", || cluster.leads(2) == 0 && cluster.is_settled()).await;
     assert!(cluster.holds(2) > 0);
-    let _ = do_to(&cluster.meta, Command::Remove { node: NodeId(2), reach: Reach::Reachable });
+    let _ = apply_to(&cluster.meta, Command::Remove { node: NodeId(2), reach: Reach::Reachable });
     until("it is removed", || cluster.meta.state().standing(NodeId(2)) == Some(MemberStatus::Removed)).await;
     assert_eq!(cluster.holds(2), 0);
     assert!(cluster.is_settled());
@@ -183,10 +183,10 @@ async fn dead_node_keeps_replicas_until_removed() {
     let held = cluster.holds(4);
     cluster.groups.steps.lock().unwrap().clear();
     // Trigger an unrelated rebalance.
-    let _ = do_to(&cluster.meta, Command::Drain { node: NodeId(3) });
+    let _ = apply_to(&cluster.meta, Command::Drain { node: NodeId(3) });
     until("another node is drained", || cluster.leads(3) == 0).await;
     assert_eq!(cluster.holds(4), held);
-    let _ = do_to(&cluster.meta, Command::Remove { node: NodeId(4), reach: Reach::Unreachable });
+    let _ = apply_to(&cluster.meta, Command::Remove { node: NodeId(4), reach: Reach::Unreachable });
     until("it is removed", || cluster.meta.state().standing(NodeId(4)) == Some(MemberStatus::Removed)).await;
     assert_eq!(cluster.holds(4), 0);
 }
@@ -270,7 +270,7 @@ async fn with_drained_fourth_node() -> Cluster {
     let mut cluster = Cluster::of(4);
     cluster.balance_on(1);
     until("the cluster is balanced", || cluster.is_settled()).await;
-    let _ = do_to(&cluster.meta, Command::Drain { node: NodeId(4) });
+    let _ = apply_to(&cluster.meta, Command::Drain { node: NodeId(4) });
     until("node 4 leads nothing", || cluster.leads(4) == 0 && cluster.is_settled()).await;
     cluster.groups.steps.lock().unwrap().clear();
     cluster
@@ -288,11 +288,11 @@ async fn only_a_lasting_absence_causes_copies() {
     assert_eq!(*cluster.groups.steps.lock().unwrap(), [], "the node only flapped");
 
     cluster.directory(1).link_down(NodeId(4), 4);
-    cluster.directory(1).note_links_of(NodeId(2), BTreeSet::from([NodeId(4)]));
+    cluster.directory(1).record_links_of(NodeId(2), BTreeSet::from([NodeId(4)]));
     tokio::time::sleep(REPLACE_AFTER * 2).await;
     assert_eq!(*cluster.groups.steps.lock().unwrap(), [], "node 2 still reaches it");
 
-    cluster.directory(1).note_links_of(NodeId(2), BTreeSet::new());
+    cluster.directory(1).record_links_of(NodeId(2), BTreeSet::new());
     tokio::time::sleep(REPLACE_AFTER * 2).await;
     // It remains a learner of the metadata group.
     assert_eq!((cluster.holds(4), cluster.meta.state().standing(NodeId(4))), (1, Some(MemberStatus::Draining)));

@@ -8,24 +8,25 @@ pub(crate) const CAUGHT_UP_LAG: u64 = 128;
 pub(crate) enum CatchUp {
     /// The owner has not reported yet.
     #[default]
-    Begun,
-    /// The replica was `lacking` entries behind when the owner had applied index `way_to`.
-    Under { way_to: u64, lacking: u64 },
+    AwaitingReport,
+    /// The replica was `initial_lag` entries behind when the owner had applied index `target_index`.
+    InProgress { target_index: u64, initial_lag: u64 },
     /// Caught up. This is final, because any replica may lag briefly later.
-    Over,
+    Done,
 }
 
 impl CatchUp {
     /// Advances the state with the owner's latest report. Catch-up ends when the lag is small. So that an overloaded
-    /// replica does not wait forever, it also ends when the replica has reached `way_to` without reducing its lag.
+    /// replica does not wait forever, it also ends when the replica has reached `target_index` without reducing its
+    /// lag.
     #[must_use]
-    pub(crate) fn goes_on(self, applied_index: u64, lag: u64) -> CatchUp {
+    pub(crate) fn advance(self, applied_index: u64, lag: u64) -> CatchUp {
         match self {
-            CatchUp::Over => CatchUp::Over,
-            _ if lag <= CAUGHT_UP_LAG => CatchUp::Over,
-            CatchUp::Under { way_to, .. } if applied_index.saturating_sub(lag) < way_to => self,
-            CatchUp::Under { lacking, .. } if lag >= lacking => CatchUp::Over,
-            CatchUp::Begun | CatchUp::Under { .. } => CatchUp::Under { way_to: applied_index, lacking: lag },
+            CatchUp::Done => CatchUp::Done,
+            _ if lag <= CAUGHT_UP_LAG => CatchUp::Done,
+            CatchUp::InProgress { target_index, .. } if applied_index.saturating_sub(lag) < target_index => self,
+            CatchUp::InProgress { initial_lag, .. } if lag >= initial_lag => CatchUp::Done,
+            CatchUp::AwaitingReport | CatchUp::InProgress { .. } => CatchUp::InProgress { target_index: applied_index, initial_lag: lag },
         }
     }
 }
@@ -39,8 +40,8 @@ mod tests {
     fn lag_at_the_end(load: u64) -> u64 {
         let (mut catch_up, mut applied_index, mut has) = (CatchUp::default(), 2_000_000, 1_000_000);
         for _ in 0..1_000_000 {
-            catch_up = catch_up.goes_on(applied_index, applied_index - has);
-            if catch_up == CatchUp::Over {
+            catch_up = catch_up.advance(applied_index, applied_index - has);
+            if catch_up == CatchUp::Done {
                 return applied_index - has;
             }
             applied_index += load;

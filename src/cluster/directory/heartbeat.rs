@@ -142,7 +142,7 @@ impl Heartbeats {
         let now_ms = clock::monotonic_ms();
         let echoes = directory.echoes();
         let owned = self.local.owned();
-        let about = directory.take_own(owned, self.local.connection_count(), now_ms);
+        let about = directory.record_own_report(owned, self.local.connection_count(), now_ms);
         for (node, echo) in echoes {
             let heartbeat = Heartbeat { sent_at_ms: clock::monotonic_ms(), echo, about: about.clone() };
             // If sending fails, a later heartbeat or the next link catches the peer up.
@@ -154,16 +154,16 @@ impl Heartbeats {
 impl Serve for Heartbeats {
     fn told(&self, from: NodeId, body: Bytes) {
         match format::decode::<Heartbeat>(&body) {
-            Ok(heartbeat) => self.directory.take(from, heartbeat, clock::monotonic_ms()),
+            Ok(heartbeat) => self.directory.record_heartbeat(from, heartbeat, clock::monotonic_ms()),
             Err(error) => debug!(node = from.0, %error, "failed to decode heartbeat"),
         }
     }
 
-    fn asked(&self, from: NodeId, _body: Bytes, _answer: PeerAnswer) {
+    fn asked(&self, from: NodeId, _body: Bytes, _responder: PeerAnswer) {
         debug!(node = from.0, "dropped request to the heartbeat service");
     }
 }
 
-// Type names of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::{Heartbeat as Pulse, Heartbeats as Pulses, LocalReport as Oneself, NodeReport as About};

@@ -32,15 +32,15 @@ pub struct Claim {
 /// negative.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ProvenAt {
-    heard_ms: u64,
+    echoed_ms: u64,
     age_ms: u64,
 }
 
 impl ProvenAt {
-    /// At some point after the local time `heard_ms`, the last quorum acknowledgement was `age_ms` old.
+    /// At some point after the local time `echoed_ms`, the last quorum acknowledgement was `age_ms` old.
     #[must_use]
-    pub fn new(heard_ms: u64, age_ms: u64) -> ProvenAt {
-        ProvenAt { heard_ms, age_ms }
+    pub fn new(echoed_ms: u64, age_ms: u64) -> ProvenAt {
+        ProvenAt { echoed_ms, age_ms }
     }
 }
 
@@ -85,7 +85,7 @@ impl OwnerTerms {
             return;
         }
         let mut until_ms =
-            proven.heard_ms.saturating_add(lease_ms).saturating_sub(if mutant!(QuorumAgeIgnored) { 0 } else { proven.age_ms });
+            proven.echoed_ms.saturating_add(lease_ms).saturating_sub(if mutant!(QuorumAgeIgnored) { 0 } else { proven.age_ms });
         if let Some(before) = newest.tenure.filter(|before| before.term == term) {
             // A term cannot have two leaders. Keep the first claim.
             if before.node != node {
@@ -140,10 +140,6 @@ impl OwnerTerms {
     }
 }
 
-// Type names of version 0.1.0.
-#[doc(hidden)]
-pub use self::{OwnerTerm as Reign, OwnerTerms as Reigns};
-
 #[cfg(test)]
 mod tests {
     use crate::seeded::seeded;
@@ -153,8 +149,8 @@ mod tests {
 
     const S: ShardId = ShardId(0);
 
-    fn claim(node: u64, term: u64, heard_ms: u64, age_ms: u64) -> Claim {
-        Claim { node: NodeId(node), term, link: 1, proven: ProvenAt::new(heard_ms, age_ms) }
+    fn claim(node: u64, term: u64, echoed_ms: u64, age_ms: u64) -> Claim {
+        Claim { node: NodeId(node), term, link: 1, proven: ProvenAt::new(echoed_ms, age_ms) }
     }
 
     #[test]
@@ -240,17 +236,21 @@ mod tests {
     proptest! {
         #![proptest_config(seeded())]
 
-        /// With unrelated clocks, an owner receives the timestamp `heard`, then measures and reports its quorum age.
+        /// With unrelated clocks, an owner receives the timestamp `echoed`, then measures and reports its quorum age.
         #[test]
         fn lease_never_outlasts_the_real_one(
-            heard in 0_u64..100_000, wait in 0_u64..5_000, age in 0_u64..12_000, late in 0_u64..5_000, lease in 1_000_u64..20_000,
+            echoed in 0_u64..100_000, wait in 0_u64..5_000, age in 0_u64..12_000, late in 0_u64..5_000, lease in 1_000_u64..20_000,
         ) {
-            let said_at = heard + wait;
+            let reported_at = echoed + wait;
             let mut terms = OwnerTerms::new(1, lease);
-            terms.claim(S, claim(1, 1, heard, age));
-            let now = said_at + late;
-            let true_end = (said_at + lease).saturating_sub(age);
+            terms.claim(S, claim(1, 1, echoed, age));
+            let now = reported_at + late;
+            let true_end = (reported_at + lease).saturating_sub(age);
             prop_assert!(!terms.is_valid(S, 1, now) || now < true_end);
         }
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::{OwnerTerm as Reign, OwnerTerms as Reigns};

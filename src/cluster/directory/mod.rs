@@ -49,9 +49,9 @@ pub struct DirectoryParts {
 /// Combines heartbeats, cluster metadata and local shard state. It sends no requests of its own.
 pub struct Directory {
     pub(super) parts: DirectoryParts,
-    /// Read on every send. Replaced on every heartbeat, under the `heard` lock.
+    /// Read on every send. Replaced on every heartbeat, under the `reports` lock.
     known: ArcSwap<OwnerTable>,
-    heard: Mutex<PeerReports>,
+    reports: Mutex<PeerReports>,
     /// Counts owner changes.
     changed: watch::Sender<u64>,
     /// Counts events, other than ownership changes, that need an immediate heartbeat.
@@ -79,7 +79,7 @@ pub(super) struct OwnerTable {
 
 /// The latest reports of all nodes, including this one.
 pub(super) struct PeerReports {
-    pub nodes: BTreeMap<NodeId, Neighbour>,
+    pub nodes: BTreeMap<NodeId, PeerHeartbeat>,
     /// Holds the state that was last sent to peers.
     pub own: NodeReport,
     /// The owners at the last change notification.
@@ -91,7 +91,7 @@ pub(super) struct PeerReports {
 
 /// The latest heartbeat from a peer.
 #[derive(Clone, Debug)]
-pub struct Neighbour {
+pub struct PeerHeartbeat {
     /// The sender's timestamp.
     sent_at_ms: u64,
     pub about: NodeReport,
@@ -106,10 +106,10 @@ impl Directory {
         let own = NodeReport { run, http: parts.http.clone(), cluster: parts.cluster.clone(), ..NodeReport::default() };
         let owners = vec![None; usize::from(shard_count)];
         let owned_at_ms = (0..shard_count).map(|_| AtomicU64::new(0)).collect();
-        let heard = PeerReports { nodes: BTreeMap::new(), own, owners, names: EdgeNames::default(), links_of: BTreeMap::new() };
+        let reports = PeerReports { nodes: BTreeMap::new(), own, owners, names: EdgeNames::default(), links_of: BTreeMap::new() };
         Directory {
             known: ArcSwap::from_pointee(OwnerTable { terms: OwnerTerms::new(shard_count, lease_ms), links: BTreeMap::new() }),
-            heard: Mutex::new(heard),
+            reports: Mutex::new(reports),
             changed: watch::Sender::new(0),
             news: watch::Sender::new(0),
             is_stopping: AtomicBool::new(false),
@@ -182,22 +182,22 @@ impl Directory {
     }
 
     fn change_links(&self, change: impl FnOnce(&mut BTreeMap<NodeId, u64>)) {
-        let mut heard = self.heard();
+        let mut reports = self.reports();
         let mut known = OwnerTable::clone(&self.known.load());
         change(&mut known.links);
-        heard.links_of.retain(|peer, _| known.links.contains_key(peer));
+        reports.links_of.retain(|peer, _| known.links.contains_key(peer));
         self.known.store(Arc::new(known));
-        self.refresh(&mut heard, clock::monotonic_ms());
+        self.refresh(&mut reports, clock::monotonic_ms());
     }
 
     /// Records the nodes that a linked peer has links to.
-    pub(super) fn note_links_of(&self, peer: NodeId, nodes: BTreeSet<NodeId>) {
-        self.heard().links_of.insert(peer, nodes);
+    pub(super) fn record_links_of(&self, peer: NodeId, nodes: BTreeSet<NodeId>) {
+        self.reports().links_of.insert(peer, nodes);
     }
 
     /// Whether this node or one of its linked peers has a link to `node`.
     pub(super) fn is_linked_to_any(&self, node: NodeId) -> bool {
-        self.is_reachable(node) || self.heard().links_of.values().any(|nodes| nodes.contains(&node))
+        self.is_reachable(node) || self.reports().links_of.values().any(|nodes| nodes.contains(&node))
     }
 
     pub(super) fn known(&self) -> Arc<OwnerTable> {
@@ -221,10 +221,10 @@ impl Directory {
         let mut meta = self.parts.meta.watch();
         let tick = Duration::from_millis((self.parts.lease_ms / 40).clamp(10, 250));
         loop {
-            self.note_names(&meta.borrow_and_update().clone());
-            self.refresh(&mut self.heard(), clock::monotonic_ms());
-            self.note_owned();
-            if self.own_state() != self.heard().own.state {
+            self.record_names(&meta.borrow_and_update().clone());
+            self.refresh(&mut self.reports(), clock::monotonic_ms());
+            self.record_owned_times();
+            if self.own_state() != self.reports().own.state {
                 self.spread_news();
             }
             tokio::select! {
@@ -236,33 +236,33 @@ impl Directory {
 
     /// Returns each linked node with the timestamp to echo to it.
     pub(super) fn echoes(&self) -> Vec<(NodeId, Option<Echo>)> {
-        let heard = self.heard();
-        let echo = |neighbour: &Neighbour| Echo { run: neighbour.about.run, sent_at_ms: neighbour.sent_at_ms };
-        self.known.load().links.keys().map(|node| (*node, heard.nodes.get(node).map(echo))).collect()
+        let reports = self.reports();
+        let echo = |neighbour: &PeerHeartbeat| Echo { run: neighbour.about.run, sent_at_ms: neighbour.sent_at_ms };
+        self.known.load().links.keys().map(|node| (*node, reports.nodes.get(node).map(echo))).collect()
     }
 
     /// Records the shards that this node owns and returns its report.
-    pub(super) fn take_own(&self, owned: BTreeMap<ShardId, Owned>, connection_count: u64, now_ms: u64) -> NodeReport {
+    pub(super) fn record_own_report(&self, owned: BTreeMap<ShardId, Owned>, connection_count: u64, now_ms: u64) -> NodeReport {
         let me = self.parts.me;
-        let mut heard = self.heard();
-        self.update_terms(me, &heard.own.owned, &owned, |owned| {
+        let mut reports = self.reports();
+        self.update_terms(me, &reports.own.owned, &owned, |owned| {
             Some(Claim { node: me, term: owned.term, link: 0, proven: ProvenAt::new(now_ms, owned.quorum_age_ms) })
         });
-        heard.own.owned = owned;
-        heard.own.connection_count = connection_count;
-        self.refresh(&mut heard, now_ms);
-        drop(heard);
+        reports.own.owned = owned;
+        reports.own.connection_count = connection_count;
+        self.refresh(&mut reports, now_ms);
+        drop(reports);
         let about = self.own();
-        self.heard().own.state = about.state;
+        self.reports().own.state = about.state;
         about
     }
 
     /// Records a heartbeat from a peer.
-    pub(super) fn take(&self, from: NodeId, heartbeat: Heartbeat, now_ms: u64) {
+    pub(super) fn record_heartbeat(&self, from: NodeId, heartbeat: Heartbeat, now_ms: u64) {
         let Some(link) = self.known.load().links.get(&from).copied() else { return };
         let Heartbeat { sent_at_ms, echo, about } = heartbeat;
-        let mut heard = self.heard();
-        let before = heard.nodes.get(&from);
+        let mut reports = self.reports();
+        let before = reports.nodes.get(&from);
         if before.is_some_and(|before| before.about.run == about.run && sent_at_ms < before.sent_at_ms) {
             return;
         }
@@ -270,19 +270,19 @@ impl Directory {
         let echo = echo.filter(|echo| echo.run == self.parts.run && echo.sent_at_ms <= now_ms);
         let transit = before
             .filter(|before| before.about.run == about.run)
-            .map_or_else(|| TransitEstimate::new(link, sent_at_ms, now_ms), |before| before.transit.heard(link, sent_at_ms, now_ms));
+            .map_or_else(|| TransitEstimate::new(link, sent_at_ms, now_ms), |before| before.transit.observe(link, sent_at_ms, now_ms));
         let owned_before = before.map(|before| before.about.owned.clone()).unwrap_or_default();
         self.update_terms(from, &owned_before, &about.owned, |owned| {
             // Round the age up, because it was truncated to whole milliseconds.
-            let heard_ms = if mutant!(LeaseFromReceipt) { now_ms } else { echo?.sent_at_ms };
-            let proven = ProvenAt::new(heard_ms, owned.quorum_age_ms.saturating_add(1));
+            let echoed_ms = if mutant!(LeaseFromReceipt) { now_ms } else { echo?.sent_at_ms };
+            let proven = ProvenAt::new(echoed_ms, owned.quorum_age_ms.saturating_add(1));
             Some(Claim { node: from, term: owned.term, link, proven })
         });
         if let Some(name) = self.name_of(from) {
-            heard.names.note(about.run, &name);
+            reports.names.record(about.run, &name);
         }
-        heard.nodes.insert(from, Neighbour { sent_at_ms, about, transit });
-        self.refresh(&mut heard, now_ms);
+        reports.nodes.insert(from, PeerHeartbeat { sent_at_ms, about, transit });
+        self.refresh(&mut reports, now_ms);
     }
 
     fn update_terms(
@@ -306,10 +306,10 @@ impl Directory {
     }
 
     /// Notifies watchers if any owner has changed.
-    fn refresh(&self, heard: &mut PeerReports, now_ms: u64) {
+    fn refresh(&self, reports: &mut PeerReports, now_ms: u64) {
         let owners: Vec<Option<Owner>> = (0..self.parts.shard_count).map(|shard| self.owner_at(ShardId(shard), now_ms)).collect();
-        if owners != heard.owners {
-            heard.owners = owners;
+        if owners != reports.owners {
+            reports.owners = owners;
             self.changed.send_modify(|count| *count = count.wrapping_add(1));
         }
     }
@@ -322,15 +322,15 @@ impl Directory {
         is_linked.then_some(Owner { node: tenure.node, term: tenure.term, link: tenure.link })
     }
 
-    fn note_names(&self, state: &MetaState) {
-        let mut heard = self.heard();
+    fn record_names(&self, state: &MetaState) {
+        let mut reports = self.reports();
         for (_, member) in state.members() {
-            heard.names.note(member.run, &member.name);
+            reports.names.record(member.run, &member.name);
         }
     }
 
-    pub(super) fn heard(&self) -> MutexGuard<'_, PeerReports> {
-        self.heard.lock().expect("lock is not poisoned")
+    pub(super) fn reports(&self) -> MutexGuard<'_, PeerReports> {
+        self.reports.lock().expect("lock is not poisoned")
     }
 }
 
@@ -356,8 +356,8 @@ impl Owners for Directory {
     }
 
     fn delay_of(&self, node: NodeId, run: EdgeId, sent_at_ms: u64) -> Millis {
-        let heard = self.heard();
-        let neighbour = heard.nodes.get(&node).filter(|neighbour| neighbour.about.run == run);
+        let reports = self.reports();
+        let neighbour = reports.nodes.get(&node).filter(|neighbour| neighbour.about.run == run);
         Millis(neighbour.map_or(0, |neighbour| neighbour.transit.delay_ms(sent_at_ms, clock::monotonic_ms())))
     }
 
@@ -366,7 +366,7 @@ impl Owners for Directory {
     }
 
     fn name_of_edge(&self, edge: EdgeId) -> Option<String> {
-        self.heard().names.of(edge)
+        self.reports().names.of(edge)
     }
 
     fn name_of(&self, node: NodeId) -> Option<String> {
@@ -376,3 +376,7 @@ impl Owners for Directory {
 
 #[cfg(test)]
 mod tests;
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::PeerHeartbeat as Neighbour;

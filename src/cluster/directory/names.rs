@@ -17,7 +17,7 @@ pub(crate) struct EdgeNames {
 
 impl EdgeNames {
     /// Records the name of a run.
-    pub fn note(&mut self, run: EdgeId, name: &str) {
+    pub fn record(&mut self, run: EdgeId, name: &str) {
         match self.names.get_mut(&run) {
             Some(known) if known == name => {}
             Some(known) => name.clone_into(known),
@@ -47,9 +47,9 @@ mod tests {
     fn oldest_runs_are_evicted() {
         let mut names = EdgeNames::default();
         for run in 0..=RUNS_MAX as u64 {
-            names.note(EdgeId(run), "n1");
+            names.record(EdgeId(run), "n1");
         }
-        names.note(EdgeId(7), "n7");
+        names.record(EdgeId(7), "n7");
         assert_eq!((names.of(EdgeId(0)), names.of(EdgeId(7))), (None, Some("n7".to_owned())));
         assert_eq!((names.names.len(), names.order.len()), (RUNS_MAX, RUNS_MAX));
     }

@@ -109,7 +109,7 @@ impl Serve for ProblemExchange {
         }
     }
 
-    fn asked(&self, from: NodeId, _body: Bytes, _answer: PeerAnswer) {
+    fn asked(&self, from: NodeId, _body: Bytes, _responder: PeerAnswer) {
         debug!(node = from.0, "dropped request to the problem service");
     }
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use super::*;
 use crate::cluster::balancer::ops::GroupMembers;
 use crate::cluster::directory::heartbeat::Heartbeats;
-use crate::cluster::meta::Placed;
+use crate::cluster::meta::ShardPlacement;
 use crate::cluster::meta::command::Command;
-use crate::cluster::testing::{FakeLocalReport, LEASE_MS, Net, SHARDS, directory, do_to, introduction, meta_of, settings, until};
+use crate::cluster::testing::{FakeLocalReport, LEASE_MS, Net, SHARDS, directory, apply_to, introduction, meta_of, settings, until};
 use crate::ports::members::NodeState;
 use crate::ports::peers::Service;
 
@@ -29,9 +29,9 @@ fn owner(term: u64, link: u64) -> Option<Owner> {
 fn lease_starts_at_the_echoed_time() {
     let directory = directory(1, &meta_of(2));
     directory.link_up(N2, 5);
-    directory.take(N2, heartbeat(1, None, 3), 20_000);
+    directory.record_heartbeat(N2, heartbeat(1, None, 3), 20_000);
     assert_eq!(directory.owner_at(S, 20_000), None, "no echo yet");
-    directory.take(N2, heartbeat(2, Some(19_000), 3), 20_000);
+    directory.record_heartbeat(N2, heartbeat(2, Some(19_000), 3), 20_000);
     assert_eq!(directory.owner_at(S, 20_000), owner(3, 5));
     assert_eq!(directory.owner_at(S, 19_000 + LEASE_MS), None);
 }
@@ -42,9 +42,9 @@ fn stale_or_future_echo_grants_no_lease() {
     directory.link_up(N2, 5);
     let mut old = heartbeat(1, Some(19_000), 3);
     old.echo = Some(Echo { run: EdgeId(99), sent_at_ms: 19_000 });
-    directory.take(N2, old, 20_000);
+    directory.record_heartbeat(N2, old, 20_000);
     assert_eq!(directory.owner_at(S, 20_000), None);
-    directory.take(N2, heartbeat(2, Some(20_001), 3), 20_000);
+    directory.record_heartbeat(N2, heartbeat(2, Some(20_001), 3), 20_000);
     assert_eq!(directory.owner_at(S, 20_000), None);
 }
 
@@ -54,7 +54,7 @@ fn claim_must_be_repeated_on_a_new_link() {
     let mut changed = directory.changed();
     directory.link_up(N2, 5);
     let now = clock::monotonic_ms();
-    directory.take(N2, heartbeat(1, Some(now), 3), now);
+    directory.record_heartbeat(N2, heartbeat(1, Some(now), 3), now);
     assert_eq!(directory.owner_of(S), owner(3, 5));
     assert!(directory.is_valid(S, 3) && !directory.is_valid(S, 2));
     changed.mark_unchanged();
@@ -63,7 +63,7 @@ fn claim_must_be_repeated_on_a_new_link() {
     assert!(changed.has_changed().unwrap());
     directory.link_up(N2, 6);
     assert_eq!(directory.owner_of(S), None);
-    directory.take(N2, heartbeat(2, Some(now), 3), now);
+    directory.record_heartbeat(N2, heartbeat(2, Some(now), 3), now);
     assert_eq!(directory.owner_of(S), owner(3, 6));
 }
 
@@ -71,7 +71,7 @@ fn claim_must_be_repeated_on_a_new_link() {
 async fn delay_is_measured_despite_clock_offset() {
     let directory = directory(1, &meta_of(2));
     directory.link_up(N2, 5);
-    directory.take(N2, heartbeat(7_000_000, None, 3), clock::monotonic_ms());
+    directory.record_heartbeat(N2, heartbeat(7_000_000, None, 3), clock::monotonic_ms());
     let delay = |run, sent_at_ms| directory.delay_of(N2, EdgeId(run), sent_at_ms).0;
     assert!((5_000..6_000).contains(&delay(2, 6_995_000)));
     assert_eq!(delay(3, 6_995_000), 0, "the clock of another run");
@@ -84,9 +84,9 @@ fn newer_term_without_a_lease_supersedes_older() {
     directory.link_up(N2, 5);
     directory.link_up(NodeId(3), 1);
     let now = clock::monotonic_ms();
-    directory.take(N2, heartbeat(1, Some(now), 3), now);
+    directory.record_heartbeat(N2, heartbeat(1, Some(now), 3), now);
     assert!(directory.is_valid(S, 3));
-    directory.take(NodeId(3), heartbeat(1, None, 4), now);
+    directory.record_heartbeat(NodeId(3), heartbeat(1, None, 4), now);
     assert!(!directory.is_valid(S, 3));
     assert_eq!(directory.owner_of(S), None);
 }
@@ -96,13 +96,13 @@ fn unlisted_shard_is_disowned() {
     let directory = directory(1, &meta_of(2));
     directory.link_up(N2, 5);
     let now = clock::monotonic_ms();
-    directory.take(N2, heartbeat(1, Some(now), 3), now);
+    directory.record_heartbeat(N2, heartbeat(1, Some(now), 3), now);
     let mut without = heartbeat(2, Some(now), 3);
     without.about.owned.clear();
-    directory.take(N2, without.clone(), now);
+    directory.record_heartbeat(N2, without.clone(), now);
     assert!(!directory.is_valid(S, 3));
     // An older heartbeat arrives late.
-    directory.take(N2, heartbeat(1, Some(now), 3), now);
+    directory.record_heartbeat(N2, heartbeat(1, Some(now), 3), now);
     assert!(!directory.is_valid(S, 3));
 }
 
@@ -110,7 +110,7 @@ fn unlisted_shard_is_disowned() {
 fn heartbeat_without_a_link_is_ignored() {
     let directory = directory(1, &meta_of(2));
     let now = clock::monotonic_ms();
-    directory.take(N2, heartbeat(1, Some(now), 3), now);
+    directory.record_heartbeat(N2, heartbeat(1, Some(now), 3), now);
     assert!(!directory.is_valid(S, 3) && directory.neighbour(N2).is_none());
 }
 
@@ -118,12 +118,12 @@ fn heartbeat_without_a_link_is_ignored() {
 fn local_ownership_needs_a_recent_quorum() {
     let directory = directory(1, &meta_of(1));
     let owned = |quorum_age_ms| BTreeMap::from([(S, Owned { term: 2, quorum_age_ms, ..Owned::default() })]);
-    let about = directory.take_own(owned(100), 3, 50_000);
+    let about = directory.record_own_report(owned(100), 3, 50_000);
     assert_eq!((about.connection_count, about.owned.len()), (3, 1));
     assert_eq!(directory.owner_at(S, 50_000), Some(Owner { node: NodeId(1), term: 2, link: 0 }));
-    let _ = directory.take_own(owned(LEASE_MS), 3, 60_000);
+    let _ = directory.record_own_report(owned(LEASE_MS), 3, 60_000);
     assert_eq!(directory.owner_at(S, 60_000), None);
-    let _ = directory.take_own(BTreeMap::new(), 3, 50_000);
+    let _ = directory.record_own_report(BTreeMap::new(), 3, 50_000);
     assert_eq!(directory.owner_at(S, 50_000), None);
 }
 
@@ -131,12 +131,12 @@ fn local_ownership_needs_a_recent_quorum() {
 fn handover_does_not_affect_readiness() {
     let meta = meta_of(2);
     let (nodes_revision, placement) = (meta.state().nodes_revision, BTreeMap::new());
-    let _ = do_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: Vec::new() });
+    let _ = apply_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: Vec::new() });
     let directory = directory(1, &meta);
     let owned = |from: u16| (from..SHARDS).map(|shard| (ShardId(shard), Owned { term: 1, ..Owned::default() })).collect::<BTreeMap<_, _>>();
-    assert_eq!(directory.take_own(owned(1), 0, clock::monotonic_ms()).state, NodeState::NotReady, "one shard has no owner yet");
+    assert_eq!(directory.record_own_report(owned(1), 0, clock::monotonic_ms()).state, NodeState::NotReady, "one shard has no owner yet");
     for from in [0, 1] {
-        assert_eq!(directory.take_own(owned(from), 0, clock::monotonic_ms()).state, NodeState::Ready);
+        assert_eq!(directory.record_own_report(owned(from), 0, clock::monotonic_ms()).state, NodeState::Ready);
     }
     assert_eq!(directory.own().state, NodeState::Ready);
 }
@@ -146,14 +146,14 @@ async fn owner_without_quorum_is_unready_before_lease_ends() {
     clock::simulate(Some(clock::Clocks { start: clock::monotonic(), wall_at_start_ms: 0, agreement: Box::leak(Box::default()) }));
     let meta = meta_of(2);
     let (nodes_revision, placement) = (meta.state().nodes_revision, BTreeMap::new());
-    let _ = do_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: Vec::new() });
+    let _ = apply_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: Vec::new() });
     let directory = directory(1, &meta);
     directory.link_up(N2, 1);
     let members = GroupMembers { voters: vec![NodeId(1), N2], ..GroupMembers::default() };
     // The quorum age does not matter, because Raft heartbeats may be infrequent.
     let owned = Owned { term: 1, quorum_age_ms: 3_000, members, ..Owned::default() };
     let all = (0..SHARDS).map(|shard| (ShardId(shard), owned.clone())).collect();
-    assert_eq!(directory.take_own(all, 0, clock::monotonic_ms()).state, NodeState::Ready);
+    assert_eq!(directory.record_own_report(all, 0, clock::monotonic_ms()).state, NodeState::Ready);
     directory.link_down(N2, 1);
     tokio::time::sleep(Duration::from_millis(1_900)).await;
     assert_eq!(directory.not_ready_reasons(), Vec::<String>::new(), "a short outage does not affect readiness");
@@ -172,10 +172,10 @@ async fn becoming_ready_triggers_a_heartbeat() {
     let directory = directory(1, &meta);
     let (mut news, watching) = (directory.news(), tokio::spawn(directory.clone().watch_over()));
     let all = (0..SHARDS).map(|shard| (ShardId(shard), Owned { term: 1, ..Owned::default() })).collect();
-    assert_eq!(directory.take_own(all, 0, clock::monotonic_ms()).state, NodeState::Joining);
+    assert_eq!(directory.record_own_report(all, 0, clock::monotonic_ms()).state, NodeState::Joining);
     news.mark_unchanged();
     let (nodes_revision, placement) = (meta.state().nodes_revision, BTreeMap::new());
-    let _ = do_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: Vec::new() });
+    let _ = apply_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: Vec::new() });
     until("a heartbeat is triggered", || news.has_changed().unwrap()).await;
     assert_eq!(directory.own().state, NodeState::Ready);
     watching.abort();
@@ -185,34 +185,34 @@ async fn becoming_ready_triggers_a_heartbeat() {
 fn returning_node_is_ready_after_catching_up() {
     let meta = meta_of(2);
     let voters = vec![NodeId(1), N2];
-    let placed = |shard| (ShardId(shard), Placed { voters: voters.clone(), leader: None });
+    let placed = |shard| (ShardId(shard), ShardPlacement { voters: voters.clone(), leader: None });
     let (nodes_revision, placement) = (meta.state().nodes_revision, (0..SHARDS).map(placed).collect());
-    let _ = do_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: Vec::new() });
+    let _ = apply_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: Vec::new() });
     // Node 2 owns all shards and reports node 1's lag on shard 0.
-    let hear = |directory: &Directory, sent_at_ms, lags: BTreeMap<NodeId, u64>| {
+    let receive = |directory: &Directory, sent_at_ms, lags: BTreeMap<NodeId, u64>| {
         let members = |shard| GroupMembers {
             voters: voters.clone(),
             lags: if shard == 0 { lags.clone() } else { BTreeMap::new() },
             ..GroupMembers::default()
         };
         let owned = |shard| (ShardId(shard), Owned { term: 3, applied_index: 1_000_000, members: members(shard), ..Owned::default() });
-        let mut said = heartbeat(sent_at_ms, Some(clock::monotonic_ms()), 3);
-        said.about.owned = (0..SHARDS).map(owned).collect();
-        directory.take(N2, said, clock::monotonic_ms());
+        let mut reported = heartbeat(sent_at_ms, Some(clock::monotonic_ms()), 3);
+        reported.about.owned = (0..SHARDS).map(owned).collect();
+        directory.record_heartbeat(N2, reported, clock::monotonic_ms());
     };
     let back = directory(1, &meta);
     back.link_up(N2, 1);
-    hear(&back, 1, BTreeMap::from([(NodeId(1), 70_000)]));
+    receive(&back, 1, BTreeMap::from([(NodeId(1), 70_000)]));
     assert_eq!((back.own().state, back.catching_up().done), (NodeState::Joining, u32::from(SHARDS) - 1));
     assert_eq!(back.not_ready_reasons(), ["1 of the node's replicas have not caught up yet"]);
-    hear(&back, 2, BTreeMap::from([(NodeId(1), 100)]));
+    receive(&back, 2, BTreeMap::from([(NodeId(1), 100)]));
     assert_eq!((back.own().state, back.not_ready_reasons()), (NodeState::Ready, Vec::new()));
-    hear(&back, 3, BTreeMap::from([(NodeId(1), 70_000)]));
+    receive(&back, 3, BTreeMap::from([(NodeId(1), 70_000)]));
     assert_eq!(back.own().state, NodeState::Ready, "later lag does not affect readiness");
     // An earlier version may not report lag.
     let other = directory(1, &meta);
     other.link_up(N2, 1);
-    hear(&other, 1, BTreeMap::new());
+    receive(&other, 1, BTreeMap::new());
     assert_eq!(other.own().state, NodeState::Ready);
 }
 
@@ -220,12 +220,12 @@ fn returning_node_is_ready_after_catching_up() {
 fn meta_voter_is_ready_once_it_votes() {
     let meta = meta_of(1);
     let (nodes_revision, placement) = (meta.state().nodes_revision, BTreeMap::new());
-    let _ = do_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: vec![NodeId(1)] });
+    let _ = apply_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: vec![NodeId(1)] });
     let (directory, has_vote) = (directory(1, &meta), Arc::new(AtomicBool::new(false)));
     let asked = Arc::clone(&has_vote);
     directory.ask_for_own_vote(move || asked.load(Ordering::Relaxed));
     let all = (0..SHARDS).map(|shard| (ShardId(shard), Owned { term: 1, ..Owned::default() })).collect();
-    assert_eq!(directory.take_own(all, 0, clock::monotonic_ms()).state, NodeState::Joining);
+    assert_eq!(directory.record_own_report(all, 0, clock::monotonic_ms()).state, NodeState::Joining);
     assert_eq!(directory.not_ready_reasons(), ["the node is not a voter in the metadata group yet"]);
     has_vote.store(true, Ordering::Relaxed);
     assert_eq!((directory.own().state, directory.not_ready_reasons()), (NodeState::Ready, Vec::new()));
@@ -238,7 +238,7 @@ async fn names_of_ended_runs_are_kept() {
     let watching = tokio::spawn(directory.clone().watch_over());
     until("n2 is known", || directory.name_of_edge(EdgeId(2)).as_deref() == Some("n2")).await;
     let introduction = introduction("n2", 44);
-    let _ = do_to(&meta, Command::Announce { node: N2, introduction, settings: settings() });
+    let _ = apply_to(&meta, Command::Announce { node: N2, introduction, settings: settings() });
     until("its new run is known", || directory.name_of_edge(EdgeId(44)).as_deref() == Some("n2")).await;
     assert_eq!(directory.name_of_edge(EdgeId(2)).as_deref(), Some("n2"));
     assert_eq!((directory.name_of(N2).as_deref(), directory.name_of(NodeId(9))), (Some("n2"), None));
@@ -249,7 +249,7 @@ async fn names_of_ended_runs_are_kept() {
 async fn ownership_changes_propagate_immediately() {
     let (net, meta) = (Arc::new(Net::default()), meta_of(2));
     let (nodes_revision, placement) = (meta.state().nodes_revision, BTreeMap::new());
-    let _ = do_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: Vec::new() });
+    let _ = apply_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: Vec::new() });
     let directories = [directory(1, &meta), directory(2, &meta)];
     let owning = [FakeLocalReport::owning([(0, 1), (1, 1), (2, 1), (3, 1)]), FakeLocalReport::owning([])];
     let mut tasks = Vec::new();

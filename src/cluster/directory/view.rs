@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use super::catch_up::CatchUp;
 use super::heartbeat::{NodeReport, Owned};
-use super::{Directory, Neighbour};
+use super::{Directory, PeerHeartbeat};
 use crate::clock;
 use crate::cluster::balancer::ops::GroupMembers;
 use crate::cluster::meta::MemberStatus;
@@ -22,13 +22,13 @@ impl Directory {
     #[must_use]
     pub fn own(&self) -> NodeReport {
         let state = self.own_state();
-        NodeReport { state, ..self.heard().own.clone() }
+        NodeReport { state, ..self.reports().own.clone() }
     }
 
     /// Returns the latest heartbeat of a reachable peer, if any.
     #[must_use]
-    pub fn neighbour(&self, node: NodeId) -> Option<Neighbour> {
-        self.heard().nodes.get(&node).filter(|_| self.is_reachable(node)).cloned()
+    pub fn neighbour(&self, node: NodeId) -> Option<PeerHeartbeat> {
+        self.reports().nodes.get(&node).filter(|_| self.is_reachable(node)).cloned()
     }
 
     /// Returns the nodes that this node has links to.
@@ -40,8 +40,8 @@ impl Directory {
     /// Returns the address that each linked node reports for itself.
     #[must_use]
     pub fn addresses(&self) -> BTreeMap<NodeId, String> {
-        let (heard, known) = (self.heard(), self.known());
-        let address = |node: &NodeId| heard.nodes.get(node).map(|neighbour| (*node, neighbour.about.cluster.clone()));
+        let (reports, known) = (self.reports(), self.known());
+        let address = |node: &NodeId| reports.nodes.get(node).map(|neighbour| (*node, neighbour.about.cluster.clone()));
         known.links.keys().filter_map(address).collect()
     }
 
@@ -68,8 +68,8 @@ impl Directory {
     #[must_use]
     pub fn shard(&self, shard: ShardId) -> Option<(NodeId, Owned)> {
         let Owner { node, term, .. } = self.owner_of(shard)?;
-        let heard = self.heard();
-        let about = if node == self.parts.me { &heard.own } else { &heard.nodes.get(&node)?.about };
+        let reports = self.reports();
+        let about = if node == self.parts.me { &reports.own } else { &reports.nodes.get(&node)?.about };
         about.owned.get(&shard).filter(|owned| owned.term == term).map(|owned| (node, owned.clone()))
     }
 
@@ -93,7 +93,7 @@ impl Directory {
     pub(crate) fn is_announced(&self, name: &str) -> bool {
         let state = self.parts.meta.state();
         let Some((node, member)) = state.named(name) else { return true };
-        let run = if node == self.parts.me { Some(self.parts.run) } else { self.heard().nodes.get(&node).map(|heard| heard.about.run) };
+        let run = if node == self.parts.me { Some(self.parts.run) } else { self.reports().nodes.get(&node).map(|peer| peer.about.run) };
         run.is_none_or(|run| run == member.run)
     }
 
@@ -129,19 +129,19 @@ impl Directory {
         let stopping = self.is_stopping().then_some("the node is going away");
         let stalled = self.is_stalled(self.parts.me).then_some("the node's disk is stalled");
         let reasons = stopping.into_iter().chain(joined).chain(stalled).map(str::to_owned);
-        let reasons = reasons.chain(self.replicas_to_come().filter(|_| joined.is_none()));
+        let reasons = reasons.chain(self.missing_redundancy_reason().filter(|_| joined.is_none()));
         reasons.chain(ownerless.iter().map(|shard| format!("shard {shard} has no leader"))).collect()
     }
 
     /// Returns why this node does not provide redundancy yet, so that stopping another node could lose a quorum. Shards
     /// without an owner are ignored, and a node that has caught up once stays caught up.
-    fn replicas_to_come(&self) -> Option<String> {
+    fn missing_redundancy_reason(&self) -> Option<String> {
         if self.has_caught_up() {
             return None;
         }
         let (state, me) = (self.parts.meta.state(), self.parts.me);
         let to_hold = state.placement.iter().filter(|(_, placed)| placed.voters.contains(&me));
-        let missing = to_hold.filter(|(shard, _)| self.holds(**shard) == Some(false)).count();
+        let missing = to_hold.filter(|(shard, _)| self.is_caught_up_voter(**shard) == Some(false)).count();
         if missing > 0 {
             return Some(format!("{missing} of the node's replicas have not caught up yet"));
         }
@@ -155,7 +155,7 @@ impl Directory {
     }
 
     /// Whether this node is a caught-up voter of a shard. `None` if the shard has no owner.
-    fn holds(&self, shard: ShardId) -> Option<bool> {
+    fn is_caught_up_voter(&self, shard: ShardId) -> Option<bool> {
         let (owner, Owned { members, applied_index, .. }) = self.shard(shard)?;
         if !members.voters.contains(&self.parts.me) {
             return Some(false);
@@ -164,8 +164,8 @@ impl Directory {
         let lag = if owner == self.parts.me { None } else { members.lags.get(&self.parts.me).copied() };
         let mut catch_ups = self.catch_ups.lock().expect("lock is not poisoned");
         let catch_up = catch_ups.entry(shard).or_default();
-        *catch_up = catch_up.goes_on(applied_index, lag.unwrap_or(0));
-        Some(*catch_up == CatchUp::Over)
+        *catch_up = catch_up.advance(applied_index, lag.unwrap_or(0));
+        Some(*catch_up == CatchUp::Done)
     }
 
     /// Whether this node has held all its assigned replicas at some point since it started.
@@ -195,7 +195,7 @@ impl Directory {
     fn is_ownerless(&self, shard: ShardId) -> bool {
         let now_ms = clock::monotonic_ms();
         let seen = &self.owned_at_ms[usize::from(shard.0)];
-        if self.has_able_owner(shard) {
+        if self.has_working_owner(shard) {
             // 0 is reserved for "never".
             seen.store(now_ms.max(1), Ordering::Relaxed);
             return false;
@@ -208,17 +208,17 @@ impl Directory {
 
     /// Whether a shard has an owner, not counting this node if it has lost its quorum and is only running out its
     /// lease. This checks links because the quorum age can be high when `cluster.heartbeat` is long.
-    fn has_able_owner(&self, shard: ShardId) -> bool {
+    fn has_working_owner(&self, shard: ShardId) -> bool {
         // This lock guards changes to the shards that this node owns.
-        let heard = self.heard();
+        let reports = self.reports();
         self.owner_of(shard).is_some_and(|owner| {
-            let own = heard.own.owned.get(&shard).filter(|_| owner.node == self.parts.me);
+            let own = reports.own.owned.get(&shard).filter(|_| owner.node == self.parts.me);
             own.is_none_or(|owned| !self.lacks_majority(&owned.members.voters))
         })
     }
 
     /// Updates `owned_at_ms` for the shards that have an owner.
-    pub(crate) fn note_owned(&self) {
+    pub(crate) fn record_owned_times(&self) {
         for shard in 0..self.parts.shard_count {
             self.is_ownerless(ShardId(shard));
         }
@@ -238,7 +238,7 @@ impl Directory {
         let mut count = CatchingUp { is_planned, has_vote: self.has_own_vote(), ..CatchingUp::default() };
         for (shard, _) in state.placement.iter().filter(|(_, placed)| placed.voters.contains(&me)) {
             count.all += 1;
-            count.done += u32::from(self.holds(*shard) == Some(true));
+            count.done += u32::from(self.is_caught_up_voter(*shard) == Some(true));
         }
         count
     }

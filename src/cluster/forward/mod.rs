@@ -13,7 +13,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use tokio::sync::watch;
 
-use self::wire::{Call, DELIVERIES_MAX, Found, OUTCOMES_MAX, OutcomesOrOldest, Question};
+use self::wire::{Call, DELIVERIES_MAX, OwnerResponse, OUTCOMES_MAX, OutcomesOrOldest, OwnerRequest};
 use super::format;
 use crate::backoff::Backoff;
 use crate::clock;
@@ -94,7 +94,7 @@ impl RetryPolicy {
         }
     }
 
-    fn is_due_after(self, error: CallError) -> bool {
+    fn retries_after(self, error: CallError) -> bool {
         match error {
             CallError::Unavailable => true,
             CallError::Unknown => matches!(self, RetryPolicy::Always | RetryPolicy::UnlessFull) || mutant!(UnknownIsAskedAgain),
@@ -115,11 +115,11 @@ impl Router {
     pub async fn watch_outcomes(self: Arc<Self>) {
         let mut local = self.parts.read.outcomes_changed();
         loop {
-            let is_news = tokio::select! {
+            let has_changed = tokio::select! {
                 Ok(()) = local.changed() => true,
                 () = tokio::time::sleep(OUTCOMES_TICK) => self.outcomes_changed.receiver_count() > 0 && !(self.parts.holds_all)(),
             };
-            if is_news {
+            if has_changed {
                 local.mark_unchanged();
                 self.outcomes_changed.send_modify(|count| *count = count.wrapping_add(1));
             }
@@ -131,21 +131,21 @@ impl Router {
         // Shards propose their internal commands themselves.
         let Some(user) = command.user() else { return Err(CallError::Unavailable) };
         self.check_owner_version(self.shard_of(user), command)?;
-        let request = ForwardedRequest {
+        let request = RoutedCall {
             shard: self.shard_of(user),
-            question: &|| Question::Command(self.for_owner(self.shard_of(user), command).unwrap_or_else(|| command.clone())),
+            build_request: &|| OwnerRequest::Command(self.for_owner(self.shard_of(user), command).unwrap_or_else(|| command.clone())),
             retry: RetryPolicy::of(command, self.parts.timeout),
-            open: |found| if let Found::Applied(applied) = found { Some(applied) } else { None },
+            extract: |response| if let OwnerResponse::Applied(applied) = response { Some(applied) } else { None },
         };
         self.route(request, || self.parts.users.call(command.clone())).await
     }
 
-    /// Runs a request on the shard's owner, with retries. Calls `here` if that is this node.
-    async fn route<T, Here>(&self, request: ForwardedRequest<'_, T>, here: impl Fn() -> Here) -> Result<T, CallError>
+    /// Runs a request on the shard's owner, with retries. Calls `run_locally` if that is this node.
+    async fn route<T, LocalFuture>(&self, request: RoutedCall<'_, T>, run_locally: impl Fn() -> LocalFuture) -> Result<T, CallError>
     where
-        Here: Future<Output = Result<T, CallError>>,
+        LocalFuture: Future<Output = Result<T, CallError>>,
     {
-        let ForwardedRequest { shard, question, retry, open } = request;
+        let RoutedCall { shard, build_request, retry, extract } = request;
         let owners = self.parts.owners.as_ref();
         let deadline = clock::monotonic() + self.parts.timeout;
         let mut changed = owners.changed();
@@ -156,27 +156,27 @@ impl Router {
             let result = match owner {
                 None => Err(CallError::Unavailable),
                 Some(owner) if owner.node == owners.me() => {
-                    tokio::time::timeout(left(deadline), here()).await.unwrap_or(Err(CallError::Unknown))
+                    tokio::time::timeout(time_left(deadline), run_locally()).await.unwrap_or(Err(CallError::Unknown))
                 }
                 Some(owner) => {
                     // Encoded for each attempt, because the encoding may depend on the owner's version.
-                    let body = format::encode(&Call::new(question(), self.parts.timeout));
-                    self.ask(shard, owner, body, deadline).await.and_then(|found| open(found).ok_or(CallError::Unknown))
+                    let body = format::encode(&Call::new(build_request(), self.parts.timeout));
+                    self.send_to_owner(shard, owner, body, deadline).await.and_then(|response| extract(response).ok_or(CallError::Unknown))
                 }
             };
-            let may_go_on = result.as_ref().err().is_some_and(|error| retry.is_due_after(*error));
-            if !may_go_on || left(deadline).is_zero() {
+            let should_retry = result.as_ref().err().is_some_and(|error| retry.retries_after(*error));
+            if !should_retry || time_left(deadline).is_zero() {
                 return result;
             }
             // Without an owner, wait for one instead of backing off.
-            let wait = if owner.is_some() { backoff.next_wait() } else { left(deadline) };
-            let _ = tokio::time::timeout(wait.min(left(deadline)), changed.changed()).await;
+            let wait = if owner.is_some() { backoff.next_wait() } else { time_left(deadline) };
+            let _ = tokio::time::timeout(wait.min(time_left(deadline)), changed.changed()).await;
         }
     }
 
     /// Whether a shard is owned by another node that is older than `version`. Such a node would not respond to a newer
     /// request.
-    fn is_owner_before(&self, shard: ShardId, version: Version) -> bool {
+    fn is_owner_older_than(&self, shard: ShardId, version: Version) -> bool {
         self.owner_version(shard) < version
     }
 
@@ -195,22 +195,22 @@ impl Router {
     /// response.
     fn check_owner_version(&self, shard: ShardId, command: &Command) -> Result<(), CallError> {
         let needed = command.version();
-        let is_too_new = needed >= Version::TARGETING && self.is_owner_before(shard, needed) && self.for_owner(shard, command).is_none();
+        let is_too_new = needed >= Version::TARGETING && self.is_owner_older_than(shard, needed) && self.for_owner(shard, command).is_none();
         if is_too_new { Err(CallError::TooNew) } else { Ok(()) }
     }
 
     /// Sends a request to a remote owner. Fails early if another owner takes over.
-    async fn ask(&self, shard: ShardId, owner: Owner, body: Bytes, deadline: Instant) -> Result<Found, CallError> {
-        let answer = self.parts.peers.ask(owner.node, Lane::Session, Service::Call, body, left(deadline));
-        let answer = tokio::select! {
-            answer = answer => answer,
+    async fn send_to_owner(&self, shard: ShardId, owner: Owner, body: Bytes, deadline: Instant) -> Result<OwnerResponse, CallError> {
+        let response = self.parts.peers.ask(owner.node, Lane::Session, Service::Call, body, time_left(deadline));
+        let response = tokio::select! {
+            response = response => response,
             () = self.is_replaced(shard, owner) => Err(PeerError::NoAnswer),
         };
-        let answer = answer.map_err(|error| match error {
+        let response = response.map_err(|error| match error {
             PeerError::NotSent => CallError::Unavailable,
             PeerError::NoAnswer => CallError::Unknown,
         })?;
-        format::decode::<Result<Found, CallError>>(&answer).unwrap_or(Err(CallError::Unknown))
+        format::decode::<Result<OwnerResponse, CallError>>(&response).unwrap_or(Err(CallError::Unknown))
     }
 
     async fn is_replaced(&self, shard: ShardId, owner: Owner) {
@@ -223,43 +223,43 @@ impl Router {
         }
     }
 
-    async fn read<T, Here>(
+    async fn read<T, LocalFuture>(
         &self,
-        (shard, question): (ShardId, &(dyn Fn() -> Question + Sync)),
-        open: fn(Found) -> Option<T>,
-        here: impl Fn() -> Here,
+        (shard, build_request): (ShardId, &(dyn Fn() -> OwnerRequest + Sync)),
+        extract: fn(OwnerResponse) -> Option<T>,
+        run_locally: impl Fn() -> LocalFuture,
     ) -> Result<T, ReadError>
     where
-        Here: Future<Output = Result<T, ReadError>>,
+        LocalFuture: Future<Output = Result<T, ReadError>>,
     {
-        let request = ForwardedRequest { shard, question, retry: RetryPolicy::UnlessFull, open };
-        let read = self.route(request, || async { here().await.map_err(|ReadError| CallError::Unavailable) });
+        let request = RoutedCall { shard, build_request, retry: RetryPolicy::UnlessFull, extract };
+        let read = self.route(request, || async { run_locally().await.map_err(|ReadError| CallError::Unavailable) });
         read.await.map_err(|_| ReadError)
     }
 
-    async fn some_deliveries(&self, user: &UserId, after: u64, limit: usize) -> Result<Vec<DeliveryView>, ReadError> {
-        let question = || Question::Deliveries { user: user.clone(), after, limit };
-        let open = |found| if let Found::Deliveries(deliveries) = found { Some(deliveries) } else { None };
-        self.read((self.shard_of(user), &question), open, || self.parts.read.deliveries(user, after, limit)).await
+    async fn deliveries_page(&self, user: &UserId, after: u64, limit: usize) -> Result<Vec<DeliveryView>, ReadError> {
+        let build_request = || OwnerRequest::Deliveries { user: user.clone(), after, limit };
+        let extract = |response| if let OwnerResponse::Deliveries(deliveries) = response { Some(deliveries) } else { None };
+        self.read((self.shard_of(user), &build_request), extract, || self.parts.read.deliveries(user, after, limit)).await
     }
 
-    async fn some_outcomes(&self, shard: ShardId, after: u64, limit: usize) -> Result<OutcomesOrOldest, ReadError> {
-        let open = |found| if let Found::Outcomes(outcomes) = found { Some(outcomes) } else { None };
-        let here = || async move { Ok(self.parts.read.outcomes(shard, after, limit).await?.map_err(|expired| expired.oldest)) };
-        self.read((shard, &|| Question::Outcomes { shard, after, limit }), open, here).await
+    async fn outcomes_page(&self, shard: ShardId, after: u64, limit: usize) -> Result<OutcomesOrOldest, ReadError> {
+        let extract = |response| if let OwnerResponse::Outcomes(outcomes) = response { Some(outcomes) } else { None };
+        let run_locally = || async move { Ok(self.parts.read.outcomes(shard, after, limit).await?.map_err(|expired| expired.oldest)) };
+        self.read((shard, &|| OwnerRequest::Outcomes { shard, after, limit }), extract, run_locally).await
     }
 }
 
 /// A request to route to a shard's owner.
-struct ForwardedRequest<'a, T> {
+struct RoutedCall<'a, T> {
     shard: ShardId,
-    question: &'a (dyn Fn() -> Question + Sync),
+    build_request: &'a (dyn Fn() -> OwnerRequest + Sync),
     retry: RetryPolicy,
     /// Extracts the result. Returns `None` if the response has the wrong type.
-    open: fn(Found) -> Option<T>,
+    extract: fn(OwnerResponse) -> Option<T>,
 }
 
-fn left(deadline: Instant) -> Duration {
+fn time_left(deadline: Instant) -> Duration {
     deadline.saturating_duration_since(clock::monotonic())
 }
 
@@ -269,29 +269,29 @@ impl Users for Router {
         let mut command = command;
         for _ in 0..IDS_MAX {
             let applied = self.call_one(&command).await?;
-            let Applied { reply: Reply::Merged(led_on), .. } = applied else { return Ok(applied) };
-            command = *led_on;
+            let Applied { reply: Reply::Merged(redirected), .. } = applied else { return Ok(applied) };
+            command = *redirected;
         }
         Err(CallError::Unavailable)
     }
 
     async fn call_shard(&self, shard: ShardId, command: Command) -> Result<Applied, CallError> {
         self.check_owner_version(shard, &command)?;
-        let request = ForwardedRequest {
+        let request = RoutedCall {
             shard,
-            question: &|| Question::OfShard(shard, command.clone()),
+            build_request: &|| OwnerRequest::ShardCommand(shard, command.clone()),
             retry: RetryPolicy::of(&command, self.parts.timeout),
-            open: |found| if let Found::Applied(applied) = found { Some(applied) } else { None },
+            extract: |response| if let OwnerResponse::Applied(applied) = response { Some(applied) } else { None },
         };
         self.route(request, || self.parts.users.call_shard(shard, command.clone())).await
     }
 
     async fn notice(&self, user: UserId, id: EngagementId, payload: Payload, targets: Targets) -> Result<u32, CallError> {
-        let request = ForwardedRequest {
+        let request = RoutedCall {
             shard: self.shard_of(&user),
-            question: &|| Question::Notice { user: user.clone(), id: id.clone(), payload: payload.clone(), targets },
+            build_request: &|| OwnerRequest::Notice { user: user.clone(), id: id.clone(), payload: payload.clone(), targets },
             retry: RetryPolicy::IfNotDone,
-            open: |found| if let Found::Sent(count) = found { Some(count) } else { None },
+            extract: |response| if let OwnerResponse::Sent(count) = response { Some(count) } else { None },
         };
         self.route(request, || self.parts.users.notice(user.clone(), id.clone(), payload.clone(), targets)).await
     }
@@ -308,8 +308,8 @@ impl Read for Router {
     }
 
     async fn user(&self, user: &UserId) -> Result<Option<UserView>, ReadError> {
-        let open = |found| if let Found::User(view) = found { Some(view) } else { None };
-        self.read((self.shard_of(user), &|| Question::User(user.clone())), open, || self.parts.read.user(user)).await
+        let extract = |response| if let OwnerResponse::User(view) = response { Some(view) } else { None };
+        self.read((self.shard_of(user), &|| OwnerRequest::User(user.clone())), extract, || self.parts.read.user(user)).await
     }
 
     async fn deliveries(&self, user: &UserId, after: u64, limit: usize) -> Result<Vec<DeliveryView>, ReadError> {
@@ -318,7 +318,7 @@ impl Read for Router {
         while page.len() < limit {
             let part = DELIVERIES_MAX.min(limit - page.len());
             let after = page.last().map_or(after, |last| last.sequence);
-            let more = self.some_deliveries(user, after, part).await?;
+            let more = self.deliveries_page(user, after, part).await?;
             let is_last = more.len() < part;
             page.extend(more);
             if is_last {
@@ -329,29 +329,29 @@ impl Read for Router {
     }
 
     async fn engagement(&self, user: &UserId, id: &EngagementId) -> Result<Option<EngagementView>, ReadError> {
-        let question = || Question::Engagement { user: user.clone(), id: id.clone() };
-        let open = |found| if let Found::Engagement(view) = found { Some(view) } else { None };
-        self.read((self.shard_of(user), &question), open, || self.parts.read.engagement(user, id)).await
+        let build_request = || OwnerRequest::Engagement { user: user.clone(), id: id.clone() };
+        let extract = |response| if let OwnerResponse::Engagement(view) = response { Some(view) } else { None };
+        self.read((self.shard_of(user), &build_request), extract, || self.parts.read.engagement(user, id)).await
     }
 
     async fn past(&self, user: &UserId, id: &EngagementId) -> Result<PastView, ReadError> {
         let shard = self.shard_of(user);
         // An older owner cannot serve this request, so the history is empty until it is upgraded.
-        if self.is_owner_before(shard, Version::PAST_QUERY) {
+        if self.is_owner_older_than(shard, Version::PAST_QUERY) {
             return Ok(PastView::default());
         }
-        let question = || Question::Past { user: user.clone(), id: id.clone() };
-        let open = |found| if let Found::Past(past) = found { Some(past) } else { None };
-        self.read((shard, &question), open, || self.parts.read.past(user, id)).await
+        let build_request = || OwnerRequest::Past { user: user.clone(), id: id.clone() };
+        let extract = |response| if let OwnerResponse::Past(past) = response { Some(past) } else { None };
+        self.read((shard, &build_request), extract, || self.parts.read.past(user, id)).await
     }
 
     async fn try_publish(&self, user: &UserId, engagement: &Arc<Engagement>) -> Result<PublishReply, ReadError> {
-        if self.is_owner_before(self.shard_of(user), engagement.version().max(Version::DRY_RUN_QUERY)) {
+        if self.is_owner_older_than(self.shard_of(user), engagement.version().max(Version::DRY_RUN_QUERY)) {
             return Err(ReadError);
         }
-        let question = || Question::TryPublish { user: user.clone(), engagement: Arc::clone(engagement) };
-        let open = |found| if let Found::WouldAnswer(reply) = found { Some(reply) } else { None };
-        self.read((self.shard_of(user), &question), open, || self.parts.read.try_publish(user, engagement)).await
+        let build_request = || OwnerRequest::TryPublish { user: user.clone(), engagement: Arc::clone(engagement) };
+        let extract = |response| if let OwnerResponse::TryPublish(reply) = response { Some(reply) } else { None };
+        self.read((self.shard_of(user), &build_request), extract, || self.parts.read.try_publish(user, engagement)).await
     }
 
     async fn outcomes(&self, shard: ShardId, after: u64, limit: usize) -> Result<Result<Vec<(u64, Outcome)>, CursorExpired>, ReadError> {
@@ -359,7 +359,7 @@ impl Read for Router {
         while page.len() < limit {
             let part = OUTCOMES_MAX.min(limit - page.len());
             let after = page.last().map_or(after, |(sequence, _)| *sequence);
-            match self.some_outcomes(shard, after, part).await? {
+            match self.outcomes_page(shard, after, part).await? {
                 Ok(more) => {
                     let is_last = more.len() < part;
                     page.extend(more);
@@ -376,63 +376,63 @@ impl Read for Router {
     }
 
     async fn outcomes_before_oldest(&self, shard: ShardId) -> Result<u64, ReadError> {
-        let open = |found| if let Found::OutcomesBeforeOldest(sequence) = found { Some(sequence) } else { None };
-        self.read((shard, &|| Question::OutcomesBeforeOldest(shard)), open, || self.parts.read.outcomes_before_oldest(shard)).await
+        let extract = |response| if let OwnerResponse::OutcomesBeforeOldest(sequence) = response { Some(sequence) } else { None };
+        self.read((shard, &|| OwnerRequest::OutcomesBeforeOldest(shard)), extract, || self.parts.read.outcomes_before_oldest(shard)).await
     }
 
     async fn feed_state(&self, shard: ShardId) -> Result<FeedState, ReadError> {
-        let open = |found| if let Found::FeedState(state) = found { Some(state) } else { None };
-        self.read((shard, &|| Question::FeedState(shard)), open, || self.parts.read.feed_state(shard)).await
+        let extract = |response| if let OwnerResponse::FeedState(state) = response { Some(state) } else { None };
+        self.read((shard, &|| OwnerRequest::FeedState(shard)), extract, || self.parts.read.feed_state(shard)).await
     }
 
     async fn campaigns(&self, shard: ShardId, which: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
-        let open = |found| if let Found::Campaigns(views) = found { Some(views) } else { None };
-        self.read((shard, &|| Question::Campaigns(shard, which.clone())), open, || self.parts.read.campaigns(shard, which)).await
+        let extract = |response| if let OwnerResponse::Campaigns(views) = response { Some(views) } else { None };
+        self.read((shard, &|| OwnerRequest::Campaigns(shard, which.clone())), extract, || self.parts.read.campaigns(shard, which)).await
     }
 
     async fn merges(&self, shard: ShardId) -> Result<Vec<MergeView>, ReadError> {
-        let open = |found| if let Found::Merges(views) = found { Some(views) } else { None };
-        self.read((shard, &|| Question::Merges(shard)), open, || self.parts.read.merges(shard)).await
+        let extract = |response| if let OwnerResponse::Merges(views) = response { Some(views) } else { None };
+        self.read((shard, &|| OwnerRequest::Merges(shard)), extract, || self.parts.read.merges(shard)).await
     }
 
     async fn merged_into(&self, user: &UserId) -> Result<Option<UserId>, ReadError> {
         // An older owner does not support merges.
-        if self.is_owner_before(self.shard_of(user), Version::MERGES) {
+        if self.is_owner_older_than(self.shard_of(user), Version::MERGES) {
             return Ok(None);
         }
-        let open = |found| if let Found::MergedInto(into) = found { Some(into) } else { None };
-        self.read((self.shard_of(user), &|| Question::MergedInto(user.clone())), open, || self.parts.read.merged_into(user)).await
+        let extract = |response| if let OwnerResponse::MergedInto(into) = response { Some(into) } else { None };
+        self.read((self.shard_of(user), &|| OwnerRequest::MergedInto(user.clone())), extract, || self.parts.read.merged_into(user)).await
     }
 
     async fn users_with(&self, shard: ShardId, part: &str, limit: usize) -> Result<Vec<UserId>, ReadError> {
-        let question = || Question::UsersWith { shard, part: part.to_owned(), limit };
-        let open = |found| if let Found::Users(users) = found { Some(users) } else { None };
-        self.read((shard, &question), open, || self.parts.read.users_with(shard, part, limit)).await
+        let build_request = || OwnerRequest::UsersWith { shard, part: part.to_owned(), limit };
+        let extract = |response| if let OwnerResponse::Users(users) = response { Some(users) } else { None };
+        self.read((shard, &build_request), extract, || self.parts.read.users_with(shard, part, limit)).await
     }
 
     async fn responses(&self, shard: ShardId, query: &ResponseQuery) -> Result<ResponseReply, ReadError> {
-        if self.is_owner_before(shard, Version::RESPONSE_STORE) {
+        if self.is_owner_older_than(shard, Version::RESPONSE_STORE) {
             return Ok(ResponseReply::NoStore);
         }
-        let open = |found| if let Found::Responses(reply) = found { Some(reply) } else { None };
-        self.read((shard, &|| Question::Responses(shard, query.clone())), open, || self.parts.read.responses(shard, query)).await
+        let extract = |response| if let OwnerResponse::Responses(reply) = response { Some(reply) } else { None };
+        self.read((shard, &|| OwnerRequest::Responses(shard, query.clone())), extract, || self.parts.read.responses(shard, query)).await
     }
 
     async fn export(&self, user: &UserId, after: u64) -> Result<Option<ExportPage>, ReadError> {
         let shard = self.shard_of(user);
-        if self.is_owner_before(shard, Version::RESPONSE_STORE) {
+        if self.is_owner_older_than(shard, Version::RESPONSE_STORE) {
             return Ok(None);
         }
-        let open = |found| if let Found::Export(page) = found { Some(page.map(|page| *page)) } else { None };
-        self.read((shard, &|| Question::Export { user: user.clone(), after }), open, || self.parts.read.export(user, after)).await
+        let extract = |response| if let OwnerResponse::Export(page) = response { Some(page.map(|page| *page)) } else { None };
+        self.read((shard, &|| OwnerRequest::Export { user: user.clone(), after }), extract, || self.parts.read.export(user, after)).await
     }
 
     async fn targeting(&self, shard: ShardId, query: &TargetingQuery) -> Result<TargetingReply, ReadError> {
-        if self.is_owner_before(shard, query.version()) {
+        if self.is_owner_older_than(shard, query.version()) {
             return Ok(TargetingReply::Unsupported);
         }
-        let open = |found| if let Found::Targeting(reply) = found { Some(reply) } else { None };
-        self.read((shard, &|| Question::Targeting(shard, query.clone())), open, || self.parts.read.targeting(shard, query)).await
+        let extract = |response| if let OwnerResponse::Targeting(reply) = response { Some(reply) } else { None };
+        self.read((shard, &|| OwnerRequest::Targeting(shard, query.clone())), extract, || self.parts.read.targeting(shard, query)).await
     }
 
     fn outcomes_changed(&self) -> watch::Receiver<u64> {

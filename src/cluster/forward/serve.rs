@@ -8,7 +8,7 @@ use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tracing::debug;
 
-use super::wire::{Call, DELIVERIES_MAX, FOUND_MAX, Found, OUTCOMES_MAX, Question, encode_answer};
+use super::wire::{Call, DELIVERIES_MAX, SEARCH_RESULTS_MAX, OwnerResponse, OUTCOMES_MAX, OwnerRequest, encode_response};
 use crate::cluster::format;
 use crate::ledger::Applied;
 use crate::ports::calls::{CallError, Users};
@@ -44,54 +44,54 @@ impl Serve for ServeCalls {
         debug!(node = from.0, "dropped one-way message to the call service");
     }
 
-    fn asked(&self, from: NodeId, body: Bytes, answer: PeerAnswer) {
+    fn asked(&self, from: NodeId, body: Bytes, responder: PeerAnswer) {
         let Ok(call) = format::decode::<Call>(&body) else {
             debug!(node = from.0, "failed to decode forwarded call");
             return;
         };
-        let Ok(place) = self.permits.clone().try_acquire_owned() else {
-            return answer.send(encode_answer(Err(CallError::Overloaded)));
+        let Ok(permit) = self.permits.clone().try_acquire_owned() else {
+            return responder.send(encode_response(Err(CallError::Overloaded)));
         };
         let local = self.local.clone();
         self.runtime.spawn(async move {
             let timeout = call.timeout();
-            let found = tokio::time::timeout(timeout, local.find(call.question)).await.unwrap_or(Err(CallError::Unknown));
-            answer.send(encode_answer(found));
-            drop(place);
+            let response = tokio::time::timeout(timeout, local.handle(call.request)).await.unwrap_or(Err(CallError::Unknown));
+            responder.send(encode_response(response));
+            drop(permit);
         });
     }
 }
 
 impl Local {
-    async fn find(&self, question: Question) -> Result<Found, CallError> {
-        let found = match question {
-            Question::Command(command) => {
+    async fn handle(&self, request: OwnerRequest) -> Result<OwnerResponse, CallError> {
+        let response = match request {
+            OwnerRequest::Command(command) => {
                 let applied = self.users.call(command).await?;
-                return Ok(Found::Applied(Applied { effects: Vec::new(), ..applied }));
+                return Ok(OwnerResponse::Applied(Applied { effects: Vec::new(), ..applied }));
             }
-            Question::OfShard(shard, command) => return self.users.call_shard(shard, command).await.map(Found::Applied),
-            Question::Campaigns(shard, which) => self.read.campaigns(shard, &which).await.map(Found::Campaigns),
-            Question::Merges(shard) => self.read.merges(shard).await.map(Found::Merges),
-            Question::MergedInto(user) => self.read.merged_into(&user).await.map(Found::MergedInto),
-            Question::UsersWith { shard, part, limit } => self.read.users_with(shard, &part, limit.min(FOUND_MAX)).await.map(Found::Users),
-            Question::FeedState(shard) => self.read.feed_state(shard).await.map(Found::FeedState),
-            Question::Notice { user, id, payload, targets } => return self.users.notice(user, id, payload, targets).await.map(Found::Sent),
-            Question::User(user) => self.read.user(&user).await.map(Found::User),
-            Question::Deliveries { user, after, limit } => {
-                self.read.deliveries(&user, after, limit.min(DELIVERIES_MAX)).await.map(Found::Deliveries)
+            OwnerRequest::ShardCommand(shard, command) => return self.users.call_shard(shard, command).await.map(OwnerResponse::Applied),
+            OwnerRequest::Campaigns(shard, which) => self.read.campaigns(shard, &which).await.map(OwnerResponse::Campaigns),
+            OwnerRequest::Merges(shard) => self.read.merges(shard).await.map(OwnerResponse::Merges),
+            OwnerRequest::MergedInto(user) => self.read.merged_into(&user).await.map(OwnerResponse::MergedInto),
+            OwnerRequest::UsersWith { shard, part, limit } => self.read.users_with(shard, &part, limit.min(SEARCH_RESULTS_MAX)).await.map(OwnerResponse::Users),
+            OwnerRequest::FeedState(shard) => self.read.feed_state(shard).await.map(OwnerResponse::FeedState),
+            OwnerRequest::Notice { user, id, payload, targets } => return self.users.notice(user, id, payload, targets).await.map(OwnerResponse::Sent),
+            OwnerRequest::User(user) => self.read.user(&user).await.map(OwnerResponse::User),
+            OwnerRequest::Deliveries { user, after, limit } => {
+                self.read.deliveries(&user, after, limit.min(DELIVERIES_MAX)).await.map(OwnerResponse::Deliveries)
             }
-            Question::Engagement { user, id } => self.read.engagement(&user, &id).await.map(Found::Engagement),
-            Question::Past { user, id } => self.read.past(&user, &id).await.map(Found::Past),
-            Question::Responses(shard, query) => self.read.responses(shard, &query).await.map(Found::Responses),
-            Question::Targeting(shard, query) => self.read.targeting(shard, &query).await.map(Found::Targeting),
-            Question::Export { user, after } => self.read.export(&user, after).await.map(|page| Found::Export(page.map(Box::new))),
-            Question::Outcomes { shard, after, limit } => {
+            OwnerRequest::Engagement { user, id } => self.read.engagement(&user, &id).await.map(OwnerResponse::Engagement),
+            OwnerRequest::Past { user, id } => self.read.past(&user, &id).await.map(OwnerResponse::Past),
+            OwnerRequest::Responses(shard, query) => self.read.responses(shard, &query).await.map(OwnerResponse::Responses),
+            OwnerRequest::Targeting(shard, query) => self.read.targeting(shard, &query).await.map(OwnerResponse::Targeting),
+            OwnerRequest::Export { user, after } => self.read.export(&user, after).await.map(|page| OwnerResponse::Export(page.map(Box::new))),
+            OwnerRequest::Outcomes { shard, after, limit } => {
                 let outcomes = self.read.outcomes(shard, after, limit.min(OUTCOMES_MAX)).await;
-                outcomes.map(|outcomes| Found::Outcomes(outcomes.map_err(|expired| expired.oldest)))
+                outcomes.map(|outcomes| OwnerResponse::Outcomes(outcomes.map_err(|expired| expired.oldest)))
             }
-            Question::OutcomesBeforeOldest(shard) => self.read.outcomes_before_oldest(shard).await.map(Found::OutcomesBeforeOldest),
-            Question::TryPublish { user, engagement } => self.read.try_publish(&user, &engagement).await.map(Found::WouldAnswer),
+            OwnerRequest::OutcomesBeforeOldest(shard) => self.read.outcomes_before_oldest(shard).await.map(OwnerResponse::OutcomesBeforeOldest),
+            OwnerRequest::TryPublish { user, engagement } => self.read.try_publish(&user, &engagement).await.map(OwnerResponse::TryPublish),
         };
-        found.map_err(|ReadError| CallError::Unavailable)
+        response.map_err(|ReadError| CallError::Unavailable)
     }
 }

@@ -21,11 +21,11 @@ use crate::ledger::{Applied, Command};
 use crate::ports::calls::CallError;
 
 /// Maximum size of a response.
-const ANSWER_MAX_BYTES: usize = 4 * 1024 * 1024;
+const RESPONSE_MAX_BYTES: usize = 4 * 1024 * 1024;
 /// Maximum deliveries per request. Each has up to 4 KiB of data.
 pub(crate) const DELIVERIES_MAX: usize = 256;
 /// Maximum user IDs per search.
-pub(crate) const FOUND_MAX: usize = 1_024;
+pub(crate) const SEARCH_RESULTS_MAX: usize = 1_024;
 /// Maximum outcomes per request.
 pub(crate) const OUTCOMES_MAX: usize = 1_024;
 
@@ -33,12 +33,12 @@ pub(crate) const OUTCOMES_MAX: usize = 1_024;
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Call {
     timeout_ms: u64,
-    pub question: Question,
+    pub request: OwnerRequest,
 }
 
 impl Call {
-    pub fn new(question: Question, timeout: Duration) -> Call {
-        Call { timeout_ms: u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX), question }
+    pub fn new(request: OwnerRequest, timeout: Duration) -> Call {
+        Call { timeout_ms: u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX), request }
     }
 
     /// Returns the timeout, capped at one minute.
@@ -50,7 +50,7 @@ impl Call {
 /// A request. Add new variants at the end, so that older nodes still decode the others. They do not respond to unknown
 /// variants.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum Question {
+pub(crate) enum OwnerRequest {
     Command(Command),
     Notice { user: UserId, id: EngagementId, payload: Payload, targets: Targets },
     User(UserId),
@@ -59,7 +59,7 @@ pub(crate) enum Question {
     Outcomes { shard: ShardId, after: u64, limit: usize },
     OutcomesBeforeOldest(ShardId),
     TryPublish { user: UserId, engagement: Arc<Engagement> },
-    OfShard(ShardId, Command),
+    ShardCommand(ShardId, Command),
     FeedState(ShardId),
     Campaigns(ShardId, CampaignFilter),
     Merges(ShardId),
@@ -74,9 +74,9 @@ pub(crate) enum Question {
 /// Outcomes, or the oldest valid cursor if the requested one has expired.
 pub(crate) type OutcomesOrOldest = Result<Vec<(u64, Outcome)>, u64>;
 
-/// The response to a [`Question`].
+/// The response to a [`OwnerRequest`].
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum Found {
+pub(crate) enum OwnerResponse {
     /// Effects are omitted because the owner has already dispatched them.
     Applied(Applied),
     Sent(u32),
@@ -85,7 +85,7 @@ pub(crate) enum Found {
     Engagement(Option<EngagementView>),
     Outcomes(OutcomesOrOldest),
     OutcomesBeforeOldest(u64),
-    WouldAnswer(PublishReply),
+    TryPublish(PublishReply),
     FeedState(FeedState),
     Campaigns(Vec<CampaignView>),
     Merges(Vec<MergeView>),
@@ -98,27 +98,27 @@ pub(crate) enum Found {
 }
 
 /// Returns the part of a response that can be too long.
-fn timeline_of(answer: &mut Result<Found, CallError>) -> Option<&mut Vec<Outcome>> {
-    match answer {
-        Ok(Found::Engagement(Some(view))) => Some(&mut view.timeline),
-        Ok(Found::Past(past)) => Some(&mut past.timeline),
+fn timeline_of(response: &mut Result<OwnerResponse, CallError>) -> Option<&mut Vec<Outcome>> {
+    match response {
+        Ok(OwnerResponse::Engagement(Some(view))) => Some(&mut view.timeline),
+        Ok(OwnerResponse::Past(past)) => Some(&mut past.timeline),
         _ => None,
     }
 }
 
 /// Encodes a response within the size limit, dropping the oldest timeline entries if necessary.
-pub(crate) fn encode_answer(mut answer: Result<Found, CallError>) -> Bytes {
+pub(crate) fn encode_response(mut response: Result<OwnerResponse, CallError>) -> Bytes {
     loop {
-        let bytes = format::encode(&answer);
-        if bytes.len() <= ANSWER_MAX_BYTES {
+        let bytes = format::encode(&response);
+        if bytes.len() <= RESPONSE_MAX_BYTES {
             return bytes;
         }
-        match timeline_of(&mut answer) {
+        match timeline_of(&mut response) {
             Some(timeline) if !timeline.is_empty() => {
                 let half = timeline.len().div_ceil(2);
                 timeline.drain(..half);
             }
-            _ => answer = Err(CallError::Overloaded),
+            _ => response = Err(CallError::Overloaded),
         }
     }
 }
@@ -146,10 +146,10 @@ mod tests {
             is_anonymous: false,
         };
         let view = EngagementView { deliveries: Vec::new(), timeline: (0..40_000).map(outcome).collect() };
-        let bytes = encode_answer(Ok(Found::Engagement(Some(view))));
-        assert!(bytes.len() <= ANSWER_MAX_BYTES);
-        let answer: Result<Found, CallError> = format::decode(&bytes).unwrap();
-        let Ok(Found::Engagement(Some(view))) = answer else { panic!("{answer:?}") };
+        let bytes = encode_response(Ok(OwnerResponse::Engagement(Some(view))));
+        assert!(bytes.len() <= RESPONSE_MAX_BYTES);
+        let response: Result<OwnerResponse, CallError> = format::decode(&bytes).unwrap();
+        let Ok(OwnerResponse::Engagement(Some(view))) = response else { panic!("{response:?}") };
         assert_eq!(view.timeline.last().map(|outcome| outcome.at), Some(LedgerTime(39_999)));
         assert!(view.timeline.len() >= 10_000);
     }

@@ -11,10 +11,10 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::{AbortHandle, JoinSet};
 use tracing::{error, warn};
 
-use super::guest_service::GuestCall;
+use super::joiner_service::JoinerCall;
 use super::handshake::{self, HandshakeError, Peer, Proven, RejectedDialer};
 use super::hello::{Hello, Role};
-use super::refusal::LinkRefusal;
+use super::rejection::LinkRejection;
 use super::shared::LinkState;
 use super::socket::{Duplex, secure_accepted, tune};
 
@@ -40,7 +40,7 @@ pub async fn accept_all(shared: Arc<LinkState>, listener: TcpListener) {
             // Evict the oldest handshake: a member finishes within milliseconds, so a slow one is suspect.
             if let Some((oldest, handle)) = in_flight.pop_front() {
                 handle.abort();
-                shared.refusals.refused(oldest, LinkRefusal::Busy);
+                shared.rejections.record(oldest, LinkRejection::Busy);
             }
         }
         in_flight.push_back((peer, tasks.spawn(admit(Arc::clone(&shared), stream, peer))));
@@ -52,83 +52,83 @@ struct Admitted {
     stream: Box<dyn Duplex>,
     role: Role,
     peer: Peer,
-    guest_permit: Option<OwnedSemaphorePermit>,
+    joiner_permit: Option<OwnedSemaphorePermit>,
 }
 
 async fn admit(shared: Arc<LinkState>, stream: TcpStream, address: SocketAddr) {
     tune(&stream, &shared.config.tuning);
     let timeout = Duration::from_millis(shared.config.tuning.handshake_timeout_ms);
-    let refusal = match tokio::time::timeout(timeout, shake_hands(&shared, stream)).await {
-        Ok(Ok(admitted)) => return welcome(&shared, admitted, address).await,
-        Ok(Err(refusal)) => refusal,
-        Err(_) => Some(LinkRefusal::Timeout),
+    let rejection = match tokio::time::timeout(timeout, run_handshake(&shared, stream)).await {
+        Ok(Ok(admitted)) => return serve_admitted(&shared, admitted, address).await,
+        Ok(Err(rejection)) => rejection,
+        Err(_) => Some(LinkRejection::Timeout),
     };
-    if let Some(refusal) = refusal {
-        shared.refusals.refused(address, refusal);
+    if let Some(rejection) = rejection {
+        shared.rejections.record(address, rejection);
     }
 }
 
 /// Runs the handshake. Returns `Err(None)` if the peer aborted it, which does not count as a rejection.
-async fn shake_hands(shared: &LinkState, stream: TcpStream) -> Result<Admitted, Option<LinkRefusal>> {
+async fn run_handshake(shared: &LinkState, stream: TcpStream) -> Result<Admitted, Option<LinkRejection>> {
     // A connection that closes without sending anything is a port probe, or came from this node.
     if matches!(stream.peek(&mut [0]).await, Ok(0)) {
         return Err(None);
     }
-    let mut stream = secure_accepted(stream, shared.config.tls.as_ref()).await.map_err(|_| Some(LinkRefusal::Tls))?;
-    let mut guest_permit = None;
-    let shaken = handshake::accept(&mut stream, &shared.me(), |hello| judge(shared, hello, &mut guest_permit)).await;
-    match shaken {
-        Ok((role, peer)) => Ok(Admitted { stream, role, peer, guest_permit }),
-        Err(HandshakeError::Refused(refusal)) => Err(Some(refusal)),
-        Err(HandshakeError::RefusedBy { refusal, proof, by }) => {
-            if !refusal.is_about_the_node() || shared.refusals.is_news(shared.config.me, refusal) {
-                warn!(reason = refusal.word(), "dialing peer rejected this node");
+    let mut stream = secure_accepted(stream, shared.config.tls.as_ref()).await.map_err(|_| Some(LinkRejection::Tls))?;
+    let mut joiner_permit = None;
+    let handshake_result = handshake::accept(&mut stream, &shared.me(), |hello| check_dialer(shared, hello, &mut joiner_permit)).await;
+    match handshake_result {
+        Ok((role, peer)) => Ok(Admitted { stream, role, peer, joiner_permit }),
+        Err(HandshakeError::Rejected(rejection)) => Err(Some(rejection)),
+        Err(HandshakeError::RejectedBy { rejection, proof, by }) => {
+            if !rejection.is_about_the_node() || shared.rejections.should_log(shared.config.me, rejection) {
+                warn!(reason = rejection.word(), "dialing peer rejected this node");
             }
             if matches!(proof, Proven::Yes) {
-                shared.was_refused(refusal, by);
+                shared.handle_rejection(rejection, by);
             }
             Err(None)
         }
         Err(HandshakeError::GivenUp) => Err(None),
-        Err(HandshakeError::Io(_)) => Err(Some(LinkRefusal::Broken)),
+        Err(HandshakeError::Io(_)) => Err(Some(LinkRejection::Broken)),
     }
 }
 
-fn judge(shared: &LinkState, hello: &Hello<'_>, guest_permit: &mut Option<OwnedSemaphorePermit>) -> Result<(), RejectedDialer> {
-    if hello.role == Role::Guest {
-        *guest_permit = Some(Arc::clone(&shared.guests).try_acquire_owned().map_err(|_| LinkRefusal::Busy)?);
+fn check_dialer(shared: &LinkState, hello: &Hello<'_>, joiner_permit: &mut Option<OwnedSemaphorePermit>) -> Result<(), RejectedDialer> {
+    if hello.role == Role::Joiner {
+        *joiner_permit = Some(Arc::clone(&shared.joiners).try_acquire_owned().map_err(|_| LinkRejection::Busy)?);
         return Ok(());
     }
-    let judged = shared.members().judge(hello);
+    let result = shared.members().check_hello(hello);
     let (node, name) = (hello.from.node, hello.from.name);
-    match judged {
-        Err(why @ LinkRefusal::WrongUuid) if shared.refusals.is_news(node, why) => error!(%node, name, "two nodes use the same id"),
-        Err(why @ LinkRefusal::Removed) if shared.refusals.is_news(node, why) => warn!(%node, name, %why, "rejected a removed member"),
+    match result {
+        Err(why @ LinkRejection::WrongUuid) if shared.rejections.should_log(node, why) => error!(%node, name, "two nodes use the same id"),
+        Err(why @ LinkRejection::Removed) if shared.rejections.should_log(node, why) => warn!(%node, name, %why, "rejected a removed member"),
         _ => {}
     }
-    judged?;
-    shared.judge_run(&hello.from)
+    result?;
+    shared.check_run(&hello.from)
 }
 
-async fn welcome(shared: &Arc<LinkState>, admitted: Admitted, address: SocketAddr) {
-    let Admitted { stream, role, peer, guest_permit } = admitted;
+async fn serve_admitted(shared: &Arc<LinkState>, admitted: Admitted, address: SocketAddr) {
+    let Admitted { stream, role, peer, joiner_permit } = admitted;
     // The peer may have moved since the cluster recorded its address.
     shared.members().saw(peer.node, &peer.address);
     match role {
         Role::Member => {
             shared.install(peer, stream).await;
         }
-        Role::Knock => knocked(shared, &peer),
-        Role::Guest => {
+        Role::Knock => wake_dialer(shared, &peer),
+        Role::Joiner => {
             // Use a separate task, so that the handshake slot is freed.
-            let call = GuestCall { shared: Arc::clone(shared), stream, address, _place: guest_permit };
+            let call = JoinerCall { shared: Arc::clone(shared), stream, address, _permit: joiner_permit };
             shared.runtime.spawn(call.run());
         }
     }
 }
 
 /// Wakes the dialer for a node with a lower ID that asked to be dialed.
-fn knocked(shared: &LinkState, peer: &Peer) {
+fn wake_dialer(shared: &LinkState, peer: &Peer) {
     if let Some(member) = shared.members().member(peer.node) {
         member.wake.notify_one();
     }

@@ -58,7 +58,7 @@ impl LinkSecret {
     }
 
     /// Switches to the next key after a peer rejected the current one.
-    pub(super) fn was_not_known(&self) {
+    pub(super) fn try_next_key(&self) {
         self.0.turn.fetch_add(1, Ordering::Relaxed);
     }
 }
@@ -93,7 +93,7 @@ pub struct LinkConfig {
 
 /// Queue limits for one lane of one link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct LaneBound {
+pub struct LaneLimit {
     /// Includes headers. An empty lane accepts a frame of any size.
     pub bytes: usize,
     pub frames: usize,
@@ -116,18 +116,18 @@ pub struct LinkTuning {
     pub user_timeout_ms: u32,
     /// How long a link may flush its queues during a graceful close.
     pub flush_ms: u64,
-    /// Timeout for responding to a guest.
+    /// Timeout for responding to a joiner.
     pub guest_answer_ms: u64,
     /// Maximum message size in either direction.
     pub frame_max_bytes: usize,
-    pub raft_lane: LaneBound,
-    pub session_lane: LaneBound,
-    pub snapshot_lane: LaneBound,
+    pub raft_lane: LaneLimit,
+    pub session_lane: LaneLimit,
+    pub snapshot_lane: LaneLimit,
     /// Maximum pending requests per link.
     pub asks_max: usize,
     /// Maximum concurrent handshakes. A further connection evicts the oldest.
     pub handshakes_max: usize,
-    /// Maximum guests waiting for a response.
+    /// Maximum joiners waiting for a response.
     pub guests_max: usize,
 }
 
@@ -146,9 +146,9 @@ impl Default for LinkTuning {
             flush_ms: 200,
             guest_answer_ms: 10_000,
             frame_max_bytes: 16 * MIB,
-            raft_lane: LaneBound { bytes: 32 * MIB, frames: 65_536 },
-            session_lane: LaneBound { bytes: 16 * MIB, frames: 65_536 },
-            snapshot_lane: LaneBound { bytes: 8 * MIB, frames: 1_024 },
+            raft_lane: LaneLimit { bytes: 32 * MIB, frames: 65_536 },
+            session_lane: LaneLimit { bytes: 16 * MIB, frames: 65_536 },
+            snapshot_lane: LaneLimit { bytes: 8 * MIB, frames: 1_024 },
             asks_max: 65_536,
             handshakes_max: 32,
             guests_max: 32,
@@ -158,7 +158,7 @@ impl Default for LinkTuning {
 
 impl LinkTuning {
     /// Returns the lane limits in the order of [`super::frame::LANES`].
-    pub(super) const fn lane_bounds(&self) -> [LaneBound; 3] {
+    pub(super) const fn lane_limits(&self) -> [LaneLimit; 3] {
         [self.raft_lane, self.session_lane, self.snapshot_lane]
     }
 }

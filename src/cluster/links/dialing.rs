@@ -11,7 +11,7 @@ use tracing::{error, warn};
 use super::handshake::{self, DialRequest, HandshakeError, Peer, Proven};
 use super::hello::Role;
 use super::link::Link;
-use super::refusal::LinkRefusal;
+use super::rejection::LinkRejection;
 use super::shared::LinkState;
 use super::socket::{Duplex, connect, secure_dialed, tune};
 use crate::backoff::Backoff;
@@ -30,23 +30,23 @@ enum DialError {
     #[error("handshake timed out")]
     Timeout,
     #[error("link is no longer needed")]
-    NotWanted,
+    NotNeeded,
     /// This node now has the member's last known address, and no newer one is known.
     #[error("the member's address now belongs to this node")]
-    Nowhere,
+    NoAddress,
 }
 
 impl DialError {
     /// Whether the member's host refused the connection because nothing is listening.
-    fn is_nobody(&self) -> bool {
+    fn is_connection_refused(&self) -> bool {
         matches!(self, DialError::Connect(error) if error.kind() == io::ErrorKind::ConnectionRefused)
     }
 
     /// Ranks errors by how informative they are: a process responded, only the host did, or nothing did.
     fn weight(&self) -> u8 {
         match self {
-            DialError::Nowhere => 0,
-            DialError::Connect(_) => 1 + u8::from(self.is_nobody()),
+            DialError::NoAddress => 0,
+            DialError::Connect(_) => 1 + u8::from(self.is_connection_refused()),
             _ => 3,
         }
     }
@@ -70,17 +70,17 @@ impl Dialer {
                 Some(link) => Ok(Some(link)),
                 None => self.attempt().await,
             };
-            let hears_another = matches!(
+            let accepts_another_process = matches!(
                 &link,
-                Err((_, DialError::Handshake(HandshakeError::RefusedBy { refusal: LinkRefusal::RunsElsewhere, proof: Proven::Yes, .. })))
+                Err((_, DialError::Handshake(HandshakeError::RejectedBy { rejection: LinkRejection::RunsElsewhere, proof: Proven::Yes, .. })))
             );
-            if hears_another {
-                self.shared.hears_another(self.node);
+            if accepts_another_process {
+                self.shared.record_conflict(self.node);
             } else {
-                self.shared.has_answered(self.node);
+                self.shared.record_accepted(self.node);
             }
-            if matches!(&link, Err((_, error)) if error.is_nobody()) {
-                self.shared.tell_ended(self.node);
+            if matches!(&link, Err((_, error)) if error.is_connection_refused()) {
+                self.shared.notify_process_ended(self.node);
             }
             match link {
                 Ok(Some(link)) => {
@@ -109,7 +109,7 @@ impl Dialer {
     /// returns the most informative error.
     async fn attempt(&self) -> Result<Option<Arc<Link>>, (String, DialError)> {
         let own = &self.shared.config.address;
-        let mut failed = (own.clone(), DialError::Nowhere);
+        let mut failed = (own.clone(), DialError::NoAddress);
         let addresses = self.shared.members().addresses(self.node);
         for address in addresses.into_iter().filter(|address| address != own) {
             match self.attempt_at(&address).await {
@@ -125,36 +125,36 @@ impl Dialer {
         let tuning = &self.shared.config.tuning;
         let stream = connect(address, tuning.connect_timeout_ms).await.map_err(DialError::Connect)?;
         tune(&stream, tuning);
-        let in_time = tokio::time::timeout(Duration::from_millis(tuning.handshake_timeout_ms), self.shake_hands(stream, address));
+        let in_time = tokio::time::timeout(Duration::from_millis(tuning.handshake_timeout_ms), self.run_handshake(stream, address));
         let (stream, peer) = in_time.await.map_err(|_| DialError::Timeout)??;
         if !self.is_dialing() {
             return Ok(None);
         }
-        self.shared.install(peer, stream).await.map(Some).ok_or(DialError::NotWanted)
+        self.shared.install(peer, stream).await.map(Some).ok_or(DialError::NotNeeded)
     }
 
-    async fn shake_hands(&self, stream: TcpStream, address: &str) -> Result<(Box<dyn Duplex>, Peer), DialError> {
+    async fn run_handshake(&self, stream: TcpStream, address: &str) -> Result<(Box<dyn Duplex>, Peer), DialError> {
         let peer_address = stream.peer_addr().map_err(DialError::Connect)?;
         let tls = self.shared.config.tls.as_ref();
         let mut stream = secure_dialed(stream, address, tls).await.map_err(DialError::Tls).inspect_err(|_| {
-            self.shared.refusals.refused(peer_address, LinkRefusal::Tls);
+            self.shared.rejections.record(peer_address, LinkRejection::Tls);
         })?;
         let role = if self.is_dialing() { Role::Member } else { Role::Knock };
         let me = self.shared.me();
-        let shaken = handshake::dial(&mut stream, &me, DialRequest { role, to: self.node }, |identity| {
+        let handshake_result = handshake::dial(&mut stream, &me, DialRequest { role, to: self.node }, |identity| {
             if identity.cluster_id != self.shared.config.cluster_id {
-                return Err(LinkRefusal::WrongCluster);
+                return Err(LinkRejection::WrongCluster);
             }
             if identity.node != self.node {
-                return Err(LinkRefusal::WrongNode);
+                return Err(LinkRejection::WrongNode);
             }
-            self.shared.members().recognise(identity.node, identity.uuid)?;
-            self.shared.judge_run(identity).map_err(|judged| judged.refusal)
+            self.shared.members().verify_uuid(identity.node, identity.uuid)?;
+            self.shared.check_run(identity).map_err(|rejected| rejected.rejection)
         });
-        let peer = shaken.await.inspect_err(|error| match error {
-            HandshakeError::Refused(refusal) => self.shared.refusals.refused(peer_address, *refusal),
-            HandshakeError::RefusedBy { refusal, proof: Proven::Yes, by } => self.shared.was_refused(*refusal, by.clone()),
-            HandshakeError::RefusedBy { .. } | HandshakeError::GivenUp | HandshakeError::Io(_) => {}
+        let peer = handshake_result.await.inspect_err(|error| match error {
+            HandshakeError::Rejected(rejection) => self.shared.rejections.record(peer_address, *rejection),
+            HandshakeError::RejectedBy { rejection, proof: Proven::Yes, by } => self.shared.handle_rejection(*rejection, by.clone()),
+            HandshakeError::RejectedBy { .. } | HandshakeError::GivenUp | HandshakeError::Io(_) => {}
         })?;
         Ok((stream, peer))
     }
@@ -164,18 +164,18 @@ impl Dialer {
         let is_same_id = matches!(
             error,
             DialError::Handshake(
-                HandshakeError::Refused(LinkRefusal::WrongUuid)
-                    | HandshakeError::RefusedBy { refusal: LinkRefusal::WrongUuid, proof: Proven::Yes, .. }
+                HandshakeError::Rejected(LinkRejection::WrongUuid)
+                    | HandshakeError::RejectedBy { rejection: LinkRejection::WrongUuid, proof: Proven::Yes, .. }
             )
         );
         let is_due = match error {
-            DialError::Nowhere => false,
+            DialError::NoAddress => false,
             // Every member gives the same reason, so log it only once.
-            DialError::Handshake(HandshakeError::RefusedBy { refusal, .. }) if refusal.is_about_the_node() => {
-                self.shared.refusals.is_news(self.shared.config.me, *refusal)
+            DialError::Handshake(HandshakeError::RejectedBy { rejection, .. }) if rejection.is_about_the_node() => {
+                self.shared.rejections.should_log(self.shared.config.me, *rejection)
             }
-            DialError::Handshake(HandshakeError::Refused(refusal)) if refusal.is_about_the_node() => {
-                self.shared.refusals.is_news(node, *refusal)
+            DialError::Handshake(HandshakeError::Rejected(rejection)) if rejection.is_about_the_node() => {
+                self.shared.rejections.should_log(node, *rejection)
             }
             _ => backoff.is_notable(),
         };

@@ -27,7 +27,7 @@ pub const fn index_of(lane: Lane) -> usize {
 
 /// Returns a lane's metric label.
 #[must_use]
-pub const fn word_of(lane: Lane) -> &'static str {
+pub const fn lane_label(lane: Lane) -> &'static str {
     match lane {
         Lane::Raft => "raft",
         Lane::Session => "session",
@@ -45,26 +45,26 @@ pub fn service_of(number: u8) -> Option<Service> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// A one-way message.
-    Tell = 1,
+    Message = 1,
     /// A request. The response carries the same ID.
-    Ask = 2,
+    Request = 2,
     /// The response to the request with this ID.
-    Answer = 3,
+    Response = 3,
     /// The request with this ID will get no response.
-    Void = 4,
+    NoResponse = 4,
     /// Requests a pong with the same ID.
     Ping = 5,
     Pong = 6,
-    /// Ends the link. The ID is a [`super::refusal::LinkRefusal`] number, or 0 for a normal shutdown.
+    /// Ends the link. The ID is a [`super::rejection::LinkRejection`] number, or 0 for a normal shutdown.
     Goodbye = 7,
-    /// Requests a `Passed` with the same ID once everything earlier in the stream has been handled.
+    /// Requests a `MarkAck` with the same ID once everything earlier in the stream has been handled.
     Mark = 8,
-    Passed = 9,
+    MarkAck = 9,
 }
 
 impl Kind {
     const ALL: [Kind; 9] =
-        [Kind::Tell, Kind::Ask, Kind::Answer, Kind::Void, Kind::Ping, Kind::Pong, Kind::Goodbye, Kind::Mark, Kind::Passed];
+        [Kind::Message, Kind::Request, Kind::Response, Kind::NoResponse, Kind::Ping, Kind::Pong, Kind::Goodbye, Kind::Mark, Kind::MarkAck];
 
     fn of(number: u8) -> Option<Kind> {
         Kind::ALL.into_iter().find(|kind| *kind as u8 == number)
@@ -141,7 +141,7 @@ impl Header {
         if len_bytes > FRAGMENT_MAX_BYTES {
             return Err(FrameError::TooLong);
         }
-        Ok(Header { kind, lane, service: head[6], id: eight(&head[8..16]), len_bytes, rest })
+        Ok(Header { kind, lane, service: head[6], id: read_u64(&head[8..16]), len_bytes, rest })
     }
 
     /// Verifies the checksum of a header and its payload.
@@ -149,16 +149,16 @@ impl Header {
     /// # Errors
     /// [`FrameError::Broken`].
     pub fn check(head: &[u8; HEADER_BYTES], chunk: &[u8]) -> Result<(), FrameError> {
-        if checksum(head, chunk) == eight(&head[16..]) { Ok(()) } else { Err(FrameError::Broken) }
+        if checksum(head, chunk) == read_u64(&head[16..]) { Ok(()) } else { Err(FrameError::Broken) }
     }
 }
 
 /// Hashes the payload and the header without its checksum field. TCP's checksum misses one corrupt segment in 65,536.
 fn checksum(head: &[u8; HEADER_BYTES], chunk: &[u8]) -> u64 {
-    xxh3_64_with_seed(chunk, eight(&head[..8]) ^ eight(&head[8..16]).rotate_left(32))
+    xxh3_64_with_seed(chunk, read_u64(&head[..8]) ^ read_u64(&head[8..16]).rotate_left(32))
 }
 
-fn eight(bytes: &[u8]) -> u64 {
+fn read_u64(bytes: &[u8]) -> u64 {
     bytes.iter().take(8).rev().fold(0, |number, byte| number << 8 | u64::from(*byte))
 }
 
@@ -178,7 +178,7 @@ mod tests {
 
     #[test]
     fn header_round_trips() {
-        let header = Header { kind: Kind::Ask, lane: Lane::Snapshot, service: 7, id: u64::MAX - 3, len_bytes: 5, rest: Rest::Follows };
+        let header = Header { kind: Kind::Request, lane: Lane::Snapshot, service: 7, id: u64::MAX - 3, len_bytes: 5, rest: Rest::Follows };
         let bytes = written(header, b"hello");
         assert_eq!(Header::read(&head_of(&bytes)), Ok(header));
         assert_eq!(Header::check(&head_of(&bytes), &bytes[HEADER_BYTES..]), Ok(()));
@@ -186,7 +186,7 @@ mod tests {
 
     #[test]
     fn checksum_detects_any_flipped_bit() {
-        let header = Header { kind: Kind::Tell, lane: Lane::Session, service: 3, id: 77, len_bytes: 5, rest: Rest::None };
+        let header = Header { kind: Kind::Message, lane: Lane::Session, service: 3, id: 77, len_bytes: 5, rest: Rest::None };
         let good = written(header, b"hello");
         for bit in 0..good.len() * 8 {
             let mut bytes = good.clone();

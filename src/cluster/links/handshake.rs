@@ -18,8 +18,8 @@ use super::hello::{
     BODY_MAX_BYTES, CHALLENGE_BYTES, Hello, Identity, Nonce, PREFIX_BYTES, Role, read_challenge, read_identity, read_prefix,
     write_challenge, write_identity,
 };
-use super::proof::{PROOF_BYTES, Proof, Side, holds, prove, shared};
-use super::refusal::LinkRefusal;
+use super::proof::{PROOF_BYTES, Proof, Side, matching_secret, prove, verify};
+use super::rejection::LinkRejection;
 use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::NodeId;
 use crate::rng::rng;
@@ -32,10 +32,10 @@ const READY: u8 = 0;
 pub enum HandshakeError {
     /// This node rejected the peer.
     #[error("rejected: {0}")]
-    Refused(LinkRefusal),
+    Rejected(LinkRejection),
     /// The peer rejected this node. Without a proof, the rejection may be forged.
-    #[error("peer rejected this node: {refusal}")]
-    RefusedBy { refusal: LinkRefusal, proof: Proven, by: RejectingPeer },
+    #[error("peer rejected this node: {rejection}")]
+    RejectedBy { rejection: LinkRejection, proof: Proven, by: RejectingPeer },
     /// The dialer sent its hello but disconnected before it was admitted.
     #[error("the dialer aborted the handshake")]
     GivenUp,
@@ -74,22 +74,22 @@ pub struct Peer {
 
 impl Peer {
     fn of(identity: &Identity<'_>, version: u16) -> Peer {
-        let Identity { node, uuid, run, name, postscript, .. } = *identity;
-        Peer { node, uuid: uuid.to_owned(), run, name: name.to_owned(), address: postscript.address.to_owned(), version }
+        let Identity { node, uuid, run, name, extension, .. } = *identity;
+        Peer { node, uuid: uuid.to_owned(), run, name: name.to_owned(), address: extension.address.to_owned(), version }
     }
 }
 
 /// The rejection of an authenticated dialer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RejectedDialer {
-    pub refusal: LinkRefusal,
+    pub rejection: LinkRejection,
     /// The address of the process that is accepted in place of the dialer, or empty.
     pub other: String,
 }
 
-impl From<LinkRefusal> for RejectedDialer {
-    fn from(refusal: LinkRefusal) -> RejectedDialer {
-        RejectedDialer { refusal, other: String::new() }
+impl From<LinkRejection> for RejectedDialer {
+    fn from(rejection: LinkRejection) -> RejectedDialer {
+        RejectedDialer { rejection, other: String::new() }
     }
 }
 
@@ -119,19 +119,19 @@ pub async fn dial<S: Wire>(
     stream: &mut S,
     me: &Me<'_>,
     request: DialRequest,
-    judge: impl FnOnce(&Identity<'_>) -> Result<(), LinkRefusal> + Send,
+    check_peer: impl FnOnce(&Identity<'_>) -> Result<(), LinkRejection> + Send,
 ) -> Result<Peer, HandshakeError> {
     let mut buffer = [0; PREFIX_BYTES + BODY_MAX_BYTES];
     let hello = Hello { role: request.role, to: request.to, from: me.identity, nonce: rng().random::<Nonce>() };
-    let len = hello.write(&mut buffer).map_err(HandshakeError::Refused)?;
+    let len = hello.write(&mut buffer).map_err(HandshakeError::Rejected)?;
     let hello = &buffer[..len];
     stream.write_all(hello).await?;
     stream.flush().await?;
 
     let mut challenge = [0; CHALLENGE_BYTES];
     stream.read_exact(&mut challenge).await?;
-    let version = read_challenge(&challenge).map_err(HandshakeError::Refused)?.map_err(|refusal| HandshakeError::RefusedBy {
-        refusal,
+    let version = read_challenge(&challenge).map_err(HandshakeError::Rejected)?.map_err(|rejection| HandshakeError::RejectedBy {
+        rejection,
         proof: Proven::No,
         by: RejectingPeer::default(),
     })?;
@@ -140,15 +140,15 @@ pub async fn dial<S: Wire>(
 
     let mut body = [0; BODY_MAX_BYTES];
     let identity = read_verdict(stream, me, &[hello, &challenge], &mut body).await.inspect_err(|error| {
-        if matches!(error, HandshakeError::RefusedBy { refusal: LinkRefusal::WrongSecret, .. }) {
-            me.secret.was_not_known();
+        if matches!(error, HandshakeError::RejectedBy { rejection: LinkRejection::WrongSecret, .. }) {
+            me.secret.try_next_key();
         }
     })?;
-    if let Err(refusal) = judge(&identity) {
+    if let Err(rejection) = check_peer(&identity) {
         // Send the reason so that the peer can log it. If that fails, closing the connection is enough.
-        let _ = stream.write_all(&[refusal as u8]).await;
+        let _ = stream.write_all(&[rejection as u8]).await;
         let _ = stream.flush().await;
-        return Err(HandshakeError::Refused(refusal));
+        return Err(HandshakeError::Rejected(rejection));
     }
     if request.role == Role::Member {
         stream.write_all(&[READY]).await?;
@@ -160,7 +160,7 @@ pub async fn dial<S: Wire>(
 async fn read_verdict<'b, S: Wire>(
     stream: &mut S,
     me: &Me<'_>,
-    said: &[&[u8]; 2],
+    transcript: &[&[u8]; 2],
     body: &'b mut [u8; BODY_MAX_BYTES],
 ) -> Result<Identity<'b>, HandshakeError> {
     let mut head = [0; VERDICT_HEAD_BYTES];
@@ -168,77 +168,77 @@ async fn read_verdict<'b, S: Wire>(
     stream.read_exact(&mut head).await?;
     stream.read_exact(&mut proof).await?;
     let len = usize::from(u16::from_le_bytes([head[2], head[3]]));
-    let body = body.get_mut(..len).ok_or(HandshakeError::Refused(LinkRefusal::TooLong))?;
+    let body = body.get_mut(..len).ok_or(HandshakeError::Rejected(LinkRejection::TooLong))?;
     stream.read_exact(body).await?;
-    let is_proven = holds(me.secret, Side::Acceptor, &[said[0], said[1], &head, body], &proof);
+    let is_proven = verify(me.secret, Side::Acceptor, &[transcript[0], transcript[1], &head, body], &proof);
     if head[0] != 0 {
         let (proof, by) = match read_identity(body) {
             Ok(identity) if is_proven => {
-                (Proven::Yes, RejectingPeer { run: Some(identity.run), other: identity.postscript.other.to_owned() })
+                (Proven::Yes, RejectingPeer { run: Some(identity.run), other: identity.extension.other.to_owned() })
             }
             _ if is_proven => (Proven::Yes, RejectingPeer::default()),
             _ => (Proven::No, RejectingPeer::default()),
         };
-        return Err(HandshakeError::RefusedBy { refusal: LinkRefusal::of(head[0]), proof, by });
+        return Err(HandshakeError::RejectedBy { rejection: LinkRejection::of(head[0]), proof, by });
     }
     if !is_proven {
-        return Err(HandshakeError::Refused(LinkRefusal::WrongSecret));
+        return Err(HandshakeError::Rejected(LinkRejection::WrongSecret));
     }
-    read_identity(body).map_err(HandshakeError::Refused)
+    read_identity(body).map_err(HandshakeError::Rejected)
 }
 
-/// Runs the acceptor's side of the handshake. `judge` is only called for an authenticated dialer that belongs to this
-/// cluster or is a guest.
+/// Runs the acceptor's side of the handshake. `check_peer` is only called for an authenticated dialer that belongs to
+/// this cluster or is a joiner.
 ///
 /// # Errors
 /// [`HandshakeError`].
 pub async fn accept<S: Wire>(
     stream: &mut S,
     me: &Me<'_>,
-    judge: impl FnOnce(&Hello<'_>) -> Result<(), RejectedDialer> + Send,
+    check_peer: impl FnOnce(&Hello<'_>) -> Result<(), RejectedDialer> + Send,
 ) -> Result<(Role, Peer), HandshakeError> {
     let mut buffer = [0; PREFIX_BYTES + BODY_MAX_BYTES];
     let (version, len) = match read_hello(stream, &mut buffer).await? {
         Ok(read) => read,
-        Err(refusal) => return refuse_hello(stream, refusal).await,
+        Err(rejection) => return reject_hello(stream, rejection).await,
     };
-    let said = &buffer[..len];
-    let hello = match Hello::read(&said[PREFIX_BYTES..]).and_then(|hello| is_of_this_cluster(&hello, me).map(|()| hello)) {
+    let transcript = &buffer[..len];
+    let hello = match Hello::read(&transcript[PREFIX_BYTES..]).and_then(|hello| is_of_this_cluster(&hello, me).map(|()| hello)) {
         Ok(hello) => hello,
-        Err(refusal) => return refuse_hello(stream, refusal).await,
+        Err(rejection) => return reject_hello(stream, rejection).await,
     };
 
     let challenge = write_challenge(version, Ok(&rng().random::<Nonce>()));
     let mut proof: Proof = [0; PROOF_BYTES];
-    let answered = async {
+    let proof_received = async {
         stream.write_all(&challenge).await?;
         stream.flush().await?;
         stream.read_exact(&mut proof).await
     };
     // The dialer may have timed out, for example while this node was not yet accepting.
-    answered.await.map_err(|_| HandshakeError::GivenUp)?;
-    let Some(secret) = shared(me.secret, Side::Dialer, &[said, &challenge], &proof) else {
+    proof_received.await.map_err(|_| HandshakeError::GivenUp)?;
+    let Some(secret) = matching_secret(me.secret, Side::Dialer, &[transcript, &challenge], &proof) else {
         // Send no proof: an unauthenticated peer could use it to guess the secret.
         let mut verdict = [0; VERDICT_HEAD_BYTES + PROOF_BYTES];
-        verdict[0] = LinkRefusal::WrongSecret as u8;
+        verdict[0] = LinkRejection::WrongSecret as u8;
         stream.write_all(&verdict).await?;
         stream.flush().await?;
-        return Err(HandshakeError::Refused(LinkRefusal::WrongSecret));
+        return Err(HandshakeError::Rejected(LinkRejection::WrongSecret));
     };
 
-    let judged = judge(&hello).err();
-    write_verdict(stream, &Me { identity: me.identity, secret: &secret }, &[said, &challenge], judged.as_ref()).await?;
-    if let Some(RejectedDialer { refusal, .. }) = judged {
-        return Err(HandshakeError::Refused(refusal));
+    let rejected = check_peer(&hello).err();
+    write_verdict(stream, &Me { identity: me.identity, secret: &secret }, &[transcript, &challenge], rejected.as_ref()).await?;
+    if let Some(RejectedDialer { rejection, .. }) = rejected {
+        return Err(HandshakeError::Rejected(rejection));
     }
     if hello.role == Role::Member {
         // Wait for confirmation, so that an abandoned attempt cannot replace the dialer's newer link.
         match stream.read_u8().await.map_err(|_| HandshakeError::GivenUp)? {
             READY => {}
             number => {
-                let refusal = LinkRefusal::of(number);
+                let rejection = LinkRejection::of(number);
                 let by = RejectingPeer { run: Some(hello.from.run), other: String::new() };
-                return Err(HandshakeError::RefusedBy { refusal, proof: Proven::Yes, by });
+                return Err(HandshakeError::RejectedBy { rejection, proof: Proven::Yes, by });
             }
         }
     }
@@ -248,51 +248,51 @@ pub async fn accept<S: Wire>(
 async fn read_hello<S: Wire>(
     stream: &mut S,
     buffer: &mut [u8; PREFIX_BYTES + BODY_MAX_BYTES],
-) -> Result<Result<(u16, usize), LinkRefusal>, HandshakeError> {
+) -> Result<Result<(u16, usize), LinkRejection>, HandshakeError> {
     let (prefix, body) = buffer.split_first_chunk_mut::<PREFIX_BYTES>().expect("invariant: the buffer is longer than a prefix");
     stream.read_exact(prefix).await?;
     let (version, len) = match read_prefix(prefix) {
         Ok(read) => read,
-        Err(refusal) => return Ok(Err(refusal)),
+        Err(rejection) => return Ok(Err(rejection)),
     };
     // Read the body even if the version is rejected: closing with unread data would discard the response.
     stream.read_exact(&mut body[..len]).await?;
     Ok(version.map(|version| (version, PREFIX_BYTES + len)))
 }
 
-fn is_of_this_cluster(hello: &Hello<'_>, me: &Me<'_>) -> Result<(), LinkRefusal> {
+fn is_of_this_cluster(hello: &Hello<'_>, me: &Me<'_>) -> Result<(), LinkRejection> {
     match hello.role {
-        Role::Guest if hello.from.node == NodeId(0) => Ok(()),
-        Role::Guest => Err(LinkRefusal::Broken),
+        Role::Joiner if hello.from.node == NodeId(0) => Ok(()),
+        Role::Joiner => Err(LinkRejection::Broken),
         // A node without a cluster lets any member authenticate, to detect that a cluster is looking for it.
         Role::Member | Role::Knock if [hello.from.cluster_id, ""].contains(&me.identity.cluster_id) => Ok(()),
-        Role::Member | Role::Knock => Err(LinkRefusal::WrongCluster),
+        Role::Member | Role::Knock => Err(LinkRejection::WrongCluster),
     }
 }
 
-async fn refuse_hello<S: Wire, T>(stream: &mut S, refusal: LinkRefusal) -> Result<T, HandshakeError> {
+async fn reject_hello<S: Wire, T>(stream: &mut S, rejection: LinkRejection) -> Result<T, HandshakeError> {
     // A peer that does not speak this protocol could not parse the response.
-    if refusal != LinkRefusal::Broken {
-        stream.write_all(&write_challenge(0, Err(refusal))).await?;
+    if rejection != LinkRejection::Broken {
+        stream.write_all(&write_challenge(0, Err(rejection))).await?;
         stream.flush().await?;
     }
-    Err(HandshakeError::Refused(refusal))
+    Err(HandshakeError::Rejected(rejection))
 }
 
 async fn write_verdict<S: Wire>(
     stream: &mut S,
     me: &Me<'_>,
-    said: &[&[u8]; 2],
-    judged: Option<&RejectedDialer>,
+    transcript: &[&[u8]; 2],
+    rejected: Option<&RejectedDialer>,
 ) -> Result<(), HandshakeError> {
     let mut buffer = [0; BODY_MAX_BYTES];
     let mut identity = me.identity;
-    identity.postscript.other = judged.map_or("", |judged| &judged.other);
-    let len = write_identity(&identity, &mut buffer).map_err(HandshakeError::Refused)?;
+    identity.extension.other = rejected.map_or("", |rejected| &rejected.other);
+    let len = write_identity(&identity, &mut buffer).map_err(HandshakeError::Rejected)?;
     let body = &buffer[..len];
     let [low, high] = u16::try_from(len).unwrap_or(u16::MAX).to_le_bytes();
-    let head = [judged.map_or(0, |judged| judged.refusal as u8), 0, low, high];
-    let proof = prove(me.secret, Side::Acceptor, &[said[0], said[1], &head, body]);
+    let head = [rejected.map_or(0, |rejected| rejected.rejection as u8), 0, low, high];
+    let proof = prove(me.secret, Side::Acceptor, &[transcript[0], transcript[1], &head, body]);
     let mut verdict = [0; VERDICT_HEAD_BYTES + PROOF_BYTES + BODY_MAX_BYTES];
     verdict[..VERDICT_HEAD_BYTES].copy_from_slice(&head);
     verdict[VERDICT_HEAD_BYTES..VERDICT_HEAD_BYTES + PROOF_BYTES].copy_from_slice(&proof);

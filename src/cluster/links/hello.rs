@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::refusal::LinkRefusal;
+use super::rejection::LinkRejection;
 use crate::ledger::model::ids::EdgeId;
 use crate::ledger::model::version::Version;
 use crate::ports::peers::NodeId;
@@ -36,32 +36,32 @@ pub enum Role {
     /// was removed.
     Knock,
     /// Send one request to [`crate::ports::peers::Service::Join`].
-    Guest,
+    Joiner,
 }
 
 /// The identity of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Identity<'a> {
-    /// Empty for a guest.
+    /// Empty for a joiner.
     pub cluster_id: &'a str,
-    /// 0 for a guest.
+    /// 0 for a joiner.
     pub node: NodeId,
     pub uuid: &'a str,
     pub run: EdgeId,
     pub name: &'a str,
     /// Encoded separately, after the rest of the message.
     #[serde(skip)]
-    pub postscript: HelloExtension<'a>,
+    pub extension: HelloExtension<'a>,
 }
 
 impl Identity<'_> {
     /// Whether the strings are within their limits and safe to log.
-    fn is_sound(&self) -> bool {
+    fn is_valid(&self) -> bool {
         let is_plain = |text: &str| !text.contains(char::is_control);
         self.cluster_id.len() <= ID_MAX_BYTES
             && (1..=ID_MAX_BYTES).contains(&self.uuid.len())
             && (1..=NAME_MAX_BYTES).contains(&self.name.len())
-            && [self.cluster_id, self.uuid, self.name, self.postscript.address, self.postscript.other].into_iter().all(is_plain)
+            && [self.cluster_id, self.uuid, self.name, self.extension.address, self.extension.other].into_iter().all(is_plain)
     }
 }
 
@@ -69,7 +69,7 @@ impl Identity<'_> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hello<'a> {
     pub role: Role,
-    /// The expected node. A guest knows only an address and sends 0.
+    /// The expected node. A joiner knows only an address and sends 0.
     pub to: NodeId,
     #[serde(borrow)]
     pub from: Identity<'a>,
@@ -93,8 +93,8 @@ impl HelloExtension<'_> {
     /// Writes the extension at offset `len`, omitting the addresses if they do not fit. Returns the new length.
     fn write(&self, buffer: &mut [u8], len: usize) -> usize {
         let bare = HelloExtension { address: "", other: "", ..*self };
-        let written = [self, &bare].into_iter().find_map(|postscript| {
-            let written = postcard::to_slice(postscript, &mut buffer[len..]).ok()?;
+        let written = [self, &bare].into_iter().find_map(|extension| {
+            let written = postcard::to_slice(extension, &mut buffer[len..]).ok()?;
             Some(written.len())
         });
         len + written.unwrap_or(0)
@@ -102,20 +102,20 @@ impl HelloExtension<'_> {
 }
 
 /// Parses a body and its optional extension.
-fn read_body<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<(T, HelloExtension<'a>), LinkRefusal> {
-    let (read, rest) = postcard::take_from_bytes(body).map_err(|_| LinkRefusal::Broken)?;
+fn read_body<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<(T, HelloExtension<'a>), LinkRejection> {
+    let (read, rest) = postcard::take_from_bytes(body).map_err(|_| LinkRejection::Broken)?;
     if rest.is_empty() {
         return Ok((read, HelloExtension::default()));
     }
-    Ok((read, postcard::from_bytes(rest).map_err(|_| LinkRefusal::Broken)?))
+    Ok((read, postcard::from_bytes(rest).map_err(|_| LinkRejection::Broken)?))
 }
 
 impl<'a> Hello<'a> {
     /// Encodes the hello with its prefix and returns the length.
     ///
     /// # Errors
-    /// [`LinkRefusal::TooLong`] if this node's name or ID is too long.
-    pub fn write(&self, buffer: &mut [u8; PREFIX_BYTES + BODY_MAX_BYTES]) -> Result<usize, LinkRefusal> {
+    /// [`LinkRejection::TooLong`] if this node's name or ID is too long.
+    pub fn write(&self, buffer: &mut [u8; PREFIX_BYTES + BODY_MAX_BYTES]) -> Result<usize, LinkRejection> {
         let (prefix, body) = buffer.split_at_mut(PREFIX_BYTES);
         let len = write_body(self, &self.from, body)?;
         prefix.fill(0);
@@ -129,54 +129,54 @@ impl<'a> Hello<'a> {
     /// Parses the body that follows the prefix.
     ///
     /// # Errors
-    /// [`LinkRefusal::Broken`].
-    pub fn read(body: &'a [u8]) -> Result<Hello<'a>, LinkRefusal> {
-        let (mut hello, postscript): (Hello<'a>, _) = read_body(body)?;
-        hello.from.postscript = postscript;
-        if hello.from.is_sound() { Ok(hello) } else { Err(LinkRefusal::Broken) }
+    /// [`LinkRejection::Broken`].
+    pub fn read(body: &'a [u8]) -> Result<Hello<'a>, LinkRejection> {
+        let (mut hello, extension): (Hello<'a>, _) = read_body(body)?;
+        hello.from.extension = extension;
+        if hello.from.is_valid() { Ok(hello) } else { Err(LinkRejection::Broken) }
     }
 }
 
 /// Encodes a body, followed by the extension of `identity`.
 ///
 /// # Errors
-/// [`LinkRefusal::TooLong`], [`LinkRefusal::Broken`].
-fn write_body(body: &impl Serialize, identity: &Identity<'_>, buffer: &mut [u8]) -> Result<usize, LinkRefusal> {
-    if !identity.is_sound() {
-        return Err(LinkRefusal::Broken);
+/// [`LinkRejection::TooLong`], [`LinkRejection::Broken`].
+fn write_body(body: &impl Serialize, identity: &Identity<'_>, buffer: &mut [u8]) -> Result<usize, LinkRejection> {
+    if !identity.is_valid() {
+        return Err(LinkRejection::Broken);
     }
-    let len = postcard::to_slice(body, buffer).map(|written| written.len()).map_err(|_| LinkRefusal::TooLong)?;
-    Ok(identity.postscript.write(buffer, len))
+    let len = postcard::to_slice(body, buffer).map(|written| written.len()).map_err(|_| LinkRejection::TooLong)?;
+    Ok(identity.extension.write(buffer, len))
 }
 
 /// Parses the hello prefix into the negotiated version and the body length.
 ///
 /// # Errors
-/// [`LinkRefusal::Broken`] or [`LinkRefusal::TooLong`]. The inner result is [`LinkRefusal::Version`] if there is no
-/// common version.
-pub fn read_prefix(prefix: &[u8; PREFIX_BYTES]) -> Result<(Result<u16, LinkRefusal>, usize), LinkRefusal> {
+/// [`LinkRejection::Broken`] or [`LinkRejection::TooLong`]. The inner result is [`LinkRejection::Version`] if there is
+/// no common version.
+pub fn read_prefix(prefix: &[u8; PREFIX_BYTES]) -> Result<(Result<u16, LinkRejection>, usize), LinkRejection> {
     if &prefix[..8] != MAGIC {
-        return Err(LinkRefusal::Broken);
+        return Err(LinkRejection::Broken);
     }
     let newest = u16::from_le_bytes([prefix[8], prefix[9]]);
     let oldest = u16::from_le_bytes([prefix[10], prefix[11]]);
     let len = usize::from(u16::from_le_bytes([prefix[12], prefix[13]]));
     if len > BODY_MAX_BYTES {
-        return Err(LinkRefusal::TooLong);
+        return Err(LinkRejection::TooLong);
     }
     let version = newest.min(VERSION);
-    let is_spoken = version >= oldest && version >= OLDEST_VERSION;
-    Ok((if is_spoken { Ok(version) } else { Err(LinkRefusal::Version) }, len))
+    let is_supported = version >= oldest && version >= OLDEST_VERSION;
+    Ok((if is_supported { Ok(version) } else { Err(LinkRejection::Version) }, len))
 }
 
 /// Encodes the second message: the acceptor's version and nonce, or a rejection. It does not identify the acceptor.
-pub fn write_challenge(version: u16, answer: Result<&Nonce, LinkRefusal>) -> [u8; CHALLENGE_BYTES] {
+pub fn write_challenge(version: u16, result: Result<&Nonce, LinkRejection>) -> [u8; CHALLENGE_BYTES] {
     let mut bytes = [0; CHALLENGE_BYTES];
     bytes[..8].copy_from_slice(MAGIC);
     bytes[8..10].copy_from_slice(&version.to_le_bytes());
-    match answer {
+    match result {
         Ok(nonce) => bytes[CHALLENGE_BYTES - NONCE_BYTES..].copy_from_slice(nonce),
-        Err(refusal) => bytes[10] = refusal as u8,
+        Err(rejection) => bytes[10] = rejection as u8,
     }
     bytes
 }
@@ -185,33 +185,33 @@ pub fn write_challenge(version: u16, answer: Result<&Nonce, LinkRefusal>) -> [u8
 ///
 /// # Errors
 /// The outer error means that the challenge is invalid. The inner error is the acceptor's rejection.
-pub fn read_challenge(bytes: &[u8; CHALLENGE_BYTES]) -> Result<Result<u16, LinkRefusal>, LinkRefusal> {
+pub fn read_challenge(bytes: &[u8; CHALLENGE_BYTES]) -> Result<Result<u16, LinkRejection>, LinkRejection> {
     if &bytes[..8] != MAGIC {
-        return Err(LinkRefusal::Broken);
+        return Err(LinkRejection::Broken);
     }
     if bytes[10] != 0 {
-        return Ok(Err(LinkRefusal::of(bytes[10])));
+        return Ok(Err(LinkRejection::of(bytes[10])));
     }
     let version = u16::from_le_bytes([bytes[8], bytes[9]]);
-    if (OLDEST_VERSION..=VERSION).contains(&version) { Ok(Ok(version)) } else { Err(LinkRefusal::Version) }
+    if (OLDEST_VERSION..=VERSION).contains(&version) { Ok(Ok(version)) } else { Err(LinkRejection::Version) }
 }
 
 /// Encodes the acceptor's identity for a verdict.
 ///
 /// # Errors
-/// [`LinkRefusal::TooLong`], [`LinkRefusal::Broken`].
-pub fn write_identity(identity: &Identity<'_>, buffer: &mut [u8; BODY_MAX_BYTES]) -> Result<usize, LinkRefusal> {
+/// [`LinkRejection::TooLong`], [`LinkRejection::Broken`].
+pub fn write_identity(identity: &Identity<'_>, buffer: &mut [u8; BODY_MAX_BYTES]) -> Result<usize, LinkRejection> {
     write_body(identity, identity, buffer)
 }
 
 /// Parses the acceptor's identity.
 ///
 /// # Errors
-/// [`LinkRefusal::Broken`].
-pub fn read_identity(body: &[u8]) -> Result<Identity<'_>, LinkRefusal> {
-    let (mut identity, postscript): (Identity<'_>, _) = read_body(body)?;
-    identity.postscript = postscript;
-    if identity.is_sound() { Ok(identity) } else { Err(LinkRefusal::Broken) }
+/// [`LinkRejection::Broken`].
+pub fn read_identity(body: &[u8]) -> Result<Identity<'_>, LinkRejection> {
+    let (mut identity, extension): (Identity<'_>, _) = read_body(body)?;
+    identity.extension = extension;
+    if identity.is_valid() { Ok(identity) } else { Err(LinkRejection::Broken) }
 }
 
 #[cfg(test)]
@@ -219,14 +219,14 @@ mod tests {
     use super::*;
 
     fn identity(name: &str) -> Identity<'_> {
-        let postscript = HelloExtension { began_at: 7, sync_count: u64::MAX, address: "10.0.0.1:7401", other: "" };
-        Identity { cluster_id: "c", node: NodeId(2), uuid: "u", run: EdgeId(u64::MAX), name, postscript }
+        let extension = HelloExtension { began_at: 7, sync_count: u64::MAX, address: "10.0.0.1:7401", other: "" };
+        Identity { cluster_id: "c", node: NodeId(2), uuid: "u", run: EdgeId(u64::MAX), name, extension }
     }
 
     #[test]
     fn hello_without_extension_is_accepted() {
         let hello = Hello { role: Role::Member, to: NodeId(1), from: identity("n1"), nonce: [7; 32] };
-        let earlier = Hello { from: Identity { postscript: HelloExtension::default(), ..hello.from }, ..hello };
+        let earlier = Hello { from: Identity { extension: HelloExtension::default(), ..hello.from }, ..hello };
         let bytes = postcard::to_stdvec(&hello).unwrap();
         assert_eq!(Hello::read(&bytes), Ok(earlier));
     }
@@ -235,11 +235,11 @@ mod tests {
     fn oversized_address_is_omitted() {
         let (name, address) = ("n".repeat(128), "a".repeat(400));
         let mut from = identity(&name);
-        from.postscript.address = &address;
+        from.extension.address = &address;
         let mut buffer = [0; PREFIX_BYTES + BODY_MAX_BYTES];
         let len = Hello { role: Role::Member, to: NodeId(1), from, nonce: [255; 32] }.write(&mut buffer).unwrap();
         let read = Hello::read(&buffer[PREFIX_BYTES..len]).unwrap();
-        assert_eq!(read.from.postscript, HelloExtension { began_at: 7, sync_count: u64::MAX, address: "", other: "" });
+        assert_eq!(read.from.extension, HelloExtension { began_at: 7, sync_count: u64::MAX, address: "", other: "" });
     }
 
     #[test]
@@ -263,14 +263,14 @@ mod tests {
             read_prefix(&bytes).unwrap().0
         };
         assert_eq!(prefix(VERSION + 3, VERSION), Ok(VERSION));
-        assert_eq!(prefix(VERSION + 3, VERSION + 1), Err(LinkRefusal::Version));
-        assert_eq!(prefix(OLDEST_VERSION - 1, OLDEST_VERSION - 1), Err(LinkRefusal::Version));
+        assert_eq!(prefix(VERSION + 3, VERSION + 1), Err(LinkRejection::Version));
+        assert_eq!(prefix(OLDEST_VERSION - 1, OLDEST_VERSION - 1), Err(LinkRejection::Version));
     }
 
     #[test]
     fn names_with_control_characters_are_rejected() {
         let forged = Hello { role: Role::Member, to: NodeId(1), from: identity("n1\nn2"), nonce: [0; 32] };
         let bytes = postcard::to_stdvec(&forged).unwrap();
-        assert_eq!(Hello::read(&bytes), Err(LinkRefusal::Broken));
+        assert_eq!(Hello::read(&bytes), Err(LinkRejection::Broken));
     }
 }

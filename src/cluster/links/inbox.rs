@@ -59,23 +59,23 @@ impl<R: AsyncRead + Unpin> Inbox<R> {
         Inbox { reader, buffer, start: 0, end: 0, partials: [None, None, None], message_max_bytes }
     }
 
-    /// Returns the next message. Updates `heard_ms` whenever any bytes arrive.
+    /// Returns the next message. Updates `last_received_ms` whenever any bytes arrive.
     ///
     /// # Errors
     /// Every [`InboxError`] is final.
-    pub async fn next(&mut self, heard_ms: &AtomicU64) -> Result<Incoming, InboxError> {
+    pub async fn next(&mut self, last_received_ms: &AtomicU64) -> Result<Incoming, InboxError> {
         loop {
             while let Some((header, body_at)) = self.fragment()? {
                 if let Some(message) = self.assemble(header, body_at)? {
                     return Ok(message);
                 }
             }
-            self.make_room();
+            self.compact();
             let count = self.reader.read(&mut self.buffer[self.end..]).await?;
             if count == 0 {
                 return Err(InboxError::Closed);
             }
-            heard_ms.store(clock::monotonic_ms(), Ordering::Relaxed);
+            last_received_ms.store(clock::monotonic_ms(), Ordering::Relaxed);
             self.end += count;
         }
     }
@@ -98,7 +98,7 @@ impl<R: AsyncRead + Unpin> Inbox<R> {
         let chunk = &self.buffer[body_at..body_at + header.len_bytes];
         // Control frames name the Raft lane but bypass its queue, so they can arrive between two fragments of a
         // message.
-        let is_control = matches!(header.kind, Kind::Ping | Kind::Pong | Kind::Goodbye | Kind::Mark | Kind::Passed);
+        let is_control = matches!(header.kind, Kind::Ping | Kind::Pong | Kind::Goodbye | Kind::Mark | Kind::MarkAck);
         if is_control && header == Header::bare(header.kind, header.id) {
             return Ok(Some(incoming(header, Bytes::new())));
         }
@@ -124,7 +124,7 @@ impl<R: AsyncRead + Unpin> Inbox<R> {
     }
 
     /// Moves unconsumed bytes to the front if a full fragment would not fit otherwise.
-    fn make_room(&mut self) {
+    fn compact(&mut self) {
         if self.start == self.end {
             (self.start, self.end) = (0, 0);
         } else if self.buffer.len() - self.start < FRAGMENT_MAX_BYTES + HEADER_BYTES {
@@ -145,17 +145,17 @@ mod tests {
 
     fn fragment(id: u64, rest: Rest, chunk: &[u8]) -> Vec<u8> {
         let mut out = Vec::new();
-        let header = Header { kind: Kind::Tell, lane: Lane::Session, service: 3, id, len_bytes: chunk.len(), rest };
+        let header = Header { kind: Kind::Message, lane: Lane::Session, service: 3, id, len_bytes: chunk.len(), rest };
         header.write(chunk, &mut out);
         out
     }
 
     async fn all_of(wire: &[u8], message_max_bytes: usize) -> (Vec<Bytes>, InboxError, usize) {
         let mut inbox = Inbox::new(wire, message_max_bytes);
-        let heard_ms = AtomicU64::new(0);
+        let last_received_ms = AtomicU64::new(0);
         let mut bodies = Vec::new();
         loop {
-            match inbox.next(&heard_ms).await {
+            match inbox.next(&last_received_ms).await {
                 Ok(message) => bodies.push(message.body),
                 Err(error) => {
                     let held = inbox.partials.iter().flatten().map(|partial| partial.body.capacity()).sum();
@@ -175,12 +175,12 @@ mod tests {
         wire.extend(fragment(2, Rest::None, b""));
         let writer = tokio::spawn(async move { near.write_all(&wire).await });
         let mut inbox = Inbox::new(far, 1024 * 1024);
-        let heard_ms = AtomicU64::new(0);
-        assert_eq!(inbox.next(&heard_ms).await.unwrap().body, "short");
-        assert_eq!(inbox.next(&heard_ms).await.unwrap().body.len(), FRAGMENT_MAX_BYTES + 4);
-        assert_eq!(inbox.next(&heard_ms).await.unwrap().body, "");
+        let last_received_ms = AtomicU64::new(0);
+        assert_eq!(inbox.next(&last_received_ms).await.unwrap().body, "short");
+        assert_eq!(inbox.next(&last_received_ms).await.unwrap().body.len(), FRAGMENT_MAX_BYTES + 4);
+        assert_eq!(inbox.next(&last_received_ms).await.unwrap().body, "");
         writer.await.unwrap().unwrap();
-        assert!(matches!(inbox.next(&heard_ms).await, Err(InboxError::Closed)));
+        assert!(matches!(inbox.next(&last_received_ms).await, Err(InboxError::Closed)));
     }
 
     #[tokio::test]
@@ -206,8 +206,8 @@ mod tests {
 
     #[tokio::test]
     async fn control_frames_may_interrupt_a_raft_message() {
-        for kind in [Kind::Ping, Kind::Pong, Kind::Goodbye, Kind::Mark, Kind::Passed] {
-            let first = Header { kind: Kind::Ask, lane: Lane::Raft, service: 1, id: 1, len_bytes: 1, rest: Rest::Follows };
+        for kind in [Kind::Ping, Kind::Pong, Kind::Goodbye, Kind::Mark, Kind::MarkAck] {
+            let first = Header { kind: Kind::Request, lane: Lane::Raft, service: 1, id: 1, len_bytes: 1, rest: Rest::Follows };
             let mut wire = Vec::new();
             first.write(b"a", &mut wire);
             Header::bare(kind, 7).write(b"", &mut wire);

@@ -13,7 +13,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use tokio::sync::Notify;
 
-use super::config::LaneBound;
+use super::config::LaneLimit;
 use super::frame::{FRAGMENT_MAX_BYTES, HEADER_BYTES, Header, Kind, LANES, Rest, index_of};
 use crate::ports::peers::Lane;
 
@@ -53,7 +53,7 @@ struct Queue {
     /// Bytes of the first message that have been sent.
     sent_bytes: usize,
     starved_writes: u32,
-    bound: LaneBound,
+    limit: LaneLimit,
 }
 
 /// Flow control for snapshot data. Counts start when the link comes up.
@@ -62,12 +62,12 @@ struct Window {
     sent_bytes: u64,
     marked_bytes: u64,
     /// Bytes that the peer has acknowledged.
-    passed_bytes: u64,
+    acked_bytes: u64,
 }
 
 impl Window {
     fn is_open(&self) -> bool {
-        self.sent_bytes - self.passed_bytes < WINDOW_BYTES
+        self.sent_bytes - self.acked_bytes < WINDOW_BYTES
     }
 
     /// Counts a sent fragment. Returns a mark if one is due.
@@ -97,10 +97,10 @@ pub struct Lanes {
 }
 
 impl Lanes {
-    /// `bounds` is in the order of [`LANES`].
+    /// `limits` is in the order of [`LANES`].
     #[must_use]
-    pub fn new(bounds: [LaneBound; 3]) -> Lanes {
-        let queues = bounds.map(|bound| Queue { waiting: VecDeque::new(), bytes: 0, sent_bytes: 0, starved_writes: 0, bound });
+    pub fn new(limits: [LaneLimit; 3]) -> Lanes {
+        let queues = limits.map(|limit| Queue { waiting: VecDeque::new(), bytes: 0, sent_bytes: 0, starved_writes: 0, limit });
         Lanes {
             state: Mutex::new(LaneState { window: Window::default(), control: VecDeque::new(), queues, is_closed: false, last: None }),
             changed: Notify::new(),
@@ -129,9 +129,9 @@ impl Lanes {
         if state.is_closed {
             return;
         }
-        if header.kind == Kind::Passed {
+        if header.kind == Kind::MarkAck {
             // The new acknowledgement supersedes earlier ones.
-            state.control.retain(|waiting| waiting.kind != Kind::Passed);
+            state.control.retain(|waiting| waiting.kind != Kind::MarkAck);
         }
         if state.control.len() < CONTROL_MAX {
             state.control.push_back(header);
@@ -141,11 +141,11 @@ impl Lanes {
     }
 
     /// Records the acknowledgement of a mark.
-    pub fn passed(&self, mark: u64) {
+    pub fn ack_mark(&self, mark: u64) {
         let mut state = self.lock();
         // The peer cannot acknowledge more than was marked.
         let window = &mut state.window;
-        window.passed_bytes = window.passed_bytes.max(mark.min(window.marked_bytes));
+        window.acked_bytes = window.acked_bytes.max(mark.min(window.marked_bytes));
         drop(state);
         self.changed.notify_one();
     }
@@ -168,7 +168,7 @@ impl Lanes {
         state.last = None;
         state.control = VecDeque::new();
         for queue in &mut state.queues {
-            *queue = Queue { waiting: VecDeque::new(), bytes: 0, sent_bytes: 0, starved_writes: 0, bound: queue.bound };
+            *queue = Queue { waiting: VecDeque::new(), bytes: 0, sent_bytes: 0, starved_writes: 0, limit: queue.limit };
         }
     }
 
@@ -208,14 +208,14 @@ impl Lanes {
 impl LaneState {
     fn fill(&mut self, write: &mut Vec<Fragment>) {
         write.extend(self.control.drain(..).map(|header| Fragment { header, bytes: Bytes::new() }));
-        let mut filling = Filling { write, room: WRITE_BYTES, window: &mut self.window };
+        let mut builder = WriteBuilder { write, remaining_bytes: WRITE_BYTES, window: &mut self.window };
         for (lane, queue) in LANES.into_iter().zip(&mut self.queues) {
             if queue.starved_writes >= STARVED_WRITES {
-                queue.take(lane, 1, &mut filling);
+                queue.take(lane, 1, &mut builder);
             }
         }
         for (lane, queue) in LANES.into_iter().zip(&mut self.queues) {
-            queue.take(lane, usize::MAX, &mut filling);
+            queue.take(lane, usize::MAX, &mut builder);
         }
         if write.is_empty() && self.queues.iter().all(|queue| queue.waiting.is_empty()) {
             write.extend(self.last.take().map(|header| Fragment { header, bytes: Bytes::new() }));
@@ -228,15 +228,15 @@ impl LaneState {
 }
 
 /// A write being assembled.
-struct Filling<'a> {
+struct WriteBuilder<'a> {
     write: &'a mut Vec<Fragment>,
-    room: usize,
+    remaining_bytes: usize,
     window: &'a mut Window,
 }
 
-impl Filling<'_> {
+impl WriteBuilder<'_> {
     fn add(&mut self, fragment: Fragment) {
-        self.room = self.room.saturating_sub(fragment.bytes.len() + HEADER_BYTES);
+        self.remaining_bytes = self.remaining_bytes.saturating_sub(fragment.bytes.len() + HEADER_BYTES);
         let mark = if fragment.header.lane == Lane::Snapshot { self.window.sent(fragment.bytes.len() + HEADER_BYTES) } else { None };
         self.write.push(fragment);
         self.write.extend(mark);
@@ -246,7 +246,7 @@ impl Filling<'_> {
 impl Queue {
     fn push(&mut self, message: Outgoing) -> Result<(), LaneFull> {
         let cost = message.body.len() + HEADER_BYTES;
-        let is_full = self.waiting.len() >= self.bound.frames || self.bytes + cost > self.bound.bytes;
+        let is_full = self.waiting.len() >= self.limit.frames || self.bytes + cost > self.limit.bytes;
         if is_full && !self.waiting.is_empty() {
             return Err(LaneFull);
         }
@@ -256,15 +256,15 @@ impl Queue {
     }
 
     /// Moves up to `count_max` fragments into the write while it has space.
-    fn take(&mut self, lane: Lane, count_max: usize, filling: &mut Filling<'_>) {
+    fn take(&mut self, lane: Lane, count_max: usize, builder: &mut WriteBuilder<'_>) {
         let is_waiting = !self.waiting.is_empty();
-        self.starved_writes = if is_waiting && filling.room == 0 { self.starved_writes + 1 } else { 0 };
+        self.starved_writes = if is_waiting && builder.remaining_bytes == 0 { self.starved_writes + 1 } else { 0 };
         for _ in 0..count_max {
-            if filling.room == 0 || (lane == Lane::Snapshot && !filling.window.is_open()) {
+            if builder.remaining_bytes == 0 || (lane == Lane::Snapshot && !builder.window.is_open()) {
                 return;
             }
             let Some(fragment) = self.next_fragment(lane) else { return };
-            filling.add(fragment);
+            builder.add(fragment);
         }
     }
 

@@ -14,14 +14,14 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tracing::{error, info};
 
-use super::asks::{Ask, Asks};
-use super::ending::Ending;
+use super::pending_requests::{PendingRequest, PendingRequests};
+use super::close_reason::CloseReason;
 use super::frame::{Header, Kind, Rest, index_of};
 use super::inbox::Inbox;
 use super::lanes::{Fragment, Lanes, Outgoing, WRITE_BYTES};
 use super::meters::Meters;
-use super::refusal::LinkRefusal;
-use super::serving::take;
+use super::rejection::LinkRejection;
+use super::dispatch::dispatch;
 use super::shared::LinkState;
 use super::socket::{Duplex, Reading, Writing};
 use crate::clock;
@@ -32,11 +32,11 @@ use crate::ports::peers::{Lane, PeerError, Service};
 pub struct Link {
     pub up: LinkUp,
     pub lanes: Lanes,
-    pub asks: Arc<Asks>,
+    pub requests: Arc<PendingRequests>,
     pub meters: Meters,
     message_max_bytes: usize,
     /// When bytes last arrived, by [`clock::monotonic_ms`].
-    heard_ms: AtomicU64,
+    last_received_ms: AtomicU64,
     /// The origin of ping timestamps.
     started: Instant,
     is_ended: AtomicBool,
@@ -50,12 +50,12 @@ impl Link {
     pub fn new(up: LinkUp, shared: &LinkState) -> Arc<Link> {
         let tuning = &shared.config.tuning;
         Arc::new(Link {
-            lanes: Lanes::new(tuning.lane_bounds()),
-            asks: Asks::new(tuning.asks_max),
+            lanes: Lanes::new(tuning.lane_limits()),
+            requests: PendingRequests::new(tuning.asks_max),
             meters: Meters::new(&up.name),
             up,
             message_max_bytes: tuning.frame_max_bytes,
-            heard_ms: AtomicU64::new(clock::monotonic_ms()),
+            last_received_ms: AtomicU64::new(clock::monotonic_ms()),
             started: clock::monotonic(),
             is_ended: AtomicBool::new(false),
             closing: watch::Sender::new(false),
@@ -72,18 +72,18 @@ impl Link {
     ///
     /// # Errors
     /// [`PeerError::NotSent`].
-    pub fn tell(&self, lane: Lane, service: Service, body: Bytes) -> Result<(), PeerError> {
-        self.send(lane, Outgoing { kind: Kind::Tell, service: service as u8, id: 0, body })
+    pub fn send_message(&self, lane: Lane, service: Service, body: Bytes) -> Result<(), PeerError> {
+        self.send(lane, Outgoing { kind: Kind::Message, service: service as u8, id: 0, body })
     }
 
     /// Sends a request.
     ///
     /// # Errors
     /// [`PeerError::NotSent`].
-    pub fn ask(&self, lane: Lane, service: Service, body: Bytes) -> Result<Ask, PeerError> {
-        let ask = self.asks.begin().ok_or(PeerError::NotSent)?;
-        self.send(lane, Outgoing { kind: Kind::Ask, service: service as u8, id: ask.id, body })?;
-        Ok(ask)
+    pub fn send_request(&self, lane: Lane, service: Service, body: Bytes) -> Result<PendingRequest, PeerError> {
+        let request = self.requests.begin().ok_or(PeerError::NotSent)?;
+        self.send(lane, Outgoing { kind: Kind::Request, service: service as u8, id: request.id, body })?;
+        Ok(request)
     }
 
     /// Queues a message.
@@ -103,7 +103,7 @@ impl Link {
     }
 
     /// Starts a graceful close: flushes the queues as far as time allows and sends a goodbye. Returns immediately.
-    pub fn close(&self, why: Option<LinkRefusal>) {
+    pub fn close(&self, why: Option<LinkRejection>) {
         let goodbye = Header::bare(Kind::Goodbye, why.map_or(0, |why| why as u64));
         if why.is_some() {
             // The peer must get the reason even if the queues cannot be flushed in time.
@@ -132,35 +132,35 @@ impl Link {
     pub async fn run(self: Arc<Link>, shared: Arc<LinkState>, stream: Box<dyn Duplex>) {
         info!(node = %self.up.node, name = %self.up.name, link = self.up.link, "link up");
         self.meters.came_up();
-        shared.tell_up(&self.up);
+        shared.notify_up(&self.up);
         let (reading, writing) = stream.halves();
         let mut tasks = JoinSet::new();
         tasks.spawn(read(Arc::clone(&self), Arc::clone(&shared), reading));
         tasks.spawn(write(Arc::clone(&self), writing));
-        let ending = tokio::select! {
-            ended = tasks.join_next() => Ending::of(ended),
-            () = self.beat(&shared) => Ending::Silent,
+        let close_reason = tokio::select! {
+            ended = tasks.join_next() => CloseReason::of(ended),
+            () = self.ping_until_silent(&shared) => CloseReason::Silent,
             () = until_true(self.closing.subscribe()) => {
                 let flush = Duration::from_millis(shared.config.tuning.flush_ms);
                 let _ = tokio::time::timeout(flush, tasks.join_next()).await;
-                Ending::Requested
+                CloseReason::Requested
             }
         };
         // Stop accepting and dispatching messages, and fail pending requests.
         self.is_ended.store(true, Ordering::Release);
         self.lanes.clear();
-        self.asks.end();
+        self.requests.end();
         tasks.shutdown().await;
         self.meters.went_down();
-        ending.report(&self.up, &shared);
-        shared.tell_down(&self);
+        close_reason.report(&self.up, &shared);
+        shared.notify_down(&self);
         self.finished.send_replace(true);
     }
 
     /// Sends pings. Returns when nothing has been received for `silent_ms`.
-    async fn beat(&self, shared: &LinkState) {
+    async fn ping_until_silent(&self, shared: &LinkState) {
         let tuning = &shared.config.tuning;
-        let mut last_beat_ms = clock::monotonic_ms();
+        let mut last_ping_ms = clock::monotonic_ms();
         loop {
             let sent_at = u64::try_from(self.age().as_micros()).unwrap_or(u64::MAX);
             self.lanes.push_control(Header::bare(Kind::Ping, sent_at));
@@ -168,12 +168,12 @@ impl Link {
             tokio::time::sleep(Duration::from_millis(tuning.ping_ms)).await;
             let now_ms = clock::monotonic_ms();
             // If this process was paused, data may be waiting unread. Do not count the pause against the peer.
-            let overslept = now_ms.saturating_sub(last_beat_ms) > tuning.ping_ms + tuning.silent_ms / 2;
+            let overslept = now_ms.saturating_sub(last_ping_ms) > tuning.ping_ms + tuning.silent_ms / 2;
             if overslept {
-                self.heard_ms.fetch_max(now_ms, Ordering::Relaxed);
+                self.last_received_ms.fetch_max(now_ms, Ordering::Relaxed);
             }
-            last_beat_ms = now_ms;
-            if now_ms.saturating_sub(self.heard_ms.load(Ordering::Relaxed)) >= tuning.silent_ms {
+            last_ping_ms = now_ms;
+            if now_ms.saturating_sub(self.last_received_ms.load(Ordering::Relaxed)) >= tuning.silent_ms {
                 return;
             }
         }
@@ -182,24 +182,24 @@ impl Link {
 
 /// Waits for `true`. The sender is a field of the link, so it outlives the wait.
 async fn until_true(mut receiver: watch::Receiver<bool>) {
-    let _ = receiver.wait_for(|is_so| *is_so).await;
+    let _ = receiver.wait_for(|value| *value).await;
 }
 
-async fn read(link: Arc<Link>, shared: Arc<LinkState>, reading: Reading) -> Ending {
+async fn read(link: Arc<Link>, shared: Arc<LinkState>, reading: Reading) -> CloseReason {
     let mut inbox = Inbox::new(reading, link.message_max_bytes);
     loop {
-        match inbox.next(&link.heard_ms).await {
+        match inbox.next(&link.last_received_ms).await {
             Ok(message) => {
-                if let Err(ending) = take(&link, &shared, message) {
-                    return ending;
+                if let Err(close_reason) = dispatch(&link, &shared, message) {
+                    return close_reason;
                 }
             }
-            Err(error) => return Ending::Broken(error),
+            Err(error) => return CloseReason::Broken(error),
         }
     }
 }
 
-async fn write(link: Arc<Link>, mut writing: Writing) -> Ending {
+async fn write(link: Arc<Link>, mut writing: Writing) -> CloseReason {
     let mut fragments: Vec<Fragment> = Vec::new();
     let mut bytes = Vec::with_capacity(WRITE_BYTES);
     while link.lanes.next_write(&mut fragments).await {
@@ -208,13 +208,13 @@ async fn write(link: Arc<Link>, mut writing: Writing) -> Ending {
             count(&link, &fragment);
         }
         if let Err(error) = send(&mut writing, &bytes).await {
-            return Ending::Broken(error.into());
+            return CloseReason::Broken(error.into());
         }
         bytes.clear();
     }
     // The peer may have closed first.
     let _ = writing.shutdown().await;
-    Ending::Requested
+    CloseReason::Requested
 }
 
 async fn send(writing: &mut Writing, bytes: &[u8]) -> std::io::Result<()> {
@@ -223,9 +223,9 @@ async fn send(writing: &mut Writing, bytes: &[u8]) -> std::io::Result<()> {
 }
 
 fn count(link: &Link, fragment: &Fragment) {
-    let way = &link.meters.out[index_of(fragment.header.lane)];
-    way.bytes.increment(u64::try_from(fragment.bytes.len()).unwrap_or(u64::MAX));
+    let meters = &link.meters.out[index_of(fragment.header.lane)];
+    meters.bytes.increment(u64::try_from(fragment.bytes.len()).unwrap_or(u64::MAX));
     if fragment.header.rest == Rest::None {
-        way.messages.increment(1);
+        meters.messages.increment(1);
     }
 }

@@ -9,11 +9,11 @@ use tokio::sync::Notify;
 use tokio::task::AbortHandle;
 
 use super::hello::{Hello, Identity, OLDEST_VERSION, Role, VERSION};
-use super::refusal::LinkRefusal;
+use super::rejection::LinkRejection;
 use crate::ports::peers::NodeId;
 
 /// Maximum number of nodes assumed to join while this node is offline.
-const JOINED_AWAY_MAX: u64 = 1_000;
+const UNKNOWN_NEWER_IDS_MAX: u64 = 1_000;
 
 /// The link state of one node.
 #[derive(Debug, Default)]
@@ -25,7 +25,7 @@ pub struct PeerMember {
     /// The data directory UUID from the first authenticated handshake with this ID.
     uuid: Option<String>,
     /// Whether the node accepted this process or was unreachable. False if it accepts another process instead.
-    pub has_answered: bool,
+    pub has_accepted: bool,
     /// The node's name on its most recent link.
     pub name: Option<String>,
     /// The protocol version of its most recent link.
@@ -47,7 +47,7 @@ pub struct Members {
     by_id: BTreeMap<NodeId, PeerMember>,
     /// The highest ID learned from the cluster state. IDs are issued in order, so an unknown node with a lower ID was
     /// removed.
-    told: NodeId,
+    highest_known: NodeId,
     /// Set on shutdown to prevent new links.
     pub is_stopped: bool,
 }
@@ -55,7 +55,7 @@ pub struct Members {
 impl Members {
     #[must_use]
     pub const fn new(me: NodeId) -> Members {
-        Members { me, by_id: BTreeMap::new(), told: me, is_stopped: false }
+        Members { me, by_id: BTreeMap::new(), highest_known: me, is_stopped: false }
     }
 
     /// Returns a node's entry, creating it if needed.
@@ -64,8 +64,8 @@ impl Members {
     }
 
     /// Records that the cluster state covers all IDs up to `node`.
-    pub fn was_told_of(&mut self, node: NodeId) {
-        self.told = self.told.max(node);
+    pub fn raise_highest_known(&mut self, node: NodeId) {
+        self.highest_known = self.highest_known.max(node);
     }
 
     /// Returns a member, or `None` if the node is unknown or removed.
@@ -89,17 +89,17 @@ impl Members {
         }
     }
 
-    /// Resets `has_answered` for all members and wakes their dialers.
-    pub fn ask_anew(&mut self) {
+    /// Resets `has_accepted` for all members and wakes their dialers.
+    pub fn reset_acceptance(&mut self) {
         for member in self.by_id.values_mut() {
-            member.has_answered = false;
+            member.has_accepted = false;
             member.wake.notify_one();
         }
     }
 
     /// Whether every member has accepted this process or was unreachable.
-    pub fn have_all_answered(&self) -> bool {
-        self.by_id.values().all(|member| member.address.is_none() || member.has_answered)
+    pub fn have_all_accepted(&self) -> bool {
+        self.by_id.values().all(|member| member.address.is_none() || member.has_accepted)
     }
 
     /// Returns the newest version that all members are known to support.
@@ -126,47 +126,47 @@ impl Members {
     /// Decides whether to admit an authenticated dialer.
     ///
     /// # Errors
-    /// [`LinkRefusal`].
-    pub fn judge(&mut self, hello: &Hello<'_>) -> Result<(), LinkRefusal> {
-        if hello.role == Role::Guest {
+    /// [`LinkRejection`].
+    pub fn check_hello(&mut self, hello: &Hello<'_>) -> Result<(), LinkRejection> {
+        if hello.role == Role::Joiner {
             return Ok(());
         }
         if hello.to != self.me {
-            return Err(LinkRefusal::WrongNode);
+            return Err(LinkRejection::WrongNode);
         }
         // The node with the higher ID makes the link. The other may only knock.
         let from = hello.from.node;
-        let is_for_it_to_do = if hello.role == Role::Member { from > self.me } else { from < self.me };
-        if from != self.me && !is_for_it_to_do {
-            return Err(LinkRefusal::Broken);
+        let has_expected_role = if hello.role == Role::Member { from > self.me } else { from < self.me };
+        if from != self.me && !has_expected_role {
+            return Err(LinkRejection::Broken);
         }
         self.admit_newer(&hello.from);
-        self.recognise(from, hello.from.uuid)
+        self.verify_uuid(from, hello.from.uuid)
     }
 
     /// Admits a node that joined while this node was offline. It may now lead the metadata group, in which case nothing
-    /// else would announce it. `told` is not raised, because nodes with lower IDs may have joined too.
+    /// else would announce it. `highest_known` is not raised, because nodes with lower IDs may have joined too.
     fn admit_newer(&mut self, from: &Identity<'_>) {
-        let is_newer = from.node > self.told && from.node.0 - self.told.0 <= JOINED_AWAY_MAX;
+        let is_newer = from.node > self.highest_known && from.node.0 - self.highest_known.0 <= UNKNOWN_NEWER_IDS_MAX;
         if is_newer && !self.by_id.contains_key(&from.node) {
-            self.entry(from.node).address = Some(from.postscript.address.to_owned());
+            self.entry(from.node).address = Some(from.extension.address.to_owned());
         }
     }
 
     /// Checks that an authenticated node is the member it claims to be. The first UUID seen for an ID is binding.
     ///
     /// # Errors
-    /// [`LinkRefusal`].
-    pub fn recognise(&mut self, node: NodeId, uuid: &str) -> Result<(), LinkRefusal> {
+    /// [`LinkRejection`].
+    pub fn verify_uuid(&mut self, node: NodeId, uuid: &str) -> Result<(), LinkRejection> {
         if node == self.me {
-            return Err(LinkRefusal::WrongUuid);
+            return Err(LinkRejection::WrongUuid);
         }
-        let Some(member) = self.by_id.get_mut(&node) else { return Err(LinkRefusal::Stranger) };
+        let Some(member) = self.by_id.get_mut(&node) else { return Err(LinkRejection::Stranger) };
         if member.address.is_none() {
-            return Err(LinkRefusal::Removed);
+            return Err(LinkRejection::Removed);
         }
         match &member.uuid {
-            Some(seen) if seen != uuid => Err(LinkRefusal::WrongUuid),
+            Some(seen) if seen != uuid => Err(LinkRejection::WrongUuid),
             Some(_) => Ok(()),
             None => {
                 member.uuid = Some(uuid.to_owned());
@@ -182,13 +182,13 @@ mod tests {
     use super::*;
     use crate::ledger::model::ids::EdgeId;
 
-    fn judge(members: &mut Members, role: Role, from: u64, uuid: &str) -> Result<(), LinkRefusal> {
-        let from = Identity { cluster_id: "c", node: NodeId(from), uuid, run: EdgeId(1), name: "n", postscript: HelloExtension::default() };
-        members.judge(&Hello { role, to: NodeId(5), from, nonce: [0; 32] })
+    fn check_hello(members: &mut Members, role: Role, from: u64, uuid: &str) -> Result<(), LinkRejection> {
+        let from = Identity { cluster_id: "c", node: NodeId(from), uuid, run: EdgeId(1), name: "n", extension: HelloExtension::default() };
+        members.check_hello(&Hello { role, to: NodeId(5), from, nonce: [0; 32] })
     }
 
     fn know(members: &mut Members, node: u64, address: &str) {
-        members.was_told_of(NodeId(node));
+        members.raise_highest_known(NodeId(node));
         members.entry(NodeId(node)).address = Some(address.to_owned());
     }
 
@@ -196,13 +196,13 @@ mod tests {
     fn only_members_with_higher_ids_may_dial() {
         let mut members = Members::new(NodeId(5));
         know(&mut members, 7, "h:1");
-        assert_eq!(judge(&mut members, Role::Member, 6, "a"), Err(LinkRefusal::Stranger));
+        assert_eq!(check_hello(&mut members, Role::Member, 6, "a"), Err(LinkRejection::Stranger));
         know(&mut members, 3, "h:2");
-        assert_eq!(judge(&mut members, Role::Member, 7, "a"), Ok(()));
-        assert_eq!(judge(&mut members, Role::Member, 3, "b"), Err(LinkRefusal::Broken));
-        assert_eq!(judge(&mut members, Role::Knock, 3, "b"), Ok(()));
+        assert_eq!(check_hello(&mut members, Role::Member, 7, "a"), Ok(()));
+        assert_eq!(check_hello(&mut members, Role::Member, 3, "b"), Err(LinkRejection::Broken));
+        assert_eq!(check_hello(&mut members, Role::Knock, 3, "b"), Ok(()));
         members.entry(NodeId(7)).address = None;
-        assert_eq!(judge(&mut members, Role::Member, 7, "a"), Err(LinkRefusal::Removed));
+        assert_eq!(check_hello(&mut members, Role::Member, 7, "a"), Err(LinkRejection::Removed));
     }
 
     /// Otherwise a node that restarts while a newer node leads the metadata group never learns of that node (simulation
@@ -211,16 +211,16 @@ mod tests {
     fn member_that_joined_during_downtime_is_admitted() {
         let mut members = Members::new(NodeId(5));
         know(&mut members, 3, "h:2");
-        assert_eq!(judge(&mut members, Role::Member, u64::MAX, "d"), Err(LinkRefusal::Stranger), "implausibly high ID");
-        assert_eq!(judge(&mut members, Role::Member, 7, "a"), Ok(()));
-        assert_eq!(judge(&mut members, Role::Member, 7, "b"), Err(LinkRefusal::WrongUuid));
-        assert_eq!(judge(&mut members, Role::Member, 6, "c"), Ok(()), "another new member");
+        assert_eq!(check_hello(&mut members, Role::Member, u64::MAX, "d"), Err(LinkRejection::Stranger), "implausibly high ID");
+        assert_eq!(check_hello(&mut members, Role::Member, 7, "a"), Ok(()));
+        assert_eq!(check_hello(&mut members, Role::Member, 7, "b"), Err(LinkRejection::WrongUuid));
+        assert_eq!(check_hello(&mut members, Role::Member, 6, "c"), Ok(()), "another new member");
         know(&mut members, 9, "h:3");
-        assert_eq!(judge(&mut members, Role::Member, 8, "e"), Err(LinkRefusal::Stranger), "all members up to 9 are known");
-        members.was_told_of(NodeId(12));
+        assert_eq!(check_hello(&mut members, Role::Member, 8, "e"), Err(LinkRejection::Stranger), "all members up to 9 are known");
+        members.raise_highest_known(NodeId(12));
         members.entry(NodeId(12)).address = None;
-        assert_eq!(judge(&mut members, Role::Member, 12, "f"), Err(LinkRefusal::Removed));
-        assert_eq!(judge(&mut members, Role::Member, 11, "g"), Err(LinkRefusal::Stranger), "removed nodes also raise the highest known ID");
+        assert_eq!(check_hello(&mut members, Role::Member, 12, "f"), Err(LinkRejection::Removed));
+        assert_eq!(check_hello(&mut members, Role::Member, 11, "g"), Err(LinkRejection::Stranger), "removed nodes also raise the highest known ID");
     }
 
     #[test]
@@ -240,10 +240,10 @@ mod tests {
     fn node_id_is_bound_to_one_uuid() {
         let mut members = Members::new(NodeId(5));
         know(&mut members, 7, "h:1");
-        assert_eq!(judge(&mut members, Role::Member, 7, "a"), Ok(()));
-        assert_eq!(judge(&mut members, Role::Member, 7, "other"), Err(LinkRefusal::WrongUuid));
-        assert_eq!(members.recognise(NodeId(7), "other"), Err(LinkRefusal::WrongUuid));
-        assert_eq!(judge(&mut members, Role::Member, 5, "other"), Err(LinkRefusal::WrongUuid), "peer claims this node's ID");
-        assert_eq!(judge(&mut members, Role::Member, 7, "a"), Ok(()), "the first UUID is still accepted");
+        assert_eq!(check_hello(&mut members, Role::Member, 7, "a"), Ok(()));
+        assert_eq!(check_hello(&mut members, Role::Member, 7, "other"), Err(LinkRejection::WrongUuid));
+        assert_eq!(members.verify_uuid(NodeId(7), "other"), Err(LinkRejection::WrongUuid));
+        assert_eq!(check_hello(&mut members, Role::Member, 5, "other"), Err(LinkRejection::WrongUuid), "peer claims this node's ID");
+        assert_eq!(check_hello(&mut members, Role::Member, 7, "a"), Ok(()), "the first UUID is still accepted");
     }
 }

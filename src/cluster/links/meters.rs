@@ -2,7 +2,7 @@
 
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 
-use super::frame::{LANES, word_of};
+use super::frame::{LANES, lane_label};
 use crate::telemetry::names;
 
 /// Metrics of the links to one node.
@@ -26,17 +26,17 @@ impl Meters {
     /// Registers the metrics, labelled with the node's name.
     #[must_use]
     pub fn new(node: &str) -> Meters {
-        let way = |direction: &'static str| {
+        let direction_meters = |direction: &'static str| {
             LANES.map(|lane| DirectionMeters {
-                bytes: counter!(names::LINK_BYTES_TOTAL, "node" => node.to_owned(), "lane" => word_of(lane), "direction" => direction),
-                messages: counter!(names::LINK_MESSAGES_TOTAL, "node" => node.to_owned(), "lane" => word_of(lane), "direction" => direction),
+                bytes: counter!(names::LINK_BYTES_TOTAL, "node" => node.to_owned(), "lane" => lane_label(lane), "direction" => direction),
+                messages: counter!(names::LINK_MESSAGES_TOTAL, "node" => node.to_owned(), "lane" => lane_label(lane), "direction" => direction),
             })
         };
         Meters {
-            out: way("out"),
-            r#in: way("in"),
-            queue_bytes: LANES.map(|lane| gauge!(names::LINK_QUEUE_BYTES, "node" => node.to_owned(), "lane" => word_of(lane))),
-            not_sent: LANES.map(|lane| counter!(names::LINK_NOT_SENT_TOTAL, "node" => node.to_owned(), "lane" => word_of(lane))),
+            out: direction_meters("out"),
+            r#in: direction_meters("in"),
+            queue_bytes: LANES.map(|lane| gauge!(names::LINK_QUEUE_BYTES, "node" => node.to_owned(), "lane" => lane_label(lane))),
+            not_sent: LANES.map(|lane| counter!(names::LINK_NOT_SENT_TOTAL, "node" => node.to_owned(), "lane" => lane_label(lane))),
             round_trip: histogram!(names::LINK_ROUND_TRIP_SECONDS, "node" => node.to_owned()),
             up: gauge!(names::LINK_UP, "node" => node.to_owned()),
             opened: counter!(names::LINK_OPENED_TOTAL, "node" => node.to_owned()),

@@ -2,7 +2,7 @@
 //! link has a bounded lane for Raft, sessions and snapshots. Payloads are opaque.
 //!
 //! Start at [`Links`]. `handshake` authenticates a connection, `link` runs it, and `lanes` schedules its writes. A
-//! *guest* is a node that knows the secret but connects without being a member, to discover nodes or to join.
+//! *joiner* is a node that knows the secret but connects without being a member, to discover nodes or to join.
 //!
 //! # Guarantees
 //!
@@ -12,14 +12,14 @@
 //! - The handshake authenticates the peer. Confidentiality and integrity of later traffic require TLS.
 
 mod accepting;
-mod asks;
+mod pending_requests;
 mod config;
 mod dialing;
-mod ending;
+mod close_reason;
 mod frame;
-mod guest;
-mod guest_frame;
-mod guest_service;
+mod joiner;
+mod joiner_frame;
+mod joiner_service;
 mod handshake;
 mod hello;
 mod inbox;
@@ -28,8 +28,8 @@ mod link;
 mod members;
 mod meters;
 mod proof;
-mod refusal;
-mod serving;
+mod rejection;
+mod dispatch;
 mod shared;
 mod socket;
 mod starting;
@@ -54,11 +54,11 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::error;
 
-pub use config::{LaneBound, LinkConfig, LinkSecret, LinkTuning};
-pub use guest::{GuestConfig, GuestError, Host, Place, Seen, ask_as_guest, hosts_at, look_at};
+pub use config::{LaneLimit, LinkConfig, LinkSecret, LinkTuning};
+pub use joiner::{JoinerConfig, JoinerError, NodeInfo, ProbedAddress, ProbeResult, send_join_request, members_at, probe_address};
 pub(super) use meters::Meters;
-pub use refusal::LinkRefusal;
-pub use starting::{Answering, Starting};
+pub use rejection::LinkRejection;
+pub use starting::{StartupListener, Starting};
 pub use tls::{LinkTls, LinkTlsError, LinkTlsFiles};
 pub use unformed::Unformed;
 
@@ -127,8 +127,8 @@ impl Links {
 
     /// Returns how many peers this node has rejected for a reason.
     #[must_use]
-    pub fn refused_count(&self, refusal: LinkRefusal) -> u64 {
-        self.shared.refusals.count_of(refusal)
+    pub fn refused_count(&self, rejection: LinkRejection) -> u64 {
+        self.shared.rejections.count_of(rejection)
     }
 }
 
@@ -146,14 +146,14 @@ impl Peers for Links {
     /// A full lane returns [`PeerError::NotSent`] while the link stays up. The caller must handle the gap, by resending
     /// or by abandoning the affected work, such as a session's attach attempt.
     fn tell(&self, to: NodeId, lane: Lane, service: Service, body: Bytes) -> Result<(), PeerError> {
-        self.shared.link_to(to).ok_or(PeerError::NotSent)?.tell(lane, service, body)
+        self.shared.link_to(to).ok_or(PeerError::NotSent)?.send_message(lane, service, body)
     }
 
     /// Fails immediately if the link goes down.
     async fn ask(&self, to: NodeId, lane: Lane, service: Service, body: Bytes, timeout: Duration) -> Result<Bytes, PeerError> {
-        let ask = self.shared.link_to(to).ok_or(PeerError::NotSent)?.ask(lane, service, body)?;
-        match tokio::time::timeout(timeout, ask).await {
-            Ok(Some(answer)) => Ok(answer),
+        let request = self.shared.link_to(to).ok_or(PeerError::NotSent)?.send_request(lane, service, body)?;
+        match tokio::time::timeout(timeout, request).await {
+            Ok(Some(response)) => Ok(response),
             Ok(None) | Err(_) => Err(PeerError::NoAnswer),
         }
     }
@@ -170,7 +170,7 @@ impl Network for Links {
     }
 
     fn know(&self, node: NodeId, address: String) {
-        self.shared.members().was_told_of(node);
+        self.shared.members().raise_highest_known(node);
         self.found(node, address);
     }
 
@@ -205,7 +205,7 @@ impl Network for Links {
         }
         let dialer = {
             let mut members = self.shared.members();
-            members.was_told_of(node);
+            members.raise_highest_known(node);
             let member = members.entry(node);
             member.address = None;
             member.dialer.take()
@@ -214,7 +214,7 @@ impl Network for Links {
             dialer.abort();
         }
         if let Some(link) = self.shared.link_to(node) {
-            link.close(Some(LinkRefusal::Removed));
+            link.close(Some(LinkRejection::Removed));
         }
         self.shared.config.disks.forget(node);
     }
@@ -224,11 +224,11 @@ impl Network for Links {
     }
 
     fn is_heard(&self) -> bool {
-        self.shared.is_heard()
+        self.shared.is_accepted()
     }
 
     fn unheard(&self) -> watch::Receiver<Option<IdentityRejection>> {
-        self.shared.unheard()
+        self.shared.identity_rejection()
     }
 
     async fn stop(&self) {
@@ -257,3 +257,7 @@ impl Network for Links {
         }
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::{JoinerConfig as GuestConfig, JoinerError as GuestError, LaneLimit as LaneBound, LinkRejection as LinkRefusal, NodeInfo as Host, ProbeResult as Seen, ProbedAddress as Place, StartupListener as Answering, members_at as hosts_at, probe_address as look_at, send_join_request as ask_as_guest};

@@ -27,9 +27,9 @@ impl Side {
     }
 }
 
-fn mac(key: &Key, side: Side, said: &[&[u8]]) -> Hmac<Sha256> {
+fn mac(key: &Key, side: Side, transcript: &[&[u8]]) -> Hmac<Sha256> {
     let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("invariant: HMAC takes a key of any length");
-    for part in std::iter::once(side.label()).chain(said.iter().copied()) {
+    for part in std::iter::once(side.label()).chain(transcript.iter().copied()) {
         // The length prefix makes the encoding unambiguous.
         mac.update(&u64::try_from(part.len()).unwrap_or(u64::MAX).to_le_bytes());
         mac.update(part);
@@ -39,20 +39,20 @@ fn mac(key: &Key, side: Side, said: &[&[u8]]) -> Hmac<Sha256> {
 
 /// Computes the proof for a transcript.
 #[must_use]
-pub fn prove(secret: &LinkSecret, side: Side, said: &[&[u8]]) -> Proof {
-    mac(&secret.current(), side, said).finalize().into_bytes().into()
+pub fn prove(secret: &LinkSecret, side: Side, transcript: &[&[u8]]) -> Proof {
+    mac(&secret.current(), side, transcript).finalize().into_bytes().into()
 }
 
 /// Verifies a proof, comparing in constant time.
 #[must_use]
-pub fn holds(secret: &LinkSecret, side: Side, said: &[&[u8]], proof: &Proof) -> bool {
-    shared(secret, side, said, proof).is_some()
+pub fn verify(secret: &LinkSecret, side: Side, transcript: &[&[u8]], proof: &Proof) -> bool {
+    matching_secret(secret, side, transcript, proof).is_some()
 }
 
 /// Returns the secret that a proof was made with, if it is known. Use it to respond: the peer may know no other.
 #[must_use]
-pub fn shared(secret: &LinkSecret, side: Side, said: &[&[u8]], proof: &Proof) -> Option<LinkSecret> {
-    let key = secret.all().into_iter().find(|key| mac(key, side, said).verify_slice(proof).is_ok())?;
+pub fn matching_secret(secret: &LinkSecret, side: Side, transcript: &[&[u8]], proof: &Proof) -> Option<LinkSecret> {
+    let key = secret.all().into_iter().find(|key| mac(key, side, transcript).verify_slice(proof).is_ok())?;
     Some(LinkSecret::of(vec![key]))
 }
 
@@ -63,13 +63,13 @@ mod tests {
     #[test]
     fn proof_is_bound_to_secret_side_and_transcript() {
         let secret = LinkSecret::new("s3cret");
-        let said: [&[u8]; 2] = [b"hello", b"challenge"];
-        let proof = prove(&secret, Side::Dialer, &said);
-        assert!(holds(&secret, Side::Dialer, &said, &proof));
-        assert!(!holds(&LinkSecret::new("other"), Side::Dialer, &said, &proof));
-        assert!(!holds(&secret, Side::Acceptor, &said, &proof), "reflected proof");
-        assert!(!holds(&secret, Side::Dialer, &[b"hello", b"challenge2"], &proof));
-        assert!(!holds(&secret, Side::Dialer, &[b"helloc", b"hallenge"], &proof), "same bytes, split differently");
+        let transcript: [&[u8]; 2] = [b"hello", b"challenge"];
+        let proof = prove(&secret, Side::Dialer, &transcript);
+        assert!(verify(&secret, Side::Dialer, &transcript, &proof));
+        assert!(!verify(&LinkSecret::new("other"), Side::Dialer, &transcript, &proof));
+        assert!(!verify(&secret, Side::Acceptor, &transcript, &proof), "reflected proof");
+        assert!(!verify(&secret, Side::Dialer, &[b"hello", b"challenge2"], &proof));
+        assert!(!verify(&secret, Side::Dialer, &[b"helloc", b"hallenge"], &proof), "same bytes, split differently");
         assert!(!format!("{secret:?}").contains("s3cret"));
     }
 
@@ -77,15 +77,15 @@ mod tests {
     fn rotation_responds_with_the_proven_secret() {
         let (old, new, both) = (LinkSecret::new("old"), LinkSecret::new("new"), LinkSecret::new("old"));
         both.replace([b"old".to_vec(), b"new".to_vec()]);
-        let said: [&[u8]; 1] = [b"hello"];
+        let transcript: [&[u8]; 1] = [b"hello"];
         for side in [&old, &new] {
-            let answer = shared(&both, Side::Dialer, &said, &prove(side, Side::Dialer, &said)).expect("secret is known");
-            assert!(holds(side, Side::Acceptor, &said, &prove(&answer, Side::Acceptor, &said)));
+            let matched = matching_secret(&both, Side::Dialer, &transcript, &prove(side, Side::Dialer, &transcript)).expect("secret is known");
+            assert!(verify(side, Side::Acceptor, &transcript, &prove(&matched, Side::Acceptor, &transcript)));
         }
-        assert!(!holds(&new, Side::Dialer, &said, &prove(&both, Side::Dialer, &said)));
-        both.was_not_known();
-        assert!(holds(&new, Side::Dialer, &said, &prove(&both, Side::Dialer, &said)), "switched to the other secret");
+        assert!(!verify(&new, Side::Dialer, &transcript, &prove(&both, Side::Dialer, &transcript)));
+        both.try_next_key();
+        assert!(verify(&new, Side::Dialer, &transcript, &prove(&both, Side::Dialer, &transcript)), "switched to the other secret");
         both.replace([]);
-        assert!(holds(&both, Side::Dialer, &said, &prove(&old, Side::Dialer, &said)), "an empty list is ignored");
+        assert!(verify(&both, Side::Dialer, &transcript, &prove(&old, Side::Dialer, &transcript)), "an empty list is ignored");
     }
 }

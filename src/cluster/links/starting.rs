@@ -1,5 +1,5 @@
-//! Serves the cluster port while a member is starting. It completes guest handshakes but responds to no requests, which
-//! shows guests that the member is not ready yet.
+//! Serves the cluster port while a member is starting. It completes joiner handshakes but responds to no requests,
+//! which shows joiners that the member is not ready yet.
 
 use std::io;
 use std::sync::Arc;
@@ -10,13 +10,13 @@ use tokio::sync::oneshot;
 use tokio::task::{JoinHandle, JoinSet};
 
 use super::config::{LinkSecret, LinkTuning};
-use super::guest_frame::read;
+use super::joiner_frame::read;
 use super::handshake::{self, Me, RejectedDialer};
 use super::hello::{Hello, HelloExtension, Identity, Role};
-use super::refusal::LinkRefusal;
+use super::rejection::LinkRejection;
 use super::socket::{secure_accepted, tune};
 use super::tls::LinkTls;
-use super::unformed::answer_each;
+use super::unformed::serve_connections;
 use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::NodeId;
 
@@ -31,14 +31,14 @@ pub struct Starting {
     pub name: String,
 }
 
-/// Handle of the startup listener. Call [`Answering::end`] once the links listen. Dropping it also stops the listener,
-/// after a short delay.
-pub struct Answering {
+/// Handle of the startup listener. Call [`StartupListener::end`] once the links listen. Dropping it also stops the
+/// listener, after a short delay.
+pub struct StartupListener {
     end: oneshot::Sender<()>,
     task: JoinHandle<()>,
 }
 
-impl Answering {
+impl StartupListener {
     /// Stops accepting connections and releases the port.
     pub async fn end(self) {
         drop(self.end);
@@ -52,7 +52,7 @@ impl Starting {
     ///
     /// # Errors
     /// The listener can't be used.
-    pub fn answer(self, listener: &std::net::TcpListener, runtime: &Handle) -> io::Result<Answering> {
+    pub fn answer(self, listener: &std::net::TcpListener, runtime: &Handle) -> io::Result<StartupListener> {
         let listener = listener.try_clone()?;
         listener.set_nonblocking(true)?;
         let _runtime = runtime.enter();
@@ -61,28 +61,28 @@ impl Starting {
         let me = Arc::new(self);
         let task = runtime.spawn(async move {
             let mut tasks = JoinSet::new();
-            let answer = |stream: TcpStream| {
+            let serve = |stream: TcpStream| {
                 let me = Arc::clone(&me);
-                async move { me.answer_one(stream).await }
+                async move { me.serve_connection(stream).await }
             };
             tokio::select! {
-                () = answer_each(&listener, &mut tasks, answer) => {}
+                () = serve_connections(&listener, &mut tasks, serve) => {}
                 _ = ended => {}
             }
             // Let handshakes in flight finish.
             tasks.detach_all();
         });
-        Ok(Answering { end, task })
+        Ok(StartupListener { end, task })
     }
 
-    async fn answer_one(&self, stream: TcpStream) -> Option<()> {
+    async fn serve_connection(&self, stream: TcpStream) -> Option<()> {
         tune(&stream, &LinkTuning::default());
         let mut stream = secure_accepted(stream, self.tls.as_ref()).await.ok()?;
         let Starting { cluster_id, node, uuid, name, .. } = self;
-        let identity = Identity { cluster_id, node: *node, uuid, run: EdgeId(0), name, postscript: HelloExtension::default() };
+        let identity = Identity { cluster_id, node: *node, uuid, run: EdgeId(0), name, extension: HelloExtension::default() };
         // A member retries and then reaches the links.
-        let judge = |hello: &Hello<'_>| if hello.role == Role::Guest { Ok(()) } else { Err(RejectedDialer::from(LinkRefusal::Busy)) };
-        handshake::accept(&mut stream, &Me { identity, secret: &self.secret }, judge).await.ok()?;
+        let check_dialer = |hello: &Hello<'_>| if hello.role == Role::Joiner { Ok(()) } else { Err(RejectedDialer::from(LinkRejection::Busy)) };
+        handshake::accept(&mut stream, &Me { identity, secret: &self.secret }, check_dialer).await.ok()?;
         // Closing with an unread request would discard the handshake data already sent.
         read(&mut stream).await.ok().map(drop)
     }

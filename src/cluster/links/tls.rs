@@ -86,7 +86,7 @@ impl Configs {
     fn read(files: &LinkTlsFiles) -> Result<Configs, LinkTlsError> {
         let chain = certificates(&files.cert).map_err(|reason| LinkTlsError::Certificate { path: files.cert.clone(), reason })?;
         let key = PrivateKeyDer::from_pem_file(&files.key)
-            .map_err(|error| LinkTlsError::Key { path: files.key.clone(), reason: words(&error) })?;
+            .map_err(|error| LinkTlsError::Key { path: files.key.clone(), reason: describe_pem_error(&error) })?;
         let roots = Arc::new(authority(&files.ca)?);
         let provider = Arc::new(aws_lc_rs::default_provider());
         let bad_pair =
@@ -120,7 +120,7 @@ pub(super) fn server_name(address: &str) -> Option<ServerName<'static>> {
 
 fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let chain: Vec<CertificateDer<'static>> =
-        CertificateDer::pem_file_iter(path).and_then(Iterator::collect).map_err(|error| words(&error))?;
+        CertificateDer::pem_file_iter(path).and_then(Iterator::collect).map_err(|error| describe_pem_error(&error))?;
     if chain.is_empty() { Err("the file contains no certificate".to_owned()) } else { Ok(chain) }
 }
 
@@ -134,7 +134,7 @@ fn authority(path: &Path) -> Result<RootCertStore, LinkTlsError> {
 }
 
 /// Describes a PEM error without quoting the file's contents.
-fn words(error: &pem::Error) -> String {
+fn describe_pem_error(error: &pem::Error) -> String {
     match error {
         pem::Error::Io(error) => error.to_string(),
         pem::Error::NoItemsFound => "the file contains no PEM item of the expected type".to_owned(),

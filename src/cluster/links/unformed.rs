@@ -1,5 +1,5 @@
-//! Serves the cluster port before a cluster exists. The node authenticates guests and responds with what it has seen of
-//! other nodes.
+//! Serves the cluster port before a cluster exists. The node authenticates joiners and responds with what it has seen
+//! of other nodes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,19 +12,19 @@ use tokio::task::JoinSet;
 
 use super::config::{LinkSecret, LinkTuning};
 use super::frame::Kind;
-use super::guest_frame::{read, write};
+use super::joiner_frame::{read, write};
 use super::handshake::{self, Me, RejectedDialer};
 use super::hello::{HelloExtension, Identity, Role};
-use super::refusal::LinkRefusal;
+use super::rejection::LinkRejection;
 use super::socket::{secure_accepted, tune};
 use super::tls::LinkTls;
 use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::NodeId;
 
 /// Requests the node's settings. Earlier versions treat it as a join request.
-pub(super) const SETTINGS_QUESTION: &[u8] = b"settings";
+pub(super) const SETTINGS_REQUEST: &[u8] = b"settings";
 /// Requests allowed per connection: one for the node's report and one for its settings.
-const QUESTIONS_MAX: usize = 2;
+const REQUESTS_MAX: usize = 2;
 
 /// A node that belongs to no cluster.
 pub struct Unformed {
@@ -44,43 +44,43 @@ pub struct Unformed {
 }
 
 impl Unformed {
-    /// Serves guests. Abort it once the cluster exists.
+    /// Serves joiners. Abort it once the cluster exists.
     pub async fn answer(self: Arc<Self>, listener: TcpListener) {
-        let answer = |stream: TcpStream| {
+        let serve = |stream: TcpStream| {
             let me = Arc::clone(&self);
-            async move { me.answer_one(stream).await }
+            async move { me.serve_connection(stream).await }
         };
-        answer_each(&listener, &mut JoinSet::new(), answer).await;
+        serve_connections(&listener, &mut JoinSet::new(), serve).await;
     }
 
-    async fn answer_one(&self, stream: TcpStream) -> Option<()> {
+    async fn serve_connection(&self, stream: TcpStream) -> Option<()> {
         tune(&stream, &LinkTuning::default());
         let mut stream = secure_accepted(stream, self.tls.as_ref()).await.ok()?;
         let (uuid, name) = (self.uuid.as_str(), self.name.as_str());
-        let identity = Identity { cluster_id: "", node: NodeId(0), uuid, run: EdgeId(0), name, postscript: HelloExtension::default() };
-        let judge = |hello: &super::hello::Hello<'_>| match hello.role {
-            Role::Guest => Ok(()),
+        let identity = Identity { cluster_id: "", node: NodeId(0), uuid, run: EdgeId(0), name, extension: HelloExtension::default() };
+        let check_dialer = |hello: &super::hello::Hello<'_>| match hello.role {
+            Role::Joiner => Ok(()),
             Role::Member | Role::Knock => {
                 self.is_looked_for.store(true, Ordering::Release);
-                Err(RejectedDialer::from(LinkRefusal::WrongCluster))
+                Err(RejectedDialer::from(LinkRejection::WrongCluster))
             }
         };
-        handshake::accept(&mut stream, &Me { identity, secret: &self.secret }, judge).await.ok()?;
-        for _ in 0..QUESTIONS_MAX {
-            let (_, question) = read(&mut stream).await.ok()?;
-            let answer = match &question[..] {
+        handshake::accept(&mut stream, &Me { identity, secret: &self.secret }, check_dialer).await.ok()?;
+        for _ in 0..REQUESTS_MAX {
+            let (_, request) = read(&mut stream).await.ok()?;
+            let response = match &request[..] {
                 b"" => self.says.load_full().as_ref().clone(),
-                SETTINGS_QUESTION => self.settings.clone(),
+                SETTINGS_REQUEST => self.settings.clone(),
                 _ => self.not_now.clone(),
             };
-            write(&mut stream, (Kind::Answer, 0), &answer).await.ok()?;
+            write(&mut stream, (Kind::Response, 0), &response).await.ok()?;
         }
         Some(())
     }
 }
 
-/// Accepts connections forever and runs `answer` on each, with limits on concurrency and duration.
-pub(super) async fn answer_each<A>(listener: &TcpListener, tasks: &mut JoinSet<()>, answer: impl Fn(TcpStream) -> A)
+/// Accepts connections forever and runs `serve` on each, with limits on concurrency and duration.
+pub(super) async fn serve_connections<A>(listener: &TcpListener, tasks: &mut JoinSet<()>, serve: impl Fn(TcpStream) -> A)
 where
     A: Future<Output = Option<()>> + Send + 'static,
 {
@@ -94,9 +94,9 @@ where
         };
         while tasks.try_join_next().is_some() {}
         if tasks.len() < tuning.handshakes_max {
-            let answered = answer(stream);
+            let serving = serve(stream);
             // Failed and timed-out connections are dropped silently.
-            tasks.spawn(async move { drop(tokio::time::timeout(timeout, answered).await) });
+            tasks.spawn(async move { drop(tokio::time::timeout(timeout, serving).await) });
         }
     }
 }

@@ -24,12 +24,12 @@ use crate::cluster::meta::{Member, MemberStatus};
 use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
 
 /// How often to check for addresses to send.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// How long a member has to announce its own address before a peer does it instead.
 const ANNOUNCE_EVERY: Duration = Duration::from_secs(2);
 
-type Seen = BTreeMap<NodeId, String>;
+type AddressMap = BTreeMap<NodeId, String>;
 
 /// Sends and receives member addresses.
 pub struct Addresses {
@@ -47,18 +47,18 @@ impl Addresses {
 
     /// Sends the known addresses to each linked node, initially and after every change, until dropped.
     pub async fn tell(self: Arc<Self>) {
-        let mut told: BTreeMap<NodeId, (u64, Seen)> = BTreeMap::new();
+        let mut last_sent: BTreeMap<NodeId, (u64, AddressMap)> = BTreeMap::new();
         loop {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(CHECK_INTERVAL).await;
             let seen = self.directory.addresses();
             let links = self.directory.known().links.clone();
-            told.retain(|node, (link, _)| links.get(node) == Some(link));
+            last_sent.retain(|node, (link, _)| links.get(node) == Some(link));
             let body = format::encode(&seen);
             for (node, link) in links {
-                let is_news = told.get(&node).is_none_or(|(_, before)| *before != seen);
+                let has_changed = last_sent.get(&node).is_none_or(|(_, before)| *before != seen);
                 // A failed send is retried on the next tick.
-                if is_news && self.peers.tell(node, Lane::Raft, Service::Addresses, body.clone()).is_ok() {
-                    told.insert(node, (link, seen.clone()));
+                if has_changed && self.peers.tell(node, Lane::Raft, Service::Addresses, body.clone()).is_ok() {
+                    last_sent.insert(node, (link, seen.clone()));
                 }
             }
         }
@@ -66,7 +66,7 @@ impl Addresses {
 }
 
 /// Announces the new address of any linked member whose recorded address stays out of date. Runs until dropped.
-pub async fn speak_up(membership: Arc<Membership>) {
+pub async fn announce_moved_members(membership: Arc<Membership>) {
     let directory = &membership.parts.directory;
     let mut before = Vec::new();
     loop {
@@ -90,17 +90,17 @@ pub async fn speak_up(membership: Arc<Membership>) {
 
 impl Serve for Addresses {
     fn told(&self, from: NodeId, body: Bytes) {
-        let seen = match format::decode::<Seen>(&body) {
+        let seen = match format::decode::<AddressMap>(&body) {
             Ok(seen) => seen,
             Err(error) => return debug!(node = from.0, %error, "failed to decode member addresses"),
         };
-        self.directory.note_links_of(from, seen.keys().copied().collect());
+        self.directory.record_links_of(from, seen.keys().copied().collect());
         for (node, address) in seen.into_iter().filter(|(node, _)| !self.directory.is_reachable(*node)) {
             self.roster.saw(node, &address);
         }
     }
 
-    fn asked(&self, from: NodeId, _body: Bytes, _answer: PeerAnswer) {
+    fn asked(&self, from: NodeId, _body: Bytes, _responder: PeerAnswer) {
         debug!(node = from.0, "dropped request to the address service");
     }
 }
@@ -137,11 +137,15 @@ mod tests {
         for (node, address) in [(2, "moved:1"), (3, "n3:7401")] {
             hub.link_up(NodeId(node), 1);
             let about = NodeReport { cluster: address.to_owned(), ..NodeReport::default() };
-            hub.take(NodeId(node), Heartbeat { sent_at_ms: 1, echo: None, about }, clock::monotonic_ms());
+            hub.record_heartbeat(NodeId(node), Heartbeat { sent_at_ms: 1, echo: None, about }, clock::monotonic_ms());
         }
-        let telling = tokio::spawn(Arc::new(Addresses::new(hub, net.peers_of(1), Arc::default() as Arc<Sightings>)).tell());
-        tokio::time::sleep(LOOK_EVERY * 4).await;
+        let sending = tokio::spawn(Arc::new(Addresses::new(hub, net.peers_of(1), Arc::default() as Arc<Sightings>)).tell());
+        tokio::time::sleep(CHECK_INTERVAL * 4).await;
         assert_eq!(*sightings.0.lock().unwrap(), [(NodeId(2), "moved:1".to_owned())], "reported once, and only for the unlinked node");
-        telling.abort();
+        sending.abort();
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::announce_moved_members as speak_up;

@@ -1,7 +1,7 @@
 //! Handles a membership request on the leader of the metadata group. Adds the facts that the replicated state lacks,
 //! which are node reachability and shard quorums, and proposes the command.
 
-use super::wire::{Decision, JoinRequest, NotDecided, Request};
+use super::wire::{Decision, JoinRequest, DecisionError, Request};
 use crate::cluster::balancer::ops::GroupMembers;
 use crate::cluster::directory::Directory;
 use crate::cluster::meta::command::{Command, Reach, Reply};
@@ -18,10 +18,10 @@ pub(crate) async fn decide(directory: &Directory, log: &dyn MetaLog, request: Re
         Request::Found { node, introduction, settings } => Command::Found { node, introduction, settings },
         Request::Announce { node, introduction, settings } => Command::Announce { node, introduction, settings },
         Request::Join(JoinRequest { introduction, settings }) => {
-            let namesake = state.named(&introduction.name).map(|(node, _)| node);
-            Command::AddNode { introduction, settings, replaces: namesake.filter(|node| !directory.is_reachable(*node)) }
+            let same_name = state.named(&introduction.name).map(|(node, _)| node);
+            Command::AddNode { introduction, settings, replaces: same_name.filter(|node| !directory.is_reachable(*node)) }
         }
-        Request::SetProfile { .. } if log.version().max(state.version()) < Version::NODE_PROFILES => return Err(NotDecided::Unsupported),
+        Request::SetProfile { .. } if log.version().max(state.version()) < Version::NODE_PROFILES => return Err(DecisionError::Unsupported),
         Request::SetProfile { node, profile } => Command::SetProfile { node, profile },
         Request::Drain { name } => Command::Drain { node: named(&state, &name)? },
         Request::Remove { name } => {
@@ -33,21 +33,21 @@ pub(crate) async fn decide(directory: &Directory, log: &dyn MetaLog, request: Re
                 && !mutant!(RemovalRisksMajority)
                 && let Some(shard) = loses_majority(directory, &state, node)
             {
-                return Err(NotDecided::WouldLoseMajority { shard });
+                return Err(DecisionError::WouldLoseMajority { shard });
             }
             Command::Remove { node, reach }
         }
     };
-    propose(log, &command).await.map_err(|_| NotDecided::Unavailable)
+    propose(log, &command).await.map_err(|_| DecisionError::Unavailable)
 }
 
-fn named(state: &MetaState, name: &str) -> Result<NodeId, NotDecided> {
-    state.named(name).map(|(node, _)| node).ok_or(NotDecided::UnknownName)
+fn named(state: &MetaState, name: &str) -> Result<NodeId, DecisionError> {
+    state.named(name).map(|(node, _)| node).ok_or(DecisionError::UnknownName)
 }
 
 fn was_removed(state: &MetaState, name: &str) -> Decision {
     let is_removed = state.nodes.values().any(|member| member.name == name && member.standing == MemberStatus::Removed);
-    if is_removed { Ok(Reply::Done) } else { Err(NotDecided::UnknownName) }
+    if is_removed { Ok(Reply::Done) } else { Err(DecisionError::UnknownName) }
 }
 
 /// Returns the first shard that would lose its quorum without `node`.
@@ -57,14 +57,14 @@ fn loses_majority(directory: &Directory, state: &MetaState, node: NodeId) -> Opt
     let spare: Vec<NodeId> = state.storage_nodes().filter(fits).map(|(id, _)| id).collect();
     let held = state.placement.iter().filter(|(_, placed)| placed.voters.contains(&node)).map(|(shard, _)| *shard);
     held.into_iter().find(|shard| match directory.members_of(*shard) {
-        Some((_, members)) => !does_without(directory, &members, node, &spare),
+        Some((_, members)) => !keeps_quorum_without(directory, &members, node, &spare),
         None => true,
     })
 }
 
 /// Whether a group can commit the removal of `node` and keep a live quorum afterwards, counting one spare node as a
 /// replacement if available.
-fn does_without(directory: &Directory, members: &GroupMembers, node: NodeId, spare: &[NodeId]) -> bool {
+fn keeps_quorum_without(directory: &Directory, members: &GroupMembers, node: NodeId, spare: &[NodeId]) -> bool {
     // The current voters, including `node`, must commit the removal. One of two cannot do that alone.
     if directory.lacks_majority(&members.voters) {
         return false;

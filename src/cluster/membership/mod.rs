@@ -8,7 +8,7 @@ pub(super) mod decide;
 pub mod wipe;
 pub mod wire;
 pub mod addresses;
-pub(super) mod series;
+pub(super) mod metric_series;
 mod profile;
 
 use std::sync::Arc;
@@ -20,11 +20,11 @@ use tokio::sync::{Semaphore, watch};
 use tracing::{debug, info, warn};
 
 use self::decide::decide;
-use self::series::Series;
-use self::wire::{Decision, JoinAnswer, JoinRequest, NotDecided, Request, Welcome};
+use self::metric_series::MetricSeries;
+use self::wire::{Decision, JoinResponse, JoinRequest, DecisionError, Request, Welcome};
 use super::directory::Directory;
 use super::format;
-use super::meta::command::{Introduction, MetaRefusal, Reply};
+use super::meta::command::{Introduction, MetaRejection, Reply};
 use super::meta::group::MetaLog;
 use super::meta::{MemberStatus, Settings};
 use crate::clock;
@@ -32,7 +32,7 @@ use crate::ports::members::MembershipError;
 use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
 
 /// Timeout of one attempt.
-const ASK_TIMEOUT: Duration = Duration::from_secs(2);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timeout of a request, including retries.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 const PAUSE: Duration = Duration::from_millis(50);
@@ -87,7 +87,7 @@ impl Membership {
     pub async fn follow(self: Arc<Self>, roster: Arc<dyn Roster>) {
         let me = self.parts.directory.node();
         let mut states = self.parts.directory.meta().watch();
-        let mut series = Series::default();
+        let mut series = MetricSeries::default();
         loop {
             let state = states.borrow_and_update().clone();
             for (node, member) in state.nodes.iter().filter(|(node, _)| **node != me) {
@@ -108,8 +108,8 @@ impl Membership {
     /// Bootstraps the cluster with this node as its only member. Idempotent. Waits indefinitely for the metadata group.
     ///
     /// # Errors
-    /// [`MetaRefusal`]. Retrying does not help.
-    pub async fn found(&self, introduction: Introduction, settings: Settings) -> Result<(), MetaRefusal> {
+    /// [`MetaRejection`]. Retrying does not help.
+    pub async fn found(&self, introduction: Introduction, settings: Settings) -> Result<(), MetaRejection> {
         let node = self.parts.directory.node();
         self.request_until_decided(Request::Found { node, introduction, settings }).await.map(drop)
     }
@@ -117,8 +117,8 @@ impl Membership {
     /// Announces that this node has started, retrying until the cluster has recorded it.
     ///
     /// # Errors
-    /// [`MetaRefusal`]. Retrying does not help, and the node must not run.
-    pub async fn announce(&self, introduction: Introduction, settings: Settings) -> Result<(), MetaRefusal> {
+    /// [`MetaRejection`]. Retrying does not help, and the node must not run.
+    pub async fn announce(&self, introduction: Introduction, settings: Settings) -> Result<(), MetaRejection> {
         let node = self.parts.directory.node();
         let reply = self.request_until_decided(Request::Announce { node, introduction, settings }).await?;
         if let Reply::Announced { changed: Some(difference) } = reply {
@@ -132,10 +132,10 @@ impl Membership {
         Ok(())
     }
 
-    async fn request_until_decided(&self, request: Request) -> Result<Reply, MetaRefusal> {
+    async fn request_until_decided(&self, request: Request) -> Result<Reply, MetaRejection> {
         loop {
             match self.request(request.clone()).await {
-                Ok(Reply::Refused(MetaRefusal::NotFounded)) | Err(_) => tokio::time::sleep(ANNOUNCE_PAUSE).await,
+                Ok(Reply::Refused(MetaRejection::NotFounded)) | Err(_) => tokio::time::sleep(ANNOUNCE_PAUSE).await,
                 Ok(reply) => return reply.accepted(),
             }
         }
@@ -150,56 +150,56 @@ impl Membership {
         while clock::monotonic() < deadline {
             let me = self.parts.directory.node();
             // A node that does not know the leader yet asks any peer.
-            let decision = match self.parts.log.leader().or_else(|| hint.take()).or_else(|| self.anybody(&mut turn)) {
+            let decision = match self.parts.log.leader().or_else(|| hint.take()).or_else(|| self.next_linked_node(&mut turn)) {
                 Some(leader) if leader == me => decide(&self.parts.directory, self.parts.log.as_ref(), request.clone()).await,
-                Some(leader) if self.cannot_decode(leader, &request) => Err(NotDecided::Unsupported),
-                Some(leader) => self.ask(leader, body.clone()).await,
-                None => Err(NotDecided::Unavailable),
+                Some(leader) if self.cannot_decode(leader, &request) => Err(DecisionError::Unsupported),
+                Some(leader) => self.forward_to_leader(leader, body.clone()).await,
+                None => Err(DecisionError::Unavailable),
             };
             match decision {
-                Err(NotDecided::NotLeader { leader: Some(leader) }) if leader != me => hint = Some(leader),
-                Err(NotDecided::NotLeader { .. } | NotDecided::Unavailable) => tokio::time::sleep(PAUSE).await,
+                Err(DecisionError::NotLeader { leader: Some(leader) }) if leader != me => hint = Some(leader),
+                Err(DecisionError::NotLeader { .. } | DecisionError::Unavailable) => tokio::time::sleep(PAUSE).await,
                 decided => return decided,
             }
         }
-        Err(NotDecided::Unavailable)
+        Err(DecisionError::Unavailable)
     }
 
     /// Picks linked nodes in turn. Returns `None` while there are no links, as at startup.
-    fn anybody(&self, turn: &mut usize) -> Option<NodeId> {
+    fn next_linked_node(&self, turn: &mut usize) -> Option<NodeId> {
         let linked = self.parts.directory.linked();
         *turn += 1;
         linked.get(*turn % linked.len().max(1)).copied()
     }
 
-    async fn ask(&self, leader: NodeId, body: Bytes) -> Decision {
-        let answer = self.parts.peers.ask(leader, Lane::Raft, Service::Meta, body, ASK_TIMEOUT).await;
-        let answer = answer.map_err(|_| NotDecided::Unavailable)?;
-        format::decode::<Decision>(&answer).unwrap_or(Err(NotDecided::Unavailable))
+    async fn forward_to_leader(&self, leader: NodeId, body: Bytes) -> Decision {
+        let response = self.parts.peers.ask(leader, Lane::Raft, Service::Meta, body, ATTEMPT_TIMEOUT).await;
+        let response = response.map_err(|_| DecisionError::Unavailable)?;
+        format::decode::<Decision>(&response).unwrap_or(Err(DecisionError::Unavailable))
     }
 
     /// Handles a peer's request, or redirects it to the leader.
-    async fn decide_here(&self, request: Request) -> Decision {
+    async fn decide_or_redirect(&self, request: Request) -> Decision {
         let leader = self.parts.log.leader();
         if leader != Some(self.parts.directory.node()) {
-            return Err(NotDecided::NotLeader { leader });
+            return Err(DecisionError::NotLeader { leader });
         }
         decide(&self.parts.directory, self.parts.log.as_ref(), request).await
     }
 
-    async fn handle_join(&self, request: JoinRequest) -> JoinAnswer {
+    async fn handle_join(&self, request: JoinRequest) -> JoinResponse {
         let name = request.introduction.name.clone();
         match self.request(Request::Join(request)).await {
             Ok(Reply::Added { node }) => {
                 info!(node = node.0, name, "node joined");
-                self.welcome(node).map_or(JoinAnswer::NotNow, JoinAnswer::Welcome)
+                self.welcome(node).map_or(JoinResponse::NotNow, JoinResponse::Welcome)
             }
-            Ok(Reply::Refused(MetaRefusal::NotFounded)) => JoinAnswer::NotNow,
-            Ok(Reply::Refused(refusal)) => {
-                warn!(name, %refusal, "join request rejected");
-                JoinAnswer::Refused(refusal)
+            Ok(Reply::Refused(MetaRejection::NotFounded)) => JoinResponse::NotNow,
+            Ok(Reply::Refused(rejection)) => {
+                warn!(name, refusal = %rejection, "join request rejected");
+                JoinResponse::Refused(rejection)
             }
-            Ok(Reply::Done | Reply::Announced { .. }) | Err(_) => JoinAnswer::NotNow,
+            Ok(Reply::Done | Reply::Announced { .. }) | Err(_) => JoinResponse::NotNow,
         }
     }
 
@@ -218,29 +218,29 @@ impl Membership {
         while !self.parts.directory.is_announced(name) && clock::monotonic() < deadline {
             tokio::time::sleep(PAUSE).await;
         }
-        told(self.request(Request::Drain { name: name.to_owned() }).await)
+        to_result(self.request(Request::Drain { name: name.to_owned() }).await)
     }
 
     /// See [`crate::ports::members::Members::remove`].
     pub(super) async fn remove_named(&self, name: &str) -> Result<(), MembershipError> {
         let deadline = clock::monotonic() + SETTLE_TIMEOUT;
         loop {
-            match told(self.request(Request::Remove { name: name.to_owned() }).await) {
+            match to_result(self.request(Request::Remove { name: name.to_owned() }).await) {
                 // A shard briefly appears to have no quorum during a leader transfer.
                 Err(MembershipError::WouldLoseMajority { .. }) if clock::monotonic() < deadline => tokio::time::sleep(ANNOUNCE_PAUSE).await,
-                told => return told,
+                result => return result,
             }
         }
     }
 }
 
-fn told(decision: Decision) -> Result<(), MembershipError> {
+fn to_result(decision: Decision) -> Result<(), MembershipError> {
     match decision {
-        Ok(Reply::Refused(MetaRefusal::NotDrained { .. })) => Err(MembershipError::NotDrained),
-        Ok(Reply::Refused(MetaRefusal::LastNode { .. })) => Err(MembershipError::LastNode),
-        Ok(Reply::Refused(MetaRefusal::Unknown { .. })) | Err(NotDecided::UnknownName) => Err(MembershipError::Unknown),
-        Err(NotDecided::WouldLoseMajority { shard }) => Err(MembershipError::WouldLoseMajority { shard }),
-        Ok(Reply::Refused(_)) | Err(NotDecided::NotLeader { .. } | NotDecided::Unavailable | NotDecided::Unsupported) => {
+        Ok(Reply::Refused(MetaRejection::NotDrained { .. })) => Err(MembershipError::NotDrained),
+        Ok(Reply::Refused(MetaRejection::LastNode { .. })) => Err(MembershipError::LastNode),
+        Ok(Reply::Refused(MetaRejection::Unknown { .. })) | Err(DecisionError::UnknownName) => Err(MembershipError::Unknown),
+        Err(DecisionError::WouldLoseMajority { shard }) => Err(MembershipError::WouldLoseMajority { shard }),
+        Ok(Reply::Refused(_)) | Err(DecisionError::NotLeader { .. } | DecisionError::Unavailable | DecisionError::Unsupported) => {
             Err(MembershipError::Unavailable)
         }
         Ok(Reply::Done | Reply::Added { .. } | Reply::Announced { .. }) => Ok(()),
@@ -250,12 +250,12 @@ fn told(decision: Decision) -> Result<(), MembershipError> {
 /// Exposes [`Membership`] to peers. Non-members may only ask to join.
 pub struct ServeMembership {
     membership: Arc<Membership>,
-    asked_by: AskedBy,
+    caller_kind: CallerKind,
 }
 
 #[derive(Clone, Copy)]
-enum AskedBy {
-    Guests,
+enum CallerKind {
+    Joiners,
     Members,
 }
 
@@ -263,13 +263,13 @@ impl ServeMembership {
     /// For [`Service::Join`].
     #[must_use]
     pub fn join(membership: Arc<Membership>) -> ServeMembership {
-        ServeMembership { membership, asked_by: AskedBy::Guests }
+        ServeMembership { membership, caller_kind: CallerKind::Joiners }
     }
 
     /// For [`Service::Meta`].
     #[must_use]
     pub fn meta(membership: Arc<Membership>) -> ServeMembership {
-        ServeMembership { membership, asked_by: AskedBy::Members }
+        ServeMembership { membership, caller_kind: CallerKind::Members }
     }
 }
 
@@ -278,34 +278,34 @@ impl Serve for ServeMembership {
         debug!(node = from.0, "dropped one-way message to the membership service");
     }
 
-    fn asked(&self, from: NodeId, body: Bytes, answer: PeerAnswer) {
-        let Ok(place) = self.membership.permits.clone().try_acquire_owned() else {
+    fn asked(&self, from: NodeId, body: Bytes, responder: PeerAnswer) {
+        let Ok(permit) = self.membership.permits.clone().try_acquire_owned() else {
             debug!(node = from.0, "too many membership requests in flight");
             return;
         };
-        let (membership, asked_by) = (Arc::clone(&self.membership), self.asked_by);
+        let (membership, caller_kind) = (Arc::clone(&self.membership), self.caller_kind);
         self.membership.parts.runtime.spawn(async move {
-            if let Some(body) = membership.answer_to(asked_by, &body).await {
-                answer.send(body);
+            if let Some(body) = membership.handle_request(caller_kind, &body).await {
+                responder.send(body);
             }
-            drop(place);
+            drop(permit);
         });
     }
 }
 
 impl Membership {
-    async fn answer_to(&self, asked_by: AskedBy, body: &[u8]) -> Option<Bytes> {
-        match asked_by {
-            AskedBy::Members => {
+    async fn handle_request(&self, caller_kind: CallerKind, body: &[u8]) -> Option<Bytes> {
+        match caller_kind {
+            CallerKind::Members => {
                 let request = format::decode(body).inspect_err(|error| debug!(%error, "failed to decode membership request")).ok()?;
-                Some(format::encode(&self.decide_here(request).await))
+                Some(format::encode(&self.decide_or_redirect(request).await))
             }
-            AskedBy::Guests => {
-                let answer = match format::decode::<JoinRequest>(body) {
-                    Ok(request) if request.is_sound() => self.handle_join(request).await,
-                    Ok(_) | Err(_) => JoinAnswer::Refused(MetaRefusal::NotUnderstood),
+            CallerKind::Joiners => {
+                let response = match format::decode::<JoinRequest>(body) {
+                    Ok(request) if request.is_valid() => self.handle_join(request).await,
+                    Ok(_) | Err(_) => JoinResponse::Refused(MetaRejection::NotUnderstood),
                 };
-                Some(format::encode(&answer))
+                Some(format::encode(&response))
             }
         }
     }

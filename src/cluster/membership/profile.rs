@@ -6,7 +6,7 @@ use std::time::Duration;
 use tracing::warn;
 
 use super::Membership;
-use super::wire::{NotDecided, Request};
+use super::wire::{DecisionError, Request};
 use crate::cluster::meta::command::Reply;
 use crate::cluster::meta::{MemberStatus, NodeProfile};
 use crate::ledger::model::version::Version;
@@ -23,7 +23,7 @@ impl Membership {
         }
         let mut has_warned = false;
         while let Err(error) = self.set_profile(profile).await {
-            if error == NotDecided::Unsupported {
+            if error == DecisionError::Unsupported {
                 if !profile.is_edge {
                     return;
                 }
@@ -48,7 +48,7 @@ impl Membership {
                 warn!("--edge is ignored because this node joined without it; hint: drain and remove the node, then join with --set-aside");
             }
             if is_member && recorded.zone != profile.zone {
-                let is_unsupported = self.set_profile(&profile).await == Err(NotDecided::Unsupported);
+                let is_unsupported = self.set_profile(&profile).await == Err(DecisionError::Unsupported);
                 if is_unsupported && !std::mem::replace(&mut has_warned_of_version, true) {
                     warn!("node.zone takes effect once all members support zones; hint: finish the upgrade");
                 }
@@ -60,7 +60,7 @@ impl Membership {
     }
 
     /// A rejection means that this node was removed, which its announcement reports.
-    async fn set_profile(&self, profile: &NodeProfile) -> Result<Reply, NotDecided> {
+    async fn set_profile(&self, profile: &NodeProfile) -> Result<Reply, DecisionError> {
         self.request(Request::SetProfile { node: self.parts.directory.node(), profile: profile.clone() }).await
     }
 

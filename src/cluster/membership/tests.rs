@@ -6,12 +6,12 @@ use std::sync::Mutex;
 use super::*;
 use crate::cluster::balancer::ops::GroupMembers;
 use crate::cluster::directory::heartbeat::{Heartbeat, Heartbeats, NodeReport, Owned};
-use crate::cluster::membership::addresses::speak_up;
-use crate::cluster::membership::wire::{JoinError, read_answer};
+use crate::cluster::membership::addresses::announce_moved_members;
+use crate::cluster::membership::wire::{JoinError, decode_join_response};
 use crate::cluster::meta::command::Command;
 use crate::cluster::meta::group::Meta;
-use crate::cluster::meta::{Difference, Placed};
-use crate::cluster::testing::{FakeLocalReport, FakeMetaLog, Net, SHARDS, directory, do_to, introduction, meta_of, settings, until};
+use crate::cluster::meta::{Difference, ShardPlacement};
+use crate::cluster::testing::{FakeLocalReport, FakeMetaLog, Net, SHARDS, directory, apply_to, introduction, meta_of, settings, until};
 use crate::ledger::model::ids::{EdgeId, ShardId};
 
 struct Cluster {
@@ -47,22 +47,22 @@ fn cluster(count: u64) -> Cluster {
 
 impl Cluster {
     async fn join_at(&self, member: u64, request: &JoinRequest) -> Result<Welcome, JoinError> {
-        let guest = self.net.peers_of(0);
-        let body = guest.ask(NodeId(member), Lane::Raft, Service::Join, request.body(), Duration::from_secs(20)).await;
-        read_answer(&body.expect("the member responds"))
+        let joiner = self.net.peers_of(0);
+        let body = joiner.ask(NodeId(member), Lane::Raft, Service::Join, request.body(), Duration::from_secs(20)).await;
+        decode_join_response(&body.expect("the member responds"))
     }
 
     /// Places all shards on `voters`, with node 1 as the owner.
     fn place(&self, voters: &[u64]) {
         let voters: Vec<NodeId> = voters.iter().copied().map(NodeId).collect();
-        let placed = Placed { voters: voters.clone(), leader: Some(NodeId(1)) };
+        let placed = ShardPlacement { voters: voters.clone(), leader: Some(NodeId(1)) };
         let placement = (0..SHARDS).map(|shard| (ShardId(shard), placed.clone())).collect();
         let nodes_revision = self.meta.state().nodes_revision;
-        assert_eq!(do_to(&self.meta, Command::SetPlacement { nodes_revision, placement, meta_voters: voters.clone() }), Reply::Done);
+        assert_eq!(apply_to(&self.meta, Command::SetPlacement { nodes_revision, placement, meta_voters: voters.clone() }), Reply::Done);
         let members = GroupMembers { term: 1, voters, ..GroupMembers::default() };
         let owned = (0..SHARDS).map(|shard| (ShardId(shard), Owned { term: 1, members: members.clone(), ..Owned::default() }));
         let owned: BTreeMap<_, _> = owned.collect();
-        let _ = self.nodes[0].parts.directory.take_own(owned, 0, clock::monotonic_ms());
+        let _ = self.nodes[0].parts.directory.record_own_report(owned, 0, clock::monotonic_ms());
     }
 
     fn lose(&self, node: u64) {
@@ -90,22 +90,22 @@ async fn rejected_join_names_the_cause() {
     let cluster = cluster(2);
     let mut other = request("n9");
     other.settings.replication = 1;
-    let refused = cluster.join_at(2, &other).await.unwrap_err();
+    let rejected = cluster.join_at(2, &other).await.unwrap_err();
     assert!(
-        matches!(&refused, JoinError::Refused(MetaRefusal::Setting(Difference { key, .. })) if key == "cluster.replication"),
-        "{refused}"
+        matches!(&rejected, JoinError::Refused(MetaRejection::Setting(Difference { key, .. })) if key == "cluster.replication"),
+        "{rejected}"
     );
     let mut same_name = request("n2");
     same_name.introduction.uuid = "another".to_owned();
-    let refused = cluster.join_at(1, &same_name).await.unwrap_err();
-    assert_eq!(refused, JoinError::Refused(MetaRefusal::NameTaken { name: "n2".to_owned() }));
+    let rejected = cluster.join_at(1, &same_name).await.unwrap_err();
+    assert_eq!(rejected, JoinError::Refused(MetaRejection::NameTaken { name: "n2".to_owned() }));
     // A new node may take over the name of an unreachable one.
     cluster.lose(2);
     assert_eq!(cluster.join_at(1, &same_name).await.unwrap().node, NodeId(3));
     assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(MemberStatus::Leaving));
     let mut huge = request("n5");
     huge.introduction.name = "n".repeat(100_000);
-    assert_eq!(cluster.join_at(1, &huge).await.unwrap_err(), JoinError::Refused(MetaRefusal::NotUnderstood));
+    assert_eq!(cluster.join_at(1, &huge).await.unwrap_err(), JoinError::Refused(MetaRejection::NotUnderstood));
 }
 
 #[tokio::test(start_paused = true)]
@@ -147,8 +147,8 @@ async fn removed_node_cannot_announce() {
     cluster.lose(3);
     cluster.place(&[1, 2]);
     cluster.nodes[1].remove_named("n3").await.unwrap();
-    let _ = do_to(&cluster.meta, Command::Gone { node: NodeId(3) });
-    assert_eq!(cluster.nodes[2].announce(introduction("n3", 9), settings()).await, Err(MetaRefusal::Removed));
+    let _ = apply_to(&cluster.meta, Command::Gone { node: NodeId(3) });
+    assert_eq!(cluster.nodes[2].announce(introduction("n3", 9), settings()).await, Err(MetaRejection::Removed));
 }
 
 #[tokio::test(start_paused = true)]
@@ -165,7 +165,7 @@ async fn drain_and_remove_work_on_any_node() {
     at(1).remove_named("n3").await.unwrap();
     assert_eq!(cluster.meta.state().standing(NodeId(3)), Some(MemberStatus::Leaving));
     cluster.place(&[1, 2, 4]);
-    let _ = do_to(&cluster.meta, Command::Gone { node: NodeId(3) });
+    let _ = apply_to(&cluster.meta, Command::Gone { node: NodeId(3) });
     at(2).remove_named("n3").await.unwrap();
 }
 
@@ -176,8 +176,8 @@ async fn removal_that_loses_a_quorum_is_rejected() {
     cluster.nodes[0].drain_named("n2").await.unwrap();
     cluster.lose(3);
     // That would leave n1 and n3, of which only n1 is alive.
-    let refused = cluster.nodes[1].remove_named("n2").await;
-    assert_eq!(refused, Err(MembershipError::WouldLoseMajority { shard: ShardId(0) }));
+    let rejected = cluster.nodes[1].remove_named("n2").await;
+    assert_eq!(rejected, Err(MembershipError::WouldLoseMajority { shard: ShardId(0) }));
     cluster.nodes[1].remove_named("n3").await.unwrap();
 }
 
@@ -187,8 +187,8 @@ async fn dead_node_stays_if_its_vote_is_needed_to_remove_it() {
     cluster.place(&[1, 2]);
     cluster.nodes[0].drain_named("n2").await.unwrap();
     cluster.lose(2);
-    let refused = cluster.nodes[0].remove_named("n2").await;
-    assert_eq!(refused, Err(MembershipError::WouldLoseMajority { shard: ShardId(0) }));
+    let rejected = cluster.nodes[0].remove_named("n2").await;
+    assert_eq!(rejected, Err(MembershipError::WouldLoseMajority { shard: ShardId(0) }));
     assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(MemberStatus::Draining));
     cluster.nodes.iter().for_each(|node| node.parts.directory.link_up(NodeId(2), 2));
     cluster.nodes[0].remove_named("n2").await.unwrap();
@@ -219,11 +219,11 @@ async fn peer_announces_address_of_a_moved_member() {
     let cluster = cluster(3);
     let neighbour = cluster.nodes[1].clone();
     let moved = NodeReport { run: EdgeId(3), http: "n3:7400".to_owned(), cluster: "moved:1".to_owned(), ..NodeReport::default() };
-    neighbour.parts.directory.take(NodeId(3), Heartbeat { sent_at_ms: 1, echo: None, about: moved }, clock::monotonic_ms());
-    let speaking = tokio::spawn(speak_up(neighbour));
+    neighbour.parts.directory.record_heartbeat(NodeId(3), Heartbeat { sent_at_ms: 1, echo: None, about: moved }, clock::monotonic_ms());
+    let announcing = tokio::spawn(announce_moved_members(neighbour));
     until("the cluster has its address", || cluster.meta.state().nodes[&NodeId(3)].cluster == "moved:1").await;
     assert_eq!(cluster.meta.state().standing(NodeId(3)), Some(MemberStatus::Ready), "its status is unchanged");
-    speaking.abort();
+    announcing.abort();
 }
 
 /// Records the latest address of each node.
@@ -255,9 +255,9 @@ async fn roster_and_status_follow_the_metadata() {
     cluster.lose(3);
     cluster.place(&[1, 2]);
     node.remove_named("n3").await.unwrap();
-    let _ = do_to(&cluster.meta, Command::Gone { node: NodeId(3) });
+    let _ = apply_to(&cluster.meta, Command::Gone { node: NodeId(3) });
     until("n3 is removed from the roster", || known(3) == Some(None)).await;
-    let _ = do_to(&cluster.meta, Command::Drain { node: NodeId(2) });
+    let _ = apply_to(&cluster.meta, Command::Drain { node: NodeId(2) });
     until("it drains", || *node.standing().borrow() == Some(MemberStatus::Draining)).await;
     following.abort();
 }
@@ -268,12 +268,12 @@ async fn restart_ends_a_drain() {
     let restarted = directory(2, &cluster.meta);
     let drained_run = || Command::Announce { node: NodeId(2), introduction: introduction("n2", 9), settings: settings() };
     for command in [drained_run(), Command::Drain { node: NodeId(2) }] {
-        let _ = do_to(&cluster.meta, command);
+        let _ = apply_to(&cluster.meta, command);
     }
     assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(MemberStatus::Draining));
     assert_eq!(restarted.own_standing(), Some(MemberStatus::Ready), "the new run is ready before it is announced");
     cluster.nodes[1].announce(introduction("n2", 2), settings()).await.unwrap();
-    let _ = do_to(&cluster.meta, Command::Drain { node: NodeId(2) });
+    let _ = apply_to(&cluster.meta, Command::Drain { node: NodeId(2) });
     assert_eq!(restarted.own_standing(), Some(MemberStatus::Draining));
 }
 
@@ -281,7 +281,7 @@ async fn restart_ends_a_drain() {
 async fn drain_right_after_a_restart_is_kept() {
     let cluster = cluster(3);
     let before = Command::Announce { node: NodeId(2), introduction: introduction("n2", 9), settings: settings() };
-    let _ = do_to(&cluster.meta, before);
+    let _ = apply_to(&cluster.meta, before);
     let node = cluster.nodes[1].clone();
     let draining = tokio::spawn(async move { node.drain_named("n2").await });
     tokio::time::sleep(Duration::from_millis(20)).await;
@@ -310,7 +310,7 @@ async fn node_is_not_ready_until_it_votes_in_all_its_shards() {
     let lacks = || directory.not_ready_reasons().iter().any(|reason| reason.contains("have not caught up yet"));
     assert!(lacks(), "the node must not be ready while stopping its peer would lose the quorum");
     owning.owned.lock().unwrap().values_mut().for_each(|owned| owned.members.voters = vec![NodeId(1), NodeId(2)]);
-    owning.tell();
+    owning.notify_changed();
     until("it votes everywhere", || directory.catching_up().is_complete()).await;
     assert!(!lacks());
     tasks.iter().for_each(tokio::task::JoinHandle::abort);

@@ -13,7 +13,7 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::Leave;
 
 /// A replica must be found unused twice, this far apart, because an owner's report can be a second old.
-const LOOK_EVERY: Duration = Duration::from_secs(2);
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The replicas of this node.
 #[async_trait]
@@ -32,7 +32,7 @@ pub async fn wipe_leftovers(directory: Arc<Directory>, replicas: Arc<dyn Replica
     let mut before = BTreeMap::new();
     loop {
         before = wipe_if_found_twice(&directory, replicas.as_ref(), &before).await;
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
     }
 }
 
@@ -42,31 +42,31 @@ async fn wipe_if_found_twice(
     replicas: &dyn Replicas,
     before: &BTreeMap<ShardId, Leave>,
 ) -> BTreeMap<ShardId, Leave> {
-    let useless = look(directory, replicas);
+    let unused = find_unused(directory, replicas);
     let is_found_again = |shard: &ShardId, leave: &Leave| before.get(shard).is_some_and(|before| before.last_change == leave.last_change);
-    for (shard, leave) in useless.iter().filter(|(shard, leave)| is_found_again(shard, leave)) {
+    for (shard, leave) in unused.iter().filter(|(shard, leave)| is_found_again(shard, leave)) {
         match replicas.wipe(*shard, *leave).await {
             Ok(()) => info!(shard = shard.0, "deleted unused replica"),
             Err(error) => warn!(shard = shard.0, %error, "failed to delete unused replica"),
         }
     }
-    useless
+    unused
 }
 
 /// Finds local replicas that are neither placed on this node nor in the committed membership that their owner reports.
-fn look(directory: &Directory, replicas: &dyn Replicas) -> BTreeMap<ShardId, Leave> {
+fn find_unused(directory: &Directory, replicas: &dyn Replicas) -> BTreeMap<ShardId, Leave> {
     let (state, me) = (directory.meta().state(), directory.node());
-    let useless = |shard: ShardId| {
+    let unused = |shard: ShardId| {
         // Read this before the owner's report, so that any later change is detected.
         let last_change = replicas.last_change(shard)?;
         let placed = state.placement.get(&shard)?;
         let (owner, owned) = directory.shard(shard)?;
         let members = &owned.members;
         let is_member = members.voters.contains(&me) || members.learners.contains(&me);
-        let is_useless = owner != me && !placed.voters.contains(&me) && !is_member && !members.is_changing;
-        is_useless.then_some((shard, Leave { last_change, owner_index: owned.applied_index }))
+        let is_unused = owner != me && !placed.voters.contains(&me) && !is_member && !members.is_changing;
+        is_unused.then_some((shard, Leave { last_change, owner_index: owned.applied_index }))
     };
-    (0..directory.shard_count()).map(ShardId).filter_map(useless).collect()
+    (0..directory.shard_count()).map(ShardId).filter_map(unused).collect()
 }
 
 #[cfg(test)]
@@ -78,17 +78,17 @@ mod tests {
     use crate::clock;
     use crate::cluster::balancer::ops::GroupMembers;
     use crate::cluster::directory::heartbeat::{Echo, Heartbeat, NodeReport, Owned};
-    use crate::cluster::meta::Placed;
+    use crate::cluster::meta::ShardPlacement;
     use crate::cluster::meta::command::Command;
-    use crate::cluster::testing::{directory, do_to, meta_of};
+    use crate::cluster::testing::{directory, apply_to, meta_of};
     use crate::ledger::model::ids::EdgeId;
     use crate::ports::peers::NodeId;
 
     #[derive(Default)]
-    struct Held(Mutex<BTreeMap<ShardId, u64>>);
+    struct FakeReplicas(Mutex<BTreeMap<ShardId, u64>>);
 
     #[async_trait]
-    impl Replicas for Held {
+    impl Replicas for FakeReplicas {
         fn last_change(&self, shard: ShardId) -> Option<u64> {
             self.0.lock().unwrap().get(&shard).copied()
         }
@@ -105,7 +105,7 @@ mod tests {
         let meta = meta_of(2);
         let directory = directory(2, &meta);
         directory.link_up(NodeId(1), 1);
-        let placed = |voters: &[u64]| Placed { voters: voters.iter().copied().map(NodeId).collect(), leader: Some(NodeId(1)) };
+        let placed = |voters: &[u64]| ShardPlacement { voters: voters.iter().copied().map(NodeId).collect(), leader: Some(NodeId(1)) };
         let placement = BTreeMap::from([
             (ShardId(0), placed(&[1])),
             (ShardId(1), placed(&[1, 2])),
@@ -113,7 +113,7 @@ mod tests {
             (ShardId(3), placed(&[1])),
         ]);
         let nodes_revision = meta.state().nodes_revision;
-        let _ = do_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: vec![NodeId(1)] });
+        let _ = apply_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: vec![NodeId(1)] });
         let alone = GroupMembers { voters: vec![NodeId(1)], ..GroupMembers::default() };
         let changing = GroupMembers { is_changing: true, ..alone.clone() };
         let both = GroupMembers { learners: vec![NodeId(2)], ..alone.clone() };
@@ -123,9 +123,9 @@ mod tests {
         let about = NodeReport { run: EdgeId(1), owned: BTreeMap::from(owned), ..NodeReport::default() };
         let now_ms = clock::monotonic_ms();
         let heartbeat = Heartbeat { sent_at_ms: 1, echo: Some(Echo { run: EdgeId(2), sent_at_ms: now_ms }), about };
-        directory.take(NodeId(1), heartbeat, now_ms);
+        directory.record_heartbeat(NodeId(1), heartbeat, now_ms);
 
-        let held = Held::default();
+        let held = FakeReplicas::default();
         held.0.lock().unwrap().extend((0..4).map(|shard| (ShardId(shard), 7)));
         let found = wipe_if_found_twice(&directory, &held, &BTreeMap::new()).await;
         assert_eq!((found.len(), held.0.lock().unwrap().len()), (1, 4), "the first check wipes nothing");

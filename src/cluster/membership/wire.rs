@@ -4,7 +4,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::format;
-use crate::cluster::meta::command::{Introduction, MetaRefusal, Reply};
+use crate::cluster::meta::command::{Introduction, MetaRejection, Reply};
 use crate::cluster::meta::{NodeProfile, Settings};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
@@ -23,9 +23,9 @@ pub struct JoinRequest {
 
 /// The response to a [`JoinRequest`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum JoinAnswer {
+pub(crate) enum JoinResponse {
     Welcome(Welcome),
-    Refused(MetaRefusal),
+    Refused(MetaRejection),
     /// The cluster cannot add a node at the moment.
     NotNow,
 }
@@ -47,7 +47,7 @@ pub struct Welcome {
 pub enum JoinError {
     /// Retrying does not help until the cause is fixed.
     #[error(transparent)]
-    Refused(#[from] MetaRefusal),
+    Refused(#[from] MetaRejection),
     /// Safe to retry.
     #[error("the cluster has no quorum to add a node; hint: try again in a second")]
     NotNow,
@@ -63,7 +63,7 @@ impl JoinRequest {
     }
 
     /// Whether the request has a UUID and a name, and is within the size limits.
-    pub(crate) fn is_sound(&self) -> bool {
+    pub(crate) fn is_valid(&self) -> bool {
         let Introduction { uuid, name, http, cluster, run: _ } = &self.introduction;
         let texts = [uuid, name, http, cluster].into_iter().chain(self.settings.ledger.keys()).chain(self.settings.ledger.values());
         !uuid.is_empty()
@@ -75,19 +75,19 @@ impl JoinRequest {
 
 /// Encodes the join response of a node that has no cluster yet.
 #[must_use]
-pub fn not_now() -> Bytes {
-    format::encode(&JoinAnswer::NotNow)
+pub fn encode_retry_later() -> Bytes {
+    format::encode(&JoinResponse::NotNow)
 }
 
 /// Encodes the settings that a bootstrap node sends to its peers.
 #[must_use]
-pub fn founder_settings(settings: &Settings) -> Bytes {
+pub fn encode_bootstrap_settings(settings: &Settings) -> Bytes {
     format::encode(settings)
 }
 
 /// Decodes a bootstrap node's settings. Returns `None` for earlier versions, which do not send them.
 #[must_use]
-pub fn read_founder_settings(body: &[u8]) -> Option<Settings> {
+pub fn decode_bootstrap_settings(body: &[u8]) -> Option<Settings> {
     format::decode(body).ok()
 }
 
@@ -95,11 +95,11 @@ pub fn read_founder_settings(body: &[u8]) -> Option<Settings> {
 ///
 /// # Errors
 /// [`JoinError`].
-pub fn read_answer(body: &[u8]) -> Result<Welcome, JoinError> {
+pub fn decode_join_response(body: &[u8]) -> Result<Welcome, JoinError> {
     match format::decode(body)? {
-        JoinAnswer::Welcome(welcome) => Ok(welcome),
-        JoinAnswer::Refused(refusal) => Err(refusal.into()),
-        JoinAnswer::NotNow => Err(JoinError::NotNow),
+        JoinResponse::Welcome(welcome) => Ok(welcome),
+        JoinResponse::Refused(rejection) => Err(rejection.into()),
+        JoinResponse::NotNow => Err(JoinError::NotNow),
     }
 }
 
@@ -115,11 +115,11 @@ pub(crate) enum Request {
 }
 
 /// The response to a [`Request`].
-pub(crate) type Decision = Result<Reply, NotDecided>;
+pub(crate) type Decision = Result<Reply, DecisionError>;
 
 /// Why a request got no reply from the metadata group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-pub(crate) enum NotDecided {
+pub(crate) enum DecisionError {
     #[error("the node does not lead the metadata group")]
     NotLeader { leader: Option<NodeId> },
     /// There is no quorum, or the result is unknown.
@@ -132,3 +132,7 @@ pub(crate) enum NotDecided {
     #[error("a member runs an earlier version, or has not been reached yet")]
     Unsupported,
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::{decode_bootstrap_settings as read_founder_settings, decode_join_response as read_answer, encode_bootstrap_settings as founder_settings, encode_retry_later as not_now};

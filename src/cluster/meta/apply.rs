@@ -1,6 +1,6 @@
 //! Applies commands to the cluster metadata. Pure and deterministic.
 
-use super::command::{Command, Introduction, MetaRefusal, Reach, Reply};
+use super::command::{Command, Introduction, MetaRejection, Reach, Reply};
 use super::{Member, MemberStatus, MetaState, NODES_MAX, NodeProfile, Settings, TOMBSTONES_MAX};
 use crate::ports::peers::NodeId;
 
@@ -15,7 +15,7 @@ impl MetaState {
             Command::Drain { node } => self.drain(node),
             Command::Remove { node, reach } => self.remove(node, reach),
             Command::Gone { node } => self.gone(node),
-            Command::SetPlacement { nodes_revision, .. } if nodes_revision != self.nodes_revision => Err(MetaRefusal::Stale),
+            Command::SetPlacement { nodes_revision, .. } if nodes_revision != self.nodes_revision => Err(MetaRejection::Stale),
             Command::SetPlacement { nodes_revision, placement, meta_voters } => {
                 self.placement = placement;
                 self.meta_voters = meta_voters;
@@ -26,7 +26,7 @@ impl MetaState {
         done.unwrap_or_else(Reply::Refused)
     }
 
-    fn found(&mut self, node: NodeId, introduction: Introduction, settings: Settings) -> Result<Reply, MetaRefusal> {
+    fn found(&mut self, node: NodeId, introduction: Introduction, settings: Settings) -> Result<Reply, MetaRejection> {
         if self.settings.is_some() {
             return Ok(Reply::Done);
         }
@@ -38,17 +38,17 @@ impl MetaState {
         Ok(Reply::Done)
     }
 
-    fn add(&mut self, introduction: Introduction, settings: &Settings, replaces: Option<NodeId>) -> Result<Reply, MetaRefusal> {
-        let agreed = self.settings.as_ref().ok_or(MetaRefusal::NotFounded)?;
+    fn add(&mut self, introduction: Introduction, settings: &Settings, replaces: Option<NodeId>) -> Result<Reply, MetaRejection> {
+        let agreed = self.settings.as_ref().ok_or(MetaRejection::NotFounded)?;
         if let Some((node, known)) = self.nodes.iter().find(|(_, member)| member.uuid == introduction.uuid) {
             let is_removed = known.standing == MemberStatus::Removed || known.standing == MemberStatus::Leaving;
-            return if is_removed { Err(MetaRefusal::Removed) } else { Ok(Reply::Added { node: *node }) };
+            return if is_removed { Err(MetaRejection::Removed) } else { Ok(Reply::Added { node: *node }) };
         }
         if let Some(difference) = agreed.difference(settings) {
             return Err(difference.into());
         }
         if self.members().count() >= NODES_MAX {
-            return Err(MetaRefusal::TooManyNodes { max: NODES_MAX });
+            return Err(MetaRejection::TooManyNodes { max: NODES_MAX });
         }
         self.free_name(&introduction.name, replaces)?;
         self.last_node = if mutant!(NodeIdReused) { self.members().map(|(id, _)| id.0).max().unwrap_or(0) + 1 } else { self.last_node + 1 };
@@ -60,10 +60,10 @@ impl MetaState {
 
     /// Frees a name for a replacement node. The unreachable node that had the name has lost its disk, or had none, and
     /// leaves the cluster.
-    fn free_name(&mut self, name: &str, replaces: Option<NodeId>) -> Result<(), MetaRefusal> {
+    fn free_name(&mut self, name: &str, replaces: Option<NodeId>) -> Result<(), MetaRejection> {
         let Some((node, old)) = self.named(name) else { return Ok(()) };
         if replaces != Some(node) {
-            return Err(MetaRefusal::NameTaken { name: name.to_owned() });
+            return Err(MetaRejection::NameTaken { name: name.to_owned() });
         }
         // A node that never started holds no replicas, so it is removed immediately.
         match old.standing {
@@ -75,10 +75,10 @@ impl MetaState {
         Ok(())
     }
 
-    fn announce(&mut self, node: NodeId, introduction: Introduction, settings: Settings) -> Result<Reply, MetaRefusal> {
-        let agreed = self.settings.as_ref().ok_or(MetaRefusal::NotFounded)?;
+    fn announce(&mut self, node: NodeId, introduction: Introduction, settings: Settings) -> Result<Reply, MetaRejection> {
+        let agreed = self.settings.as_ref().ok_or(MetaRejection::NotFounded)?;
         if self.is_removed(node) {
-            return Err(MetaRefusal::Removed);
+            return Err(MetaRejection::Removed);
         }
         if let Some(difference) = agreed.fixed_difference(&settings) {
             return Err(difference.into());
@@ -86,12 +86,12 @@ impl MetaState {
         let changed = agreed.difference(&settings);
         let is_taken =
             self.members().any(|(id, other)| id != node && other.name == introduction.name && other.standing != MemberStatus::Leaving);
-        let known = self.nodes.get(&node).ok_or(MetaRefusal::Unknown { node })?;
+        let known = self.nodes.get(&node).ok_or(MetaRejection::Unknown { node })?;
         if known.uuid != introduction.uuid {
-            return Err(MetaRefusal::Removed);
+            return Err(MetaRejection::Removed);
         }
         if is_taken && known.name != introduction.name {
-            return Err(MetaRefusal::NameTaken { name: introduction.name });
+            return Err(MetaRejection::NameTaken { name: introduction.name });
         }
         let standing = match known.standing {
             MemberStatus::Joining => MemberStatus::Ready,
@@ -108,9 +108,9 @@ impl MetaState {
         Ok(Reply::Announced { changed })
     }
 
-    fn set_profile(&mut self, node: NodeId, mut profile: NodeProfile) -> Result<Reply, MetaRefusal> {
+    fn set_profile(&mut self, node: NodeId, mut profile: NodeProfile) -> Result<Reply, MetaRejection> {
         if self.is_removed(node) {
-            return Err(MetaRefusal::Removed);
+            return Err(MetaRejection::Removed);
         }
         if self.name_and_standing(node)?.1 != MemberStatus::Joining {
             profile.is_edge = self.profile(node).is_edge;
@@ -123,7 +123,7 @@ impl MetaState {
         Ok(Reply::Done)
     }
 
-    fn drain(&mut self, node: NodeId) -> Result<Reply, MetaRefusal> {
+    fn drain(&mut self, node: NodeId) -> Result<Reply, MetaRejection> {
         let (name, standing) = self.name_and_standing(node)?;
         match standing {
             MemberStatus::Draining | MemberStatus::Leaving | MemberStatus::Removed => Ok(Reply::Done),
@@ -131,11 +131,11 @@ impl MetaState {
                 self.set_standing(node, MemberStatus::Draining);
                 Ok(Reply::Done)
             }
-            MemberStatus::Joining | MemberStatus::Ready => Err(MetaRefusal::LastNode { name }),
+            MemberStatus::Joining | MemberStatus::Ready => Err(MetaRejection::LastNode { name }),
         }
     }
 
-    fn remove(&mut self, node: NodeId, reach: Reach) -> Result<Reply, MetaRefusal> {
+    fn remove(&mut self, node: NodeId, reach: Reach) -> Result<Reply, MetaRejection> {
         let (name, standing) = self.name_and_standing(node)?;
         match standing {
             MemberStatus::Leaving | MemberStatus::Removed => return Ok(Reply::Done),
@@ -143,29 +143,29 @@ impl MetaState {
                 self.mark_removed(node);
                 return Ok(Reply::Done);
             }
-            MemberStatus::Ready | MemberStatus::Draining if !self.may_lead_without(node) => return Err(MetaRefusal::LastNode { name }),
-            MemberStatus::Ready if reach == Reach::Reachable => return Err(MetaRefusal::NotDrained { name }),
+            MemberStatus::Ready | MemberStatus::Draining if !self.may_lead_without(node) => return Err(MetaRejection::LastNode { name }),
+            MemberStatus::Ready if reach == Reach::Reachable => return Err(MetaRejection::NotDrained { name }),
             MemberStatus::Ready | MemberStatus::Draining => {}
         }
         self.set_standing(node, MemberStatus::Leaving);
         Ok(Reply::Done)
     }
 
-    fn gone(&mut self, node: NodeId) -> Result<Reply, MetaRefusal> {
+    fn gone(&mut self, node: NodeId) -> Result<Reply, MetaRejection> {
         match self.standing(node) {
-            Some(MemberStatus::Leaving) if self.is_placed(node) => Err(MetaRefusal::Stale),
+            Some(MemberStatus::Leaving) if self.is_placed(node) => Err(MetaRejection::Stale),
             Some(MemberStatus::Leaving) => {
                 self.mark_removed(node);
                 Ok(Reply::Done)
             }
             Some(MemberStatus::Removed) => Ok(Reply::Done),
             None if self.is_removed(node) => Ok(Reply::Done),
-            Some(_) | None => Err(MetaRefusal::Unknown { node }),
+            Some(_) | None => Err(MetaRejection::Unknown { node }),
         }
     }
 
-    fn name_and_standing(&self, node: NodeId) -> Result<(String, MemberStatus), MetaRefusal> {
-        let member = self.nodes.get(&node).ok_or(MetaRefusal::Unknown { node })?;
+    fn name_and_standing(&self, node: NodeId) -> Result<(String, MemberStatus), MetaRejection> {
+        let member = self.nodes.get(&node).ok_or(MetaRejection::Unknown { node })?;
         Ok((member.name.clone(), member.standing))
     }
 
@@ -206,8 +206,8 @@ impl Reply {
     /// Converts a rejection into an error.
     ///
     /// # Errors
-    /// [`MetaRefusal`].
-    pub fn accepted(self) -> Result<Reply, MetaRefusal> {
+    /// [`MetaRejection`].
+    pub fn accepted(self) -> Result<Reply, MetaRejection> {
         match self {
             Reply::Refused(refusal) => Err(refusal),
             reply => Ok(reply),

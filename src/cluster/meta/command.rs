@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-use super::{Difference, NodeProfile, Placed, Settings};
+use super::{Difference, NodeProfile, ShardPlacement, Settings};
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ports::peers::NodeId;
 
@@ -23,7 +23,7 @@ pub enum Command {
     /// Completes a removal once the node holds no replicas.
     Gone { node: NodeId },
     /// Sets the target placement. Rejected if nodes or settings have changed since `nodes_revision`.
-    SetPlacement { nodes_revision: u64, placement: BTreeMap<ShardId, Placed>, meta_voters: Vec<NodeId> },
+    SetPlacement { nodes_revision: u64, placement: BTreeMap<ShardId, ShardPlacement>, meta_voters: Vec<NodeId> },
     /// Records a member's profile. Only a joining node can become an edge node. Needs the extended format.
     SetProfile { node: NodeId, profile: NodeProfile },
 }
@@ -58,12 +58,12 @@ pub enum Reply {
     /// The announcement was recorded. `changed` is the first setting that it changed.
     Announced { changed: Option<Difference> },
     /// Nothing was changed.
-    Refused(MetaRefusal),
+    Refused(MetaRejection),
 }
 
 /// Why a command was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-pub enum MetaRefusal {
+pub enum MetaRejection {
     #[error("the cluster has not been bootstrapped yet; hint: try again in a second")]
     NotFounded,
     #[error("the command could not be decoded; hint: run the same version of engage on all nodes")]
@@ -85,3 +85,7 @@ pub enum MetaRefusal {
     #[error("the nodes have changed since the placement was computed")]
     Stale,
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::MetaRejection as MetaRefusal;

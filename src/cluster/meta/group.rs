@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use tracing::warn;
 
 use super::MetaState;
-use super::command::{Command, MetaRefusal, Reply};
+use super::command::{Command, MetaRejection, Reply};
 use crate::cluster::format::{self, Unreadable};
 use crate::ledger::model::version::Version;
 use crate::ports::ProposeError;
@@ -65,7 +65,7 @@ impl Replicated for Meta {
             Err(Unreadable::Damaged) => {
                 // Every replica sees the same bytes, so all of them reject the command.
                 warn!("failed to decode metadata command");
-                Reply::Refused(MetaRefusal::NotUnderstood)
+                Reply::Refused(MetaRejection::NotUnderstood)
             }
         };
         format::encode(&reply)
@@ -165,7 +165,7 @@ mod tests {
     #[test]
     fn corrupt_command_is_rejected() {
         let meta = Meta::default();
-        assert_eq!(format::decode(&meta.apply(&[1, 250, 3])), Ok(Reply::Refused(MetaRefusal::NotUnderstood)));
+        assert_eq!(format::decode(&meta.apply(&[1, 250, 3])), Ok(Reply::Refused(MetaRejection::NotUnderstood)));
     }
 
     #[test]

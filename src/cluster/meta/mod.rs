@@ -32,7 +32,7 @@ pub struct MetaState {
     /// The last ID issued. IDs are never reused.
     pub last_node: u64,
     /// The target placement of each shard.
-    pub placement: BTreeMap<ShardId, Placed>,
+    pub placement: BTreeMap<ShardId, ShardPlacement>,
     /// The target voters of the metadata group. All other members are learners.
     pub meta_voters: Vec<NodeId>,
     /// Incremented whenever nodes or settings change.
@@ -76,7 +76,7 @@ pub enum MemberStatus {
 
 /// The target placement of one shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Placed {
+pub struct ShardPlacement {
     pub voters: Vec<NodeId>,
     /// `None` if no voter is eligible.
     pub leader: Option<NodeId>,
@@ -187,6 +187,6 @@ impl MetaState {
     }
 }
 
-// Type names of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
-pub use self::MemberStatus as Standing;
+pub use self::{MemberStatus as Standing, ShardPlacement as Placed};

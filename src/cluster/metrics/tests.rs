@@ -26,21 +26,21 @@ impl Measure for Silent {
     }
 }
 
-fn serve(net: &Net, node: u64, own: Arc<dyn Measure>) -> Arc<ServeFigures> {
-    let served = Arc::new(ServeFigures::new(own, Handle::current()));
+fn serve(net: &Net, node: u64, own: Arc<dyn Measure>) -> Arc<MetricsService> {
+    let served = Arc::new(MetricsService::new(own, Handle::current()));
     net.serve(node, Service::Figures, served.clone());
     served
 }
 
-fn asked_at_n1(net: &Arc<Net>, count: u64) -> AllFigures {
-    AllFigures::new(directory(1, &meta_of(count)), net.peers_of(1), Arc::new(UpFor(1)))
+fn collector_on_n1(net: &Arc<Net>, count: u64) -> MetricsCollector {
+    MetricsCollector::new(directory(1, &meta_of(count)), net.peers_of(1), Arc::new(UpFor(1)))
 }
 
 #[tokio::test(start_paused = true)]
 async fn unresponsive_members_have_no_metrics() {
     let _clocks = SimulatedClocks::start();
     let net = Arc::new(Net::default());
-    let all = asked_at_n1(&net, 4);
+    let all = collector_on_n1(&net, 4);
     serve(&net, 2, Arc::new(UpFor(90_000)));
     serve(&net, 3, Arc::new(Silent));
     let started = clock::monotonic();
@@ -59,7 +59,7 @@ async fn unresponsive_members_have_no_metrics() {
 async fn concurrent_requests_are_limited() {
     let net = Net::default();
     let served = serve(&net, 2, Arc::new(Silent));
-    for _ in 0..ANSWERS_MAX {
+    for _ in 0..REQUESTS_MAX {
         served.asked(NodeId(1), Bytes::new(), PeerAnswer::new(|_| {}));
     }
     let (sender, answered) = tokio::sync::oneshot::channel();

@@ -10,10 +10,10 @@ use crate::clock;
 use crate::cluster::balancer::ops::GroupMembers;
 use crate::cluster::directory::heartbeat::{Echo, Heartbeat, NodeReport};
 use crate::cluster::membership::MembershipParts;
-use crate::cluster::meta::Placed;
+use crate::cluster::meta::ShardPlacement;
 use crate::cluster::meta::command::Command;
 use crate::cluster::meta::group::Meta;
-use crate::cluster::testing::{FakeMetaLog, Net, SHARDS, directory, do_to, meta_of};
+use crate::cluster::testing::{FakeMetaLog, Net, SHARDS, directory, apply_to, meta_of};
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{EdgeId, EngagementId, UserId};
@@ -142,7 +142,7 @@ async fn view_reflects_heartbeats() {
     let directory = &status.directory;
     let now = clock::monotonic_ms();
     directory.link_up(NodeId(2), 1);
-    let _ = directory.take_own(BTreeMap::from([(ShardId(0), owned(4, &[1, 2, 3], &[(2, 1), (3, 8)]))]), 11, now);
+    let _ = directory.record_own_report(BTreeMap::from([(ShardId(0), owned(4, &[1, 2, 3], &[(2, 1), (3, 8)]))]), 11, now);
     let about = NodeReport {
         run: EdgeId(2),
         state: NodeState::Ready,
@@ -150,11 +150,11 @@ async fn view_reflects_heartbeats() {
         owned: BTreeMap::from([(ShardId(1), owned(5, &[2, 1], &[])), (ShardId(2), owned(6, &[2], &[]))]),
         ..NodeReport::default()
     };
-    directory.take(NodeId(2), Heartbeat { sent_at_ms: 1, echo: Some(Echo { run: EdgeId(1), sent_at_ms: now }), about }, now);
-    let placed = Placed { voters: vec![NodeId(3)], leader: Some(NodeId(3)) };
+    directory.record_heartbeat(NodeId(2), Heartbeat { sent_at_ms: 1, echo: Some(Echo { run: EdgeId(1), sent_at_ms: now }), about }, now);
+    let placed = ShardPlacement { voters: vec![NodeId(3)], leader: Some(NodeId(3)) };
     let nodes_revision = meta.state().nodes_revision;
     let placement = BTreeMap::from([(ShardId(3), placed)]);
-    let _ = do_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: vec![NodeId(1)] });
+    let _ = apply_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: vec![NodeId(1)] });
 
     let view = status.view();
     assert_eq!(view.cluster_id, "c1");
@@ -182,9 +182,9 @@ async fn view_shows_draining_and_unreachable_nodes() {
     status.directory.link_up(NodeId(2), 1);
     let heartbeat =
         Heartbeat { sent_at_ms: 1, echo: None, about: NodeReport { run: EdgeId(2), state: NodeState::Ready, ..NodeReport::default() } };
-    status.directory.take(NodeId(2), heartbeat, clock::monotonic_ms());
+    status.directory.record_heartbeat(NodeId(2), heartbeat, clock::monotonic_ms());
     assert_eq!((state("n2"), state("n3")), (Some(NodeState::Ready), Some(NodeState::Unreachable)));
-    let _ = do_to(&meta, Command::Drain { node: NodeId(2) });
+    let _ = apply_to(&meta, Command::Drain { node: NodeId(2) });
     assert_eq!(state("n2"), Some(NodeState::Draining));
     status.directory.link_down(NodeId(2), 1);
     assert_eq!(state("n2"), Some(NodeState::Unreachable));
@@ -201,12 +201,12 @@ async fn readiness_names_every_reason() {
     let all: BTreeMap<_, _> = (0..SHARDS).map(|shard| (ShardId(shard), owned(1, &[1], &[]))).collect();
     let mut some = all.clone();
     some.remove(&ShardId(2));
-    let _ = status.directory.take_own(some, 0, clock::monotonic_ms());
+    let _ = status.directory.record_own_report(some, 0, clock::monotonic_ms());
     assert_eq!(status.not_ready(), ["shard 2 has no leader"]);
     assert!(status.cut_off().is_empty(), "no other node could serve it either");
-    let _ = status.directory.take_own(all, 0, clock::monotonic_ms());
+    let _ = status.directory.record_own_report(all, 0, clock::monotonic_ms());
     assert!(status.not_ready().is_empty());
-    let _ = do_to(&meta, Command::Drain { node: NodeId(1) });
+    let _ = apply_to(&meta, Command::Drain { node: NodeId(1) });
     assert_eq!(status.not_ready(), ["the node is draining"]);
     status.directory.stop();
     assert_eq!(status.not_ready(), ["the node is going away", "the node is draining"]);
@@ -217,6 +217,6 @@ async fn readiness_names_every_reason() {
 async fn node_without_most_owners_is_cut_off() {
     let status = status_of(1, &meta_of(2));
     let one = BTreeMap::from([(ShardId(0), owned(1, &[1], &[]))]);
-    let _ = status.directory.take_own(one, 0, clock::monotonic_ms());
+    let _ = status.directory.record_own_report(one, 0, clock::monotonic_ms());
     assert_eq!(status.cut_off().len(), usize::from(SHARDS) - 1);
 }

@@ -14,8 +14,8 @@ struct Ahead(i64);
 impl Serve for Ahead {
     fn told(&self, _from: NodeId, _body: Bytes) {}
 
-    fn asked(&self, _from: NodeId, _body: Bytes, answer: PeerAnswer) {
-        answer.send(format::encode(&clock::wall_ms().saturating_add_signed(self.0)));
+    fn asked(&self, _from: NodeId, _body: Bytes, responder: PeerAnswer) {
+        responder.send(format::encode(&clock::wall_ms().saturating_add_signed(self.0)));
     }
 }
 
@@ -51,7 +51,7 @@ async fn node_with_wrong_clock_follows_its_peers() {
     assert!(is_about(moved(), 20 - HOUR), "{}", moved());
     assert!(is_about(clocks.offset_ms(NodeId(1)).unwrap(), HOUR - 20));
     assert!(is_about(clocks.offset_ms(NodeId(3)).unwrap(), 0));
-    clocks.judge();
+    clocks.check_own_offset();
     assert!(clocks.is_off.load(Ordering::Relaxed));
     // Readings remain valid while the nodes are members.
     for node in [2, 3] {
@@ -66,7 +66,7 @@ async fn one_wrong_peer_clock_has_no_effect() {
     let (clocks, _) = compared(3, &[HOUR, -3]).await;
     assert_eq!(moved(), 0);
     assert!(is_about(clocks.offset_ms(NodeId(2)).unwrap(), HOUR));
-    clocks.judge();
+    clocks.check_own_offset();
     assert!(!clocks.is_off.load(Ordering::Relaxed));
 }
 

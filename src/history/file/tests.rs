@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::super::judge;
+use super::super::check_history;
 use super::super::order::Order;
 use super::super::record::{Event, Leave, Overflow};
 use super::*;
@@ -72,11 +72,11 @@ fn errors_name_the_file_and_line() {
         (&RUN.replace("\"seed\":1", "\"seed\":1,\"x\":1").as_str().to_owned().add_line(), "1: unknown field `x`"),
         (&format!("{RUN}\n{}\n", " ".repeat(1 << 20)), "2: line is too long"),
     ];
-    for (text, said) in cases {
+    for (text, error_of) in cases {
         let folder = folder();
         let path = write_text(&folder, "one", text);
         let error = read_files(&[&path]).unwrap_err().to_string();
-        assert!(error.starts_with(&format!("{}:{said}", path.display())), "{error}");
+        assert!(error.starts_with(&format!("{}:{error_of}", path.display())), "{error}");
     }
     let error = read_files(&[folder().path().join("missing")]).unwrap_err().to_string();
     assert!(error.starts_with("cannot read ") && error.contains("missing: "), "{error}");
@@ -112,8 +112,8 @@ fn inconsistent_entries_do_not_panic() {
     for (entries, missing) in cases.iter().flat_map(|entries| (0..entries.len()).map(move |missing| (entries, missing))) {
         let mut rest = entries.clone();
         rest.remove(missing);
-        let _ = judge(&rest);
+        let _ = check_history(&rest);
         rest.reverse();
-        let _ = judge(&rest);
+        let _ = check_history(&rest);
     }
 }

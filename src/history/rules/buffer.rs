@@ -75,8 +75,8 @@ fn rejected_but_present(facts: &Facts<'_>, name: &Name<'_>) -> Option<Violation>
         return None;
     }
     let delivery = &facts.keys[*name.keys.first()?];
-    let place = delivery.seen.first()?;
-    let Entry { t, what, .. } = &facts.entries[*place];
+    let position = delivery.seen.first()?;
+    let Entry { t, what, .. } = &facts.entries[*position];
     let scope = if name.scope == Scope::Device { " (device scope)" } else { "" };
     let text = format!("{}/{}{scope} was rejected with buffer_full, but appears in an entry of kind {}", name.user, name.id, what.kind());
     Some(Violation::new("buffer", *t, text).of(delivery.key))

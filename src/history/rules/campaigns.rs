@@ -25,7 +25,7 @@ fn offered_twice(facts: &Facts<'_>) -> Vec<Violation> {
     for name in facts.names.iter().filter(|name| facts.campaigns.contains_key(name.id)) {
         let deliveries = name.keys.iter().map(|key| &facts.keys[*key]);
         let offers = deliveries.filter_map(|delivery| {
-            let mut seen = delivery.seen.iter().map(|place| &facts.entries[*place]);
+            let mut seen = delivery.seen.iter().map(|position| &facts.entries[*position]);
             Some((delivery.key, seen.find(|entry| matches!(entry.what, Event::Offer { .. }))?.t))
         });
         for (key, t) in offers.skip(1) {
@@ -39,7 +39,7 @@ fn offered_twice(facts: &Facts<'_>) -> Vec<Violation> {
 fn miscounted(facts: &Facts<'_>) -> Vec<Violation> {
     let mut feed: BTreeMap<(&str, &str), u64> = BTreeMap::new();
     for delivery in facts.keys.iter().filter(|delivery| facts.campaigns.contains_key(delivery.key.id.as_str())) {
-        let state = delivery.seen.iter().find_map(|place| match &facts.entries[*place].what {
+        let state = delivery.seen.iter().find_map(|position| match &facts.entries[*position].what {
             Event::Outcome { state: Some(state), .. } if is_settled(state) => Some(state),
             _ => None,
         });
@@ -51,9 +51,9 @@ fn miscounted(facts: &Facts<'_>) -> Vec<Violation> {
     for Entry { t, what, .. } in facts.entries {
         let Event::Counted { id, totals } = what else { continue };
         for state in SETTLED {
-            let told = feed.get(&(id.as_str(), state)).copied().unwrap_or(0);
-            if let Some(counted) = totals.get(state).filter(|counted| **counted != told) {
-                let text = format!("campaign {id} counts {counted} users as {state}, but the feed has {told}");
+            let in_feed = feed.get(&(id.as_str(), state)).copied().unwrap_or(0);
+            if let Some(counted) = totals.get(state).filter(|counted| **counted != in_feed) {
+                let text = format!("campaign {id} counts {counted} users as {state}, but the feed has {in_feed}");
                 found.push(Violation::new("campaign", *t, text));
             }
         }

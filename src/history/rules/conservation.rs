@@ -28,12 +28,12 @@ pub fn violations(facts: &Facts<'_>) -> (Vec<Violation>, Balance) {
     }
     for delivery in &facts.keys {
         let ends = ends(facts, delivery);
-        let mut say = |text| found.push(Violation::new("conservation", facts.last, text).of(delivery.key));
+        let mut report = |text| found.push(Violation::new("conservation", facts.last, text).of(delivery.key));
         let key = delivery.key;
         if let Some((state, reason)) = ends.settled {
             let word = reason.map_or_else(|| state.to_owned(), |reason| format!("{state}/{reason}"));
-            if !may_be(state, reason) {
-                say(format!("{key} settled as {word}, which is not a valid state and reason"));
+            if !is_valid_reason(state, reason) {
+                report(format!("{key} settled as {word}, which is not a valid state and reason"));
             }
             *balance.entry(word).or_default() += 1;
         } else if ends.is_open {
@@ -41,8 +41,8 @@ pub fn violations(facts: &Facts<'_>) -> (Vec<Violation>, Balance) {
         }
         let is_single = delivery.key.device.is_none() && facts.is_delivery(delivery);
         match (ends.is_published, ends.settled.is_some() || ends.is_open) {
-            (true, false) if is_single => say(format!("{key} was published, but is neither settled nor open")),
-            (false, true) if is_single => say(format!("{key} is settled or open, but was never published")),
+            (true, false) if is_single => report(format!("{key} was published, but is neither settled nor open")),
+            (false, true) if is_single => report(format!("{key} is settled or open, but was never published")),
             _ => {}
         }
     }
@@ -51,8 +51,8 @@ pub fn violations(facts: &Facts<'_>) -> (Vec<Violation>, Balance) {
 
 fn ends<'a>(facts: &Facts<'a>, delivery: &Delivery<'a>) -> Ends<'a> {
     let mut ends = Ends::default();
-    for place in &delivery.seen {
-        match &facts.entries[*place].what {
+    for position in &delivery.seen {
+        match &facts.entries[*position].what {
             Event::Outcome { state: Some(state), reason, .. } => ends.settled = Some((state, reason.as_deref())),
             Event::Outcome { outcome, .. } if outcome == "published" => ends.is_published = true,
             Event::Last { state, .. } if !is_settled(state) => ends.is_open = true,
@@ -63,7 +63,7 @@ fn ends<'a>(facts: &Facts<'a>, delivery: &Delivery<'a>) -> Ends<'a> {
 }
 
 /// Returns whether `reason` is valid for `state`. A history may omit reasons.
-fn may_be(state: &str, reason: Option<&str>) -> bool {
+fn is_valid_reason(state: &str, reason: Option<&str>) -> bool {
     match reason {
         None => is_settled(state),
         Some("window_closed" | "ttl" | "max_offers" | "campaign_ended" | "spacing") => state == "expired",

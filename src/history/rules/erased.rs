@@ -25,16 +25,16 @@ pub(crate) fn erasures<'a>(entries: &'a [Entry], order: Order, ids: &FinalIds<'a
     let mut by_user: HashMap<&str, Vec<Erasure<'_>>> = HashMap::new();
     // Pairing each response with the oldest open request never overstates what was erased.
     let mut open: HashMap<&str, VecDeque<usize>> = HashMap::new();
-    for (place, entry) in entries.iter().enumerate() {
+    for (position, entry) in entries.iter().enumerate() {
         match &entry.what {
             Event::Erase { user } => {
                 let of_user = by_user.entry(ids.of(user)).or_default();
                 open.entry(user).or_default().push_back(of_user.len());
-                of_user.push(Erasure { id: user, sent: order.moment(entries, place), finished: None });
+                of_user.push(Erasure { id: user, sent: order.moment(entries, position), finished: None });
             }
             Event::Erased { user } => {
                 if let Some(index) = open.get_mut(user.as_str()).and_then(VecDeque::pop_front) {
-                    by_user.entry(ids.of(user)).or_default()[index].finished = Some(order.moment(entries, place));
+                    by_user.entry(ids.of(user)).or_default()[index].finished = Some(order.moment(entries, position));
                 }
             }
             _ => {}

@@ -45,16 +45,16 @@ fn created_twice(facts: &Facts<'_>, name: &Name<'_>) -> Vec<Violation> {
     created.sort_by_key(|created| created.closes_at);
     let mut found = Vec::new();
     for Created { t, call, window, closes_at, opened_at } in created {
-        let mut say = |first: u64| {
+        let mut report = |first: u64| {
             let text = format!("{}/{} was created by call {first} and again by call {call}", name.user, name.id);
             found.push(Violation::new("G3", t, text));
         };
         if let Some(first) = earlier.insert(window, call) {
-            say(first);
+            report(first);
         } else if let (Some((first, until)), Some(opened_at)) = (open_until, opened_at)
             && opened_at < until
         {
-            say(first);
+            report(first);
         }
         if let Some(closes_at) = closes_at {
             open_until = Some((call, closes_at));
@@ -82,18 +82,18 @@ fn conflict_without_cause(facts: &Facts<'_>, name: &Name<'_>) -> Vec<Violation> 
         Entry { t, what: Event::Published { status: 409, .. }, .. } => Some((*t, call.call)),
         _ => None,
     });
-    let say = |(t, call)| {
+    let report = |(t, call)| {
         Violation::new("G3", t, format!("call {call} for {}/{} returned 409, but no different content was published", name.user, name.id))
     };
-    refused.map(say).collect()
+    refused.map(report).collect()
 }
 
 /// Finds duplicate responses that report less progress than was confirmed before the request.
 fn reported(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
     let (mut settled, mut steps) = (Highest::default(), Highest::default());
-    for place in &delivery.seen {
-        if let Event::Confirm { step, state, .. } = &facts.entries[*place].what {
-            let moment = facts.moment(*place);
+    for position in &delivery.seen {
+        if let Event::Confirm { step, state, .. } = &facts.entries[*position].what {
+            let moment = facts.moment(*position);
             steps.push(moment, *step);
             if is_settled(state) {
                 settled.push(moment, 1);
@@ -102,20 +102,20 @@ fn reported(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
     }
     let key = delivery.key;
     let mut found = Vec::new();
-    for place in &delivery.seen {
-        let Entry { t, what: Event::Published { call, state: Some(state), step, .. }, .. } = &facts.entries[*place] else { continue };
+    for position in &delivery.seen {
+        let Entry { t, what: Event::Published { call, state: Some(state), step, .. }, .. } = &facts.entries[*position] else { continue };
         let Some(made) = facts.call_of(*call) else { continue };
         // A device-scoped engagement reports the state of its first device.
         if !facts.is_delivery(delivery) {
             continue;
         }
         let (sent, step) = (facts.moment(made.place), step.unwrap_or(0));
-        let mut say = |text| found.push(Violation::new("G3", *t, text).of(key));
+        let mut report = |text| found.push(Violation::new("G3", *t, text).of(key));
         if settled.before(facts.order, sent).is_some() && !is_settled(state) {
-            say(format!("call {call} reported {key} as {state}, but it had already settled"));
+            report(format!("call {call} reported {key} as {state}, but it had already settled"));
         }
         if let Some(confirmed) = steps.before(facts.order, sent).filter(|confirmed| *confirmed > step) {
-            say(format!("call {call} reported {key} at step {step}, but step {confirmed} was already confirmed"));
+            report(format!("call {call} reported {key} at step {step}, but step {confirmed} was already confirmed"));
         }
     }
     found
@@ -123,15 +123,15 @@ fn reported(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
 
 /// Finds offers whose payload differs from that of the publish that returned 201.
 fn replaced(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
-    let first = delivery.seen.iter().find_map(|place| match &facts.entries[*place].what {
+    let first = delivery.seen.iter().find_map(|position| match &facts.entries[*position].what {
         Event::Published { call, status: 201, .. } => facts.call_of(*call)?.publish,
         _ => None,
     });
     let Some(first) = first else { return Vec::new() };
     let key = delivery.key;
     let mut found = Vec::new();
-    for place in &delivery.seen {
-        if let Entry { t, what: Event::Offer { session, payload, .. }, .. } = &facts.entries[*place]
+    for position in &delivery.seen {
+        if let Entry { t, what: Event::Offer { session, payload, .. }, .. } = &facts.entries[*position]
             && *payload != first.payload
         {
             let text =
@@ -149,7 +149,7 @@ fn offered_while_carried(facts: &Facts<'_>, name: &Name<'_>) -> Vec<Violation> {
     if facts.publishes(name).any(|(_, publish)| publish.window_ms.is_some()) {
         return Vec::new();
     }
-    let entries = || name.keys.iter().flat_map(|key| facts.keys[*key].seen.iter().map(move |place| (*key, &facts.entries[*place])));
+    let entries = || name.keys.iter().flat_map(|key| facts.keys[*key].seen.iter().map(move |position| (*key, &facts.entries[*position])));
     let mut settled: Vec<(u64, usize)> = entries()
         .filter_map(|(key, entry)| match &entry.what {
             Event::Outcome { at: Some(at), state: Some(state), .. } if matches!(state.as_str(), "completed" | "dismissed") => {

@@ -22,16 +22,16 @@ fn of_connection(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violatio
     // The highest unconfirmed step of each delivery. A client may send an ack before the previous one is confirmed.
     let mut acked: HashMap<&Key, u64> = HashMap::new();
     let mut found = Vec::new();
-    for Entry { t, what, .. } in connection.seen.iter().map(|place| &facts.entries[*place]) {
+    for Entry { t, what, .. } in connection.seen.iter().map(|position| &facts.entries[*position]) {
         match what {
             Event::Offer { session, key, .. } => {
-                let mut say = |rule, text| found.push(Violation::new(rule, *t, text).of(key).on(*session));
+                let mut report = |rule, text| found.push(Violation::new(rule, *t, text).of(key).on(*session));
                 if !holds.insert(key) {
-                    say("twice", format!("{key} was offered to session {session}, which already holds it"));
+                    report("twice", format!("{key} was offered to session {session}, which already holds it"));
                 }
                 let (count, max) = (holds.iter().filter(|key| !acked.contains_key(*key)).count(), connection.max_in_flight);
                 if count > max {
-                    say("in flight", format!("session {session} holds {count} deliveries including {key}, above its limit of {max}"));
+                    report("in flight", format!("session {session} holds {count} deliveries including {key}, above its limit of {max}"));
                 }
             }
             Event::Withdraw { key, .. } => {

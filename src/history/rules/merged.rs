@@ -35,7 +35,7 @@ impl<'a> FinalIds<'a> {
 
 /// Returns the entries with final user IDs, or `None` if the history has no merges.
 #[must_use]
-pub fn as_one(entries: &[Entry]) -> Option<Vec<Entry>> {
+pub fn with_final_ids(entries: &[Entry]) -> Option<Vec<Entry>> {
     let ids = FinalIds::new(entries);
     if ids.0.is_empty() {
         return None;
@@ -67,3 +67,7 @@ fn users(what: &mut Event) -> Vec<&mut String> {
         _ => Vec::new(),
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::with_final_ids as as_one;

@@ -18,7 +18,7 @@ struct Settled<'a> {
     /// The earliest ledger time of any confirm.
     at: Option<u64>,
     /// The entry index of the first confirm on each connection.
-    told: HashMap<Session, usize>,
+    confirmed_at_position: HashMap<Session, usize>,
     /// The devices that received a confirm with `yours` set.
     winners: BTreeSet<&'a str>,
 }
@@ -31,15 +31,15 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
 fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
     let mut settled = Settled::default();
     let mut found = Vec::new();
-    for place in &delivery.seen {
-        let Entry { t, what, .. } = &facts.entries[*place];
+    for position in &delivery.seen {
+        let Entry { t, what, .. } = &facts.entries[*position];
         let Event::Confirm { session, state, yours, at, reference, .. } = what else { continue };
         let Some(connection) = facts.connection(*session).filter(|_| is_settled(state)) else { continue };
-        settled.first.get_or_insert(facts.moment(*place));
+        settled.first.get_or_insert(facts.moment(*position));
         settled.at = Some(settled.at.map_or(*at, |earlier| earlier.min(*at)));
         // The response to a POST may overtake an earlier message on the stream.
         if !connection.is_posted(*reference) {
-            settled.told.entry(*session).or_insert(*place);
+            settled.confirmed_at_position.entry(*session).or_insert(*position);
         }
         if *yours && settled.winners.insert(connection.device) && settled.winners.len() > 1 {
             let text = format!("{} was settled by each of {:?}", delivery.key, settled.winners);
@@ -47,18 +47,18 @@ fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
         }
     }
     if settled.first.is_some() {
-        let offers = delivery.seen.iter().filter_map(|place| offered(facts, delivery, *place, &settled));
+        let offers = delivery.seen.iter().filter_map(|position| offered(facts, delivery, *position, &settled));
         found.extend(offers);
     }
     found
 }
 
-fn offered(facts: &Facts<'_>, delivery: &Delivery<'_>, place: usize, settled: &Settled<'_>) -> Option<Violation> {
-    let Entry { t, what: Event::Offer { session, at, .. }, .. } = &facts.entries[place] else { return None };
+fn offered(facts: &Facts<'_>, delivery: &Delivery<'_>, position: usize, settled: &Settled<'_>) -> Option<Violation> {
+    let Entry { t, what: Event::Offer { session, at, .. }, .. } = &facts.entries[position] else { return None };
     let hello = facts.moment(facts.connection(*session)?.place);
     let why = if settled.first.is_some_and(|first| facts.order.is_before(first, hello)) {
         "whose hello came after the confirm".to_owned()
-    } else if settled.told.get(session).is_some_and(|told| *told < place) {
+    } else if settled.confirmed_at_position.get(session).is_some_and(|confirmed_at_position| *confirmed_at_position < position) {
         "which had already received the confirm".to_owned()
     } else if settled.at.is_some_and(|settled| settled < *at) {
         format!("at ledger time {at}, after the confirm at {:?}", settled.at)

@@ -11,7 +11,7 @@ use crate::history::record::{Entry, Event, is_settled};
 
 /// The reported states of one delivery.
 #[derive(Default)]
-struct Statement<'a> {
+struct Evidence<'a> {
     is_accepted: bool,
     /// Settled states by cursor, because the feed may repeat an outcome.
     feed: BTreeMap<&'a str, &'a str>,
@@ -31,41 +31,41 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
 }
 
 fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
-    let (told, key) = (told(facts, delivery), delivery.key);
+    let (evidence, key) = (evidence_for(facts, delivery), delivery.key);
     let mut found = Vec::new();
-    let mut say = |rule, t, text| found.push(Violation::new(rule, t, text).of(key));
-    if told.feed.len() > 1 {
-        say("settles once", facts.last, format!("{key} settled {} times in the feed: {:?}", told.feed.len(), told.feed));
+    let mut report = |rule, t, text| found.push(Violation::new(rule, t, text).of(key));
+    if evidence.feed.len() > 1 {
+        report("settles once", facts.last, format!("{key} settled {} times in the feed: {:?}", evidence.feed.len(), evidence.feed));
     }
-    if told.feed.is_empty() && told.is_accepted && !told.is_open && told.settled.is_none() {
-        say("G2", facts.last, format!("{key} is lost: it was accepted, but is neither settled in the feed nor reported as open"));
+    if evidence.feed.is_empty() && evidence.is_accepted && !evidence.is_open && evidence.settled.is_none() {
+        report("G2", facts.last, format!("{key} is lost: it was accepted, but is neither settled in the feed nor reported as open"));
     }
-    if let Some((t, state)) = told.settled
-        && !told.feed.values().any(|other| *other == state)
+    if let Some((t, state)) = evidence.settled
+        && !evidence.feed.values().any(|other| *other == state)
     {
-        say("G2", t, format!("{key} is {state}, but the feed has {:?}", told.feed));
+        report("G2", t, format!("{key} is {state}, but the feed has {:?}", evidence.feed));
     }
-    if told.is_open && !told.feed.is_empty() {
-        say("G2", facts.last, format!("{key} is open, but the feed has {:?}", told.feed));
+    if evidence.is_open && !evidence.feed.is_empty() {
+        report("G2", facts.last, format!("{key} is open, but the feed has {:?}", evidence.feed));
     }
     found
 }
 
-fn told<'a>(facts: &Facts<'a>, delivery: &Delivery<'a>) -> Statement<'a> {
-    let mut told = Statement::default();
-    for place in &delivery.seen {
-        let Entry { t, what, .. } = &facts.entries[*place];
+fn evidence_for<'a>(facts: &Facts<'a>, delivery: &Delivery<'a>) -> Evidence<'a> {
+    let mut evidence = Evidence::default();
+    for position in &delivery.seen {
+        let Entry { t, what, .. } = &facts.entries[*position];
         match what {
-            Event::Published { status: 200 | 201, .. } | Event::Offer { .. } => told.is_accepted = true,
+            Event::Published { status: 200 | 201, .. } | Event::Offer { .. } => evidence.is_accepted = true,
             Event::Outcome { state: Some(state), cursor, .. } => {
-                told.feed.insert(cursor, state);
+                evidence.feed.insert(cursor, state);
             }
             Event::Confirm { state, .. } | Event::Last { state, .. } if is_settled(state) => {
-                told.settled.get_or_insert((*t, state));
+                evidence.settled.get_or_insert((*t, state));
             }
-            Event::Last { .. } => told.is_open = true,
+            Event::Last { .. } => evidence.is_open = true,
             _ => {}
         }
     }
-    told
+    evidence
 }

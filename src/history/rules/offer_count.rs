@@ -19,7 +19,7 @@ fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
     let mut offers: Vec<(u64, u64, u64)> = delivery
         .seen
         .iter()
-        .filter_map(|place| match &facts.entries[*place] {
+        .filter_map(|position| match &facts.entries[*position] {
             Entry { t, what: Event::Offer { offer, at, .. }, .. } => Some((*at, *offer, *t)),
             _ => None,
         })

@@ -48,11 +48,11 @@ pub fn violations(facts: &Facts<'_>) -> (Vec<Violation>, usize) {
             }
             moves += 1;
             let stamps = stamps.get_or_insert_with(|| stamps_of(facts, delivery));
-            let way = Move { facts, stamps, key: delivery.key, old: pair[0], new: pair[1] };
+            let handoff = Move { facts, stamps, key: delivery.key, old: pair[0], new: pair[1] };
             // The order of two offers in the same millisecond is unknown.
-            let is_other_way_round = || pair[0].at == pair[1].at && Move { old: pair[1], new: pair[0], ..way }.was_free();
-            if !way.was_free() && !is_other_way_round() {
-                found.push(way.violation(old, new));
+            let is_other_way_round = || pair[0].at == pair[1].at && Move { old: pair[1], new: pair[0], ..handoff }.was_free();
+            if !handoff.was_free() && !is_other_way_round() {
+                found.push(handoff.violation(old, new));
             }
         }
     }
@@ -61,7 +61,7 @@ pub fn violations(facts: &Facts<'_>) -> (Vec<Violation>, usize) {
 
 /// Returns a delivery's offers in ledger time order.
 fn offers(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Offer> {
-    let read = delivery.seen.iter().filter_map(|place| match &facts.entries[*place] {
+    let read = delivery.seen.iter().filter_map(|position| match &facts.entries[*position] {
         Entry { t, what: Event::Offer { session, at, .. }, .. } => Some(Offer { session: *session, t: *t, at: *at }),
         _ => None,
     });
@@ -73,8 +73,8 @@ fn offers(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Offer> {
 /// Returns the highest ledger time observed for this delivery at each point in the history.
 fn stamps_of(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Highest {
     let mut stamps = Highest::default();
-    for place in &delivery.seen {
-        let Entry { t, what, .. } = &facts.entries[*place];
+    for position in &delivery.seen {
+        let Entry { t, what, .. } = &facts.entries[*position];
         if let Event::Offer { at, .. } | Event::Confirm { at, .. } | Event::Withdraw { at, .. } = what {
             stamps.push(*t, *at);
         }
@@ -107,8 +107,8 @@ impl Move<'_, '_> {
     fn was_free(&self) -> bool {
         let Some(holder) = self.facts.connection(self.old.session) else { return true };
         let all = self.facts.connections_of(holder.user, holder.device);
-        for (index, place) in all.iter().enumerate().skip(holder.index) {
-            let connection = &self.facts.connections[*place];
+        for (index, connection_index) in all.iter().enumerate().skip(holder.index) {
+            let connection = &self.facts.connections[*connection_index];
             let is_later = index > holder.index;
             if is_later && !self.before_new(connection.hello) {
                 break;
@@ -186,17 +186,17 @@ impl Move<'_, '_> {
     /// Returns whether the holder's node has been unreachable for a lease, or was asked to disconnect its clients.
     fn was_free_by_fault(&self, connection: &Connection<'_>) -> bool {
         let over = connection.over().unwrap_or(u64::MAX);
-        let of_node = self.facts.faults.since(connection.node, connection.hello).take_while(|noted| noted.t <= over);
+        let of_node = self.facts.faults.since(connection.node, connection.hello).take_while(|recorded| recorded.t <= over);
         let is_missed = |t: u64| self.lease_over(self.missed_since(connection, t));
         let frees = |kind: Fault, t: u64| (kind.silences() && is_missed(t)) || (kind.sends_away() && self.before_new(t));
-        of_node.into_iter().any(|noted| frees(noted.kind, noted.t))
+        of_node.into_iter().any(|recorded| frees(recorded.kind, recorded.t))
     }
 
     /// Returns the earliest time at which the owner may have lost contact with a node that became unreachable at
     /// `silent`. With unreliable links, the lease may have started earlier, but not before the node received the offer.
     fn missed_since(&self, connection: &Connection<'_>, silent: u64) -> u64 {
-        let heard = self.old.t.saturating_sub(IN_FLIGHT_US).max(connection.hello);
-        self.facts.faults.shaky().since(silent, RECOVERY_US).map_or(silent, |broken| broken.max(heard).min(silent))
+        let last_contact = self.old.t.saturating_sub(IN_FLIGHT_US).max(connection.hello);
+        self.facts.faults.shaky().since(silent, RECOVERY_US).map_or(silent, |broken| broken.max(last_contact).min(silent))
     }
 
     /// Returns whether a withdraw may have been sent but lost because the connection failed.
@@ -208,8 +208,8 @@ impl Move<'_, '_> {
             (Some((t, Leave::Lost)), _) | (None, Some((t, None))) => Some(t),
             _ => None,
         };
-        let silenced = self.facts.faults.since(connection.node, earliest.saturating_sub(1_000)).take_while(|noted| self.in_flight(noted.t));
-        let node_died = silenced.into_iter().any(|noted| noted.kind.silences() && went_dead(noted.t));
+        let silenced = self.facts.faults.since(connection.node, earliest.saturating_sub(1_000)).take_while(|recorded| self.in_flight(recorded.t));
+        let node_died = silenced.into_iter().any(|recorded| recorded.kind.silences() && went_dead(recorded.t));
         let is_hidden = connection.hidden.is_some_and(|t| self.before_new(t) && connection.over().is_none_or(|over| t <= over));
         let was_dead = lost.is_some_and(|t| self.in_flight(t)) || (connection.over().is_some() && self.was_silent(connection));
         lost.is_some_and(went_dead) || node_died || (is_hidden && (was_dead || self.may_have_lost_withdraw()))

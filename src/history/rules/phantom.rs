@@ -45,42 +45,42 @@ fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>, sent: &Sent<'_>) -> Vec<Vi
     let acked_by: HashSet<&str> = delivery
         .seen
         .iter()
-        .filter_map(|place| match &facts.entries[*place].what {
+        .filter_map(|position| match &facts.entries[*position].what {
             Event::Ack { session, .. } => Some(facts.connection(*session)?.device),
             _ => None,
         })
         .collect();
     let mut found = Vec::new();
-    for place in &delivery.seen {
-        let Entry { t, what, .. } = &facts.entries[*place];
-        let mut say = |text: String| found.push(Violation::new("phantom", *t, text).of(key));
+    for position in &delivery.seen {
+        let Entry { t, what, .. } = &facts.entries[*position];
+        let mut report = |text: String| found.push(Violation::new("phantom", *t, text).of(key));
         match what {
             Event::Offer { session, payload, .. } => {
-                let was_sent = sent.get(payload).is_some_and(|first| !facts.order.is_before(facts.moment(*place), *first));
+                let was_sent = sent.get(payload).is_some_and(|first| !facts.order.is_before(facts.moment(*position), *first));
                 if !was_sent {
-                    say(format!("{key} was offered to session {session} with a payload that had not been published: {payload}"));
+                    report(format!("{key} was offered to session {session} with a payload that had not been published: {payload}"));
                 }
                 if let Some(connection) = facts.connection(*session).filter(|connection| !is_for(key, connection)) {
-                    say(format!("{key} was offered to session {session}, which belongs to {} on {}", connection.user, connection.device));
+                    report(format!("{key} was offered to session {session}, which belongs to {} on {}", connection.user, connection.device));
                 }
             }
             Event::Confirm { session, yours, .. } => {
                 let Some(connection) = facts.connection(*session) else { continue };
                 if connection.user != key.user {
-                    say(format!("{key} was confirmed to session {session}, which belongs to {}", connection.user));
+                    report(format!("{key} was confirmed to session {session}, which belongs to {}", connection.user));
                 }
                 if *yours && !acked_by.contains(connection.device) {
-                    say(format!(
+                    report(format!(
                         "a confirm in session {session} reports that {} settled {key}, but that device sent no ack",
                         connection.device
                     ));
                 }
             }
             Event::Outcome { state: Some(state), .. } if matches!(state.as_str(), "completed" | "dismissed") && acked_by.is_empty() => {
-                say(format!("{key} is {state} in the feed, but no client acked it"));
+                report(format!("{key} is {state} in the feed, but no client acked it"));
             }
             Event::Outcome { outcome, .. } | Event::Last { state: outcome, .. } if sent.is_empty() => {
-                say(format!("{key} is {outcome}, but was never published"));
+                report(format!("{key} is {outcome}, but was never published"));
             }
             _ => {}
         }

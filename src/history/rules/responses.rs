@@ -56,9 +56,9 @@ pub fn violations(entries: &[Entry]) -> Vec<Violation> {
     }
     let ids = FinalIds::new(entries);
     let mut deletions = HashMap::new();
-    for (place, entry) in entries.iter().enumerate() {
+    for (position, entry) in entries.iter().enumerate() {
         if let Event::DeleteCampaign { id } = &entry.what {
-            deletions.entry(id.as_str()).or_insert_with(|| order.moment(entries, place));
+            deletions.entry(id.as_str()).or_insert_with(|| order.moment(entries, position));
         }
     }
     let checker =
@@ -73,8 +73,8 @@ pub fn violations(entries: &[Entry]) -> Vec<Violation> {
 fn exports(entries: &[Entry], order: Order) -> (Vec<Export<'_>>, Vec<Violation>) {
     let mut open: HashMap<(u16, &str), (Moment, Vec<Response<'_>>)> = HashMap::new();
     let (mut complete, mut found) = (Vec::new(), Vec::new());
-    for (place, Entry { t, process, what }) in entries.iter().enumerate() {
-        let moment = order.moment(entries, place);
+    for (position, Entry { t, process, what }) in entries.iter().enumerate() {
+        let moment = order.moment(entries, position);
         let stray = |id: &str| Violation::new("history", *t, format!("campaign {id} has no export before its {} entry", what.kind()));
         match what {
             Event::Export { id } => {

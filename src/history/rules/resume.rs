@@ -37,16 +37,16 @@ struct KeyProgress<'a> {
 pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for delivery in &facts.keys {
-        let mut judge = Judge { facts, delivery, known: KeyProgress::default(), found: &mut found };
+        let mut checker = KeyChecker { facts, delivery, known: KeyProgress::default(), found: &mut found };
         // Across processes, an ack that is recorded after an offer may have happened before it.
         if facts.order.is_loose() {
-            delivery.seen.iter().for_each(|place| judge.acked(*place));
+            delivery.seen.iter().for_each(|position| checker.acked(*position));
         }
-        for place in &delivery.seen {
-            match &facts.entries[*place].what {
-                Event::Ack { .. } => judge.acked(*place),
-                Event::Offer { .. } => judge.offered(*place),
-                Event::Confirm { .. } => judge.confirmed(*place),
+        for position in &delivery.seen {
+            match &facts.entries[*position].what {
+                Event::Ack { .. } => checker.acked(*position),
+                Event::Offer { .. } => checker.offered(*position),
+                Event::Confirm { .. } => checker.confirmed(*position),
                 _ => {}
             }
         }
@@ -54,20 +54,20 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     found
 }
 
-struct Judge<'f, 'a> {
+struct KeyChecker<'f, 'a> {
     facts: &'f Facts<'a>,
     delivery: &'f Delivery<'a>,
     known: KeyProgress<'a>,
     found: &'f mut Vec<Violation>,
 }
 
-impl Judge<'_, '_> {
-    fn say(&mut self, rule: &'static str, place: usize, text: String) {
-        self.found.push(Violation::new(rule, self.facts.entries[place].t, text).of(self.delivery.key));
+impl KeyChecker<'_, '_> {
+    fn report(&mut self, rule: &'static str, position: usize, text: String) {
+        self.found.push(Violation::new(rule, self.facts.entries[position].t, text).of(self.delivery.key));
     }
 
-    fn acked(&mut self, place: usize) {
-        match &self.facts.entries[place].what {
+    fn acked(&mut self, position: usize) {
+        match &self.facts.entries[position].what {
             Event::Ack { step: Some(step), data, .. } => {
                 self.known.acked = self.known.acked.max(*step);
                 self.known.data.entry(*step).or_default().insert(data);
@@ -79,8 +79,8 @@ impl Judge<'_, '_> {
         }
     }
 
-    fn offered(&mut self, place: usize) {
-        let Event::Offer { session, step, at, data, .. } = &self.facts.entries[place].what else { return };
+    fn offered(&mut self, position: usize) {
+        let Event::Offer { session, step, at, data, .. } = &self.facts.entries[position].what else { return };
         let Some(connection) = self.facts.connection(*session) else { return };
         let (key, known) = (self.delivery.key, &mut self.known);
         let before_hello = known.confirmed.before(self.facts.order, self.facts.moment(connection.place)).unwrap_or(0);
@@ -95,28 +95,28 @@ impl Judge<'_, '_> {
         let earlier = known.offered_at.range(..at).next_back().map_or(1, |(_, step)| *step);
         known.offered_at.entry(*at).and_modify(|highest| *highest = (*step).max(*highest)).or_insert(earlier.max(*step));
         if is_first && (*step <= confirmed || *step > acked.saturating_add(1)) {
-            self.say(
+            self.report(
                 "G4",
-                place,
+                position,
                 format!("{key} resumed at step {step} in session {session}, but step {confirmed} was confirmed and step {acked} acked"),
             );
         }
         if !is_theirs {
-            self.say("G4", place, format!("{key} was offered at step {step} with data that no client sent for the previous step: {data}"));
+            self.report("G4", position, format!("{key} was offered at step {step} with data that no client sent for the previous step: {data}"));
         }
         if *step < earlier {
-            self.say("step fell", place, format!("{key} was offered at step {earlier}, later at step {step}"));
+            self.report("step fell", position, format!("{key} was offered at step {earlier}, later at step {step}"));
         }
     }
 
-    fn confirmed(&mut self, place: usize) {
+    fn confirmed(&mut self, position: usize) {
         let facts = self.facts;
-        let Event::Confirm { session, step, state, at, reference, .. } = &facts.entries[place].what else { return };
+        let Event::Confirm { session, step, state, at, reference, .. } = &facts.entries[position].what else { return };
         let (key, known) = (self.delivery.key, &mut self.known);
         // Confirms on different connections may arrive out of order, so compare their ledger times.
         let earlier = known.confirmed_at.range(..at).next_back().map_or(0, |(_, step)| *step);
         known.confirmed_at.entry(*at).and_modify(|highest| *highest = (*step).max(*highest)).or_insert(earlier.max(*step));
-        known.confirmed.push(facts.moment(place), *step);
+        known.confirmed.push(facts.moment(position), *step);
         // The response to a POST may overtake an earlier message on the stream.
         if facts.connection(*session).is_some_and(|connection| !connection.is_posted(*reference)) {
             let on_session = known.confirmed_on.entry(*session).or_default();
@@ -127,14 +127,14 @@ impl Judge<'_, '_> {
             known.settled = Some(settled.map_or((*at, state), |(earlier, word)| (earlier.min(*at), word)));
         }
         if *step < earlier {
-            self.say("step fell", place, format!("{key} was confirmed at step {earlier}, then at step {step} at ledger time {at}"));
+            self.report("step fell", position, format!("{key} was confirmed at step {earlier}, then at step {step} at ledger time {at}"));
         }
         match settled {
             Some((since, _)) if !is_settled(state) && since < *at => {
-                self.say("unsettled", place, format!("{key} is {state} at ledger time {at}, but settled at {since}"));
+                self.report("unsettled", position, format!("{key} is {state} at ledger time {at}, but settled at {since}"));
             }
             Some((_, word)) if is_settled(state) && word != state => {
-                self.say("unsettled", place, format!("{key} changed from {word} to {state}"));
+                self.report("unsettled", position, format!("{key} changed from {word} to {state}"));
             }
             _ => {}
         }

@@ -63,10 +63,10 @@ fn time_regressions(facts: &Facts<'_>) -> Vec<Violation> {
                 reached.acks.insert((*session, *reference), by_now);
             }
             Event::Offer { session, key, at, .. } | Event::Confirm { session, key, at, .. } => {
-                let (asked, is_posted) = match what {
+                let (at_ack, is_posted) = match what {
                     Event::Confirm { reference: Some(reference), .. } => {
-                        let asked = reached.acks.get(&(*session, *reference)).copied().unwrap_or(0);
-                        (asked, facts.connection(*session).is_some_and(|connection| connection.is_posted(Some(*reference))))
+                        let at_ack = reached.acks.get(&(*session, *reference)).copied().unwrap_or(0);
+                        (at_ack, facts.connection(*session).is_some_and(|connection| connection.is_posted(Some(*reference))))
                     }
                     Event::Confirm { reference: None, .. } => (0, reached.posts.get(session) == Some(&true)),
                     _ => (0, false),
@@ -74,7 +74,7 @@ fn time_regressions(facts: &Facts<'_>) -> Vec<Violation> {
                 // A response to a POST is not ordered relative to the stream or to other POSTs.
                 let mut apart = 0;
                 let floor = if is_posted { &mut apart } else { reached.sessions.entry(*session).or_default() };
-                let least = (*floor).max(asked);
+                let least = (*floor).max(at_ack);
                 if *at < least && !reached.merged.contains(key.user.as_str()) {
                     let text = format!("session {session} received {key} with ledger time {at}, after {least} had been observed");
                     found.push(Violation::new("G6", *t, text).of(key).on(*session));
@@ -93,11 +93,11 @@ fn time_regressions(facts: &Facts<'_>) -> Vec<Violation> {
 #[derive(Default)]
 struct Windows<'a> {
     sessions: HashMap<(&'a str, &'a str), (u64, &'a Window)>,
-    ends: HashMap<Place<'a>, u64>,
+    ends: HashMap<WindowKey<'a>, u64>,
 }
 
 /// A user, engagement ID and window, regardless of device.
-type Place<'a> = (&'a str, &'a str, &'a str);
+type WindowKey<'a> = (&'a str, &'a str, &'a str);
 
 fn windows(facts: &Facts<'_>) -> Vec<Violation> {
     let mut windows = Windows::default();
@@ -106,15 +106,15 @@ fn windows(facts: &Facts<'_>) -> Vec<Violation> {
         match what {
             Event::Welcome { session, window: Some(window) } | Event::Window { session, window } => {
                 let Some(connection) = facts.connection(*session) else { continue };
-                let place = (connection.user, window.id.as_str());
-                let (_, known) = windows.sessions.entry(place).or_insert((*t, window));
+                let window_id = (connection.user, window.id.as_str());
+                let (_, known) = windows.sessions.entry(window_id).or_insert((*t, window));
                 if *known != window || window.closes_at <= window.opened_at {
                     let text = format!("session {session} received {window:?}, which is empty or differs from {known:?}");
                     found.push(Violation::new("G6", *t, text).on(*session));
                 }
             }
             Event::Published { key: Some(key), closes_at: Some(closes_at), .. } => {
-                let known = windows.ends.entry(place(key)).or_insert(*closes_at);
+                let known = windows.ends.entry(window_key(key)).or_insert(*closes_at);
                 if known != closes_at {
                     found.push(Violation::new("G6", *t, format!("the closing time of {key} changed from {known} to {closes_at}")).of(key));
                 }
@@ -127,7 +127,7 @@ fn windows(facts: &Facts<'_>) -> Vec<Violation> {
     found
 }
 
-fn place(key: &Key) -> Place<'_> {
+fn window_key(key: &Key) -> WindowKey<'_> {
     (&key.user, &key.id, &key.window)
 }
 
@@ -135,11 +135,11 @@ fn overlaps(windows: &Windows<'_>) -> Vec<Violation> {
     let mut all: Vec<(&str, u64, &Window)> = windows.sessions.iter().map(|((user, _), (t, window))| (*user, *t, *window)).collect();
     all.sort_by_key(|(user, _, window)| (*user, window.opened_at, &window.id));
     let overlapping = all.windows(2).filter(|pair| pair[0].0 == pair[1].0 && pair[1].2.opened_at < pair[0].2.closes_at);
-    let say = |pair: &[(&str, u64, &Window)]| {
+    let report = |pair: &[(&str, u64, &Window)]| {
         let text = format!("{} had overlapping session windows: {:?} and {:?}", pair[0].0, pair[0].2, pair[1].2);
         Violation::new("G6", pair[0].1.max(pair[1].1), text)
     };
-    overlapping.map(say).collect()
+    overlapping.map(report).collect()
 }
 
 /// Finds deliveries that were offered after their closing time or expired before it.
@@ -147,18 +147,18 @@ fn outlived(facts: &Facts<'_>, windows: &Windows<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for delivery in &facts.keys {
         let key = delivery.key;
-        let Some(closes_at) = windows.ends.get(&place(key)) else { continue };
-        let mut told = HashSet::new();
-        for entry in delivery.seen.iter().map(|place| &facts.entries[*place]) {
-            let mut say = |text| found.push(Violation::new("G6", entry.t, text).of(key));
+        let Some(closes_at) = windows.ends.get(&window_key(key)) else { continue };
+        let mut seen_offers = HashSet::new();
+        for entry in delivery.seen.iter().map(|position| &facts.entries[*position]) {
+            let mut report = |text| found.push(Violation::new("G6", entry.t, text).of(key));
             match &entry.what {
                 // A delivery that is on screen outlives its closing time. If the edge withdrew it after losing contact
                 // with the owner, the same offer may be sent again.
-                Event::Offer { session, offer, at, .. } if told.insert((session, offer)) && at >= closes_at => {
-                    say(format!("{key} was offered to session {session} at ledger time {at}, but its window closed at {closes_at}"));
+                Event::Offer { session, offer, at, .. } if seen_offers.insert((session, offer)) && at >= closes_at => {
+                    report(format!("{key} was offered to session {session} at ledger time {at}, but its window closed at {closes_at}"));
                 }
                 Event::Outcome { at: Some(at), reason: Some(reason), .. } if reason == "window_closed" && at < closes_at => {
-                    say(format!("{key} expired at {at}, before its window closed at {closes_at}"));
+                    report(format!("{key} expired at {at}, before its window closed at {closes_at}"));
                 }
                 _ => {}
             }

@@ -46,11 +46,11 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     // By campaign and final user ID.
     let mut users: BTreeMap<(&str, &str), Progress<'_>> = BTreeMap::new();
     let mut found = Vec::new();
-    for (place, Entry { t, what, .. }) in facts.entries.iter().enumerate() {
+    for (position, Entry { t, what, .. }) in facts.entries.iter().enumerate() {
         match what {
             Event::Track { campaign, user, id, matches } => {
                 let progress = users.entry((campaign.as_str(), ids.of(user))).or_default();
-                let sent = Sent { first: facts.moment(place), matches: *matches, is_confirmed: false };
+                let sent = Sent { first: facts.moment(position), matches: *matches, is_confirmed: false };
                 progress.events.entry((user.as_str(), id.as_str())).or_insert(sent);
             }
             Event::Tracked { campaign, user, id } => {
@@ -63,7 +63,7 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
                 }
             }
             Event::Offer { key, .. } if triggers.contains_key(key.id.as_str()) => {
-                users.entry((key.id.as_str(), ids.of(&key.user))).or_default().offer.get_or_insert((place, key));
+                users.entry((key.id.as_str(), ids.of(&key.user))).or_default().offer.get_or_insert((position, key));
             }
             _ => {}
         }
@@ -85,10 +85,10 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
 /// Returns the triggers by campaign ID.
 fn triggers<'a>(facts: &Facts<'a>) -> HashMap<&'a str, Trigger> {
     let mut triggers = HashMap::new();
-    for (place, Entry { t, what, .. }) in facts.entries.iter().enumerate() {
+    for (position, Entry { t, what, .. }) in facts.entries.iter().enumerate() {
         match what {
             Event::Trigger { campaign, count } => {
-                triggers.entry(campaign.as_str()).or_insert(Trigger { count: *count, started: facts.moment(place), finished_t: None });
+                triggers.entry(campaign.as_str()).or_insert(Trigger { count: *count, started: facts.moment(position), finished_t: None });
             }
             Event::Counted { id, .. } => {
                 if let Some(trigger) = triggers.get_mut(id.as_str()) {
@@ -102,12 +102,12 @@ fn triggers<'a>(facts: &Facts<'a>) -> HashMap<&'a str, Trigger> {
 }
 
 fn early_offer(facts: &Facts<'_>, trigger: &Trigger, progress: &Progress<'_>) -> Option<Violation> {
-    let (place, key) = progress.offer?;
-    let offered = facts.moment(place);
+    let (position, key) = progress.offer?;
+    let offered = facts.moment(position);
     let sent = progress.events.values().filter(|sent| sent.matches && !facts.order.is_before(offered, sent.first)).count();
     (sent < trigger.count).then(|| {
         let text = format!("{key} was offered after {sent} distinct matching events, but its trigger requires {}", trigger.count);
-        Violation::new(RULE, facts.entries[place].t, text).of(key)
+        Violation::new(RULE, facts.entries[position].t, text).of(key)
     })
 }
 

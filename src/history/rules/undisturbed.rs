@@ -46,7 +46,7 @@ fn may_be_late(facts: &Facts<'_>, connection: &Connection<'_>, (from, to): (u64,
 fn ended(facts: &Facts<'_>, connection: &Connection<'_>) -> Option<Violation> {
     let (t, code) = connection.ended?;
     let of_device = facts.connections_of(connection.user, connection.device);
-    let next = of_device.get(connection.index + 1).map(|place| &facts.connections[*place]);
+    let next = of_device.get(connection.index + 1).map(|position| &facts.connections[*position]);
     let is_replaced = code == Some(REPLACED) && next.is_some_and(|next| next.hello <= t);
     // A hello that times out ends its connection.
     let is_late = connection.welcome.is_none() && may_be_late(facts, connection, (connection.hello, t));
@@ -65,15 +65,15 @@ fn errors(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violation> {
     // The ledger may no longer have a delivery from an earlier window.
     let is_forgotten = |code: &str| code == "unknown_delivery" && acks_of_other_windows(facts, connection);
     let unexcused = connection.errors.iter().filter(|(t, code, retry)| !is_excused(*t, *retry) && !is_forgotten(code));
-    let say = |(t, code, _): &(u64, &str, bool)| {
+    let report = |(t, code, _): &(u64, &str, bool)| {
         let text = format!("session {} of {} on {} received error {code}", connection.session, connection.user, connection.node);
         Violation::new("G8", *t, text).on(connection.session)
     };
-    unexcused.map(say).collect()
+    unexcused.map(report).collect()
 }
 
 fn acks_of_other_windows(facts: &Facts<'_>, connection: &Connection<'_>) -> bool {
-    let seen = || connection.seen.iter().map(|place| &facts.entries[*place].what);
+    let seen = || connection.seen.iter().map(|position| &facts.entries[*position].what);
     let now = seen().find_map(|what| if let Event::Welcome { window: Some(window), .. } = what { Some(&window.id) } else { None });
     seen().any(|what| matches!(what, Event::Ack { key, .. } if Some(&key.window) != now))
 }

@@ -31,17 +31,17 @@ fn offered_later(facts: &Facts<'_>, name: &Name<'_>, withdrawal: &Call<'_>, answ
     let began = facts.moment(withdrawal.place);
     // A publish during or after the withdrawal may have created a new delivery.
     let may_be_new = facts.publishes(name).any(|(call, _)| {
-        let ended = call.answered.map(|place| facts.moment(place));
+        let ended = call.answered.map(|position| facts.moment(position));
         call.is_unknown || ended.is_none_or(|ended| !facts.order.is_before(ended, began))
     });
     let mut found = Vec::new();
     for delivery in name.keys.iter().map(|key| &facts.keys[*key]) {
-        let was_seen = delivery.seen.first().is_some_and(|place| facts.order.is_before(facts.moment(*place), began));
+        let was_seen = delivery.seen.first().is_some_and(|position| facts.order.is_before(facts.moment(*position), began));
         if may_be_new && !was_seen {
             continue;
         }
-        for place in &delivery.seen {
-            let Entry { t, what: Event::Offer { session, .. }, .. } = &facts.entries[*place] else { continue };
+        for position in &delivery.seen {
+            let Entry { t, what: Event::Offer { session, .. }, .. } = &facts.entries[*position] else { continue };
             let Some(connection) = facts.connection(*session) else { continue };
             if facts.order.is_before(answered, facts.moment(connection.place)) {
                 let text = format!("{} was offered to session {session}, whose hello came after it was withdrawn", delivery.key);
@@ -55,19 +55,19 @@ fn offered_later(facts: &Facts<'_>, name: &Name<'_>, withdrawal: &Call<'_>, answ
 /// Compares the state in the response with the outcome feed, if the withdrawal can refer to only one delivery.
 fn wrong_state(facts: &Facts<'_>, name: &Name<'_>, answered: usize) -> Option<Violation> {
     let Entry { t, what: Event::TakenBack { call, state, .. }, .. } = &facts.entries[answered] else { return None };
-    let say = |text: String| Some(Violation::new("G10", *t, text));
+    let report = |text: String| Some(Violation::new("G10", *t, text));
     if !is_settled(state) {
-        return say(format!("call {call} withdrew {}/{}, but the response reported the unsettled state {state}", name.user, name.id));
+        return report(format!("call {call} withdrew {}/{}, but the response reported the unsettled state {state}", name.user, name.id));
     }
     let [only] = name.keys.as_slice() else { return None };
     let delivery = &facts.keys[*only];
-    let told = delivery.seen.iter().find_map(|place| match &facts.entries[*place].what {
+    let in_feed = delivery.seen.iter().find_map(|position| match &facts.entries[*position].what {
         Event::Outcome { state: Some(settled), .. } => Some(settled),
         _ => None,
     })?;
-    if told == state || !facts.is_delivery(delivery) {
+    if in_feed == state || !facts.is_delivery(delivery) {
         return None;
     }
-    say(format!("call {call} withdrew {} and the response reported {state}, but the feed has {told}", delivery.key))
+    report(format!("call {call} withdrew {} and the response reported {state}, but the feed has {in_feed}", delivery.key))
         .map(|found| found.of(delivery.key))
 }

@@ -29,7 +29,7 @@ fn example_is_valid_and_covers_every_entry_kind() {
     let path = folder.path().join("example");
     std::fs::write(&path, between(&text, "```jsonl\n", "```")).expect("write succeeds");
     let entries = read_files(&[&path]).unwrap_or_else(|error| panic!("{error}"));
-    let verdict = crate::history::judge(&entries);
+    let verdict = crate::history::check_history(&entries);
     assert_eq!(verdict.violations, []);
     let shown: BTreeSet<String> = verdict.counts.keys().map(|kind| (*kind).to_owned()).collect();
     assert_eq!(shown, table(&text, "\n## Entries"));

@@ -17,7 +17,7 @@ const USERS: usize = 3_000;
 const MOVES: u64 = 4_000;
 
 /// Generous enough for a debug build on a busy machine. A quadratic rule would take hours.
-const BOUND: Duration = Duration::from_secs(600);
+const TIME_LIMIT: Duration = Duration::from_secs(600);
 
 struct Writer {
     entries: Vec<Entry>,
@@ -137,12 +137,12 @@ fn large_history_is_checked_in_time() {
     let seed = 20_261_123;
     let entries = history(seed);
     let started = clock::monotonic();
-    let verdict = crate::history::judge(&entries);
+    let verdict = crate::history::check_history(&entries);
     let took = clock::monotonic() - started;
     println!("{} entries, seed {seed}: checked in {} ms", entries.len(), took.as_millis());
     assert_eq!(verdict.violations, []);
     assert_eq!((entries.len(), verdict.balance["completed"], verdict.moves), (ENTRIES, KEYS + 1, MOVES as usize));
-    assert!(took < BOUND, "it took {took:?}");
+    assert!(took < TIME_LIMIT, "it took {took:?}");
     if let Some(folder) = std::env::var_os("ENGAGE_TEST_HISTORIES") {
         crate::history::file::write(&std::path::Path::new(&folder).join("large.jsonl"), &entries).expect("write succeeds");
     }

@@ -2,7 +2,7 @@
 
 mod documented;
 mod large;
-mod odd;
+mod unusual;
 mod planted;
 mod responses;
 pub(super) mod samples;

@@ -135,7 +135,7 @@ fn publishing() -> Vec<Planted> {
         ("buffer exceeds its limit", "buffer", full().feed(key(), "published", None).feed(other(), "published", None)),
         ("offered more than max_offers times", "max offers", with_limit(1).offer_number(1, 2)),
         ("an outcome that the webhook never got", "webhook", hooked().received("c1").outcome(None, "c1").outcome(Some("completed"), "c2")),
-        ("offered again after a merge", "G1", Sample::settled().noted_of("anon").merge("anon").hello(3).offer(3, 1)),
+        ("offered again after a merge", "G1", Sample::settled().recorded_for("anon").merge("anon").hello(3).offer(3, 1)),
         ("campaign offered twice", "campaign", campaign().hello(3).offer_of(3, next())),
         (
             "campaign counts a user twice",
@@ -273,7 +273,7 @@ fn ack_before_its_time() -> Sample {
 
 #[test]
 fn valid_history_passes() {
-    assert_eq!(crate::history::judge(&Sample::whole().entries).violations, []);
+    assert_eq!(crate::history::check_history(&Sample::whole().entries).violations, []);
 }
 
 #[test]

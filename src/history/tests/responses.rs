@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::samples::{Sample, key, payload};
-use crate::history::judge;
+use crate::history::check_history;
 use crate::history::record::{Event, Key, Targets};
 
 type Line = (Key, &'static str, u64, Value);
@@ -60,7 +60,7 @@ fn moved(user: &str, window: &str, (_, state, step, data): Line) -> Line {
 
 /// Step 1 was answered under the ID `anon`, which was then merged into the default user.
 fn merged() -> Sample {
-    offered().answer(1, 1).noted_of("anon").merge("anon")
+    offered().answer(1, 1).recorded_for("anon").merge("anon")
 }
 
 fn dismissed() -> Sample {
@@ -107,7 +107,7 @@ fn planted_response_violations_are_detected() {
         ("merged ID of an erased user", "was erased", merged().erased("u").export(&[moved("anon", "w", open(1, 1))])),
     ];
     for (name, text, sample) in cases {
-        let violations = judge(&sample.entries).violations;
+        let violations = check_history(&sample.entries).violations;
         assert!(violations.iter().any(|found| found.rule == "G11" && found.text.contains(text)), "{name}: {violations:#?}");
     }
 }
@@ -175,7 +175,7 @@ fn valid_exports_pass() {
         ("user returns after the erasure", one().erased("u").then(returned).export(&[moved("u", "w2", open(1, 2))])),
     ];
     for (name, sample) in cases {
-        assert_eq!(judge(&sample.entries).violations, [], "{name}");
+        assert_eq!(check_history(&sample.entries).violations, [], "{name}");
     }
 }
 

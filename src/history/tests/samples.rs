@@ -227,8 +227,8 @@ impl Sample {
         self.then(Event::Campaign { id: "x".to_owned(), payload })
     }
 
-    pub fn counted(self, state: &str, people: u64) -> Sample {
-        self.then(Event::Counted { id: "x".to_owned(), totals: [(state.to_owned(), people)].into() })
+    pub fn counted(self, state: &str, users: u64) -> Sample {
+        self.then(Event::Counted { id: "x".to_owned(), totals: [(state.to_owned(), users)].into() })
     }
 
     /// Merges `from` into the default user.
@@ -237,7 +237,7 @@ impl Sample {
     }
 
     /// Reassigns all entries so far to another user ID.
-    pub fn noted_of(mut self, name: &str) -> Sample {
+    pub fn recorded_for(mut self, name: &str) -> Sample {
         for entry in &mut self.entries {
             match &mut entry.what {
                 Event::Publish(publish) => publish.user = name.to_owned(),
@@ -308,6 +308,6 @@ impl Sample {
 
     /// Returns the violated rules in time order.
     pub fn broken(&self) -> Vec<&'static str> {
-        crate::history::judge(&self.entries).violations.iter().map(|violation| violation.rule).collect()
+        crate::history::check_history(&self.entries).violations.iter().map(|violation| violation.rule).collect()
     }
 }

@@ -1,7 +1,7 @@
 //! Valid and invalid histories for triggered campaigns.
 
 use super::samples::{Sample, payload};
-use crate::history::judge;
+use crate::history::check_history;
 use crate::history::record::{Event, Targets};
 
 fn trigger() -> Event {
@@ -57,7 +57,7 @@ fn planted_trigger_violations_are_detected() {
         ("count lost in a merge", "was not offered", one_short().merge("anon").event("u", "b").finished()),
     ];
     for (name, text, sample) in cases {
-        let violations = judge(&sample.entries).violations;
+        let violations = check_history(&sample.entries).violations;
         assert!(violations.iter().any(|found| found.rule == "trigger" && found.text.contains(text)), "{name}: {violations:#?}");
     }
 }
@@ -77,7 +77,7 @@ fn valid_triggers_pass() {
         ("erased user", one_short().event("v", "a").event("v", "b").then(Event::Erase { user: "v".to_owned() }).finished()),
     ];
     for (name, sample) in cases {
-        assert_eq!(judge(&sample.entries).violations, [], "{name}");
+        assert_eq!(check_history(&sample.entries).violations, [], "{name}");
     }
 }
 

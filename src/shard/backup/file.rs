@@ -70,7 +70,7 @@ impl<W: Write> Writer<W> {
     pub fn piece(&mut self, bytes: &[u8]) -> io::Result<()> {
         for bytes in bytes.chunks(CHUNK_BYTES_MAX as usize) {
             let length = u32::try_from(bytes.len()).expect("chunk length is at most CHUNK_BYTES_MAX");
-            self.sealed(length, xxh3_64(bytes))?;
+            self.write_chunk_header(length, xxh3_64(bytes))?;
             self.out.write_all(bytes)?;
         }
         Ok(())
@@ -81,7 +81,7 @@ impl<W: Write> Writer<W> {
     /// # Errors
     /// Returns any I/O error from `out`.
     pub fn end_shard(&mut self) -> io::Result<()> {
-        self.sealed(0, 0)
+        self.write_chunk_header(0, 0)
     }
 
     /// Writes the overall checksum and returns the underlying writer.
@@ -103,7 +103,7 @@ impl<W: Write> Writer<W> {
         &mut self.out
     }
 
-    fn sealed(&mut self, length: u32, checksum: u64) -> io::Result<()> {
+    fn write_chunk_header(&mut self, length: u32, checksum: u64) -> io::Result<()> {
         let (length, checksum) = (length.to_le_bytes(), checksum.to_le_bytes());
         for bytes in [&length[..], &checksum] {
             self.all.update(bytes);

@@ -143,7 +143,7 @@ pub fn check_for(path: &Path, shard_count: u16, done: impl FnMut(u16)) -> Result
 /// # Errors
 /// The errors of [`check_for`].
 pub fn check_input(input: Input, shard_count: Option<u16>, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
-    walk(input, |header| shard_count.map_or(Ok(()), |shard_count| fits(header, shard_count)), verify_responses, done)
+    read_shards(input, |header| shard_count.map_or(Ok(()), |shard_count| check_shard_count(header, shard_count)), verify_responses, done)
 }
 
 /// Restores a backup into a directory that contains no node data. Calls `done` with the number of shards restored so
@@ -164,12 +164,12 @@ pub fn restore_input(input: Input, node: &NewNode<'_>, done: impl FnMut(u16)) ->
     set_aside::finish(node.data_dir)?;
     let _lock = FolderLock::take(node.data_dir)?;
     let snapshots = node.data_dir.join("snapshots");
-    let is_there = |name: &str| node.data_dir.join(name).exists();
-    let is_cut_short = is_there(set_aside::RESTORING) && !set_aside::DATA.into_iter().any(|name| name != "snapshots" && is_there(name));
-    if is_cut_short && snapshots.exists() {
+    let exists = |name: &str| node.data_dir.join(name).exists();
+    let was_interrupted = exists(set_aside::RESTORING) && !set_aside::DATA.into_iter().any(|name| name != "snapshots" && exists(name));
+    if was_interrupted && snapshots.exists() {
         std::fs::remove_dir_all(&snapshots).map_err(failed("removing", &snapshots))?;
     }
-    must_be_empty(node.data_dir)?;
+    check_empty(node.data_dir)?;
     // Clean up after an interrupted attempt. Keep the folder itself, which stops a node from starting until `node.json`
     // exists.
     let restoring = node.data_dir.join(set_aside::RESTORING);
@@ -188,7 +188,7 @@ pub fn restore_input(input: Input, node: &NewNode<'_>, done: impl FnMut(u16)) ->
             installed => Ok(installed),
         }
     };
-    let summary = walk(input, |header| fits(header, node.shard_count), take, done)?;
+    let summary = read_shards(input, |header| check_shard_count(header, node.shard_count), take, done)?;
     for (commands, shard) in campaigns.commands().zip(0..).filter(|(commands, _)| !commands.is_empty()) {
         apply(&unfinished, ShardId(shard), commands)?;
     }
@@ -209,7 +209,7 @@ fn verify_responses(_: ShardId, ledger: Ledger, mut section: &mut dyn Read) -> S
     Ok(format::read_responses_of(&ledger, &mut section, |_| Ok(())))
 }
 
-fn fits(header: &BackupHeader, configured: u16) -> Result<(), RestoreError> {
+fn check_shard_count(header: &BackupHeader, configured: u16) -> Result<(), RestoreError> {
     if header.shards == configured { Ok(()) } else { Err(RestoreError::ShardCount { stored: header.shards, configured }) }
 }
 
@@ -218,7 +218,7 @@ pub(super) fn empty_ledger() -> LedgerCell {
 }
 
 /// Checks only for node data. Other files, such as secrets or leftovers of a killed process, are allowed.
-fn must_be_empty(data_dir: &Path) -> Result<(), RestoreError> {
+fn check_empty(data_dir: &Path) -> Result<(), RestoreError> {
     match set_aside::DATA.into_iter().find(|name| data_dir.join(name).exists()) {
         Some(found) => Err(RestoreError::NotEmpty { path: data_dir.to_owned(), found: found.to_owned() }),
         None => Ok(()),
@@ -231,16 +231,16 @@ fn failed(what: &'static str, path: &Path) -> impl Fn(io::Error) -> ShardError +
 }
 
 /// Reads the shards one at a time, so that only one is in memory.
-fn walk(
+fn read_shards(
     input: Input,
-    fits: impl FnOnce(&BackupHeader) -> Result<(), RestoreError>,
+    check_shard_count: impl FnOnce(&BackupHeader) -> Result<(), RestoreError>,
     mut take: impl FnMut(ShardId, Ledger, &mut dyn Read) -> SectionResult,
     mut done: impl FnMut(u16),
 ) -> Result<Summary, RestoreError> {
     let Input { name, bytes } = input;
     let of_file = |error| RestoreError::File { path: name.clone(), error };
     let (mut reader, header) = BackupReader::begin(bytes).map_err(of_file)?;
-    fits(&header)?;
+    check_shard_count(&header)?;
     let mut summary = Summary { users: 0, buffered_deliveries: 0, header };
     for shard in (0..summary.header.shards).map(ShardId) {
         let unreadable = |reason: String| RestoreError::Shard { path: name.clone(), shard, reason };
@@ -261,7 +261,7 @@ fn walk(
 fn save(folder: &Path, shard: ShardId, view: &View, node: &NewNode<'_>) -> Result<(), ShardError> {
     let folder = folder.join(shard.0.to_string());
     let first = LogId::new(crate::shard::types::CommittedLeader::new(0), 0);
-    let meta = SnapshotMeta { last_log_id: Some(first), last_membership: Membership::new(Some(first), alone(node)) };
+    let meta = SnapshotMeta { last_log_id: Some(first), last_membership: Membership::new(Some(first), sole_membership(node)) };
     let (store, _) = SnapshotStore::open(shard, &folder, &empty_ledger())?;
     store.save(&meta, view.chunks()).map(drop).map_err(failed("writing", &store.path()))
 }
@@ -282,7 +282,7 @@ fn apply(folder: &Path, shard: ShardId, mut commands: Vec<Command>) -> Result<()
     saved.map(drop).map_err(failed("writing", &store.path()))
 }
 
-fn alone(node: &NewNode<'_>) -> openraft::Membership<u64, Node> {
+fn sole_membership(node: &NewNode<'_>) -> openraft::Membership<u64, Node> {
     let id = FIRST_NODE.0;
     let member = Node { name: node.name.to_owned() };
     openraft::Membership::new(vec![BTreeSet::from([id])], BTreeMap::from([(id, member)])).expect("a single-voter membership is valid")

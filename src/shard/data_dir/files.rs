@@ -12,7 +12,7 @@ pub struct Unfinished<'p> {
 impl<'p> Unfinished<'p> {
     /// Writes and syncs the temporary file, leaving `path` unchanged.
     pub fn write<T>(path: &'p Path, write: impl FnOnce(&mut BufWriter<File>) -> io::Result<T>) -> io::Result<(Unfinished<'p>, T)> {
-        let mut out = BufWriter::with_capacity(256 * 1024, File::create(beside(path))?);
+        let mut out = BufWriter::with_capacity(256 * 1024, File::create(temporary_path(path))?);
         let value = write(&mut out)?;
         out.flush()?;
         out.get_ref().sync_all()?;
@@ -21,7 +21,7 @@ impl<'p> Unfinished<'p> {
 
     /// Renames the temporary file to its final path.
     pub fn publish(self) -> io::Result<()> {
-        std::fs::rename(beside(self.path), self.path)?;
+        std::fs::rename(temporary_path(self.path), self.path)?;
         sync_folder(self.path)
     }
 }
@@ -52,7 +52,7 @@ pub fn remove_folder(path: &Path) -> io::Result<()> {
 
 /// Removes the temporary file of an interrupted [`replace`].
 pub fn remove_unfinished(path: &Path) -> io::Result<()> {
-    match std::fs::remove_file(beside(path)) {
+    match std::fs::remove_file(temporary_path(path)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),
     }
@@ -71,7 +71,7 @@ pub fn is_damage(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof)
 }
 
-fn beside(path: &Path) -> PathBuf {
+fn temporary_path(path: &Path) -> PathBuf {
     let mut name = path.file_name().unwrap_or_default().to_os_string();
     name.push(".unfinished");
     path.with_file_name(name)

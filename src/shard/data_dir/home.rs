@@ -87,7 +87,7 @@ impl Home {
     pub fn found(&self, shard_count: u16) -> Result<Identity, ShardError> {
         let mut stored = self.stored();
         match &*stored {
-            None => *stored = Some(self.keep(IdentityFile::found(shard_count))?),
+            None => *stored = Some(self.persist(IdentityFile::found(shard_count))?),
             Some(IdentityFile::Joining { .. }) => return Err(ShardError::Joining { path: self.folder.clone().unwrap_or_default() }),
             Some(IdentityFile::Founding(_) | IdentityFile::Joined(_) | IdentityFile::Member(_)) => {}
         }
@@ -122,7 +122,7 @@ impl Home {
     pub fn prepare_join(&self) -> Result<String, ShardError> {
         let mut stored = self.stored();
         if stored.is_none() {
-            *stored = Some(self.keep(IdentityFile::join())?);
+            *stored = Some(self.persist(IdentityFile::join())?);
         }
         stored.as_ref().map(|stored| stored.node_uuid().to_owned()).ok_or(ShardError::NoCluster)
     }
@@ -139,7 +139,7 @@ impl Home {
         match stored.as_ref().and_then(IdentityFile::identity) {
             Some(known) if *known == identity => {}
             Some(known) => return Err(ShardError::OtherCluster { cluster_id: known.cluster_id.clone() }),
-            None => *stored = Some(self.keep(IdentityFile::Joined(identity.clone()))?),
+            None => *stored = Some(self.persist(IdentityFile::Joined(identity.clone()))?),
         }
         Ok(identity)
     }
@@ -160,7 +160,7 @@ impl Home {
         if let Some(IdentityFile::Founding(identity)) = &*stored
             && !is_closed
         {
-            *stored = Some(self.keep(IdentityFile::Member(identity.clone()))?);
+            *stored = Some(self.persist(IdentityFile::Member(identity.clone()))?);
         }
         Ok(())
     }
@@ -191,8 +191,8 @@ impl Home {
             Ok(OpenLog { disk: LogDisk { store, committer }, thread })
         });
         // The database panics on some kinds of damage.
-        let gave_up = || Err(ShardError::Log { path, reason: "the database panicked while reading it".to_owned() });
-        let log = opened.await.unwrap_or_else(|_| gave_up())?;
+        let panicked = || Err(ShardError::Log { path, reason: "the database panicked while reading it".to_owned() });
+        let log = opened.await.unwrap_or_else(|_| panicked())?;
         self.log_is_open()?;
         let disk = log.disk.clone();
         *self.log.lock().expect("lock poisoned") = Some(log);
@@ -213,7 +213,7 @@ impl Home {
     fn log_is_open(&self) -> Result<(), ShardError> {
         let mut stored = self.stored();
         if let Some(IdentityFile::Joined(identity)) = &*stored {
-            *stored = Some(self.keep(IdentityFile::Member(identity.clone()))?);
+            *stored = Some(self.persist(IdentityFile::Member(identity.clone()))?);
         }
         Ok(())
     }
@@ -231,7 +231,7 @@ impl Home {
         self.stored.lock().expect("lock poisoned")
     }
 
-    fn keep(&self, stored: IdentityFile) -> Result<IdentityFile, ShardError> {
+    fn persist(&self, stored: IdentityFile) -> Result<IdentityFile, ShardError> {
         if let Some(folder) = &self.folder {
             stored.write(folder)?;
         }

@@ -48,7 +48,7 @@ pub(crate) enum IdentityFile {
 
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "state", rename_all = "snake_case")]
-enum Written {
+enum StoredState {
     Founding(Identity),
     Joining { node_uuid: String },
     Joined(Identity),
@@ -59,14 +59,14 @@ enum Written {
 struct Versioned {
     version: u32,
     #[serde(flatten)]
-    stored: Written,
+    stored: StoredState,
     /// Covers all other fields. An ID with a flipped bit would still parse, and would change the node's identity.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     checksum: Option<String>,
 }
 
 impl Versioned {
-    fn sum(&self) -> String {
+    fn compute_checksum(&self) -> String {
         let plain = serde_json::to_vec(&(self.version, &self.stored)).expect("identity serializes to JSON");
         format!("{:016x}", xxh3_64(&plain))
     }
@@ -116,13 +116,13 @@ impl IdentityFile {
     /// Atomically replaces the identity file in `folder`.
     pub fn write(&self, folder: &Path) -> Result<(), ShardError> {
         let stored = match self.clone() {
-            IdentityFile::Founding(identity) => Written::Founding(identity),
-            IdentityFile::Joining { node_uuid } => Written::Joining { node_uuid },
-            IdentityFile::Joined(identity) => Written::Joined(identity),
-            IdentityFile::Member(identity) => Written::Member(identity),
+            IdentityFile::Founding(identity) => StoredState::Founding(identity),
+            IdentityFile::Joining { node_uuid } => StoredState::Joining { node_uuid },
+            IdentityFile::Joined(identity) => StoredState::Joined(identity),
+            IdentityFile::Member(identity) => StoredState::Member(identity),
         };
         let mut versioned = Versioned { version: VERSION, stored, checksum: None };
-        versioned.checksum = Some(versioned.sum());
+        versioned.checksum = Some(versioned.compute_checksum());
         let json = serde_json::to_vec_pretty(&versioned).expect("identity serializes to JSON");
         let path = path_in(folder);
         files::replace(&path, |out| out.write_all(&json)).map_err(|source| ShardError::Io { what: "writing", path, source })
@@ -130,12 +130,12 @@ impl IdentityFile {
 }
 
 impl IdentityFile {
-    fn of(written: Written) -> IdentityFile {
+    fn of(written: StoredState) -> IdentityFile {
         match written {
-            Written::Founding(identity) => IdentityFile::Founding(identity),
-            Written::Joining { node_uuid } => IdentityFile::Joining { node_uuid },
-            Written::Joined(identity) => IdentityFile::Joined(identity),
-            Written::Member(identity) => IdentityFile::Member(identity),
+            StoredState::Founding(identity) => IdentityFile::Founding(identity),
+            StoredState::Joining { node_uuid } => IdentityFile::Joining { node_uuid },
+            StoredState::Joined(identity) => IdentityFile::Joined(identity),
+            StoredState::Member(identity) => IdentityFile::Member(identity),
         }
     }
 }
@@ -145,8 +145,8 @@ fn path_in(folder: &Path) -> PathBuf {
 }
 
 fn parse(text: &str, path: &Path) -> Result<IdentityFile, ShardError> {
-    let refused = |reason: String| ShardError::Identity { path: path.to_owned(), reason };
-    let damaged = |error: serde_json::Error| refused(error.to_string());
+    let invalid = |reason: String| ShardError::Identity { path: path.to_owned(), reason };
+    let damaged = |error: serde_json::Error| invalid(error.to_string());
     let value: serde_json::Value = serde_json::from_str(text).map_err(damaged)?;
     let has_checksum = value.get("checksum").is_some();
     match value["version"].as_u64() {
@@ -155,16 +155,16 @@ fn parse(text: &str, path: &Path) -> Result<IdentityFile, ShardError> {
         Some(version @ 1..=3) => {
             let written: Versioned = serde_json::from_value(value).map_err(damaged)?;
             // Verify any checksum that is present, so that a flipped version bit cannot bypass the check.
-            if (has_checksum || version > 2) && written.checksum.as_ref() != Some(&written.sum()) {
-                return Err(refused("checksum mismatch".to_owned()));
+            if (has_checksum || version > 2) && written.checksum.as_ref() != Some(&written.compute_checksum()) {
+                return Err(invalid("checksum mismatch".to_owned()));
             }
             Ok(IdentityFile::of(written.stored))
         }
         Some(found) if !has_checksum || found > u64::from(VERSION) => {
             Err(ShardError::OtherVersion { path: path.to_owned(), found: u32::try_from(found).unwrap_or(u32::MAX) })
         }
-        Some(_) => Err(refused("invalid version field".to_owned())),
-        None => Err(refused("missing version field".to_owned())),
+        Some(_) => Err(invalid("invalid version field".to_owned())),
+        None => Err(invalid("missing version field".to_owned())),
     }
 }
 

@@ -110,10 +110,10 @@ fn move_all(data_dir: &Path, names: &[&str]) -> io::Result<PathBuf> {
     files::sync_folder(&unfinished.join(DATA[0]))?;
     files::sync_folder(folder)?;
     let next = numbers(folder)?.into_iter().max().unwrap_or(0) + 1;
-    let place = folder.join(next.to_string());
-    std::fs::rename(&unfinished, &place)?;
-    files::sync_folder(&place)?;
-    Ok(place)
+    let destination = folder.join(next.to_string());
+    std::fs::rename(&unfinished, &destination)?;
+    files::sync_folder(&destination)?;
+    Ok(destination)
 }
 
 /// Returns the numbers of the existing subfolders.
@@ -141,9 +141,9 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let data_dir = folder.path();
         fill(data_dir);
-        let place = set_aside(data_dir).unwrap().unwrap();
-        assert_eq!(place, data_dir.join("set-aside/1"));
-        assert!(place.join("node.json").exists() && place.join("log/0.jnl").exists());
+        let destination = set_aside(data_dir).unwrap().unwrap();
+        assert_eq!(destination, data_dir.join("set-aside/1"));
+        assert!(destination.join("node.json").exists() && destination.join("log/0.jnl").exists());
         assert!(!data_dir.join("node.json").exists() && !data_dir.join("log").exists());
         assert!(data_dir.join("secrets.toml").exists() && data_dir.join("engage.toml").exists());
     }

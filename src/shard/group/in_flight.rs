@@ -31,7 +31,7 @@ pub enum Waiter {
 }
 
 /// The result of one of the proposer's own commands.
-pub enum Note {
+pub enum OwnResult {
     /// An `Advance` was applied. The readers still have to be notified.
     Advanced { effects: Vec<Effect>, readers: Vec<oneshot::Sender<()>> },
     /// An `Advance` failed or its result is unknown. The readers' channels are dropped.
@@ -56,7 +56,7 @@ pub struct InFlight {
 
 struct Entry {
     result: WriteReceiver,
-    answers: Vec<Waiter>,
+    waiters: Vec<Waiter>,
     proposed_at: Instant,
 }
 
@@ -70,9 +70,9 @@ impl InFlight {
         }
     }
 
-    pub fn push(&mut self, result: WriteReceiver, answers: Vec<Waiter>) {
-        self.entry_commands.record(answers.len() as f64);
-        self.entries.push_back(Entry { result, answers, proposed_at: clock::monotonic() });
+    pub fn push(&mut self, result: WriteReceiver, waiters: Vec<Waiter>) {
+        self.entry_commands.record(waiters.len() as f64);
+        self.entries.push_back(Entry { result, waiters, proposed_at: clock::monotonic() });
     }
 
     pub fn len(&self) -> usize {
@@ -89,8 +89,8 @@ impl InFlight {
 
     /// Delivers the oldest entry's results in command order as the iterator advances. Handle each note before taking
     /// the next.
-    pub fn finish(&mut self, result: Result<Replies, ProposeError>) -> impl Iterator<Item = Note> + use<> {
-        let answers = self.entries.pop_front().map(|entry| self.note_end(entry, &result)).unwrap_or_default();
+    pub fn finish(&mut self, result: Result<Replies, ProposeError>) -> impl Iterator<Item = OwnResult> + use<> {
+        let waiters = self.entries.pop_front().map(|entry| self.record_metrics(entry, &result)).unwrap_or_default();
         let error = result.as_ref().err().copied();
         let mut applied = match result {
             Ok(Replies::Applied(applied)) => applied,
@@ -98,13 +98,13 @@ impl InFlight {
             Err(_) => Vec::new(),
         }
         .into_iter();
-        answers.into_iter().filter_map(move |answer| match error {
-            None => succeed(answer, applied.next().expect("every command has one result")),
-            Some(error) => fail(answer, error),
+        waiters.into_iter().filter_map(move |waiter| match error {
+            None => succeed(waiter, applied.next().expect("every command has one result")),
+            Some(error) => fail(waiter, error),
         })
     }
 
-    fn note_end(&mut self, entry: Entry, result: &Result<Replies, ProposeError>) -> Vec<Waiter> {
+    fn record_metrics(&mut self, entry: Entry, result: &Result<Replies, ProposeError>) -> Vec<Waiter> {
         let counter = match result {
             Ok(_) => &self.applied,
             Err(ProposeError::Unavailable | ProposeError::TooNew) => &proposals("unavailable"),
@@ -112,13 +112,13 @@ impl InFlight {
         };
         // Count only callers' commands. The proposer retries its own, and rejections just after an election are
         // expected.
-        let asked = entry.answers.iter().filter(|answer| matches!(answer, Waiter::Caller(_))).count();
-        counter.increment(asked as u64);
+        let caller_count = entry.waiters.iter().filter(|waiter| matches!(waiter, Waiter::Caller(_))).count();
+        counter.increment(caller_count as u64);
         if let Ok(Replies::Applied(applied)) = result {
             self.commit_seconds.record(clock::monotonic().saturating_duration_since(entry.proposed_at));
-            assert_eq!(applied.len(), entry.answers.len(), "every command has one result");
+            assert_eq!(applied.len(), entry.waiters.len(), "every command has one result");
         }
-        entry.answers
+        entry.waiters
     }
 }
 
@@ -136,28 +136,28 @@ fn classify(result: Option<WriteResult>) -> Result<Replies, ProposeError> {
     }
 }
 
-fn succeed(answer: Waiter, applied: Applied) -> Option<Note> {
-    match answer {
+fn succeed(waiter: Waiter, applied: Applied) -> Option<OwnResult> {
+    match waiter {
         Waiter::Caller(done) => {
             done(Ok(applied));
             None
         }
-        Waiter::Advance(readers) => Some(Note::Advanced { effects: applied.effects, readers }),
-        Waiter::RenewLeases { jump } => Some(Note::LeasesRenewed { jump, effects: applied.effects }),
-        Waiter::Upgrade { version } => Some(Note::Upgraded { version }),
-        Waiter::Takeover { term } => Some(Note::TakenOver { term, effects: applied.effects }),
+        Waiter::Advance(readers) => Some(OwnResult::Advanced { effects: applied.effects, readers }),
+        Waiter::RenewLeases { jump } => Some(OwnResult::LeasesRenewed { jump, effects: applied.effects }),
+        Waiter::Upgrade { version } => Some(OwnResult::Upgraded { version }),
+        Waiter::Takeover { term } => Some(OwnResult::TakenOver { term, effects: applied.effects }),
     }
 }
 
-fn fail(answer: Waiter, error: ProposeError) -> Option<Note> {
-    match answer {
+fn fail(waiter: Waiter, error: ProposeError) -> Option<OwnResult> {
+    match waiter {
         Waiter::Caller(done) => {
             done(Err(error));
             None
         }
-        Waiter::Advance(_) => Some(Note::NotAdvanced),
+        Waiter::Advance(_) => Some(OwnResult::NotAdvanced),
         // The next entry repeats the command.
         Waiter::RenewLeases { .. } | Waiter::Upgrade { .. } => None,
-        Waiter::Takeover { term } => Some(Note::NotTakenOver { term }),
+        Waiter::Takeover { term } => Some(OwnResult::NotTakenOver { term }),
     }
 }

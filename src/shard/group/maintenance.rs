@@ -39,7 +39,7 @@ pub struct Maintenance {
     pub tuning: Tuning,
     pub guard: Arc<RejoinGuard>,
     /// The group's companion task. The group has failed if it exits.
-    pub part: JoinHandle<()>,
+    pub companion: JoinHandle<()>,
     pub is_failed: Arc<AtomicBool>,
 }
 
@@ -71,7 +71,7 @@ impl Maintenance {
             return;
         }
         let guard = self.guard.clone();
-        match blocking::run(move || guard.forget()).await {
+        match blocking::run(move || guard.clear()).await {
             Ok(Ok(())) => {
                 self.raft.runtime_config().elect(true);
                 info!(shard = group_name(self.machine.shard()), left_index, "node rejoined the group");
@@ -87,7 +87,7 @@ impl Maintenance {
         let shard = group_name(self.machine.shard());
         if let Err(fatal) = &state {
             error!(shard, %fatal, "Raft group failed; this node must stop");
-        } else if self.machine.is_broken() || self.part.is_finished() {
+        } else if self.machine.is_broken() || self.companion.is_finished() {
             error!(shard, "a task of the Raft group panicked; this node must stop");
         } else {
             return false;

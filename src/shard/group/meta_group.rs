@@ -72,7 +72,7 @@ impl MetaGroup {
     /// The last known leader. May be stale.
     #[must_use]
     pub fn leader(&self) -> Option<NodeId> {
-        self.core.look(|metrics| metrics.current_leader).map(NodeId)
+        self.core.with_metrics(|metrics| metrics.current_leader).map(NodeId)
     }
 
     /// Whether this node leads and has applied all entries of earlier terms.

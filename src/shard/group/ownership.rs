@@ -27,13 +27,13 @@ impl Shards {
     #[must_use]
     pub fn leader_hint(&self, shard: ShardId) -> Option<(NodeId, u64)> {
         let group = self.groups.peek(shard)?;
-        group.core.look(|metrics| metrics.current_leader.map(|leader| (NodeId(leader), metrics.current_term)))
+        group.core.with_metrics(|metrics| metrics.current_leader.map(|leader| (NodeId(leader), metrics.current_term)))
     }
 
     /// The highest term known to this node's replica, or 0 if there is none.
     #[must_use]
     pub fn newest_term(&self, shard: ShardId) -> u64 {
-        self.groups.peek(shard).map_or(0, |group| group.core.look(|metrics| metrics.current_term))
+        self.groups.peek(shard).map_or(0, |group| group.core.with_metrics(|metrics| metrics.current_term))
     }
 
     /// Whether this node is the only voter of every group.

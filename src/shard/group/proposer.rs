@@ -13,7 +13,7 @@ use rand::RngExt as _;
 use tokio::sync::{mpsc, oneshot, watch};
 use tracing::{debug, info, warn};
 
-use super::in_flight::{InFlight, Note, Waiter};
+use super::in_flight::{InFlight, OwnResult, Waiter};
 use super::queue::{Queue, Queued};
 use crate::clock::{self, Stamper};
 use crate::in_progress::{InProgress, InProgressGuard};
@@ -136,8 +136,8 @@ struct UpgradeDelay(Option<Instant>);
 
 impl UpgradeDelay {
     /// Whether all members have supported the newer version for long enough that a rollback is unlikely.
-    fn is_over(&mut self, (version, known_to_all): (Version, Version), now: Instant) -> bool {
-        self.0 = self.0.or(Some(now)).filter(|_| known_to_all > version);
+    fn is_over(&mut self, (version, supported_by_all): (Version, Version), now: Instant) -> bool {
+        self.0 = self.0.or(Some(now)).filter(|_| supported_by_all > version);
         self.0.is_some_and(|since| now.saturating_duration_since(since) >= UPGRADE_DELAY)
     }
 }
@@ -159,7 +159,7 @@ enum Event {
     Leading(Option<u64>),
     /// There may be something to propose.
     Ready,
-    /// The sleep computed by [`Proposer::until_something_is_to_do`] has elapsed.
+    /// The sleep computed by [`Proposer::time_until_next_action`] has elapsed.
     Slept,
     Hold(Hold),
     Released,
@@ -192,13 +192,13 @@ impl Proposer {
     /// Runs until `stop` is signalled or dropped, then rejects queued commands and completes those in flight.
     pub async fn run(mut self, mut stop: oneshot::Receiver<()>) {
         let term = *self.parts.leading.borrow_and_update();
-        self.lead(term);
+        self.on_leadership_change(term);
         loop {
-            self.propose_what_waits().await;
-            self.tell_held();
+            self.propose_queued().await;
+            self.notify_if_held();
             match self.next_event(&mut stop).await {
                 Event::Finished(result) => self.finish(result),
-                Event::Leading(term) => self.lead(term),
+                Event::Leading(term) => self.on_leadership_change(term),
                 Event::Ready => {}
                 Event::Slept => self.take_over_if_elected().await,
                 Event::Hold(hold) => self.holding = Some(hold),
@@ -206,7 +206,7 @@ impl Proposer {
                 Event::Stop => break,
             }
         }
-        self.leave();
+        self.give_up_ownership();
         self.stage = Stage::Following;
         self.parts.queue.close();
         while self.in_flight.len() > 0 {
@@ -222,7 +222,7 @@ impl Proposer {
             Stage::Serving { .. } => has_capacity,
             Stage::Elected { .. } | Stage::TakingOver { .. } => false,
         };
-        let sleep = self.until_something_is_to_do();
+        let sleep = self.time_until_next_action();
         let held_until = self.parts.queue.held_until().filter(|_| wakes_for_commands);
         tokio::select! {
             biased;
@@ -241,7 +241,7 @@ impl Proposer {
     }
 
     /// The time until the next takeover attempt or ledger timer.
-    fn until_something_is_to_do(&mut self) -> Option<Duration> {
+    fn time_until_next_action(&mut self) -> Option<Duration> {
         match self.stage {
             Stage::Elected { delay, .. } => Some(delay),
             Stage::Serving { .. } if self.has_capacity() && self.advance_in_flight.is_none() => {
@@ -262,30 +262,30 @@ impl Proposer {
     }
 
     /// Notifies the requester of a hold once nothing is in flight.
-    fn tell_held(&mut self) {
+    fn notify_if_held(&mut self) {
         if self.in_flight.len() == 0
             && let Some(hold) = &mut self.holding
         {
-            hold.tell();
+            hold.notify_held();
         }
     }
 
     /// Gives up ownership of the shard.
-    fn leave(&mut self) {
+    fn give_up_ownership(&mut self) {
         if let Stage::Serving { term } = self.stage {
             self.parts.serving.send_replace(None);
             self.parts.effects.disowned(self.parts.shard);
-            self.tell_ownership();
+            self.notify_ownership_changed();
             debug!(shard = self.parts.shard.0, term, "shard no longer owned");
         }
     }
 
-    fn tell_ownership(&self) {
+    fn notify_ownership_changed(&self) {
         self.parts.ownership_changed.send_modify(|count| *count = count.wrapping_add(1));
     }
 
-    fn lead(&mut self, term: Option<u64>) {
-        self.leave();
+    fn on_leadership_change(&mut self, term: Option<u64>) {
+        self.give_up_ownership();
         self.stage = match term {
             Some(term) => Stage::Elected { term, delay: Duration::ZERO },
             None => Stage::Following,
@@ -349,11 +349,11 @@ impl Proposer {
         is_replayed.then_some(true)
     }
 
-    async fn propose_what_waits(&mut self) {
+    async fn propose_queued(&mut self) {
         match self.stage {
-            Stage::Following => self.parts.queue.refuse_all(),
+            Stage::Following => self.parts.queue.reject_all(),
             // The takeover keeps failing, so stop making callers wait for it.
-            Stage::Elected { delay, .. } if delay >= TAKEOVER_RETRY_MAX => self.parts.queue.refuse_all(),
+            Stage::Elected { delay, .. } if delay >= TAKEOVER_RETRY_MAX => self.parts.queue.reject_all(),
             Stage::Elected { .. } | Stage::TakingOver { .. } => {}
             Stage::Serving { term } => while self.has_capacity() && self.propose_one(term).await {},
         }
@@ -414,15 +414,15 @@ impl Proposer {
         let advance_count = if advance.is_some() { self.advances_per_entry() } else { 0 };
         let count = waiting.len() + advance_count + [renews, upgrade.is_some()].into_iter().map(usize::from).sum::<usize>();
         // Allocate exactly: the log keeps this vector, and most entries have few commands.
-        let (mut commands, mut answers) = (Vec::with_capacity(count), Vec::with_capacity(count));
+        let (mut commands, mut waiters) = (Vec::with_capacity(count), Vec::with_capacity(count));
         if renews {
             // Never proposed alone. That would be useless, and a leader without a quorum would retry it in a busy loop.
             commands.push(Command::RenewLeases);
-            answers.push(Waiter::RenewLeases { jump: self.jumps.seen });
+            waiters.push(Waiter::RenewLeases { jump: self.jumps.seen });
         }
         if let Some(version) = upgrade {
             commands.push(Command::Upgrade { settings: self.settings_for(version) });
-            answers.push(Waiter::Upgrade { version });
+            waiters.push(Waiter::Upgrade { version });
         }
         // An entry is applied atomically, so the commands after the upgrade run under the new rules.
         let version = upgrade.unwrap_or(self.version);
@@ -435,19 +435,19 @@ impl Proposer {
                 attach.waited.0 += Millis::from(clock::monotonic().saturating_duration_since(since)).0;
             }
             commands.push(self.in_ledger_time(command));
-            answers.push(Waiter::Caller(queued.done));
+            waiters.push(Waiter::Caller(queued.done));
         }
         // Last, so that a sweep makes no offer to a connection whose detach was waiting.
         if let Some(readers) = advance {
             self.advance_in_flight = Some(self.parts.advances.enter());
             commands.extend(repeat_n(Command::Advance, advance_count));
-            answers.extend(repeat_with(|| Waiter::Advance(Vec::new())).take(advance_count - 1));
-            answers.push(Waiter::Advance(readers));
+            waiters.extend(repeat_with(|| Waiter::Advance(Vec::new())).take(advance_count - 1));
+            waiters.push(Waiter::Advance(readers));
         }
         if commands.is_empty() {
             return true;
         }
-        self.propose((term, at), commands, answers).await;
+        self.propose((term, at), commands, waiters).await;
         true
     }
 
@@ -483,7 +483,7 @@ impl Proposer {
     }
 
     /// Idempotent, because several in-flight entries may carry the same upgrade.
-    fn note_upgrade(&mut self, version: Version) {
+    fn record_upgrade(&mut self, version: Version) {
         if version > self.version {
             (self.version, self.is_upgrading) = (version, false);
             info!(shard = self.parts.shard.0, version = version.0, "ledger rule version upgraded");
@@ -521,10 +521,10 @@ impl Proposer {
         self.yielding_since.is_some()
     }
 
-    async fn propose(&mut self, (term, at): (u64, LedgerTime), commands: Vec<Command>, mut answers: Vec<Waiter>) {
+    async fn propose(&mut self, (term, at): (u64, LedgerTime), commands: Vec<Command>, mut waiters: Vec<Waiter>) {
         let batch = Batch { at, commands: Arc::new(commands) };
         if mutant!(AnswerBeforeCommit) || mutant!(OfferWithoutCommit) {
-            self.guess(&batch, &mut answers);
+            self.apply_uncommitted(&batch, &mut waiters);
         }
         let (responder, result) = ProgressResponder::<TypeConfig, WriteResult>::complete_only();
         // Bind the write to this term, so that it cannot enter a later term ahead of that term's takeover.
@@ -533,15 +533,15 @@ impl Proposer {
             // The responder was dropped, which fails the in-flight entry.
             debug!(shard = self.parts.shard.0, %error, "the group has stopped");
         }
-        self.in_flight.push(result, answers);
+        self.in_flight.push(result, waiters);
     }
 
     /// A deliberate bug for mutation tests: treats the entry as already committed.
-    fn guess(&self, batch: &Batch, answers: &mut [Waiter]) {
+    fn apply_uncommitted(&self, batch: &Batch, waiters: &mut [Waiter]) {
         let mut ledger = self.parts.ledger.read(crate::ledger::Ledger::clone);
-        for (command, answer) in batch.commands.iter().zip(answers) {
+        for (command, waiter) in batch.commands.iter().zip(waiters) {
             let applied = ledger.apply(command.clone(), batch.at);
-            match answer {
+            match waiter {
                 Waiter::Caller(_) if mutant!(OfferWithoutCommit) => self.carry_out(applied.effects),
                 Waiter::Caller(done) => std::mem::replace(done, Box::new(|_| ()))(Ok(applied)),
                 Waiter::Advance(_) | Waiter::RenewLeases { .. } | Waiter::Upgrade { .. } | Waiter::Takeover { .. } => {}
@@ -550,9 +550,9 @@ impl Proposer {
     }
 
     fn finish(&mut self, result: Result<Replies, ProposeError>) {
-        for note in self.in_flight.finish(result) {
-            match (note, self.stage) {
-                (Note::Advanced { effects, readers }, stage) => {
+        for own_result in self.in_flight.finish(result) {
+            match (own_result, self.stage) {
+                (OwnResult::Advanced { effects, readers }, stage) => {
                     self.advance_in_flight = None;
                     // Discard the effects if ownership was lost, because the connections were lost with it.
                     if matches!(stage, Stage::Serving { .. }) {
@@ -563,26 +563,26 @@ impl Proposer {
                         }
                     }
                 }
-                (Note::NotAdvanced, _) => {
+                (OwnResult::NotAdvanced, _) => {
                     self.advance_in_flight = None;
                     // Back off: a leader without a quorum rejects writes immediately, possibly for a long time.
                     self.advance_not_before = clock::monotonic() + ADVANCE_PAUSE;
                 }
-                (Note::LeasesRenewed { jump, effects }, stage) => {
+                (OwnResult::LeasesRenewed { jump, effects }, stage) => {
                     self.jumps.renewed = self.jumps.renewed.max(jump);
                     if matches!(stage, Stage::Serving { .. }) {
                         self.carry_out(effects);
                     }
                 }
-                (Note::Upgraded { version }, _) => self.note_upgrade(version),
-                (Note::TakenOver { term, effects }, Stage::TakingOver { term: current, proposed_ms, .. }) if term == current => {
+                (OwnResult::Upgraded { version }, _) => self.record_upgrade(version),
+                (OwnResult::TakenOver { term, effects }, Stage::TakingOver { term: current, proposed_ms, .. }) if term == current => {
                     self.serve(Leadership { term, proposed_ms }, effects);
                 }
-                (Note::NotTakenOver { term }, Stage::TakingOver { term: current, delay, .. }) if term == current => {
+                (OwnResult::NotTakenOver { term }, Stage::TakingOver { term: current, delay, .. }) if term == current => {
                     let delay = (delay * 2).clamp(TAKEOVER_RETRY_FIRST, TAKEOVER_RETRY_MAX);
                     self.stage = Stage::Elected { term, delay };
                 }
-                (Note::TakenOver { .. } | Note::NotTakenOver { .. }, _) => {}
+                (OwnResult::TakenOver { .. } | OwnResult::NotTakenOver { .. }, _) => {}
             }
         }
     }
@@ -606,7 +606,7 @@ impl Proposer {
         self.parts.effects.owned(shard, term);
         self.carry_out(effects);
         self.parts.serving.send_replace(Some(leadership));
-        self.tell_ownership();
+        self.notify_ownership_changed();
         // At startup all shards become owned together, and one summary line covers them.
         if std::mem::replace(&mut self.has_served, true) {
             info!(shard = shard.0, term, "shard owned again");
@@ -638,7 +638,7 @@ mod tests {
     fn upgrade_delay_starts_when_all_members_are_upgraded() {
         let start = clock::monotonic();
         let (mut upgrade_delay, minute) = (UpgradeDelay::default(), Duration::from_secs(60));
-        let mut is_over = |known_to_all, minutes: u32| upgrade_delay.is_over((Version::THIRD, known_to_all), start + minutes * minute);
+        let mut is_over = |supported_by_all, minutes: u32| upgrade_delay.is_over((Version::THIRD, supported_by_all), start + minutes * minute);
         // This node has owned the shard for a long time when the last member is upgraded.
         assert!(!is_over(Version::THIRD, 0) && !is_over(Version::THIRD, 60));
         assert!(!is_over(Version::FOURTH, 61) && !is_over(Version::FOURTH, 70) && is_over(Version::FOURTH, 71));

@@ -43,7 +43,7 @@ pub struct Queue {
     /// The quiet commands that are queued or in flight.
     quiet: InProgress,
     /// The count and size that end the commit delay early: a full entry, half the queue, or an actor's in-flight limit.
-    enough: (usize, u64),
+    flush_threshold: (usize, u64),
 }
 
 #[derive(Default)]
@@ -61,9 +61,9 @@ impl Queue {
     pub fn new(tuning: &Tuning) -> Queue {
         let (commands_max, bytes_max) = (tuning.queue_commands_max, tuning.queue_bytes_max);
         let enough_count = tuning.entry_commands_max.min(commands_max / 2).min(tuning.user_in_flight_max);
-        let enough = (enough_count, tuning.entry_bytes_max.min(bytes_max / 2));
+        let flush_threshold = (enough_count, tuning.entry_bytes_max.min(bytes_max / 2));
         let (delay_ms, quiet_delay_ms, quiet) = (tuning.commit_delay_ms, tuning.quiet_delay_ms, InProgress::default());
-        Queue { waiting: Mutex::default(), ready: Notify::new(), commands_max, bytes_max, delay_ms, quiet_delay_ms, quiet, enough }
+        Queue { waiting: Mutex::default(), ready: Notify::new(), commands_max, bytes_max, delay_ms, quiet_delay_ms, quiet, flush_threshold }
     }
 
     /// Queues a command, or calls `done` with an error before returning.
@@ -112,7 +112,7 @@ impl Queue {
         let was_empty = waiting.commands.is_empty();
         waiting.bytes += bytes;
         waiting.commands.push_back(Queued { command, done, held_since, bytes });
-        let is_enough = waiting.commands.len() >= self.enough.0 || waiting.bytes >= self.enough.1;
+        let is_enough = waiting.commands.len() >= self.flush_threshold.0 || waiting.bytes >= self.flush_threshold.1;
         let deadline = (delay_ms > 0 && !is_enough).then(|| clock::next_multiple(delay_ms));
         let is_earliest = was_empty || deadline < waiting.held_until;
         if is_earliest {
@@ -172,20 +172,20 @@ impl Queue {
     }
 
     /// Rejects all queued commands and readers.
-    pub fn refuse_all(&self) {
-        let refused = {
+    pub fn reject_all(&self) {
+        let rejected = {
             let mut waiting = self.waiting();
             waiting.bytes = 0;
             waiting.readers.clear();
             mem::take(&mut waiting.commands)
         };
-        refused.into_iter().for_each(|queued| (queued.done)(Err(ProposeError::Unavailable)));
+        rejected.into_iter().for_each(|queued| (queued.done)(Err(ProposeError::Unavailable)));
     }
 
     /// Rejects all queued and future commands.
     pub fn close(&self) {
         self.waiting().is_closed = true;
-        self.refuse_all();
+        self.reject_all();
     }
 
     /// Waits until the queue becomes non-empty, a reader arrives or the commit delay ends early.
@@ -225,36 +225,36 @@ mod tests {
         Command::Forget { user: UserId::parse(user).unwrap() }
     }
 
-    fn counting(refused: &Arc<AtomicUsize>) -> Done {
-        let refused = refused.clone();
+    fn counting(rejected: &Arc<AtomicUsize>) -> Done {
+        let rejected = rejected.clone();
         Box::new(move |result| {
             assert_eq!(result, Err(ProposeError::Unavailable));
-            refused.fetch_add(1, Ordering::SeqCst);
+            rejected.fetch_add(1, Ordering::SeqCst);
         })
     }
 
     #[test]
     fn full_queue_rejects_synchronously() {
         let queue = Queue::new(&Tuning { queue_commands_max: 3, ..Tuning::default() });
-        let refused = Arc::new(AtomicUsize::new(0));
+        let rejected = Arc::new(AtomicUsize::new(0));
         for _ in 0..5 {
-            queue.push(forget("u"), counting(&refused));
+            queue.push(forget("u"), counting(&rejected));
         }
-        assert_eq!((queue.len(), refused.load(Ordering::SeqCst)), (3, 2));
+        assert_eq!((queue.len(), rejected.load(Ordering::SeqCst)), (3, 2));
         queue.close();
-        queue.push(forget("u"), counting(&refused));
-        assert_eq!((queue.len(), refused.load(Ordering::SeqCst)), (0, 6));
+        queue.push(forget("u"), counting(&rejected));
+        assert_eq!((queue.len(), rejected.load(Ordering::SeqCst)), (0, 6));
     }
 
     #[test]
     fn byte_limits_apply_to_queue_and_entries() {
         let bytes = command_bytes(&forget("u"));
         let queue = Queue::new(&Tuning { queue_bytes_max: 3 * bytes, ..Tuning::default() });
-        let refused = Arc::new(AtomicUsize::new(0));
+        let rejected = Arc::new(AtomicUsize::new(0));
         for _ in 0..4 {
-            queue.push(forget("u"), counting(&refused));
+            queue.push(forget("u"), counting(&rejected));
         }
-        assert_eq!((queue.len(), refused.load(Ordering::SeqCst)), (3, 1));
+        assert_eq!((queue.len(), rejected.load(Ordering::SeqCst)), (3, 1));
         assert_eq!(queue.take(256, 2 * bytes).len(), 2);
         assert_eq!(queue.take(256, bytes - 1).len(), 1, "an oversized command gets its own entry");
         assert_eq!(queue.take(256, u64::MAX).len(), 0);

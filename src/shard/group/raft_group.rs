@@ -56,7 +56,7 @@ pub struct Common {
     /// The `Advance` commands that the shards have in flight.
     pub advances: InProgress,
     pub snapshot_turns: Arc<Semaphore>,
-    pub refused: Arc<LogThrottle>,
+    pub version_mismatch_log: Arc<LogThrottle>,
     pub erasures: Arc<Erasures>,
 }
 
@@ -162,7 +162,7 @@ impl RaftGroup {
         let log_shared = log.shared();
         let (machine, shared) = Machine::new(id, snapshots.clone(), restored, content);
         let sending = Sending::default();
-        let network = Network { group: id, peers: common.peers.clone(), sending: sending.clone(), refused: common.refused.clone() };
+        let network = Network { group: id, peers: common.peers.clone(), sending: sending.clone(), version_mismatch_log: common.version_mismatch_log.clone() };
         let raft = Raft::build(common.me.0, common.raft.clone(), network.clone(), log, machine).await;
         let raft = raft.map_err(|error| failed(error.to_string()))?;
         let guard = Arc::new(guard);
@@ -189,8 +189,8 @@ impl RaftGroup {
         Ok((group, leading))
     }
 
-    /// Starts the group. It counts as failed if its companion task `part` exits.
-    pub fn run(&self, part: JoinHandle<()>) {
+    /// Starts the group. It counts as failed if its companion task `companion` exits.
+    pub fn run(&self, companion: JoinHandle<()>) {
         self.raft.run();
         let maintenance = Maintenance {
             raft: self.raft.clone(),
@@ -201,7 +201,7 @@ impl RaftGroup {
             snapshots: self.snapshots.clone(),
             tuning: self.tuning.clone(),
             guard: self.guard.clone(),
-            part,
+            companion,
             is_failed: self.is_failed.clone(),
         };
         if let Some(running) = &mut *self.running.lock().expect("lock poisoned") {
@@ -240,9 +240,9 @@ impl RaftGroup {
         nodes.await.map_err(|error| ShardError::Raft { shard: self.id, reason: error.to_string() })
     }
 
-    /// Reads openraft's metrics. `look` must be quick, because it blocks openraft.
-    pub fn look<T>(&self, look: impl FnOnce(&Metrics) -> T) -> T {
-        look(&self.raft.metrics().borrow_watched())
+    /// Reads openraft's metrics. `read` must be quick, because it blocks openraft.
+    pub fn with_metrics<T>(&self, read: impl FnOnce(&Metrics) -> T) -> T {
+        read(&self.raft.metrics().borrow_watched())
     }
 
     /// The endpoint for incoming Raft messages.
@@ -265,7 +265,7 @@ impl RaftGroup {
         if !self.is_failed() {
             return None;
         }
-        let state = self.look(|metrics| metrics.running_state.clone());
+        let state = self.with_metrics(|metrics| metrics.running_state.clone());
         Some(state.err().map_or_else(|| "a task of the group panicked".to_owned(), |fatal| fatal.to_string()))
     }
 

@@ -33,7 +33,7 @@ impl Shards {
         let group = self.served(self.shard_of(user))?;
         let reading = async {
             confirm_ownership(&group).await?;
-            do_what_is_due(&group, user).await?;
+            fire_due_timers(&group, user).await?;
             Ok(group.ledger.read(read))
         };
         tokio::time::timeout(self.read_timeout, reading).await.unwrap_or(Err(ReadError))
@@ -69,7 +69,7 @@ pub(crate) async fn confirm_ownership(group: &Group) -> Result<(), ReadError> {
 }
 
 /// Fires the user's due timers. One `Advance` handles a limited number of users, so several may be needed.
-async fn do_what_is_due(group: &Group, user: &UserId) -> Result<(), ReadError> {
+async fn fire_due_timers(group: &Group, user: &UserId) -> Result<(), ReadError> {
     let now = clock::cluster_ms();
     let is_due = |ledger: &Ledger| ledger.user_next_due(user).is_some_and(|due| due.0 <= now.max(ledger.now().0));
     // The caller's timeout limits this loop.

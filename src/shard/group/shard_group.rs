@@ -31,7 +31,7 @@ pub struct Group {
     serving: watch::Receiver<Option<Leadership>>,
     holds: mpsc::Sender<Hold>,
     /// (term, monotonic ms) of the last known quorum acknowledgement.
-    backed: Mutex<(u64, u64)>,
+    last_quorum_ack: Mutex<(u64, u64)>,
     stopping: Mutex<Option<Stopping>>,
 }
 
@@ -108,7 +108,7 @@ impl Group {
             done.send(()).ok();
         }));
         let stopping = Mutex::new(Some(Stopping { stop, proposer_done }));
-        let group = Group { core, ledger, responses, queue, serving, holds, backed: Mutex::new((0, 0)), stopping };
+        let group = Group { core, ledger, responses, queue, serving, holds, last_quorum_ack: Mutex::new((0, 0)), stopping };
         let begun = match source {
             Source::Stored => group.core.begin(common).await,
             // A wiped replica waits to be added again.
@@ -156,17 +156,17 @@ impl Group {
         if self.core.is_failed() {
             return None;
         }
-        let (term, acked_ms_ago) = self.core.look(|metrics| (metrics.current_term, members::quorum_age_ms(metrics)));
+        let (term, acked_ms_ago) = self.core.with_metrics(|metrics| (metrics.current_term, members::quorum_age_ms(metrics)));
         if term != leadership.term {
             return None;
         }
         let now_ms = clock::monotonic_ms();
         let seen_ms = acked_ms_ago.map_or(0, |age_ms| now_ms.saturating_sub(age_ms));
-        let mut backed = self.backed.lock().expect("lock poisoned");
-        let known_ms = if backed.0 == term { backed.1 } else { 0 };
+        let mut last_quorum_ack = self.last_quorum_ack.lock().expect("lock poisoned");
+        let known_ms = if last_quorum_ack.0 == term { last_quorum_ack.1 } else { 0 };
         // A quorum committed the takeover after it was proposed.
-        *backed = (term, known_ms.max(seen_ms).max(leadership.proposed_ms));
-        Some(Owned { shard: self.shard(), term, quorum_age_ms: now_ms.saturating_sub(backed.1) })
+        *last_quorum_ack = (term, known_ms.max(seen_ms).max(leadership.proposed_ms));
+        Some(Owned { shard: self.shard(), term, quorum_age_ms: now_ms.saturating_sub(last_quorum_ack.1) })
     }
 
     /// Pauses the proposer and waits until nothing is in flight. Dropping the returned sender resumes it.
@@ -202,7 +202,7 @@ impl Group {
             quorum_age_ms: owned.map(|owned| owned.quorum_age_ms),
             ..ShardStatus::default()
         };
-        self.core.look(|metrics| members::fill(&mut status, metrics));
+        self.core.with_metrics(|metrics| members::fill(&mut status, metrics));
         status
     }
 

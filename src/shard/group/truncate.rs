@@ -38,7 +38,7 @@ impl RaftGroup {
     }
 
     fn replicas_before(&self, index: u64) -> Vec<NodeId> {
-        self.look(|metrics| {
+        self.with_metrics(|metrics| {
             let others = metrics.replication.iter().flatten().filter(|(node, _)| **node != metrics.id);
             others.filter(|(_, matched)| matched.is_none_or(|matched| matched.index < index)).map(|(node, _)| NodeId(*node)).collect()
         })
@@ -53,7 +53,7 @@ impl RaftGroup {
         mut request: impl FnMut(bool) -> F,
     ) -> io::Result<()> {
         for attempt in 0..TIMEOUT.as_secs() / REPEAT_EVERY.as_secs() {
-            if self.look(&is_done) {
+            if self.with_metrics(&is_done) {
                 return Ok(());
             }
             if !request(attempt > 0).await

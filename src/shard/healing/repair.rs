@@ -32,7 +32,7 @@ use crate::shard::group::shard_group::{Group, StartState};
 use crate::shard::log::committer::Request;
 use crate::shard::log::raft_log::GroupLog;
 use crate::shard::log::recovery::is_behind;
-use crate::shard::replication::wire::{self, GroupRefusal, Kind};
+use crate::shard::replication::wire::{self, GroupRejection, Kind};
 use crate::shard::snapshot::receiver::ReceivedCopy;
 use crate::shard::snapshot::sender::SnapshotSender;
 use crate::shard::snapshot::store::SnapshotStore;
@@ -68,18 +68,18 @@ pub(super) enum RepairError {
 }
 
 /// Sends this replica's state to a node that is repairing its own.
-pub async fn send_copy(group: &Group, to: NodeId, CopyRequest { id, index_min }: CopyRequest) -> Result<(), GroupRefusal> {
+pub async fn send_copy(group: &Group, to: NodeId, CopyRequest { id, index_min }: CopyRequest) -> Result<(), GroupRejection> {
     let core = &group.core;
     if core.snapshots.damage().is_some() || core.machine.applied_index() < index_min {
-        return Err(GroupRefusal::NoGroup);
+        return Err(GroupRejection::NoGroup);
     }
     let snapshots = Arc::clone(&core.snapshots);
-    core.snapshot_through(index_min).await.map_err(|_| GroupRefusal::Stopped)?;
-    let (meta, snapshot) = blocking(move || snapshots.read_current()).await.ok().flatten().ok_or(GroupRefusal::Stopped)?;
+    core.snapshot_through(index_min).await.map_err(|_| GroupRejection::Stopped)?;
+    let (meta, snapshot) = blocking(move || snapshots.read_current()).await.ok().flatten().ok_or(GroupRejection::Stopped)?;
     let sender = SnapshotSender::of_copy(core.network.clone(), to, Duration::from_millis(core.tuning.install_timeout_ms), id);
     // The sender logs its failures, and the receiver ignores the vote.
-    let sent = sender.send(core.look(|metrics| metrics.vote), Snapshot { meta, snapshot }, std::future::pending()).await;
-    sent.map(drop).map_err(|_| GroupRefusal::Damaged)
+    let sent = sender.send(core.with_metrics(|metrics| metrics.vote), Snapshot { meta, snapshot }, std::future::pending()).await;
+    sent.map(drop).map_err(|_| GroupRejection::Damaged)
 }
 
 impl Shards {
@@ -124,7 +124,7 @@ impl Shards {
         for node in self.groups.meta.core.other_nodes().await? {
             let id = rng().random();
             let mut received = self.service.expect_copy(id);
-            let request = wire::question(old.shard(), Kind::CopyRequest, &CopyRequest { id, index_min });
+            let request = wire::encode_request(old.shard(), Kind::CopyRequest, &CopyRequest { id, index_min });
             let response = old.core.network.ask::<()>((node, Lane::Snapshot), request, COPY_TIMEOUT).await;
             match received.try_recv() {
                 Ok(copy) => return Ok((node, copy)),
@@ -161,7 +161,7 @@ async fn replace(old: &Group, (folder, last): (PathBuf, LogId), common: &Arc<Com
             std::fs::rename(&staging, &folder)?;
             files::sync_folder(&folder)?;
             // The copy may contain users whom this node had already removed from its files.
-            erasures.note()
+            erasures.record()
         })
         .await?;
     }

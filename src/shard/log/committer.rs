@@ -116,7 +116,7 @@ impl Committer {
             sync_count,
             busy_since_ms,
             deletions: BTreeMap::new(),
-            leaving: Vec::new(),
+            pending_wipes: Vec::new(),
             rewrite: None,
             failure: None,
         };
@@ -153,11 +153,11 @@ impl Committer {
 impl CommitterThread {
     /// Waits for the thread to exit after a [`Request::Stop`].
     pub async fn join(self) {
-        let is_sound = match self {
+        let exited_cleanly = match self {
             CommitterThread::Thread(thread) => matches!(blocking::run(|| thread.join()).await, Ok(Ok(()))),
             CommitterThread::Task(task) => task.await.is_ok(),
         };
-        if !is_sound {
+        if !exited_cleanly {
             error!("log writer thread panicked");
         }
     }
@@ -173,7 +173,7 @@ struct Worker {
     /// Purged entries that are still on disk, by shard.
     deletions: BTreeMap<ShardId, Range<u64>>,
     /// Groups being wiped that are waiting for their deletions to finish.
-    leaving: Vec<(ShardId, oneshot::Sender<io::Result<()>>)>,
+    pending_wipes: Vec<(ShardId, oneshot::Sender<io::Result<()>>)>,
     /// A requested rewrite that is waiting for the deletions to finish.
     rewrite: Option<oneshot::Sender<io::Result<()>>>,
     /// The error of the first failed write.
@@ -217,7 +217,7 @@ impl Worker {
             self.busy_since_ms.store(clock::monotonic_ms().max(1), Ordering::Relaxed);
             thread::sleep(self.store.pause());
             let waiting = self.write(batch);
-            self.answer_all(waiting);
+            self.complete_all(waiting);
             self.rewrite_if_ready();
             self.busy_since_ms.store(0, Ordering::Relaxed);
         }
@@ -239,7 +239,7 @@ impl Worker {
             tokio::time::sleep(half).await;
             let waiting = self.write(batch);
             tokio::time::sleep(half).await;
-            self.answer_all(waiting);
+            self.complete_all(waiting);
             self.rewrite_if_ready();
             self.busy_since_ms.store(0, Ordering::Relaxed);
         }
@@ -291,7 +291,7 @@ impl Worker {
                 batch.ends.insert(shard, None);
                 batch.waiting.push(AwaitsSync::Mark(done));
             }
-            Request::ForgetPurged { shard, done } => self.leaving.push((shard, done)),
+            Request::ForgetPurged { shard, done } => self.pending_wipes.push((shard, done)),
             Request::Rewrite { done } => self.rewrite = Some(done),
             Request::Barrier { done } => batch.waiting.push(AwaitsSync::Mark(done)),
             Request::Stop => {}
@@ -309,26 +309,26 @@ impl Worker {
     fn add_deletions(&mut self, batch: &mut OpenBatch) {
         let mut remaining = DELETIONS_MAX;
         while remaining > 0
-            && let Some(mut some) = self.deletions.first_entry()
+            && let Some(mut pending) = self.deletions.first_entry()
         {
-            let shard = *some.key();
-            let end = some.get().end.min(some.get().start + remaining as u64);
-            for index in some.get().start..end {
+            let shard = *pending.key();
+            let end = pending.get().end.min(pending.get().start + remaining as u64);
+            for index in pending.get().start..end {
                 batch.entries.insert((shard, index), Change::Delete);
                 remaining -= 1;
             }
-            some.get_mut().start = end;
-            if some.get().is_empty() {
-                some.remove();
+            pending.get_mut().start = end;
+            if pending.get().is_empty() {
+                pending.remove();
             }
         }
     }
 
     /// Completes the wipes that have no deletions left.
-    fn add_leavers(&mut self, batch: &mut OpenBatch) {
-        for (shard, done) in std::mem::take(&mut self.leaving) {
+    fn add_finished_wipes(&mut self, batch: &mut OpenBatch) {
+        for (shard, done) in std::mem::take(&mut self.pending_wipes) {
             if self.deletions.contains_key(&shard) {
-                self.leaving.push((shard, done));
+                self.pending_wipes.push((shard, done));
             } else {
                 batch.purged.insert(shard, None);
                 batch.waiting.push(AwaitsSync::Mark(done));
@@ -339,7 +339,7 @@ impl Worker {
     /// Writes a batch and returns the requests that were waiting for it.
     fn write(&mut self, mut batch: OpenBatch) -> Vec<AwaitsSync> {
         self.add_deletions(&mut batch);
-        self.add_leavers(&mut batch);
+        self.add_finished_wipes(&mut batch);
         let is_unsynced = mutant!(AppendNotSynced) && !batch.appended.is_empty() || mutant!(VoteNotSynced) && !batch.votes.is_empty();
         let durability = if batch.waiting.is_empty() || is_unsynced { Durability::Later } else { Durability::Synced };
         let mut marks: Vec<_> = batch.votes.into_iter().map(|(shard, vote)| (shard, Mark::Vote(vote))).collect();
@@ -363,8 +363,8 @@ impl Worker {
         }
     }
 
-    fn answer_all(&self, waiting: Vec<AwaitsSync>) {
-        waiting.into_iter().for_each(|waiting| self.answer(waiting));
+    fn complete_all(&self, waiting: Vec<AwaitsSync>) {
+        waiting.into_iter().for_each(|waiting| self.complete(waiting));
     }
 
     fn store(&mut self, mut write: Write) {
@@ -385,7 +385,7 @@ impl Worker {
         histogram!(names::LOG_SYNC_SECONDS).record(clock::monotonic().saturating_duration_since(started));
     }
 
-    fn answer(&self, waiting: AwaitsSync) {
+    fn complete(&self, waiting: AwaitsSync) {
         let result = match &self.failure {
             None => Ok(()),
             Some(reason) => Err(io::Error::other(reason.clone())),

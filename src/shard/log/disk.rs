@@ -16,7 +16,7 @@ use super::store::{Change, Durability, Loaded, LogStore, Write};
 use super::swap::Swap;
 use crate::clock;
 use crate::ledger::model::ids::ShardId;
-use crate::shard::error::{LogPlace, ShardError};
+use crate::shard::error::{LogLocation, ShardError};
 use crate::shard::types::Entry;
 
 /// Stored among the marks. It cannot collide with a group's keys, which are three bytes long.
@@ -225,12 +225,12 @@ impl LogStore for Disk {
                 return Ok(entries);
             }
             if index_of(&key) != Some(expected) {
-                return Err(self.recovery().damaged(LogPlace::Entry { shard, index: expected }, "entry is missing"));
+                return Err(self.recovery().damaged(LogLocation::Entry { shard, index: expected }, "entry is missing"));
             }
             entries.push(self.recovery().entry(shard, expected, &value)?);
         }
         match u64::try_from(entries.len()).expect("usize fits in u64") + range.start {
-            next if next < range.end => Err(self.recovery().damaged(LogPlace::Entry { shard, index: next }, "entry is missing")),
+            next if next < range.end => Err(self.recovery().damaged(LogLocation::Entry { shard, index: next }, "entry is missing")),
             _ => Ok(entries),
         }
     }
@@ -284,9 +284,9 @@ mod tests {
         assert_eq!([1, 2, 3, 64].map(workers), [2, 2, 3, 4]);
     }
 
-    fn until(what: &str, is_so: impl Fn() -> bool) {
+    fn until(what: &str, condition: impl Fn() -> bool) {
         let deadline = clock::monotonic() + Duration::from_secs(30);
-        while !is_so() {
+        while !condition() {
             assert!(clock::monotonic() < deadline, "timed out waiting until {what}");
             std::thread::sleep(Duration::from_millis(10));
         }

@@ -22,14 +22,14 @@ use super::record;
 use super::store::{Mark, Write};
 use crate::ledger::model::ids::ShardId;
 use crate::shard::data_dir::files;
-use crate::shard::error::{LogPlace, ShardError};
+use crate::shard::error::{LogLocation, ShardError};
 use crate::shard::types::{LogId, Vote};
 
 const KEY: &[u8] = b"witness";
 /// Size of the length prefix. Bytes after the record are left over from a longer one.
 const HEAD_BYTES: usize = 4;
 /// Length of an invalidated file. It holds no mark, but shows that one existed (see [`is_blank`]).
-const REST_BYTES: u64 = 1;
+const INVALIDATED_BYTES: u64 = 1;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct GroupMark {
@@ -58,7 +58,7 @@ struct State {
 /// Whether no mark was ever written for the database in `log`. If so, nothing was ever synced or acknowledged.
 pub fn is_blank(log: &Path) -> bool {
     match std::fs::metadata(path_of(log)) {
-        Ok(about) => about.len() == 0,
+        Ok(metadata) => metadata.len() == 0,
         Err(error) => error.kind() == io::ErrorKind::NotFound,
     }
 }
@@ -84,8 +84,8 @@ impl HighWaterMark {
     pub fn check(&self, shard: ShardId, vote: Option<Vote>, last: Option<LogId>) -> Result<(), ShardError> {
         let recorded = self.state().groups.get(&shard).copied().unwrap_or_default();
         let place = match recorded {
-            GroupMark { end: Some(end), .. } if last < Some(end) => LogPlace::Entry { shard, index: end.index },
-            GroupMark { vote: recorded, .. } if vote < recorded => LogPlace::Mark { shard, mark: "vote" },
+            GroupMark { end: Some(end), .. } if last < Some(end) => LogLocation::Entry { shard, index: end.index },
+            GroupMark { vote: recorded, .. } if vote < recorded => LogLocation::Mark { shard, mark: "vote" },
             _ => return Ok(()),
         };
         Err(ShardError::LogDamaged { path: self.log.clone(), place, reason: "synced data is missing".to_owned() })
@@ -175,7 +175,7 @@ fn invalidate(path: &Path, error: &io::Error) {
     warn!(path = %path.display(), %error, "cannot write the log high-water mark");
     let cut = || {
         let file = File::options().write(true).open(path)?;
-        file.set_len(REST_BYTES)?;
+        file.set_len(INVALIDATED_BYTES)?;
         file.sync_all()
     };
     if let Err(error) = cut().or_else(|_| files::remove(path)) {

@@ -18,7 +18,7 @@ use tracing::debug;
 
 use super::committer::{Committer, Request};
 use super::store::{Loaded, LogStore};
-use super::tail::{Found, Tail};
+use super::tail::{Lookup, Tail};
 use crate::ledger::model::ids::ShardId;
 use crate::shard::error::ShardError;
 use crate::shard::types::{Entry, LogId, TypeConfig, Vote, group_name};
@@ -133,7 +133,7 @@ impl LogShared {
 impl GroupLog {
     /// Creates an empty in-memory log with an optional vote.
     pub fn in_memory(shard: ShardId, vote: Option<Vote>) -> GroupLog {
-        GroupLog { shared: Arc::new(LogShared::new(shard, None, (Tail::found(vote, None, None), None))), disk: None }
+        GroupLog { shared: Arc::new(LogShared::new(shard, None, (Tail::from_marks(vote, None, None), None))), disk: None }
     }
 
     /// Reads and verifies a group's log from disk. Blocks.
@@ -155,11 +155,11 @@ impl GroupLog {
         while next < range.end && !is_full {
             let found = self.shared.tail().find(next..range.end, bytes_max);
             match found {
-                Found::Here(rest) => {
+                Lookup::InMemory(rest) => {
                     entries.extend(rest);
                     break;
                 }
-                Found::OnDisk(on_disk) => {
+                Lookup::OnDisk(on_disk) => {
                     let first = on_disk.start;
                     let Some(read) = self.read_disk(on_disk, bytes_max).await? else { continue };
                     next = first + read.len() as u64;

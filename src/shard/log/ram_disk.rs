@@ -9,7 +9,7 @@ use super::record;
 use super::store::{Change, Durability, Loaded, LogStore, Mark, Write};
 use super::tail::Tail;
 use crate::ledger::model::ids::ShardId;
-use crate::shard::error::{LogPlace, ShardError};
+use crate::shard::error::{LogLocation, ShardError};
 use crate::shard::types::{Entry, LogId, Vote};
 
 /// A simulated disk that outlives its node. It can be slowed down, wiped, or crashed to lose unsynced writes. Clones
@@ -117,7 +117,7 @@ impl Medium {
 
     fn entry(&self, shard: ShardId, index: u64) -> Result<Option<Entry>, ShardError> {
         let Some(bytes) = self.entries.get(&(shard, index)) else { return Ok(None) };
-        let damaged = |reason: String| ShardError::LogDamaged { path: "ram".into(), place: LogPlace::Entry { shard, index }, reason };
+        let damaged = |reason: String| ShardError::LogDamaged { path: "ram".into(), place: LogLocation::Entry { shard, index }, reason };
         record::decode(&key_of(shard, index), bytes).map(Some).map_err(|error| damaged(error.to_string()))
     }
 }
@@ -141,20 +141,20 @@ impl LogStore for RamDisk {
         let medium = self.medium();
         let (committed, purged) = (medium.committed.get(&shard).copied(), medium.purged.get(&shard).copied());
         let first_kept = purged.map_or(0, |purged| purged.index + 1);
-        let mut tail = Tail::found(medium.votes.get(&shard).copied(), committed, purged);
+        let mut tail = Tail::from_marks(medium.votes.get(&shard).copied(), committed, purged);
         let indexes: Vec<u64> = medium.entries.range((shard, 0)..=(shard, u64::MAX)).map(|((_, index), _)| *index).collect();
         for index in indexes.iter().copied().filter(|index| *index >= first_kept) {
             let entry = medium.entry(shard, index)?.expect("index was just listed");
             let bytes = medium.entries[&(shard, index)].len() as u64;
             let gap = |gap: super::tail::GapError| ShardError::LogDamaged {
                 path: "ram".into(),
-                place: LogPlace::Entry { shard, index },
+                place: LogLocation::Entry { shard, index },
                 reason: gap.to_string(),
             };
-            tail.add_found(entry, bytes, keep_bytes).map_err(gap)?;
+            tail.add_loaded(entry, bytes, keep_bytes).map_err(gap)?;
         }
         if let Some(committed) = committed.filter(|committed| Some(*committed) > tail.last()) {
-            let place = LogPlace::Entry { shard, index: committed.index };
+            let place = LogLocation::Entry { shard, index: committed.index };
             return Err(ShardError::LogDamaged { path: "ram".into(), place, reason: "committed entry is missing".to_owned() });
         }
         let first = indexes.first().copied().unwrap_or(first_kept);
@@ -181,7 +181,7 @@ impl LogStore for RamDisk {
         let (mut entries, mut bytes) = (Vec::new(), 0);
         for index in range {
             let Some(entry) = medium.entry(shard, index)? else {
-                let place = LogPlace::Entry { shard, index };
+                let place = LogLocation::Entry { shard, index };
                 return Err(ShardError::LogDamaged { path: "ram".into(), place, reason: "entry is missing".to_owned() });
             };
             bytes += medium.entries[&(shard, index)].len() as u64;

@@ -9,7 +9,7 @@ use super::record::{self, RecordError};
 use super::store::{Loaded, Mark};
 use super::tail::Tail;
 use crate::ledger::model::ids::ShardId;
-use crate::shard::error::{LogPlace, ShardError};
+use crate::shard::error::{LogLocation, ShardError};
 use crate::shard::types::{Entry, LogId, Vote};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,12 +97,12 @@ impl Recovery<'_> {
         // No real log reaches this index, and adding 1 to it would overflow.
         for (id, mark) in [(committed, MarkKind::Committed), (purged, MarkKind::Purged)] {
             if id.is_some_and(|id| id.index == u64::MAX) {
-                return Err(self.damaged(LogPlace::Mark { shard, mark: mark.name() }, "index is out of range"));
+                return Err(self.damaged(LogLocation::Mark { shard, mark: mark.name() }, "index is out of range"));
             }
         }
         let first_kept = purged.map_or(0, |purged| purged.index + 1);
         let first_on_disk = records.first_index(shard)?.unwrap_or(first_kept);
-        let mut tail = Tail::found(vote, committed, purged);
+        let mut tail = Tail::from_marks(vote, committed, purged);
         for pair in records.entries(shard, first_kept) {
             let (key, value) = pair?;
             let (key, value) = (key.as_ref(), value.as_ref());
@@ -110,15 +110,15 @@ impl Recovery<'_> {
             let entry = self.entry(shard, index, value)?;
             // Terms never decrease. An entry with an older term was truncated earlier and must not reappear.
             if tail.last().is_some_and(|last| entry.log_id.leader_id < last.leader_id) {
-                return Err(self.damaged(LogPlace::Entry { shard, index }, "term is older than that of the previous entry"));
+                return Err(self.damaged(LogLocation::Entry { shard, index }, "term is older than that of the previous entry"));
             }
-            tail.add_found(entry, value.len() as u64, keep_bytes).map_err(|gap| self.damaged(LogPlace::Entry { shard, index }, gap))?;
+            tail.add_loaded(entry, value.len() as u64, keep_bytes).map_err(|gap| self.damaged(LogLocation::Entry { shard, index }, gap))?;
         }
         if is_behind(vote, tail.last()) {
             return Err(self.vote_is_behind(shard));
         }
         if let Some(committed) = committed.filter(|committed| Some(*committed) > tail.last()) {
-            let place = LogPlace::Entry { shard, index: committed.index };
+            let place = LogLocation::Entry { shard, index: committed.index };
             return Err(self.damaged(place, "committed entry is missing"));
         }
         Ok(Loaded { tail, leftover: first_on_disk.min(first_kept)..first_kept })
@@ -126,7 +126,7 @@ impl Recovery<'_> {
 
     /// Verifies and decodes an entry.
     pub fn entry(&self, shard: ShardId, index: u64, value: &[u8]) -> Result<Entry, ShardError> {
-        let place = LogPlace::Entry { shard, index };
+        let place = LogLocation::Entry { shard, index };
         let entry: Entry = record::decode(&entry_key(shard, index), value).map_err(|error| self.unreadable(place, error))?;
         if entry.log_id.index != index || index == u64::MAX {
             return Err(self.damaged(place, "log index does not match the key"));
@@ -134,22 +134,22 @@ impl Recovery<'_> {
         Ok(entry)
     }
 
-    pub fn damaged(&self, place: LogPlace, reason: impl ToString) -> ShardError {
+    pub fn damaged(&self, place: LogLocation, reason: impl ToString) -> ShardError {
         ShardError::LogDamaged { path: self.path.to_owned(), place, reason: reason.to_string() }
     }
 
     /// The error for a stored vote that is older than the log or snapshot, which means that a later vote was lost.
     pub fn vote_is_behind(&self, shard: ShardId) -> ShardError {
-        self.damaged(LogPlace::Mark { shard, mark: MarkKind::Vote.name() }, "vote is older than the latest data received from a leader")
+        self.damaged(LogLocation::Mark { shard, mark: MarkKind::Vote.name() }, "vote is older than the latest data received from a leader")
     }
 
     fn mark<T: DeserializeOwned>(&self, shard: ShardId, kind: MarkKind, records: &impl Records) -> Result<Option<T>, ShardError> {
         let Some(value) = records.mark(kind, shard)? else { return Ok(None) };
-        let place = LogPlace::Mark { shard, mark: kind.name() };
+        let place = LogLocation::Mark { shard, mark: kind.name() };
         record::decode(&kind.key(shard), value.as_ref()).map(Some).map_err(|error| self.unreadable(place, error))
     }
 
-    fn unreadable(&self, place: LogPlace, error: RecordError) -> ShardError {
+    fn unreadable(&self, place: LogLocation, error: RecordError) -> ShardError {
         match error {
             RecordError::Version(found) => ShardError::OtherVersion { path: self.path.to_owned(), found: u32::from(found) },
             _ => self.damaged(place, error),

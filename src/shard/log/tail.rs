@@ -48,9 +48,9 @@ impl TailEntry {
 }
 
 /// The result of looking up a range of entries.
-pub enum Found {
+pub enum Lookup {
     /// The entries, from memory.
-    Here(Vec<Entry>),
+    InMemory(Vec<Entry>),
     /// These entries must be read from disk.
     OnDisk(Range<u64>),
 }
@@ -65,12 +65,12 @@ pub struct GapError {
 
 impl Tail {
     /// Creates a tail from the stored marks, without entries.
-    pub fn found(vote: Option<Vote>, committed: Option<LogId>, purged: Option<LogId>) -> Tail {
+    pub fn from_marks(vote: Option<Vote>, committed: Option<LogId>, purged: Option<LogId>) -> Tail {
         Tail { vote, committed, purged, last: purged, ..Tail::default() }
     }
 
     /// Adds an entry that was loaded from disk and is therefore synced.
-    pub fn add_found(&mut self, entry: Entry, bytes: u64, keep_bytes: u64) -> Result<(), GapError> {
+    pub fn add_loaded(&mut self, entry: Entry, bytes: u64, keep_bytes: u64) -> Result<(), GapError> {
         let index = entry.log_id.index;
         self.append(entry, bytes)?;
         self.synced(index, keep_bytes);
@@ -133,15 +133,15 @@ impl Tail {
         removed
     }
 
-    /// Looks up `range`. After [`Found::OnDisk`], the caller reads those entries and looks up the remainder.
-    pub fn find(&self, range: Range<u64>, bytes_max: u64) -> Found {
+    /// Looks up `range`. After [`Lookup::OnDisk`], the caller reads those entries and looks up the remainder.
+    pub fn find(&self, range: Range<u64>, bytes_max: u64) -> Lookup {
         let range = range.start.max(self.first_kept())..range.end.min(self.next_index());
         if range.is_empty() {
-            return Found::Here(Vec::new());
+            return Lookup::InMemory(Vec::new());
         }
         let first_held = self.first_held().unwrap_or(u64::MAX);
         if range.start < first_held.min(self.synced_next) {
-            return Found::OnDisk(range.start..range.end.min(first_held).min(self.synced_next));
+            return Lookup::OnDisk(range.start..range.end.min(first_held).min(self.synced_next));
         }
         let skip = usize::try_from(range.start.saturating_sub(first_held)).expect("tail offset fits in usize");
         let mut entries = Vec::new();
@@ -153,7 +153,7 @@ impl Tail {
             }
             entries.push(held.entry.clone());
         }
-        Found::Here(entries)
+        Lookup::InMemory(entries)
     }
 
     /// The index after the last entry.
@@ -243,12 +243,12 @@ mod tests {
     #[test]
     fn entries_stay_until_they_are_synced() {
         let mut tail = tail(10);
-        assert!(matches!(tail.find(0..10, u64::MAX), Found::Here(entries) if entries.len() == 10));
+        assert!(matches!(tail.find(0..10, u64::MAX), Lookup::InMemory(entries) if entries.len() == 10));
         tail.synced(4, 0);
         assert_eq!(tail.held_bytes, 50);
-        assert!(matches!(tail.find(2..10, u64::MAX), Found::OnDisk(range) if range == (2..5)));
-        assert!(matches!(tail.find(5..10, 25), Found::Here(entries) if entries.len() == 2));
-        assert!(matches!(tail.find(5..10, 1), Found::Here(entries) if entries.len() == 1));
+        assert!(matches!(tail.find(2..10, u64::MAX), Lookup::OnDisk(range) if range == (2..5)));
+        assert!(matches!(tail.find(5..10, 25), Lookup::InMemory(entries) if entries.len() == 2));
+        assert!(matches!(tail.find(5..10, 1), Lookup::InMemory(entries) if entries.len() == 1));
     }
 
     #[test]
@@ -294,7 +294,7 @@ mod tests {
         let mut tail = tail(10);
         assert_eq!(tail.truncate(Some(id(6))), 7..10);
         assert_eq!(tail.last(), Some(id(6)));
-        assert!(matches!(tail.find(0..10, u64::MAX), Found::Here(entries) if entries.len() == 7));
+        assert!(matches!(tail.find(0..10, u64::MAX), Lookup::InMemory(entries) if entries.len() == 7));
         assert_eq!(tail.truncate(None), 0..7);
         assert_eq!(tail.last(), None);
     }

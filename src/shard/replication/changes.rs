@@ -21,12 +21,12 @@ const HEARTBEATS_MAX: u64 = 10;
 impl RaftGroup {
     /// The members as seen by this node, or `None` if it knows of none.
     pub fn members(&self) -> Option<Members> {
-        self.look(Members::of)
+        self.with_metrics(Members::of)
     }
 
     /// Adds a non-voting replica. Does nothing if the node is already a member.
     pub async fn add_learner(&self, node: NodeId, name: &str) -> Result<(), ChangeError> {
-        let _one = self.changing.try_lock().map_err(|_| ChangeError::Busy)?;
+        let _lock = self.changing.try_lock().map_err(|_| ChangeError::Busy)?;
         if self.led_members()?.has(node) {
             return Ok(());
         }
@@ -39,7 +39,7 @@ impl RaftGroup {
     /// Replaces the voters with the given members. Other voters leave the group. Uses joint consensus, so it needs a
     /// quorum of both the old and the new voters.
     pub async fn set_voters(&self, voters: &[NodeId]) -> Result<(), ChangeError> {
-        let _one = self.changing.try_lock().map_err(|_| ChangeError::Busy)?;
+        let _lock = self.changing.try_lock().map_err(|_| ChangeError::Busy)?;
         let members = self.led_members()?;
         let target: BTreeSet<NodeId> = voters.iter().copied().collect();
         self.check_voters(&members, &target)?;
@@ -54,7 +54,7 @@ impl RaftGroup {
 
     /// Removes a learner. Does nothing if the node is not a member.
     pub async fn remove_learner(&self, node: NodeId) -> Result<(), ChangeError> {
-        let _one = self.changing.try_lock().map_err(|_| ChangeError::Busy)?;
+        let _lock = self.changing.try_lock().map_err(|_| ChangeError::Busy)?;
         let members = self.led_members()?;
         if members.voters.contains(&node) {
             return Err(ChangeError::Voter { node });
@@ -77,11 +77,11 @@ impl RaftGroup {
     }
 
     /// Whether a member has responded recently and lags by at most `lag_max` entries.
-    pub fn is_close(&self, members: &Members, node: NodeId, lag_max: u64) -> bool {
-        let answered_max_ms = HEARTBEATS_MAX * self.tuning.heartbeat_ms;
-        let is_close =
-            |lag: u64, answered_ms_ago: Option<u64>| lag <= lag_max && answered_ms_ago.is_some_and(|age_ms| age_ms <= answered_max_ms);
-        node == self.me || members.follower(node).is_some_and(|follower| is_close(follower.lag, follower.answered_ms_ago))
+    pub fn is_caught_up(&self, members: &Members, node: NodeId, lag_max: u64) -> bool {
+        let response_age_max_ms = HEARTBEATS_MAX * self.tuning.heartbeat_ms;
+        let is_caught_up =
+            |lag: u64, answered_ms_ago: Option<u64>| lag <= lag_max && answered_ms_ago.is_some_and(|age_ms| age_ms <= response_age_max_ms);
+        node == self.me || members.follower(node).is_some_and(|follower| is_caught_up(follower.lag, follower.answered_ms_ago))
     }
 
     fn check_voters(&self, members: &Members, target: &BTreeSet<NodeId>) -> Result<(), ChangeError> {
@@ -95,12 +95,12 @@ impl RaftGroup {
             if !members.has(node) {
                 return Err(ChangeError::NotMember { node });
             }
-            if !members.voters.contains(&node) && !self.is_close(members, node, LAG_MAX) {
+            if !members.voters.contains(&node) && !self.is_caught_up(members, node, LAG_MAX) {
                 return Err(ChangeError::Lagging { node });
             }
         }
         // A joint configuration without a quorum could be neither completed nor undone.
-        let away: Vec<NodeId> = target.iter().copied().filter(|node| !self.is_close(members, *node, u64::MAX)).collect();
+        let away: Vec<NodeId> = target.iter().copied().filter(|node| !self.is_caught_up(members, *node, u64::MAX)).collect();
         match away.first() {
             Some(&node) if 2 * (target.len() - away.len()) <= target.len() => Err(ChangeError::Lagging { node }),
             _ => Ok(()),

@@ -15,47 +15,47 @@ use crate::shard::group::shard_group::Group;
 use crate::shard::shards::Shards;
 
 /// Maximum number of concurrent transfers.
-const AT_A_TIME: usize = 4;
+const CONCURRENT_TRANSFERS_MAX: usize = 4;
 /// Pause before retrying a transfer.
 const RETRY: Duration = Duration::from_millis(50);
 /// Limits of [`Shards::step_down`]. On a stalled disk, every attempt runs into the timeout, even if it succeeds.
-const STEP_DOWNS_AT_A_TIME: usize = 64;
+const CONCURRENT_STEP_DOWNS_MAX: usize = 64;
 const STEP_DOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A group whose leadership may be transferred.
-enum Led {
+enum LedGroup {
     Shard(Arc<Group>),
     Meta(Arc<MetaGroup>),
 }
 
-impl Led {
+impl LedGroup {
     /// Whether this node still leads the group and another voter exists.
-    fn is_left(&self) -> bool {
+    fn needs_hand_over(&self) -> bool {
         let core = match self {
-            Led::Shard(group) => &group.core,
-            Led::Meta(meta) => &meta.core,
+            LedGroup::Shard(group) => &group.core,
+            LedGroup::Meta(meta) => &meta.core,
         };
         core.led_members().is_ok_and(|members| members.voters.len() > 1)
     }
 
     fn successors(&self) -> Vec<NodeId> {
         match self {
-            Led::Shard(group) => group.core.successors(),
-            Led::Meta(meta) => meta.core.successors(),
+            LedGroup::Shard(group) => group.core.successors(),
+            LedGroup::Meta(meta) => meta.core.successors(),
         }
     }
 
     async fn transfer(&self, to: NodeId) -> Result<(), ChangeError> {
         match self {
-            Led::Shard(group) => group.transfer(to).await,
-            Led::Meta(meta) => meta.transfer(to).await,
+            LedGroup::Shard(group) => group.transfer(to).await,
+            LedGroup::Meta(meta) => meta.transfer(to).await,
         }
     }
 
-    /// Like [`Led::transfer`], but also if the commands in flight do not finish. Their results are then unknown.
+    /// Like [`LedGroup::transfer`], but also if the commands in flight do not finish. Their results are then unknown.
     async fn force_transfer(&self, to: NodeId) -> Result<(), ChangeError> {
         match (self.transfer(to).await, self) {
-            (Err(ChangeError::Busy), Led::Shard(group)) => group.core.transfer(to, std::future::ready(None)).await,
+            (Err(ChangeError::Busy), LedGroup::Shard(group)) => group.core.transfer(to, std::future::ready(None)).await,
             (result, _) => result,
         }
     }
@@ -68,50 +68,50 @@ impl Shards {
     /// Single-voter groups are skipped. Returns the number of other groups that this node still leads.
     pub async fn hand_over_all(&self, timeout: Duration, load: impl Fn(NodeId) -> usize) -> usize {
         let all = self.led_groups();
-        let given = Mutex::new(BTreeMap::new());
-        let (given, load) = (&given, &load);
-        let handing_over = stream::iter(&all).for_each_concurrent(AT_A_TIME, |led| async move {
-            while led.is_left() {
-                let Some(to) = choose(led.successors(), given, load) else {
+        let assigned = Mutex::new(BTreeMap::new());
+        let (assigned, load) = (&assigned, &load);
+        let handing_over = stream::iter(&all).for_each_concurrent(CONCURRENT_TRANSFERS_MAX, |led| async move {
+            while led.needs_hand_over() {
+                let Some(to) = choose(led.successors(), assigned, load) else {
                     tokio::time::sleep(RETRY).await;
                     continue;
                 };
                 if led.transfer(to).await.is_err() {
-                    *given.lock().expect("lock poisoned").entry(to).or_insert(0) += 1;
+                    *assigned.lock().expect("lock poisoned").entry(to).or_insert(0) += 1;
                     tokio::time::sleep(RETRY).await;
                 }
             }
         });
         tokio::time::timeout(timeout, handing_over).await.ok();
-        all.iter().filter(|led| led.is_left()).count()
+        all.iter().filter(|led| led.needs_hand_over()).count()
     }
 
     /// Tries once to transfer each group that this node leads to a caught-up voter for which `may_lead` is true. Call it
     /// periodically while this node is unfit to lead.
     pub async fn step_down(&self, may_lead: impl Fn(NodeId) -> bool) {
-        let given = Mutex::new(BTreeMap::new());
-        let (given, may_lead) = (&given, &may_lead);
-        let attempt = |led: Led| async move {
+        let assigned = Mutex::new(BTreeMap::new());
+        let (assigned, may_lead) = (&assigned, &may_lead);
+        let attempt = |led: LedGroup| async move {
             let successors = led.successors().into_iter().filter(|node| may_lead(*node)).collect();
-            let Some(to) = choose(successors, given, &|_| 0) else { return };
+            let Some(to) = choose(successors, assigned, &|_| 0) else { return };
             if let Ok(Err(error)) = tokio::time::timeout(STEP_DOWN_TIMEOUT, led.force_transfer(to)).await {
                 debug!(to = to.0, %error, "failed to give up a leadership");
             }
         };
-        stream::iter(self.led_groups()).for_each_concurrent(STEP_DOWNS_AT_A_TIME, attempt).await;
+        stream::iter(self.led_groups()).for_each_concurrent(CONCURRENT_STEP_DOWNS_MAX, attempt).await;
     }
 
-    fn led_groups(&self) -> Vec<Led> {
-        self.groups.iter().map(Led::Shard).chain([Led::Meta(self.groups.meta.clone())]).filter(Led::is_left).collect()
+    fn led_groups(&self) -> Vec<LedGroup> {
+        self.groups.iter().map(LedGroup::Shard).chain([LedGroup::Meta(self.groups.meta.clone())]).filter(LedGroup::needs_hand_over).collect()
     }
 }
 
 /// Picks the least loaded successor and counts the assignment.
-fn choose(successors: Vec<NodeId>, given: &Mutex<BTreeMap<NodeId, usize>>, load: &impl Fn(NodeId) -> usize) -> Option<NodeId> {
-    let mut given = given.lock().expect("lock poisoned");
+fn choose(successors: Vec<NodeId>, assigned: &Mutex<BTreeMap<NodeId, usize>>, load: &impl Fn(NodeId) -> usize) -> Option<NodeId> {
+    let mut assigned = assigned.lock().expect("lock poisoned");
     // Saturate, because a node without a recent heartbeat has the maximum load.
-    let to = successors.into_iter().min_by_key(|node| load(*node).saturating_add(given.get(node).copied().unwrap_or(0)))?;
-    *given.entry(to).or_insert(0) += 1;
+    let to = successors.into_iter().min_by_key(|node| load(*node).saturating_add(assigned.get(node).copied().unwrap_or(0)))?;
+    *assigned.entry(to).or_insert(0) += 1;
     Some(to)
 }
 
@@ -136,7 +136,7 @@ impl Hold {
     }
 
     /// Notifies the requester that nothing is in flight.
-    pub fn tell(&mut self) {
+    pub fn notify_held(&mut self) {
         if let Some(held) = self.held.take() {
             // The requester may have timed out.
             held.send(()).ok();

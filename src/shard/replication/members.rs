@@ -89,7 +89,7 @@ fn followers(metrics: &Metrics) -> Vec<Follower> {
         .map(|(node, matched)| Follower {
             node: NodeId(*node),
             lag: next_index.saturating_sub(matched.map_or(0, |matched| matched.index + 1)),
-            answered_ms_ago: heartbeat.get(node).and_then(|at| *at).map(|at| whole_ms(at.elapsed())),
+            answered_ms_ago: heartbeat.get(node).and_then(|at| *at).map(|at| rounded_up_ms(at.elapsed())),
         })
         .collect()
 }
@@ -101,11 +101,11 @@ pub(crate) fn quorum_age_ms(metrics: &Metrics) -> Option<u64> {
     if *metrics.membership_config.membership().get_joint_config() == [me] {
         return Some(0);
     }
-    metrics.last_quorum_acked.map(|at| whole_ms(at.elapsed()))
+    metrics.last_quorum_acked.map(|at| rounded_up_ms(at.elapsed()))
 }
 
 /// Rounds up, so that an age is never underestimated.
-fn whole_ms(age: std::time::Duration) -> u64 {
+fn rounded_up_ms(age: std::time::Duration) -> u64 {
     u64::try_from(age.as_millis()).unwrap_or(u64::MAX).saturating_add(1)
 }
 

@@ -18,7 +18,7 @@ use serde::de::DeserializeOwned;
 use tracing::warn;
 
 use super::postpone::postponed;
-use super::wire::{self, GroupRefusal, Kind, WireAppendResponse, WireVoteRequest};
+use super::wire::{self, GroupRejection, Kind, WireAppendResponse, WireVoteRequest};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::{Lane, NodeId, PeerError, Peers, Service};
 use crate::shard::snapshot::data::SnapshotData;
@@ -33,7 +33,7 @@ const BACKOFF: Duration = Duration::from_millis(50);
 const APPEND_TIMEOUT_FACTOR: u32 = 4;
 
 /// A follower's responses to appends.
-type Answers<'a> = BoxStream<'a, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>;
+type AppendResponses<'a> = BoxStream<'a, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>;
 
 /// The network of one group.
 #[derive(Clone)]
@@ -42,7 +42,7 @@ pub struct Network {
     pub peers: Arc<dyn Peers>,
     /// Shared with the group's maintenance task.
     pub sending: Sending,
-    pub refused: Arc<LogThrottle>,
+    pub version_mismatch_log: Arc<LogThrottle>,
 }
 
 /// A client for one remote replica of a group.
@@ -53,11 +53,11 @@ pub struct Client {
 
 /// A failed request to another replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum AskError {
+pub enum RequestError {
     #[error(transparent)]
     Peer(#[from] PeerError),
     #[error(transparent)]
-    Refused(#[from] GroupRefusal),
+    Rejected(#[from] GroupRejection),
 }
 
 #[derive(Clone, Copy, Debug, thiserror::Error)]
@@ -79,33 +79,33 @@ impl Network {
         (target, lane): (NodeId, Lane),
         body: bytes::Bytes,
         timeout: Duration,
-    ) -> Result<R, AskError> {
-        let answer = self.peers.ask(target, lane, Service::Raft, body, timeout).await?;
-        let answer = wire::parse_answer(&answer);
-        if matches!(answer, Err(GroupRefusal::Version)) && self.refused.is_due() {
+    ) -> Result<R, RequestError> {
+        let response = self.peers.ask(target, lane, Service::Raft, body, timeout).await?;
+        let response = wire::parse_response(&response);
+        if matches!(response, Err(GroupRejection::Version)) && self.version_mismatch_log.is_due() {
             warn!(
                 shard = group_name(self.group),
                 node = target.0,
                 "peer uses a different Raft protocol version; hint: run the same version on all nodes"
             );
         }
-        Ok(answer?)
+        Ok(response?)
     }
 }
 
 impl Client {
-    async fn ask<R: DeserializeOwned>(&self, kind: Kind, message: &impl Serialize, timeout: Duration) -> Result<R, RPCError<TypeConfig>> {
-        let body = wire::question(self.network.group, kind, message);
+    async fn send_request<R: DeserializeOwned>(&self, kind: Kind, message: &impl Serialize, timeout: Duration) -> Result<R, RPCError<TypeConfig>> {
+        let body = wire::encode_request(self.network.group, kind, message);
         Ok(self.network.ask((self.target, Lane::Raft), body, timeout).await?)
     }
 }
 
-impl From<AskError> for RPCError<TypeConfig> {
-    fn from(error: AskError) -> Self {
+impl From<RequestError> for RPCError<TypeConfig> {
+    fn from(error: RequestError) -> Self {
         match error {
             // The request may have been processed, but repeating it is safe.
-            AskError::Peer(PeerError::NoAnswer) => RPCError::Network(NetworkError::new(&error)),
-            AskError::Peer(PeerError::NotSent) | AskError::Refused(_) => RPCError::Unreachable(Unreachable::new(&error)),
+            RequestError::Peer(PeerError::NoAnswer) => RPCError::Network(NetworkError::new(&error)),
+            RequestError::Peer(PeerError::NotSent) | RequestError::Rejected(_) => RPCError::Unreachable(Unreachable::new(&error)),
         }
     }
 }
@@ -122,11 +122,11 @@ impl RaftNetworkV2<TypeConfig> for Client {
             return Err(RPCError::Unreachable(Unreachable::new(&TooFarBehind)));
         }
         let factor = if rpc.entries.is_empty() { 1 } else { APPEND_TIMEOUT_FACTOR };
-        let answer: WireAppendResponse = self.ask(Kind::Append, &rpc, option.hard_ttl() * factor).await?;
-        Ok(answer.into())
+        let response: WireAppendResponse = self.send_request(Kind::Append, &rpc, option.hard_ttl() * factor).await?;
+        Ok(response.into())
     }
 
-    fn stream_append<'s, S>(&'s mut self, input: S, option: RPCOption) -> BoxFuture<'s, Result<Answers<'s>, RPCError<TypeConfig>>>
+    fn stream_append<'s, S>(&'s mut self, input: S, option: RPCOption) -> BoxFuture<'s, Result<AppendResponses<'s>, RPCError<TypeConfig>>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
@@ -138,7 +138,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
     }
 
     async fn vote(&mut self, rpc: VoteRequest<TypeConfig>, option: RPCOption) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        self.ask(Kind::Vote, &WireVoteRequest::from(rpc), option.hard_ttl()).await
+        self.send_request(Kind::Vote, &WireVoteRequest::from(rpc), option.hard_ttl()).await
     }
 
     async fn pre_vote(
@@ -146,7 +146,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         rpc: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        self.ask(Kind::PreVote, &WireVoteRequest::from(rpc), option.hard_ttl()).await
+        self.send_request(Kind::PreVote, &WireVoteRequest::from(rpc), option.hard_ttl()).await
     }
 
     async fn transfer_leader(
@@ -154,7 +154,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         req: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig>, RPCError<TypeConfig>> {
-        self.ask(Kind::TransferLeader, &req, option.hard_ttl()).await
+        self.send_request(Kind::TransferLeader, &req, option.hard_ttl()).await
     }
 
     async fn full_snapshot(

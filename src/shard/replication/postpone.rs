@@ -22,21 +22,21 @@ type Append = AppendEntriesRequest<TypeConfig>;
 
 /// Wraps the append stream to one follower. Poll the next append only after the response to the previous one.
 pub fn postponed(appends: impl Stream<Item = Append> + Send + Unpin + 'static) -> BoxStream<'static, Append> {
-    let postponed = Postponed { appends: appends.fuse(), told: None };
+    let postponed = Postponed { appends: appends.fuse(), last_sent: None };
     stream::unfold(postponed, |mut postponed| async move { Some((postponed.next().await?, postponed)) }).boxed()
 }
 
 struct Postponed<S> {
     appends: Fuse<S>,
     /// The last commit index sent to the follower, and when. `None` before the first append.
-    told: Option<(Option<LogId>, Instant)>,
+    last_sent: Option<(Option<LogId>, Instant)>,
 }
 
 impl<S: Stream<Item = Append> + Unpin> Postponed<S> {
     async fn next(&mut self) -> Option<Append> {
         let mut append = self.appends.next().await?;
         // The first append is a log probe or a heartbeat.
-        if self.told.is_none() {
+        if self.last_sent.is_none() {
             return Some(self.with_commit(append));
         }
         let mut due = pin!(runtime::pause(POSTPONE_DELAY));
@@ -57,16 +57,16 @@ impl<S: Stream<Item = Append> + Unpin> Postponed<S> {
     /// are committed.
     fn with_throttled_commit(&mut self, mut append: Append) -> Append {
         let now = clock::monotonic();
-        match &self.told {
-            Some((told, at)) if now.saturating_duration_since(*at) < POSTPONE_DELAY => append.leader_commit = *told,
-            _ => self.told = Some((append.leader_commit, now)),
+        match &self.last_sent {
+            Some((last_sent, at)) if now.saturating_duration_since(*at) < POSTPONE_DELAY => append.leader_commit = *last_sent,
+            _ => self.last_sent = Some((append.leader_commit, now)),
         }
         append
     }
 
     /// Sends the current commit index and records it.
     fn with_commit(&mut self, append: Append) -> Append {
-        self.told = Some((append.leader_commit, clock::monotonic()));
+        self.last_sent = Some((append.leader_commit, clock::monotonic()));
         append
     }
 }

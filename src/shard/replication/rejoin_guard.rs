@@ -47,17 +47,17 @@ pub struct RejoinGuard {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Kept {
+struct GuardFile {
     version: u32,
     far: LeftAt,
     /// A number with a flipped bit would still parse.
     checksum: String,
 }
 
-impl Kept {
-    fn of(left_at: LeftAt) -> Kept {
+impl GuardFile {
+    fn of(left_at: LeftAt) -> GuardFile {
         let bytes = serde_json::to_vec(&left_at).expect("LeftAt serializes to JSON");
-        Kept { version: VERSION, far: left_at, checksum: format!("{:016x}", xxh3_64(&bytes)) }
+        GuardFile { version: VERSION, far: left_at, checksum: format!("{:016x}", xxh3_64(&bytes)) }
     }
 }
 
@@ -84,20 +84,20 @@ impl RejoinGuard {
     }
 
     /// Activates the guard. Call before wiping the log. Blocks for a sync.
-    pub fn note(&self, left_at: LeftAt) -> io::Result<()> {
+    pub fn activate(&self, left_at: LeftAt) -> io::Result<()> {
         if let Some(path) = &self.path {
-            let kept = serde_json::to_vec(&Kept::of(left_at)).expect("the guard serializes to JSON");
+            let stored = serde_json::to_vec(&GuardFile::of(left_at)).expect("the guard serializes to JSON");
             if let Some(folder) = path.parent() {
                 fs::create_dir_all(folder)?;
             }
-            files::replace(path, |out| io::Write::write_all(out, &kept))?;
+            files::replace(path, |out| io::Write::write_all(out, &stored))?;
         }
         self.set(Some(left_at));
         Ok(())
     }
 
     /// Clears the guard once the node has applied the change that added it again. Blocks for a sync.
-    pub fn forget(&self) -> io::Result<()> {
+    pub fn clear(&self) -> io::Result<()> {
         if let Some(path) = &self.path {
             files::remove(path)?;
         }
@@ -117,14 +117,14 @@ fn read(path: &Path) -> Result<Option<LeftAt>, ShardError> {
         Err(source) => return Err(ShardError::Io { what: "reading", path: path.to_owned(), source }),
     };
     let damaged = |reason: String| ShardError::Identity { path: path.to_owned(), reason };
-    let kept: Kept = serde_json::from_slice(&text).map_err(|error| damaged(error.to_string()))?;
-    if kept.version != VERSION {
-        return Err(ShardError::OtherVersion { path: path.to_owned(), found: kept.version });
+    let stored: GuardFile = serde_json::from_slice(&text).map_err(|error| damaged(error.to_string()))?;
+    if stored.version != VERSION {
+        return Err(ShardError::OtherVersion { path: path.to_owned(), found: stored.version });
     }
-    if kept.checksum != Kept::of(kept.far).checksum {
+    if stored.checksum != GuardFile::of(stored.far).checksum {
         return Err(damaged("checksum mismatch".to_owned()));
     }
-    Ok(Some(kept.far))
+    Ok(Some(stored.far))
 }
 
 #[cfg(test)]
@@ -138,16 +138,16 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let open = || RejoinGuard::open(ShardId(3), Some(folder.path())).unwrap();
         assert_eq!(open().left_at(), None);
-        open().note(LEFT_AT).unwrap();
+        open().activate(LEFT_AT).unwrap();
         assert_eq!(open().left_at(), Some(LEFT_AT));
-        open().forget().unwrap();
+        open().clear().unwrap();
         assert_eq!(open().left_at(), None);
     }
 
     #[test]
     fn damaged_file_error_names_the_path() {
         let folder = tempfile::tempdir().unwrap();
-        RejoinGuard::open(ShardId(3), Some(folder.path())).unwrap().note(LEFT_AT).unwrap();
+        RejoinGuard::open(ShardId(3), Some(folder.path())).unwrap().activate(LEFT_AT).unwrap();
         let path = path_of(folder.path(), ShardId(3));
         let other = fs::read_to_string(&path).unwrap().replace("41", "45");
         for text in ["{", &other] {

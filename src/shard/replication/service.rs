@@ -15,7 +15,7 @@ use tracing::warn;
 
 use super::rejoin_guard::RejoinGuard;
 use super::wire;
-use super::wire::{GroupRefusal, Kind, WireAppendResponse, WireVoteRequest};
+use super::wire::{GroupRejection, Kind, WireAppendResponse, WireVoteRequest};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::{NodeId, PeerAnswer, Serve};
 use crate::shard::group::groups::Groups;
@@ -36,15 +36,15 @@ struct ServiceParts {
     runtime: Handle,
     permits: BTreeMap<ShardId, Arc<Semaphore>>,
     snapshots: SnapshotReceiver,
-    is_full: LogThrottle,
-    unread: LogThrottle,
+    overload_log: LogThrottle,
+    unreadable_log: LogThrottle,
 }
 
 impl RaftService {
     pub fn new(groups: Arc<Groups>, runtime: Handle) -> RaftService {
         let permits = groups.ids().map(|group| (group, Arc::new(Semaphore::new(MESSAGES_PER_GROUP)))).collect();
-        let (is_full, unread) = (LogThrottle::default(), LogThrottle::default());
-        RaftService(Arc::new(ServiceParts { groups, runtime, permits, snapshots: SnapshotReceiver::new(), is_full, unread }))
+        let (overload_log, unreadable_log) = (LogThrottle::default(), LogThrottle::default());
+        RaftService(Arc::new(ServiceParts { groups, runtime, permits, snapshots: SnapshotReceiver::new(), overload_log, unreadable_log }))
     }
 
     /// See [`SnapshotReceiver::expect_copy`].
@@ -60,51 +60,51 @@ impl Serve for RaftService {
         }
     }
 
-    fn asked(&self, from: NodeId, body: Bytes, answer: PeerAnswer) {
+    fn asked(&self, from: NodeId, body: Bytes, responder: PeerAnswer) {
         let inner = &self.0;
-        let asked = match wire::parse(&body) {
-            Ok(asked) => asked,
-            Err(refusal) => return inner.refuse(from, refusal, answer),
+        let request = match wire::parse(&body) {
+            Ok(request) => request,
+            Err(rejection) => return inner.reject(from, rejection, responder),
         };
-        let group = asked.0;
-        let Some(permits) = inner.permits.get(&group) else { return inner.refuse(from, GroupRefusal::NoGroup, answer) };
+        let group = request.0;
+        let Some(permits) = inner.permits.get(&group) else { return inner.reject(from, GroupRejection::NoGroup, responder) };
         let Ok(permit) = Arc::clone(permits).try_acquire_owned() else {
-            if inner.is_full.is_due() {
+            if inner.overload_log.is_due() {
                 warn!(shard = group_name(group), node = from.0, "too many concurrent Raft messages; dropping the excess");
             }
             return;
         };
         let serving = inner.clone();
         inner.runtime.spawn(async move {
-            serving.serve(from, asked, answer).await;
+            serving.serve(from, request, responder).await;
             drop(permit);
         });
     }
 }
 
 impl ServiceParts {
-    async fn serve(&self, from: NodeId, (group, kind, message): (ShardId, Kind, Bytes), answer: PeerAnswer) {
+    async fn serve(&self, from: NodeId, (group, kind, message): (ShardId, Kind, Bytes), responder: PeerAnswer) {
         // These wait for the disk, so the transfer's task sends the response.
         match kind {
-            Kind::SnapshotChunk => return self.snapshots.chunk((from, group), &message, answer),
-            Kind::SnapshotEnd => return self.snapshots.end((from, group), &message, answer),
+            Kind::SnapshotChunk => return self.snapshots.chunk((from, group), &message, responder),
+            Kind::SnapshotEnd => return self.snapshots.end((from, group), &message, responder),
             _ => {}
         }
-        match self.answer((from, group), kind, &message).await {
-            Ok(body) => answer.send(body),
-            Err(refusal) => self.refuse(from, refusal, answer),
+        match self.handle((from, group), kind, &message).await {
+            Ok(body) => responder.send(body),
+            Err(rejection) => self.reject(from, rejection, responder),
         }
     }
 
-    fn refuse(&self, from: NodeId, refusal: GroupRefusal, answer: PeerAnswer) {
-        if matches!(refusal, GroupRefusal::Version | GroupRefusal::Unreadable) && self.unread.is_due() {
-            warn!(node = from.0, %refusal, "Raft message rejected; hint: run the same version on all nodes");
+    fn reject(&self, from: NodeId, rejection: GroupRejection, responder: PeerAnswer) {
+        if matches!(rejection, GroupRejection::Version | GroupRejection::Unreadable) && self.unreadable_log.is_due() {
+            warn!(node = from.0, refusal = %rejection, "Raft message rejected; hint: run the same version on all nodes");
         }
-        answer.send(wire::refuse(refusal));
+        responder.send(wire::encode_rejection(rejection));
     }
 
-    async fn answer(&self, (from, group): (NodeId, ShardId), kind: Kind, message: &[u8]) -> Result<Bytes, GroupRefusal> {
-        let endpoint = self.groups.endpoint(group).ok_or(GroupRefusal::NoGroup)?;
+    async fn handle(&self, (from, group): (NodeId, ShardId), kind: Kind, message: &[u8]) -> Result<Bytes, GroupRejection> {
+        let endpoint = self.groups.endpoint(group).ok_or(GroupRejection::NoGroup)?;
         let GroupEndpoint { raft, guard, .. } = &endpoint;
         match kind {
             Kind::Append => {
@@ -112,42 +112,42 @@ impl ServiceParts {
                 // A stale stream of a re-elected leader can pair its old vote with a commit from its new term. openraft
                 // would then apply entries of the old term that may have been replaced.
                 request.leader_commit = request.leader_commit.filter(|commit| *commit.leader_id <= request.vote.leader_id.term);
-                finish(raft.append_entries(request).await.map(WireAppendResponse::from))
+                encode_result(raft.append_entries(request).await.map(WireAppendResponse::from))
             }
             Kind::Vote => {
                 let request: VoteRequest<TypeConfig> = wire::message::<WireVoteRequest>(message)?.into();
-                may_be_voted_for(&request, guard)?;
-                finish(raft.vote(request).await)
+                check_candidate(&request, guard)?;
+                encode_result(raft.vote(request).await)
             }
             Kind::PreVote => {
                 let request: VoteRequest<TypeConfig> = wire::message::<WireVoteRequest>(message)?.into();
-                may_be_voted_for(&request, guard)?;
-                finish(raft.pre_vote(request).await)
+                check_candidate(&request, guard)?;
+                encode_result(raft.pre_vote(request).await)
             }
             Kind::TransferLeader => {
                 let request: TransferLeaderRequest<TypeConfig> = wire::message(message)?;
-                finish(raft.handle_transfer_leader(request).await)
+                encode_result(raft.handle_transfer_leader(request).await)
             }
             Kind::SnapshotBegin | Kind::CopyBegin => self.snapshots.begin((from, group), (kind, message), endpoint).await,
             Kind::CopyRequest => {
-                let replica = self.groups.shard(group).ok_or(GroupRefusal::NoGroup)?;
-                healing::send_copy(&replica, from, wire::message(message)?).await.map(|()| wire::answer(&()))
+                let replica = self.groups.shard(group).ok_or(GroupRejection::NoGroup)?;
+                healing::send_copy(&replica, from, wire::message(message)?).await.map(|()| wire::encode_response(&()))
             }
-            Kind::SnapshotChunk | Kind::SnapshotEnd | Kind::SnapshotAbort => Err(GroupRefusal::Unreadable),
+            Kind::SnapshotChunk | Kind::SnapshotEnd | Kind::SnapshotAbort => Err(GroupRejection::Unreadable),
         }
     }
 }
 
 /// Rejects a candidate that is behind the position at which this node left the group. openraft's own check would
 /// compare against the wiped log.
-fn may_be_voted_for(request: &VoteRequest<TypeConfig>, guard: &RejoinGuard) -> Result<(), GroupRefusal> {
+fn check_candidate(request: &VoteRequest<TypeConfig>, guard: &RejoinGuard) -> Result<(), GroupRejection> {
     let has_all = guard.left_at().is_none_or(|left_at| left_at.is_reached_by(request.last_log_id));
-    if has_all { Ok(()) } else { Err(GroupRefusal::NoGroup) }
+    if has_all { Ok(()) } else { Err(GroupRejection::NoGroup) }
 }
 
 /// The error is discarded, because a failed group logs its own cause.
-fn finish<T: Serialize, E>(result: Result<T, E>) -> Result<Bytes, GroupRefusal> {
-    result.map(|value| wire::answer(&value)).map_err(|_| GroupRefusal::Stopped)
+fn encode_result<T: Serialize, E>(result: Result<T, E>) -> Result<Bytes, GroupRejection> {
+    result.map(|value| wire::encode_response(&value)).map_err(|_| GroupRejection::Stopped)
 }
 
 #[test]
@@ -159,7 +159,7 @@ fn vote_is_denied_to_a_candidate_behind_the_guard() {
         let left_at = guard.map(|index| LeftAt { index, held: Some(id((3, 30))) });
         let vote = openraft::alias::VoteOf::<TypeConfig>::new(9, 1);
         let request = VoteRequest { vote, last_log_id: last.map(id), leadership_transfer: false };
-        may_be_voted_for(&request, &RejoinGuard::in_memory(left_at)).is_ok()
+        check_candidate(&request, &RejoinGuard::in_memory(left_at)).is_ok()
     };
     assert!(may(None, None) && may(Some(41), Some((3, 41))) && may(Some(41), Some((4, 41))));
     assert!(!may(Some(41), None) && !may(Some(41), Some((3, 40))));

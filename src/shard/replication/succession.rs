@@ -27,53 +27,53 @@ impl Shards {
         self.runtime.spawn(async move {
             let shards: Vec<_> = groups.iter().collect();
             let cores = shards.iter().map(|group| &group.core).chain(once(&groups.meta.core));
-            join_all(cores.map(|core| core.succeed(node))).await;
+            join_all(cores.map(|core| core.run_succession(node))).await;
         });
     }
 }
 
 impl RaftGroup {
     /// Starts an election in each of this node's turns until the group has a new leader.
-    async fn succeed(&self, ended: NodeId) {
-        let Some(place) = self.place_after(ended) else { return };
+    async fn run_succession(&self, ended: NodeId) {
+        let Some(index) = self.succession_rank(ended) else { return };
         // An election takes less than one turn, unless a disk is slow.
         let turn = Duration::from_millis(self.tuning.heartbeat_ms / 2);
         let mut now = 0;
-        for at in turns(place) {
+        for at in turns(index) {
             tokio::time::sleep(turn * (at - now)).await;
             now = at;
-            let (vote, leader) = self.look(|metrics| (metrics.vote, metrics.current_leader));
+            let (vote, leader) = self.with_metrics(|metrics| (metrics.vote, metrics.current_leader));
             let is_led = leader.is_some_and(|leader| leader != ended.0);
             if is_led {
                 return;
             }
             // Otherwise this node has voted for another candidate.
             if leader.is_some() || vote.leader_id.voted_for == self.me.0 {
-                self.run_for_lead(vote, ended).await;
+                self.start_election(vote, ended).await;
             }
         }
     }
 
     /// Returns this node's rank among the remaining voters, and their count. Returns `None` if this node may not lead
     /// or `ended` was not the leader. Ranks rotate by group, to spread the leaders across nodes.
-    fn place_after(&self, ended: NodeId) -> Option<(u32, u32)> {
+    fn succession_rank(&self, ended: NodeId) -> Option<(u32, u32)> {
         if self.guard.left_at().is_some() {
             return None;
         }
-        let mut left: Vec<u64> = self.look(|metrics| {
+        let mut left: Vec<u64> = self.with_metrics(|metrics| {
             let is_led_by_it = metrics.current_leader == Some(ended.0);
             let voters = metrics.membership_config.membership().voter_ids();
             if is_led_by_it { voters.filter(|voter| *voter != ended.0).collect() } else { Vec::new() }
         });
         left.sort_unstable();
         left.dedup();
-        let place = left.iter().position(|voter| *voter == self.me.0)?;
+        let index = left.iter().position(|voter| *voter == self.me.0)?;
         let first = usize::from(self.id.0) % left.len();
-        let rank = (place + left.len() - first) % left.len();
+        let rank = (index + left.len() - first) % left.len();
         Some((u32::try_from(rank).ok()?, u32::try_from(left.len()).ok()?))
     }
 
-    async fn run_for_lead(&self, vote: Vote, ended: NodeId) {
+    async fn start_election(&self, vote: Vote, ended: NodeId) {
         let shard = group_name(self.id);
         info!(shard, ended = ended.0, "leader process exited; starting an election");
         if !vote.committed {

@@ -35,7 +35,7 @@ impl Group {
 impl RaftGroup {
     /// Transfers leadership and waits for the result. `hold` completes when nothing is in flight.
     pub async fn transfer(&self, to: NodeId, hold: impl Future<Output = Option<oneshot::Sender<()>>>) -> Result<(), ChangeError> {
-        let _one = self.changing.try_lock().map_err(|_| ChangeError::Busy)?;
+        let _lock = self.changing.try_lock().map_err(|_| ChangeError::Busy)?;
         if to == self.me {
             return self.led_members().map(drop);
         }
@@ -63,9 +63,9 @@ impl RaftGroup {
         if members.is_joint {
             return Err(ChangeError::Busy);
         }
-        let answered_max_ms = 3 * self.tuning.heartbeat_ms;
-        let is_fresh = members.follower(to).and_then(|follower| follower.answered_ms_ago).is_some_and(|age_ms| age_ms <= answered_max_ms);
-        if !is_fresh || !self.is_close(members, to, LAG_MAX) {
+        let response_age_max_ms = 3 * self.tuning.heartbeat_ms;
+        let is_fresh = members.follower(to).and_then(|follower| follower.answered_ms_ago).is_some_and(|age_ms| age_ms <= response_age_max_ms);
+        if !is_fresh || !self.is_caught_up(members, to, LAG_MAX) {
             return Err(ChangeError::Lagging { node: to });
         }
         Ok(())
@@ -74,7 +74,7 @@ impl RaftGroup {
     async fn hand_over(&self, members: &Members, to: NodeId) -> Result<(), ChangeError> {
         let started = clock::monotonic();
         let (shard, me) = (group_name(self.id), self.me.0);
-        let name = self.look(|metrics| metrics.membership_config.membership().get_node(&to.0).map(|node| node.name.clone()));
+        let name = self.with_metrics(|metrics| metrics.membership_config.membership().get_node(&to.0).map(|node| node.name.clone()));
         let failed = |error: &dyn std::fmt::Display| ChangeError::Failed(error.to_string());
         self.raft.trigger().transfer_leader(to.0).await.map_err(|error| failed(&error))?;
         let timeout = Duration::from_millis(self.tuning.election_min_ms);
@@ -100,7 +100,7 @@ impl RaftGroup {
     /// candidate, because a node never votes twice in one term.
     async fn restart_election(&self, term: u64, to: NodeId) -> Result<(), String> {
         let (is_waiting, last_log_id) = {
-            let waits = self.look(|metrics| metrics.current_term == term && metrics.current_leader == Some(self.me.0));
+            let waits = self.with_metrics(|metrics| metrics.current_term == term && metrics.current_leader == Some(self.me.0));
             (waits, self.raft.data_metrics().borrow_watched().last_log)
         };
         if is_waiting {

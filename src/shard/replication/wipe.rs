@@ -35,7 +35,7 @@ impl Shards {
     /// vote.
     #[must_use]
     pub fn last_change(&self, shard: ShardId) -> Option<u64> {
-        self.groups.peek(shard).filter(|group| has_anything(group)).map(|group| last_change(&group))
+        self.groups.peek(shard).filter(|group| has_data(group)).map(|group| last_change(&group))
     }
 
     /// Deletes this node's replica of a shard. Does nothing if the replica is already empty.
@@ -50,10 +50,10 @@ impl Shards {
         let slot = self.groups.slot(shard).ok_or(ChangeError::NoGroup)?;
         let _one = slot.replacing.try_lock().map_err(|_| ChangeError::Busy)?;
         let old = slot.current.load_full();
-        if old.core.look(|metrics| metrics.state == ServerState::Leader) {
+        if old.core.with_metrics(|metrics| metrics.state == ServerState::Leader) {
             return Err(ChangeError::Leads);
         }
-        if !has_anything(&old) {
+        if !has_data(&old) {
             return Ok(());
         }
         if last_change(&old) != leave.last_change {
@@ -79,10 +79,10 @@ impl Shards {
 }
 
 pub(crate) fn last_change(group: &Group) -> u64 {
-    group.core.look(|metrics| metrics.membership_config.log_id().map_or(0, |id| id.index))
+    group.core.with_metrics(|metrics| metrics.membership_config.log_id().map_or(0, |id| id.index))
 }
 
-fn has_anything(group: &Group) -> bool {
+fn has_data(group: &Group) -> bool {
     !group.core.log.kept().is_empty() || group.core.log.purged().is_some() || group.core.snapshots.current_meta().is_some()
 }
 
@@ -105,17 +105,17 @@ pub(crate) async fn replace(old: &Group, common: &Arc<Common>, leave: Leave) -> 
     let failed = |error: std::io::Error| ShardError::Raft { shard, reason: error.to_string() };
     let (guard, left_at) = (old.core.guard.clone(), LeftAt { index: leave.owner_index, held: old.core.log.last() });
     // Persist the guard before deleting anything.
-    blocking(move || guard.note(left_at)).await.map_err(failed)?;
+    blocking(move || guard.activate(left_at)).await.map_err(failed)?;
     if let Some(disk) = &common.disk {
         // This node will not learn of later erasures, so the deleted entries must leave the log's files. The first call
         // covers a crash, and the second a rewrite that began in between.
-        let note_erasure = || {
+        let record_erasure = || {
             let erasures = common.erasures.clone();
-            blocking(move || erasures.note())
+            blocking(move || erasures.record())
         };
-        note_erasure().await.map_err(failed)?;
+        record_erasure().await.map_err(failed)?;
         empty_log(&disk.committer, &old.core.log).await.map_err(failed)?;
-        note_erasure().await.map_err(failed)?;
+        record_erasure().await.map_err(failed)?;
     }
     let snapshots = old.core.snapshots.clone();
     blocking(move || snapshots.remove()).await.map_err(failed)?;

@@ -54,7 +54,7 @@ impl Kind {
 
 /// The reason that a node rejected a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum GroupRefusal {
+pub enum GroupRejection {
     #[error("peer does not support the message version")]
     Version = 1,
     #[error("peer cannot decode the message")]
@@ -69,14 +69,14 @@ pub enum GroupRefusal {
     Damaged = 6,
 }
 
-impl GroupRefusal {
-    const ALL: [GroupRefusal; 6] = [
-        GroupRefusal::Version,
-        GroupRefusal::Unreadable,
-        GroupRefusal::NoGroup,
-        GroupRefusal::Stopped,
-        GroupRefusal::Busy,
-        GroupRefusal::Damaged,
+impl GroupRejection {
+    const ALL: [GroupRejection; 6] = [
+        GroupRejection::Version,
+        GroupRejection::Unreadable,
+        GroupRejection::NoGroup,
+        GroupRejection::Stopped,
+        GroupRejection::Busy,
+        GroupRejection::Damaged,
     ];
 }
 
@@ -172,14 +172,14 @@ impl SnapshotChunk {
     }
 
     /// Verifies and decodes the bytes after the request header.
-    pub fn decode(message: &Bytes) -> Result<SnapshotChunk, GroupRefusal> {
+    pub fn decode(message: &Bytes) -> Result<SnapshotChunk, GroupRejection> {
         let number = |at: usize| message.get(at..at + 8)?.try_into().ok().map(u64::from_le_bytes);
         let (Some(id), Some(offset_bytes), Some(checksum)) = (number(0), number(8), number(16)) else {
-            return Err(GroupRefusal::Unreadable);
+            return Err(GroupRejection::Unreadable);
         };
         let bytes = message.slice(CHUNK_HEAD_BYTES..);
         if xxh3_64(&bytes) != checksum {
-            return Err(GroupRefusal::Damaged);
+            return Err(GroupRejection::Damaged);
         }
         Ok(SnapshotChunk { id, offset_bytes, bytes })
     }
@@ -194,43 +194,43 @@ fn head(group: ShardId, kind: Kind, capacity_bytes: usize) -> BytesMut {
 }
 
 /// Encodes a request.
-pub fn question(group: ShardId, kind: Kind, message: &impl Serialize) -> Bytes {
+pub fn encode_request(group: ShardId, kind: Kind, message: &impl Serialize) -> Bytes {
     let body: Vec<u8> = head(group, kind, USUAL_BYTES).into();
     Bytes::from(postcard::to_extend(message, body).expect("Raft messages serialize with postcard"))
 }
 
 /// Splits a request into its group, kind and message.
-pub fn parse(body: &Bytes) -> Result<(ShardId, Kind, Bytes), GroupRefusal> {
-    let head = body.get(..HEAD_BYTES).ok_or(GroupRefusal::Unreadable)?;
+pub fn parse(body: &Bytes) -> Result<(ShardId, Kind, Bytes), GroupRejection> {
+    let head = body.get(..HEAD_BYTES).ok_or(GroupRejection::Unreadable)?;
     if head[0] != VERSION {
-        return Err(GroupRefusal::Version);
+        return Err(GroupRejection::Version);
     }
-    let kind = Kind::ALL.into_iter().find(|kind| *kind as u8 == head[3]).ok_or(GroupRefusal::Version)?;
+    let kind = Kind::ALL.into_iter().find(|kind| *kind as u8 == head[3]).ok_or(GroupRejection::Version)?;
     Ok((ShardId(u16::from_be_bytes([head[1], head[2]])), kind, body.slice(HEAD_BYTES..)))
 }
 
 /// Decodes a message.
-pub fn message<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, GroupRefusal> {
-    postcard::from_bytes(bytes).map_err(|_| GroupRefusal::Unreadable)
+pub fn message<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, GroupRejection> {
+    postcard::from_bytes(bytes).map_err(|_| GroupRejection::Unreadable)
 }
 
 /// Encodes a successful response.
-pub fn answer(value: &impl Serialize) -> Bytes {
+pub fn encode_response(value: &impl Serialize) -> Bytes {
     Bytes::from(postcard::to_extend(value, vec![VERSION, 0]).expect("Raft messages serialize with postcard"))
 }
 
 /// Encodes a rejection.
-pub fn refuse(refusal: GroupRefusal) -> Bytes {
-    Bytes::copy_from_slice(&[VERSION, refusal as u8])
+pub fn encode_rejection(rejection: GroupRejection) -> Bytes {
+    Bytes::copy_from_slice(&[VERSION, rejection as u8])
 }
 
 /// Decodes a response.
-pub fn parse_answer<T: DeserializeOwned>(body: &[u8]) -> Result<T, GroupRefusal> {
+pub fn parse_response<T: DeserializeOwned>(body: &[u8]) -> Result<T, GroupRejection> {
     match body {
         [VERSION, 0, value @ ..] => message(value),
-        [VERSION, code, ..] => Err(GroupRefusal::ALL.into_iter().find(|refusal| *refusal as u8 == *code).unwrap_or(GroupRefusal::Version)),
-        [_, ..] => Err(GroupRefusal::Version),
-        [] => Err(GroupRefusal::Unreadable),
+        [VERSION, code, ..] => Err(GroupRejection::ALL.into_iter().find(|rejection| *rejection as u8 == *code).unwrap_or(GroupRejection::Version)),
+        [_, ..] => Err(GroupRejection::Version),
+        [] => Err(GroupRejection::Unreadable),
     }
 }
 
@@ -240,22 +240,22 @@ mod tests {
 
     #[test]
     fn messages_round_trip() {
-        let body = question(ShardId(300), Kind::PreVote, &7u64);
+        let body = encode_request(ShardId(300), Kind::PreVote, &7u64);
         let (group, kind, rest) = parse(&body).unwrap();
         assert_eq!((group, kind, message::<u64>(&rest)), (ShardId(300), Kind::PreVote, Ok(7)));
-        assert_eq!(parse_answer::<u64>(&answer(&9u64)), Ok(9));
-        assert_eq!(parse_answer::<u64>(&refuse(GroupRefusal::Busy)), Err(GroupRefusal::Busy));
+        assert_eq!(parse_response::<u64>(&encode_response(&9u64)), Ok(9));
+        assert_eq!(parse_response::<u64>(&encode_rejection(GroupRejection::Busy)), Err(GroupRejection::Busy));
     }
 
     #[test]
     fn wrong_version_and_truncation_are_rejected() {
-        let body = question(ShardId(1), Kind::Append, &7u64);
+        let body = encode_request(ShardId(1), Kind::Append, &7u64);
         let mut newer = body.to_vec();
         newer[0] = 2;
-        assert_eq!(parse(&Bytes::from(newer)).err(), Some(GroupRefusal::Version));
-        assert_eq!(parse(&body.slice(..3)).err(), Some(GroupRefusal::Unreadable));
-        assert_eq!(parse_answer::<u64>(&[9, 0, 7]), Err(GroupRefusal::Version));
-        assert_eq!(parse_answer::<u64>(&[]), Err(GroupRefusal::Unreadable));
+        assert_eq!(parse(&Bytes::from(newer)).err(), Some(GroupRejection::Version));
+        assert_eq!(parse(&body.slice(..3)).err(), Some(GroupRejection::Unreadable));
+        assert_eq!(parse_response::<u64>(&[9, 0, 7]), Err(GroupRejection::Version));
+        assert_eq!(parse_response::<u64>(&[]), Err(GroupRejection::Unreadable));
     }
 
     #[test]
@@ -268,10 +268,10 @@ mod tests {
             corrupted[position] ^= 1;
             assert_eq!(
                 SnapshotChunk::decode(&parse(&Bytes::from(corrupted)).unwrap().2).err(),
-                Some(GroupRefusal::Damaged),
+                Some(GroupRejection::Damaged),
                 "byte {position}"
             );
         }
-        assert_eq!(SnapshotChunk::decode(&body.slice(HEAD_BYTES..HEAD_BYTES + 9)).err(), Some(GroupRefusal::Unreadable));
+        assert_eq!(SnapshotChunk::decode(&body.slice(HEAD_BYTES..HEAD_BYTES + 9)).err(), Some(GroupRejection::Unreadable));
     }
 }

@@ -106,10 +106,10 @@ fn page(scanned: impl Iterator<Item = io::Result<(Response, usize)>>, range: Tim
     let (mut responses, mut page_bytes) = (Vec::new(), 0);
     for (scanned, count) in scanned.zip(1..) {
         let (response, bytes) = scanned?;
-        let is_wanted = range.contains(response.record.at);
-        page_bytes += if is_wanted { bytes } else { 0 };
+        let is_in_range = range.contains(response.record.at);
+        page_bytes += if is_in_range { bytes } else { 0 };
         let next = (count == SCANNED_MAX || page_bytes > REPLY_BYTES).then(|| response.key.clone());
-        responses.extend(is_wanted.then_some(response));
+        responses.extend(is_in_range.then_some(response));
         if next.is_some() {
             return Ok(ResponseReply::Page { responses, next });
         }

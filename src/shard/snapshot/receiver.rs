@@ -16,7 +16,7 @@ use super::format::{self, ReadError};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::{NodeId, PeerAnswer};
 use crate::shard::replication::service::GroupEndpoint;
-use crate::shard::replication::wire::{self, GroupRefusal, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
+use crate::shard::replication::wire::{self, GroupRejection, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
 use crate::shard::state::machine::blocking;
 use crate::shard::types::{LogId, Raft, SnapshotMeta, Vote, group_name};
 
@@ -90,26 +90,26 @@ impl SnapshotReceiver {
         (from, group): (NodeId, ShardId),
         (kind, message): (Kind, &[u8]),
         endpoint: GroupEndpoint,
-    ) -> Result<Bytes, GroupRefusal> {
+    ) -> Result<Bytes, GroupRejection> {
         let begin: SnapshotBegin = wire::message(message)?;
         if begin.length_bytes > LENGTH_MAX_BYTES {
-            return Err(GroupRefusal::Damaged);
+            return Err(GroupRejection::Damaged);
         }
         if kind == Kind::SnapshotBegin && has_damaged_responses(&endpoint) {
-            return Err(GroupRefusal::Busy);
+            return Err(GroupRejection::Busy);
         }
         self.incoming().remove(&group);
-        let permit = self.permits.clone().try_acquire_owned().map_err(|_| GroupRefusal::Busy)?;
+        let permit = self.permits.clone().try_acquire_owned().map_err(|_| GroupRejection::Busy)?;
         let copy = match kind {
             Kind::CopyBegin => {
-                Some(self.expected.lock().expect("lock poisoned").take_if(|copy| copy.id == begin.id).ok_or(GroupRefusal::Stopped)?)
+                Some(self.expected.lock().expect("lock poisoned").take_if(|copy| copy.id == begin.id).ok_or(GroupRejection::Stopped)?)
             }
             _ => None,
         };
         let snapshots = endpoint.snapshots.clone();
         let spool = blocking(move || snapshots.spool()).await.map_err(|error| {
             warn!(shard = group_name(group), %error, "cannot create a buffer for an incoming snapshot");
-            GroupRefusal::Stopped
+            GroupRejection::Stopped
         })?;
         let (steps, receiver) = mpsc::channel(STEPS_MAX);
         let id = begin.id;
@@ -118,22 +118,22 @@ impl SnapshotReceiver {
         let transfer = Transfer { begin, group, endpoint, spool, received_bytes: 0, copy, _permit: permit };
         self.incoming().insert(group, Incoming { id, from, steps });
         tokio::spawn(self.clone().receive(transfer, receiver));
-        Ok(wire::answer(&()))
+        Ok(wire::encode_response(&()))
     }
 
     /// Handles a chunk of an announced snapshot.
-    pub fn chunk(&self, from: (NodeId, ShardId), message: &Bytes, answer: PeerAnswer) {
+    pub fn chunk(&self, from: (NodeId, ShardId), message: &Bytes, responder: PeerAnswer) {
         match SnapshotChunk::decode(message) {
-            Ok(chunk) => self.step(from, chunk.id, answer, |answer| Step::Chunk(chunk, answer)),
-            Err(refusal) => answer.send(wire::refuse(refusal)),
+            Ok(chunk) => self.step(from, chunk.id, responder, |responder| Step::Chunk(chunk, responder)),
+            Err(rejection) => responder.send(wire::encode_rejection(rejection)),
         }
     }
 
     /// Handles the end of a transfer.
-    pub fn end(&self, from: (NodeId, ShardId), message: &[u8], answer: PeerAnswer) {
+    pub fn end(&self, from: (NodeId, ShardId), message: &[u8], responder: PeerAnswer) {
         match wire::message(message) {
-            Ok(SnapshotEnd { id }) => self.step(from, id, answer, Step::End),
-            Err(refusal) => answer.send(wire::refuse(refusal)),
+            Ok(SnapshotEnd { id }) => self.step(from, id, responder, Step::End),
+            Err(rejection) => responder.send(wire::encode_rejection(rejection)),
         }
     }
 
@@ -144,11 +144,11 @@ impl SnapshotReceiver {
         }
     }
 
-    fn step(&self, (from, group): (NodeId, ShardId), id: u64, answer: PeerAnswer, step: impl FnOnce(PeerAnswer) -> Step) {
+    fn step(&self, (from, group): (NodeId, ShardId), id: u64, responder: PeerAnswer, step: impl FnOnce(PeerAnswer) -> Step) {
         let steps = self.incoming().get(&group).filter(|incoming| incoming.id == id && incoming.from == from).map(|one| one.steps.clone());
         match steps.as_ref().map(mpsc::Sender::try_reserve) {
-            Some(Ok(permit)) => permit.send(step(answer)),
-            Some(Err(_)) | None => answer.send(wire::refuse(GroupRefusal::Damaged)),
+            Some(Ok(permit)) => permit.send(step(responder)),
+            Some(Err(_)) | None => responder.send(wire::encode_rejection(GroupRejection::Damaged)),
         }
     }
 
@@ -174,15 +174,15 @@ impl Transfer {
     async fn run(mut self, mut steps: mpsc::Receiver<Step>) {
         loop {
             match tokio::time::timeout(IDLE_TIMEOUT, steps.recv()).await {
-                Ok(Some(Step::Chunk(chunk, answer))) => match self.take(chunk).await {
+                Ok(Some(Step::Chunk(chunk, responder))) => match self.take(chunk).await {
                     Ok(transfer) => {
                         self = transfer;
-                        answer.send(wire::answer(&()));
+                        responder.send(wire::encode_response(&()));
                     }
-                    Err(refusal) => return answer.send(wire::refuse(refusal)),
+                    Err(rejection) => return responder.send(wire::encode_rejection(rejection)),
                 },
-                Ok(Some(Step::End(answer))) => {
-                    return answer.send(self.install().await.unwrap_or_else(wire::refuse));
+                Ok(Some(Step::End(responder))) => {
+                    return responder.send(self.install().await.unwrap_or_else(wire::encode_rejection));
                 }
                 // Aborted, replaced by a later one, or stalled.
                 Ok(None) | Err(_) => return info!(shard = group_name(self.group), "snapshot transfer ended before completion"),
@@ -190,10 +190,10 @@ impl Transfer {
         }
     }
 
-    async fn take(mut self, chunk: SnapshotChunk) -> Result<Transfer, GroupRefusal> {
+    async fn take(mut self, chunk: SnapshotChunk) -> Result<Transfer, GroupRejection> {
         let after = self.received_bytes + chunk.bytes.len() as u64;
         if chunk.offset_bytes != self.received_bytes || after > self.begin.length_bytes {
-            return Err(GroupRefusal::Damaged);
+            return Err(GroupRejection::Damaged);
         }
         let group = self.group;
         let pushed = blocking(move || {
@@ -203,31 +203,31 @@ impl Transfer {
         });
         pushed.await.map_err(|error| {
             warn!(shard = group_name(group), %error, "cannot write an incoming snapshot");
-            GroupRefusal::Stopped
+            GroupRejection::Stopped
         })
     }
 
     /// Verifies the snapshot first, because an invalid one would be fatal to the group inside openraft.
-    async fn install(self) -> Result<Bytes, GroupRefusal> {
+    async fn install(self) -> Result<Bytes, GroupRejection> {
         let Transfer { begin, group, endpoint, spool, received_bytes, copy, _permit } = self;
         if received_bytes != begin.length_bytes && begin.length_bytes != LENGTH_MAX_BYTES {
-            return Err(GroupRefusal::Damaged);
+            return Err(GroupRejection::Damaged);
         }
         let checked = blocking(move || spool.finish()?.read_ahead(|mut input| format::verify(&mut input, group))).await;
         let (data, meta): (SnapshotData, Result<_, ReadError>) = checked.map_err(|error| {
             warn!(shard = group_name(group), %error, "cannot read back a received snapshot");
-            GroupRefusal::Stopped
+            GroupRejection::Stopped
         })?;
         if let Some(reason) = meta.map_or_else(
             |error| Some(error.to_string()),
             |meta| (meta != begin.meta).then(|| "metadata does not match the announcement".to_owned()),
         ) {
             warn!(shard = group_name(group), reason, "received snapshot is damaged");
-            return Err(GroupRefusal::Damaged);
+            return Err(GroupRejection::Damaged);
         }
         if let Some(copy) = copy {
-            copy.receiver.send(ReceivedCopy { meta: begin.meta, data }).map_err(|_| GroupRefusal::Stopped)?;
-            return Ok(wire::answer(&begin.vote));
+            copy.receiver.send(ReceivedCopy { meta: begin.meta, data }).map_err(|_| GroupRejection::Stopped)?;
+            return Ok(wire::encode_response(&begin.vote));
         }
         // The installation reads the whole response store, so damage there would be fatal too.
         if let Some(store) = endpoint.snapshots.responses().cloned() {
@@ -235,7 +235,7 @@ impl Transfer {
                 move || store.files().into_iter().try_for_each(|file| store.verify(file).map(drop)).and_then(|()| store.check_intact());
             blocking(verify).await.map_err(|error| {
                 warn!(shard = group_name(group), %error, "cannot install a snapshot in this response store");
-                GroupRefusal::Stopped
+                GroupRejection::Stopped
             })?;
         }
         let last = begin.meta.last_log_id;
@@ -243,14 +243,14 @@ impl Transfer {
         // If openraft accepts a snapshot while it is installing another, it may try to apply entries that the new one
         // has already replaced, and panic.
         let _one = endpoint.snapshots.installing.lock().await;
-        let mut vote = endpoint.raft.install_full_snapshot(begin.vote, snapshot).await.map_err(|_| GroupRefusal::Stopped)?.vote;
+        let mut vote = endpoint.raft.install_full_snapshot(begin.vote, snapshot).await.map_err(|_| GroupRejection::Stopped)?.vote;
         // openraft skips a snapshot whose entries are committed here, even if they are not synced yet. The leader takes
         // the response to mean that they are.
         let stored = endpoint.snapshots.current_meta().and_then(|meta| meta.last_log_id);
         if vote == begin.vote && stored < last {
             vote = wait_until_synced(&endpoint.raft, vote, last).await?;
         }
-        Ok(wire::answer(&vote))
+        Ok(wire::encode_response(&vote))
     }
 }
 
@@ -260,11 +260,11 @@ fn has_damaged_responses(endpoint: &GroupEndpoint) -> bool {
 
 /// Waits until the log is synced through the committed entry `last`, and returns this node's vote. Uses an empty append
 /// from the leader with `vote`, because openraft responds to an append only after the sync.
-async fn wait_until_synced(raft: &Raft, vote: Vote, last: Option<LogId>) -> Result<Vote, GroupRefusal> {
+async fn wait_until_synced(raft: &Raft, vote: Vote, last: Option<LogId>) -> Result<Vote, GroupRejection> {
     let append = AppendEntriesRequest { vote, prev_log_id: last, entries: Vec::new(), leader_commit: last };
-    match raft.append_entries(append).await.map_err(|_| GroupRefusal::Stopped)? {
+    match raft.append_entries(append).await.map_err(|_| GroupRejection::Stopped)? {
         AppendEntriesResponse::Success => Ok(vote),
         AppendEntriesResponse::HigherVote(higher) => Ok(higher),
-        AppendEntriesResponse::PartialSuccess(_) | AppendEntriesResponse::Conflict => Err(GroupRefusal::Damaged),
+        AppendEntriesResponse::PartialSuccess(_) | AppendEntriesResponse::Conflict => Err(GroupRejection::Damaged),
     }
 }

@@ -20,8 +20,8 @@ use super::data::SnapshotData;
 use crate::clock;
 use crate::ports::peers::{Lane, NodeId, Service};
 use crate::rng::rng;
-use crate::shard::replication::network::{AskError, Network};
-use crate::shard::replication::wire::{self, GroupRefusal, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
+use crate::shard::replication::network::{RequestError, Network};
+use crate::shard::replication::wire::{self, GroupRejection, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
 use crate::shard::state::machine::blocking;
 use crate::shard::types::{SnapshotMeta, TypeConfig, Vote, group_name};
 use crate::telemetry::names;
@@ -82,7 +82,7 @@ impl SnapshotSender {
                 if self.network.sending.should_log_failure() {
                     info!(shard, node = self.target.0, %error, "snapshot transfer failed; retrying");
                 }
-                let body = wire::question(self.network.group, Kind::SnapshotAbort, &SnapshotEnd { id: self.id });
+                let body = wire::encode_request(self.network.group, Kind::SnapshotAbort, &SnapshotEnd { id: self.id });
                 // If the abort is lost, the receiver times out.
                 self.network.peers.tell(self.target, Lane::Snapshot, Service::Raft, body).ok();
             }
@@ -94,11 +94,11 @@ impl SnapshotSender {
         let started = clock::monotonic();
         let length_bytes = data.length().map_err(unreadable)?;
         let begin = SnapshotBegin { id: self.id, vote, meta, length_bytes };
-        self.announce(wire::question(self.network.group, self.kind, &begin)).await?;
+        self.announce(wire::encode_request(self.network.group, self.kind, &begin)).await?;
         let bytes = self.send_chunks(data.into_reader()).await?;
-        let end = wire::question(self.network.group, Kind::SnapshotEnd, &SnapshotEnd { id: self.id });
+        let end = wire::encode_request(self.network.group, Kind::SnapshotEnd, &SnapshotEnd { id: self.id });
         let vote = match self.network.ask((self.target, Lane::Snapshot), end, self.install_timeout).await {
-            Err(AskError::Refused(refusal @ GroupRefusal::Damaged)) => return Err(self.pause_for_repair(io::Error::other(refusal)).await),
+            Err(RequestError::Rejected(rejection @ GroupRejection::Damaged)) => return Err(self.pause_for_repair(io::Error::other(rejection)).await),
             response => response.map_err(RPCError::from)?,
         };
         let took_ms = clock::monotonic().saturating_duration_since(started).as_millis() as u64;
@@ -111,9 +111,9 @@ impl SnapshotSender {
         let give_up_at = clock::monotonic() + BUSY_TIMEOUT;
         let mut pause = BUSY_PAUSE_FIRST;
         loop {
-            let answer = self.network.ask::<()>((self.target, Lane::Snapshot), begin.clone(), CHUNK_TIMEOUT).await;
-            if answer != Err(AskError::Refused(GroupRefusal::Busy)) || clock::monotonic() >= give_up_at {
-                return answer.map_err(|error| RPCError::from(error).into());
+            let response = self.network.ask::<()>((self.target, Lane::Snapshot), begin.clone(), CHUNK_TIMEOUT).await;
+            if response != Err(RequestError::Rejected(GroupRejection::Busy)) || clock::monotonic() >= give_up_at {
+                return response.map_err(|error| RPCError::from(error).into());
             }
             tokio::time::sleep(pause.mul_f64(rng().random_range(0.5..1.0))).await;
             pause = (pause * 2).min(BUSY_PAUSE_MAX);
@@ -154,8 +154,8 @@ impl SnapshotSender {
     }
 
     async fn ask<R: DeserializeOwned>(&self, body: Bytes, timeout: Duration) -> Result<R, StreamingError<TypeConfig>> {
-        let answer = self.network.ask((self.target, Lane::Snapshot), body, timeout).await;
-        answer.map_err(|error| RPCError::from(error).into())
+        let response = self.network.ask((self.target, Lane::Snapshot), body, timeout).await;
+        response.map_err(|error| RPCError::from(error).into())
     }
 }
 

@@ -120,12 +120,12 @@ impl SnapshotStore {
     pub fn persist_storage_effects(&self) -> io::Result<()> {
         let Some(responses) = self.responses() else { return Ok(()) };
         responses.catch_up().map_err(|source| self.write_failed(source))?;
-        if responses.ledger.take_erasure() { self.note_erasure() } else { Ok(()) }
+        if responses.ledger.take_erasure() { self.record_erasure() } else { Ok(()) }
     }
 
     /// Schedules a rewrite of the node's files.
-    pub fn note_erasure(&self) -> io::Result<()> {
-        self.user_data.as_ref().map_or(Ok(()), |data| data.erasures.note())
+    pub fn record_erasure(&self) -> io::Result<()> {
+        self.user_data.as_ref().map_or(Ok(()), |data| data.erasures.record())
     }
 
     fn write_failed(&self, source: io::Error) -> io::Error {
@@ -230,7 +230,7 @@ impl SnapshotStore {
     fn install_responses(&self, state: &DetachedState, input: &mut impl Read) -> Result<(), ReadError> {
         let (Some(responses), DetachedState::Ledger(ledger)) = (self.responses(), state) else { return format::expect_end(input) };
         // The entries that the snapshot skips may include erasures.
-        self.note_erasure()?;
+        self.record_erasure()?;
         responses.install(ledger, input)
     }
 

@@ -33,15 +33,15 @@ pub struct LedgerCell {
     /// Cached time of the ledger's next timer, readable without the lock.
     next_due: AtomicU64,
     /// Monotonic time at which the ledger's time was last updated on this node.
-    known_ms: AtomicU64,
+    time_updated_ms: AtomicU64,
     /// Monotonic time at which a snapshot last replaced the ledger.
     restored_ms: AtomicU64,
     /// The last outcome signalled through `outcomes_changed`.
-    told_outcome: AtomicU64,
+    last_signalled_outcome: AtomicU64,
     /// Changes whenever any shard has new outcomes.
     outcomes_changed: Arc<watch::Sender<u64>>,
     /// Outcomes of the commands that this process proposed, by [`OutcomeKind`]. Shared by all shards.
-    outcomes_made: [Counter; OutcomeKind::ALL.len()],
+    outcome_counters: [Counter; OutcomeKind::ALL.len()],
     /// Numbered changes that the response store has not taken yet. The state machine drains them after a few entries.
     response_changes: Mutex<Vec<(u64, ResponseChange)>>,
     /// Whether a user was erased since the last call to [`LedgerCell::take_erasure`].
@@ -57,11 +57,11 @@ impl LedgerCell {
         LedgerCell {
             ledger: Mutex::new(Ledger::default()),
             next_due: AtomicU64::new(NEVER),
-            known_ms: AtomicU64::new(clock::monotonic_ms()),
+            time_updated_ms: AtomicU64::new(clock::monotonic_ms()),
             restored_ms: AtomicU64::new(0),
-            told_outcome: AtomicU64::new(0),
+            last_signalled_outcome: AtomicU64::new(0),
             outcomes_changed,
-            outcomes_made: OutcomeKind::ALL.map(|what| counter!(names::OUTCOMES_TOTAL, "outcome" => what.as_str())),
+            outcome_counters: OutcomeKind::ALL.map(|what| counter!(names::OUTCOMES_TOTAL, "outcome" => what.as_str())),
             response_changes: Mutex::default(),
             has_erased: AtomicBool::new(false),
         }
@@ -132,7 +132,7 @@ impl LedgerCell {
     /// Returns the ledger's time, and the monotonic time in ms at which it was last updated on this node.
     pub fn time(&self) -> (LedgerTime, u64) {
         let ledger = self.ledger();
-        (ledger.now(), self.known_ms.load(Ordering::Acquire))
+        (ledger.now(), self.time_updated_ms.load(Ordering::Acquire))
     }
 
     /// The monotonic time in ms at which a snapshot last replaced the ledger, or 0.
@@ -145,8 +145,8 @@ impl LedgerCell {
     }
 
     /// Updates the cached values. The caller holds the lock.
-    fn note(&self, ledger: &Ledger) {
-        self.known_ms.store(clock::monotonic_ms(), Ordering::Release);
+    fn update_cache(&self, ledger: &Ledger) {
+        self.time_updated_ms.store(clock::monotonic_ms(), Ordering::Release);
         self.next_due.store(ledger.next_due().map_or(NEVER, |due| due.0), Ordering::Release);
     }
 }
@@ -180,18 +180,18 @@ impl Content for LedgerCell {
         let mut evicted = 0;
         let applied = commands.iter().map(|command| self.apply_command(&mut ledger, (command.clone(), at), &mut evicted)).collect();
         if proposed == Proposed::Here {
-            for ((counter, after), before) in self.outcomes_made.iter().zip(totals(&ledger)).zip(before) {
+            for ((counter, after), before) in self.outcome_counters.iter().zip(totals(&ledger)).zip(before) {
                 counter.increment(after - before);
             }
             report_eviction(evicted);
         }
-        self.note(&ledger);
+        self.update_cache(&ledger);
         Ok(Replies::Applied(applied))
     }
 
     fn applied(&self) {
         let last = self.ledger().outcomes().last();
-        if self.told_outcome.swap(last, Ordering::AcqRel) != last {
+        if self.last_signalled_outcome.swap(last, Ordering::AcqRel) != last {
             self.outcomes_changed.send_modify(|count| *count = count.wrapping_add(1));
         }
     }
@@ -210,7 +210,7 @@ impl Content for LedgerCell {
         };
         let mut ledger = self.ledger();
         self.restored_ms.store(clock::monotonic_ms(), Ordering::Release);
-        self.note(&new);
+        self.update_cache(&new);
         Ok(DetachedState::Ledger(Box::new(mem::replace(&mut ledger, *new))))
     }
 

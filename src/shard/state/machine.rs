@@ -49,7 +49,7 @@ struct Marks {
     last_applied: Option<LogId>,
     membership: Membership,
     /// The content is being changed and may be ahead of `last_applied`.
-    is_within: bool,
+    is_applying: bool,
 }
 
 impl Machine {
@@ -71,7 +71,7 @@ impl Machine {
     /// as applied only afterwards, so linearizable reads and snapshots see those effects.
     async fn finish_batch(&self) -> io::Result<()> {
         self.shared.content.applied();
-        self.shared.tell_applied();
+        self.shared.publish_applied();
         if !self.snapshots.has_storage_effects() {
             return Ok(());
         }
@@ -82,7 +82,7 @@ impl Machine {
 
 impl Marks {
     fn of(meta: SnapshotMeta) -> Marks {
-        Marks { last_applied: meta.last_log_id, membership: meta.last_membership, is_within: false }
+        Marks { last_applied: meta.last_log_id, membership: meta.last_membership, is_applying: false }
     }
 
     fn applied(&self) -> Applied {
@@ -122,7 +122,7 @@ impl MachineShared {
         let replies = match entry.payload {
             EntryPayload::Blank => Replies::None,
             EntryPayload::Normal(data) => {
-                self.marks().is_within = true;
+                self.marks().is_applying = true;
                 self.content.apply(data, proposed)?
             }
             EntryPayload::Membership(membership) => {
@@ -131,7 +131,7 @@ impl MachineShared {
             }
         };
         let mut marks = self.marks();
-        (marks.last_applied, marks.is_within) = (Some(entry.log_id), false);
+        (marks.last_applied, marks.is_applying) = (Some(entry.log_id), false);
         Ok(replies)
     }
 
@@ -148,10 +148,10 @@ impl MachineShared {
     pub fn freeze_at_entry(&self) -> Option<(u64, Box<dyn Frozen>)> {
         let marks = self.marks();
         // No apply can start while `marks` is locked.
-        (!marks.is_within && !self.is_broken()).then(|| (marks.applied().index, self.content.freeze()))
+        (!marks.is_applying && !self.is_broken()).then(|| (marks.applied().index, self.content.freeze()))
     }
 
-    fn tell_applied(&self) {
+    fn publish_applied(&self) {
         let applied = self.marks().applied();
         self.applied.send_replace(applied);
     }
@@ -200,14 +200,14 @@ impl RaftStateMachine<TypeConfig> for Machine {
         let started = clock::monotonic();
         let (snapshots, expected, rebuild) = (self.snapshots.clone(), meta.clone(), self.shared.content.rebuild());
         let new = blocking(move || snapshots.install(&expected, snapshot, rebuild).map_err(io::Error::other)).await?;
-        self.shared.marks().is_within = true;
+        self.shared.marks().is_applying = true;
         let old = self.shared.content.replace(new)?;
         *self.shared.marks() = Marks::of(meta.clone());
         self.shared.content.applied();
-        self.shared.tell_applied();
+        self.shared.publish_applied();
         // Noted again, because a rewrite that began during the installation does not cover the new snapshot's index.
         let snapshots = self.snapshots.clone();
-        let responses = blocking(move || snapshots.note_erasure().map(|()| snapshots.responses().map(|store| store.count()))).await?;
+        let responses = blocking(move || snapshots.record_erasure().map(|()| snapshots.responses().map(|store| store.count()))).await?;
         counter!(names::SNAPSHOTS_INSTALLED_TOTAL).increment(1);
         let took_ms = clock::monotonic().saturating_duration_since(started).as_millis() as u64;
         let index = self.shared.applied_index();

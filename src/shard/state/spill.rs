@@ -140,7 +140,7 @@ mod tests {
         assert!(!spill(&cell, folder.path()).unwrap(), "too few outcomes to spill");
         apply(&cell, (1..20_000).map(notice).collect());
         let before = outcomes(&cell);
-        let asked = cell.read(|ledger| ledger.outcomes().spillable(u64::MAX));
+        let spillable_before = cell.read(|ledger| ledger.outcomes().spillable(u64::MAX));
         assert!(spill(&cell, folder.path()).unwrap());
         let (in_memory, in_files) = cell.read(|ledger| ledger.outcomes().packed_bytes());
         assert_eq!((in_memory, in_files > BYTES_MIN), (0, true));
@@ -151,7 +151,7 @@ mod tests {
         let is_known = |cell: &LedgerCell| outcomes(cell).iter().any(|(_, outcome)| outcome.user == user(7));
         assert!(!is_known(&cell));
         // Complete a spill that started before the user was erased.
-        let copies = asked.into_iter().map(|outcomes| (outcomes.clone(), outcomes.packed)).collect();
+        let copies = spillable_before.into_iter().map(|outcomes| (outcomes.clone(), outcomes.packed)).collect();
         cell.outcomes_spilled(copies);
         assert!(!is_known(&cell));
     }

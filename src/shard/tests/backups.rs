@@ -70,9 +70,9 @@ async fn restore_reproduces_the_backed_up_state() {
     propose(&shards, publish("later", "not in it")).await.unwrap();
     shards.stop().await;
 
-    let mut told = Vec::new();
-    let summary = restore::restore(&path, &new_node(new.path()), |done| told.push(done)).unwrap();
-    assert_eq!((summary.users, told), (50, vec![1, 2]));
+    let mut progress = Vec::new();
+    let summary = restore::restore(&path, &new_node(new.path()), |done| progress.push(done)).unwrap();
+    assert_eq!((summary.users, progress), (50, vec![1, 2]));
     assert_eq!(summary, restore::check(&path, |_| {}).unwrap());
     // Start twice: from the restored data, then from the data that the restored node wrote.
     for _ in 0..2 {
@@ -128,24 +128,24 @@ async fn interrupted_restore_blocks_startup() {
     let path = back_up(&shards, folder.path()).await;
     shards.stop().await;
 
-    let is_refused = || {
+    let is_rejected = || {
         // Same steps as node startup.
         set_aside::finish(data.path()).unwrap();
-        let refused = Home::open(Some(data.path())).err();
-        matches!(&refused, Some(error @ ShardError::RestoreCutShort { .. }) if error.to_string().contains("`engage restore` again"))
+        let rejected = Home::open(Some(data.path())).err();
+        matches!(&rejected, Some(error @ ShardError::RestoreCutShort { .. }) if error.to_string().contains("`engage restore` again"))
     };
     let kept = set_aside::make_room(data.path()).unwrap().expect("there was data");
-    assert!(kept.join("node.json").exists() && is_refused(), "nothing is restored yet");
+    assert!(kept.join("node.json").exists() && is_rejected(), "nothing is restored yet");
     std::fs::rename(&kept, data.path().join("set-aside/unfinished")).unwrap();
-    assert!(is_refused() && kept.join("node.json").exists(), "interrupted while moving the old data");
+    assert!(is_rejected() && kept.join("node.json").exists(), "interrupted while moving the old data");
     let killed = || restore::restore(&path, &new_node(data.path()), |_| panic!("simulated crash"));
     std::panic::catch_unwind(killed).unwrap_err();
-    assert!(is_refused(), "one of two shards is restored");
+    assert!(is_rejected(), "one of two shards is restored");
 
     // Make only the last file unwritable.
     std::fs::create_dir(data.path().join("node.json.unfinished")).unwrap();
     restore::restore(&path, &new_node(data.path()), |_| {}).unwrap_err();
-    assert!(is_refused() && data.path().join("snapshots").exists());
+    assert!(is_rejected() && data.path().join("snapshots").exists());
     std::fs::remove_dir(data.path().join("node.json.unfinished")).unwrap();
 
     restore::restore(&path, &new_node(data.path()), |_| {}).unwrap();

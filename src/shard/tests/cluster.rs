@@ -26,7 +26,7 @@ use crate::shard::{ChangeError, Home, Members, Replicated, SavedStateError, Shar
 
 /// A notification to a node's actors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Told {
+pub enum OwnershipEvent {
     Owned(ShardId, u64),
     Disowned(ShardId),
     Effects,
@@ -34,25 +34,25 @@ pub enum Told {
 
 /// Records the notifications.
 #[derive(Default)]
-pub struct EffectRecorder(pub Mutex<Vec<Told>>);
+pub struct EffectRecorder(pub Mutex<Vec<OwnershipEvent>>);
 
 impl CarryOut for EffectRecorder {
     fn carry_out(&self, _effects: Vec<Effect>) {
-        self.0.lock().unwrap().push(Told::Effects);
+        self.0.lock().unwrap().push(OwnershipEvent::Effects);
     }
     fn owned(&self, shard: ShardId, term: u64) {
-        self.0.lock().unwrap().push(Told::Owned(shard, term));
+        self.0.lock().unwrap().push(OwnershipEvent::Owned(shard, term));
     }
     fn disowned(&self, shard: ShardId) {
-        self.0.lock().unwrap().push(Told::Disowned(shard));
+        self.0.lock().unwrap().push(OwnershipEvent::Disowned(shard));
     }
 }
 
 /// A replicated list of words.
 #[derive(Default)]
-pub struct Words(pub Mutex<Vec<u8>>);
+pub struct Strings(pub Mutex<Vec<u8>>);
 
-impl Replicated for Words {
+impl Replicated for Strings {
     fn apply(&self, command: &[u8]) -> Bytes {
         let mut words = self.0.lock().unwrap();
         words.extend_from_slice(command);
@@ -71,7 +71,7 @@ pub struct TestNode {
     pub id: NodeId,
     pub shards: Arc<Shards>,
     pub recorder: Arc<EffectRecorder>,
-    pub words: Arc<Words>,
+    pub words: Arc<Strings>,
     config: ShardsConfig,
 }
 
@@ -186,7 +186,7 @@ impl Cluster {
     }
 
     async fn run_node(&self, id: NodeId, config: ShardsConfig, home: Home) -> TestNode {
-        let (recorder, words) = (Arc::new(EffectRecorder::default()), Arc::new(Words::default()));
+        let (recorder, words) = (Arc::new(EffectRecorder::default()), Arc::new(Strings::default()));
         let peers = Arc::new(Port { net: self.net.clone(), me: id });
         let ports = ShardPorts { peers, effects: recorder.clone(), meta: words.clone() };
         let shards = Shards::start(config.clone(), home, ports, Handle::current()).await.unwrap();

@@ -46,12 +46,12 @@ async fn full_queue_completes_every_command_once() {
     config.shard_count = 1;
     config.tuning.queue_commands_max = 8;
     let shards = start(config).await.unwrap();
-    let (applied, refused) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
+    let (applied, rejected) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
     for _ in 0..20_000 {
-        let (applied, refused) = (applied.clone(), refused.clone());
+        let (applied, rejected) = (applied.clone(), rejected.clone());
         let done = move |result| match result {
             Ok(_) => applied.fetch_add(1, Ordering::SeqCst),
-            Err(ProposeError::Unavailable) => refused.fetch_add(1, Ordering::SeqCst),
+            Err(ProposeError::Unavailable) => rejected.fetch_add(1, Ordering::SeqCst),
             Err(ProposeError::Unknown | ProposeError::TooNew) => panic!("unexpected error"),
         };
         shards.propose(
@@ -61,27 +61,27 @@ async fn full_queue_completes_every_command_once() {
             }),
         );
     }
-    eventually("all commands complete", async || applied.load(Ordering::SeqCst) + refused.load(Ordering::SeqCst) == 20_000).await;
+    eventually("all commands complete", async || applied.load(Ordering::SeqCst) + rejected.load(Ordering::SeqCst) == 20_000).await;
     assert!(applied.load(Ordering::SeqCst) > 0);
-    assert!(refused.load(Ordering::SeqCst) > 0, "the queue was never full: the test checked nothing");
+    assert!(rejected.load(Ordering::SeqCst) > 0, "the queue was never full: the test checked nothing");
     shards.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn stop_completes_pending_commands_and_rejects_new_ones() {
     let shards = start(config(None)).await.unwrap();
-    let answered = Arc::new(AtomicUsize::new(0));
+    let completed = Arc::new(AtomicUsize::new(0));
     for number in 0..1_000 {
-        let answered = answered.clone();
+        let completed = completed.clone();
         shards.propose(
             publish(&format!("u{number}"), "nps"),
             Box::new(move |_| {
-                answered.fetch_add(1, Ordering::SeqCst);
+                completed.fetch_add(1, Ordering::SeqCst);
             }),
         );
     }
     shards.clone().stop().await;
-    assert_eq!(answered.load(Ordering::SeqCst), 1_000);
+    assert_eq!(completed.load(Ordering::SeqCst), 1_000);
     assert_eq!(propose(&shards, publish("ann", "nps")).await, Err(ProposeError::Unavailable));
     assert!(shards.user(&user("ann")).await.is_err());
 }

@@ -89,7 +89,7 @@ async fn journal_bit_flip_is_rejected_or_harmless() {
     shards.stop().await;
     let journal = journal(&folder.path().join("log"));
     let length = read_trimmed(&journal).unwrap().0.len() - 1;
-    let mut refused = 0;
+    let mut rejected = 0;
     for step in 0..24 {
         let copies = tempfile::tempdir().unwrap();
         copy(folder.path(), copies.path());
@@ -102,11 +102,11 @@ async fn journal_bit_flip_is_rejected_or_harmless() {
             }
             Err(error) => {
                 assert!(error.to_string().contains("hint: "), "{error}");
-                refused += 1;
+                rejected += 1;
             }
         }
     }
-    assert!(refused > 0, "no flip was detected: the test checked nothing");
+    assert!(rejected > 0, "no flip was detected: the test checked nothing");
 }
 
 /// No committed mark follows the last entry, so only the log high-water mark reveals its loss.

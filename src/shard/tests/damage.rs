@@ -34,7 +34,7 @@ async fn filled(folder: &Path) {
     shards.stop().await;
 }
 
-async fn refusal(folder: &Path) -> ShardError {
+async fn rejection(folder: &Path) -> ShardError {
     match start(config(Some(folder))).await {
         Ok(_) => panic!("startup should have failed"),
         Err(error) => error,
@@ -58,7 +58,7 @@ async fn damaged_snapshot_error_names_the_file() {
     let length = std::fs::metadata(&path).unwrap().len() as usize;
     for position in [2, 5, 40, length / 2, length - 1] {
         flip(&path, position);
-        let error = refusal(folder.path()).await;
+        let error = rejection(folder.path()).await;
         let (ShardError::SnapshotDamaged { path: named, .. } | ShardError::OtherVersion { path: named, .. }) = &error else {
             panic!("position {position}: {error}");
         };
@@ -85,7 +85,7 @@ async fn missing_snapshot_is_detected_after_a_purge() {
     .await;
     shards.stop().await;
     std::fs::remove_file(folder.path().join("snapshots/0/snapshot")).unwrap();
-    let error = refusal(folder.path()).await;
+    let error = rejection(folder.path()).await;
     assert!(matches!(error, ShardError::SnapshotMissing { .. }), "{error}");
 }
 
@@ -94,7 +94,7 @@ async fn corrupt_entry_error_names_shard_and_index() {
     let folder = tempfile::tempdir().unwrap();
     filled(folder.path()).await;
     Disk::open(&folder.path().join("log")).unwrap().corrupt_entry(ShardId(1), 9);
-    let error = refusal(folder.path()).await.to_string();
+    let error = rejection(folder.path()).await.to_string();
     assert!(error.contains("entry 9 of shard 1") && error.contains("checksum mismatch") && error.contains("hint: "), "{error}");
 }
 
@@ -107,7 +107,7 @@ async fn journal_bit_flip_is_detected() {
     let marker = b"a payload to be found";
     let position = bytes.windows(marker.len()).position(|window| window == marker).unwrap();
     flip(&journal, position);
-    let error = refusal(folder.path()).await;
+    let error = rejection(folder.path()).await;
     assert!(matches!(error, ShardError::Log { .. }), "{error}");
     assert!(error.to_string().contains("hint: "), "{error}");
 }
@@ -158,10 +158,10 @@ async fn disk_failure_stops_the_group_without_committing() {
         is_founding: true,
         peers: Arc::new(NoPeers),
         ownership_changed: Arc::new(watch::channel(0).0),
-        refused: Arc::default(),
+        version_mismatch_log: Arc::default(),
         erasures: Arc::new(crate::shard::erasure::Erasures::open(None)),
         disk: Some(LogDisk { store, committer: committer.clone() }),
-        effects: Arc::new(Kept::default()),
+        effects: Arc::new(EffectLog::default()),
         outcomes_changed: Arc::new(watch::channel(0).0),
         snapshot_turns: Arc::new(Semaphore::new(1)),
         config,

@@ -59,18 +59,18 @@ async fn ownership_events_alternate() {
     }
     let mut terms = 0;
     for node in &cluster.nodes {
-        let told = node.recorder.0.lock().unwrap().clone();
+        let events = node.recorder.0.lock().unwrap().clone();
         let mut owned = None;
         let mut last = 0;
-        for told in told {
-            match told {
-                Told::Owned(SHARD, term) => {
+        for event in events {
+            match event {
+                OwnershipEvent::Owned(SHARD, term) => {
                     assert_eq!(owned.replace(term), None, "term {term} began before the previous term ended");
                     assert!(term > last, "term {term} came after {last}");
                     last = term;
                     terms += 1;
                 }
-                Told::Disowned(SHARD) => assert!(owned.take().is_some(), "ownership ended twice"),
+                OwnershipEvent::Disowned(SHARD) => assert!(owned.take().is_some(), "ownership ended twice"),
                 _ => {}
             }
         }
@@ -87,8 +87,8 @@ async fn isolated_owner_loses_quorum_and_commits_nothing() {
     cluster.net.cut_off(leader.id);
     let age = || leader.shards.ownership().iter().find(|owned| owned.shard == SHARD).map(|owned| owned.quorum_age_ms);
     eventually("the quorum acknowledgement is stale", async || age().is_none_or(|age_ms| age_ms > 1_500)).await;
-    let answer = try_propose(&leader.shards, publish(&name, "nps")).await;
-    assert!(matches!(answer, Err(ProposeError::Unavailable | ProposeError::Unknown)), "{answer:?}");
+    let result = try_propose(&leader.shards, publish(&name, "nps")).await;
+    assert!(matches!(result, Err(ProposeError::Unavailable | ProposeError::Unknown)), "{result:?}");
     assert!(leader.shards.user(&user(&name)).await.is_err(), "an isolated owner must not serve reads");
     let other = cluster.nodes.iter().find(|node| node.id != leader.id).unwrap();
     assert!(other.shards.newest_term(SHARD) > leader.shards.newest_term(SHARD));
@@ -111,9 +111,9 @@ async fn uncommitted_command_is_unknown_and_has_no_effects() {
     // Retry if the leader rejects the command before appending it, which is correct but proves nothing.
     for round in 0..5 {
         let leader = cluster.owner(SHARD).await;
-        let told = || leader.recorder.0.lock().unwrap().iter().filter(|told| **told == Told::Effects).count();
+        let effect_count = || leader.recorder.0.lock().unwrap().iter().filter(|event| **event == OwnershipEvent::Effects).count();
         let last_index = || leader.members(SHARD).last_index;
-        let (told_before, index_before) = (told(), last_index());
+        let (effects_before, index_before) = (effect_count(), last_index());
         let (sender, receiver) = oneshot::channel();
         cluster.net.cut_off(leader.id);
         // If committed, this would be offered to the device immediately.
@@ -121,7 +121,7 @@ async fn uncommitted_command_is_unknown_and_has_no_effects() {
         leader.shards.propose(publish(&name, &format!("e{round}")), Box::new(done));
         another_owns(&cluster, leader).await;
         was_taken = last_index() > index_before;
-        assert_eq!(told(), told_before, "an uncommitted offer was sent");
+        assert_eq!(effect_count(), effects_before, "an uncommitted offer was sent");
         cluster.net.heal();
         let result = tokio::time::timeout(Duration::from_secs(30), receiver).await.expect("the command completes").unwrap();
         cluster.settle(SHARD).await;

@@ -17,7 +17,7 @@ use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::time::LedgerTime;
 use crate::shard::log::record::{self, HEAD_BYTES};
 use crate::shard::replication::rejoin_guard::LeftAt;
-use crate::shard::replication::wire::{self, GroupRefusal, Kind};
+use crate::shard::replication::wire::{self, GroupRejection, Kind};
 use crate::shard::replication::wire::{SnapshotBegin, SnapshotChunk, SnapshotEnd, WireAppendResponse, WireVoteRequest};
 use crate::shard::snapshot::format::Header;
 use crate::shard::types::{Batch, CommittedLeader, Data, Entry, LogId, Membership, Node, SnapshotMeta, TypeConfig, Vote};
@@ -71,20 +71,20 @@ fn assert_bytes(bytes: &[u8], expected_hex: &str) {
 /// Checks the bytes after the version and group, and returns the decoded message.
 #[track_caller]
 fn check_request<T: Serialize + DeserializeOwned>(kind: Kind, message: &T, expected_hex: &str) -> T {
-    let body = wire::question(SHARD, kind, message);
+    let body = wire::encode_request(SHARD, kind, message);
     assert_bytes(&body, &format!("01 0003 {expected_hex}"));
     let decoded: T = wire::message(&wire::parse(&body).unwrap().2).unwrap();
-    assert_eq!(wire::question(SHARD, kind, &decoded), body);
+    assert_eq!(wire::encode_request(SHARD, kind, &decoded), body);
     decoded
 }
 
 /// Checks the bytes after the version and status, and returns the decoded value.
 #[track_caller]
 fn check_response<T: Serialize + DeserializeOwned>(value: &T, expected_hex: &str) -> T {
-    let body = wire::answer(value);
+    let body = wire::encode_response(value);
     assert_bytes(&body, &format!("01 00 {expected_hex}"));
-    let decoded: T = wire::parse_answer(&body).unwrap();
-    assert_eq!(wire::answer(&decoded), body);
+    let decoded: T = wire::parse_response(&body).unwrap();
+    assert_eq!(wire::encode_response(&decoded), body);
     decoded
 }
 
@@ -158,9 +158,9 @@ fn snapshot_messages_keep_their_bytes() {
 }
 
 #[test]
-fn refusals_keep_their_bytes() {
-    use GroupRefusal::{Busy, Damaged, NoGroup, Stopped, Unreadable, Version};
-    let bodies = [Version, Unreadable, NoGroup, Stopped, Busy, Damaged].map(|refusal| wire::refuse(refusal).to_vec());
+fn rejections_keep_their_bytes() {
+    use GroupRejection::{Busy, Damaged, NoGroup, Stopped, Unreadable, Version};
+    let bodies = [Version, Unreadable, NoGroup, Stopped, Busy, Damaged].map(|rejection| wire::encode_rejection(rejection).to_vec());
     assert_bytes(&bodies.concat(), "0101 0102 0103 0104 0105 0106");
 }
 

@@ -42,7 +42,7 @@ impl Cluster {
         .await;
     }
 
-    async fn say(&self, word: &'static str) -> Bytes {
+    async fn propose_text(&self, word: &'static str) -> Bytes {
         let mut reply = None;
         eventually("the command is committed", async || {
             reply = self.meta_leader().await.shards.meta().propose(Bytes::from_static(word.as_bytes()), TIMEOUT).await.ok();
@@ -63,21 +63,21 @@ impl Cluster {
 #[tokio::test(start_paused = true)]
 async fn commands_replicate_and_survive_failover() {
     let cluster = Cluster::start(3, None, |_| ()).await;
-    assert_eq!(cluster.say("one ").await, "4");
+    assert_eq!(cluster.propose_text("one ").await, "4");
     cluster.widen_meta().await;
-    cluster.say("two ").await;
+    cluster.propose_text("two ").await;
     cluster.wait_until_applied("one two ").await;
     let leader = cluster.meta_leader().await;
     let other = cluster.nodes.iter().find(|node| node.id != leader.id).unwrap();
-    let refused = other.shards.meta().propose(Bytes::from_static(b"not here"), TIMEOUT).await;
-    assert_eq!(refused, Err(ProposeError::Unavailable));
+    let rejected = other.shards.meta().propose(Bytes::from_static(b"not here"), TIMEOUT).await;
+    assert_eq!(rejected, Err(ProposeError::Unavailable));
     assert_eq!(other.shards.meta().leader(), Some(leader.id));
     assert!(other.shards.meta().linearize(TIMEOUT).await.is_err());
 
     let mut led = leader.shards.meta().leading();
     cluster.net.cut_off(leader.id);
     eventually("another node leads", async || cluster.meta_leader().await.id != leader.id).await;
-    cluster.say("three ").await;
+    cluster.propose_text("three ").await;
     cluster.net.heal();
     led.wait_for(Option::is_none).await.unwrap();
     cluster.wait_until_applied("one two three ").await;
@@ -96,7 +96,7 @@ async fn state_survives_restart_and_snapshot_transfer() {
     let mut words = String::new();
     eventually("the log is purged", async || {
         for _ in 0..20 {
-            cluster.say("a word of some length ").await;
+            cluster.propose_text("a word of some length ").await;
             words.push_str("a word of some length ");
         }
         cluster.node(1).shards.meta().core.log.purged().is_some()
@@ -104,7 +104,7 @@ async fn state_survives_restart_and_snapshot_transfer() {
     .await;
     cluster.restart(NodeId(1)).await;
     cluster.node(1).shards.wait_until_led(Duration::from_secs(30)).await.unwrap();
-    cluster.say("after a restart ").await;
+    cluster.propose_text("after a restart ").await;
     words.push_str("after a restart ");
     cluster.widen_meta().await;
     cluster.wait_until_applied(&words).await;

@@ -15,7 +15,7 @@ use crate::shard::replication::wire::{self, Kind};
 use crate::shard::types::TypeConfig;
 
 /// Decides whether to drop a request.
-type Loses = Box<dyn Fn(&[u8]) -> bool + Send>;
+type DropFilter = Box<dyn Fn(&[u8]) -> bool + Send>;
 
 /// All links.
 #[derive(Default)]
@@ -25,7 +25,7 @@ pub struct Net(Mutex<State>);
 struct State {
     services: BTreeMap<NodeId, Arc<dyn Serve>>,
     cut_off: BTreeSet<NodeId>,
-    loses: Option<Loses>,
+    drop_filter: Option<DropFilter>,
     /// Added latency for entries sent to one node.
     slow: Option<(NodeId, Duration)>,
     append_counts: BTreeMap<NodeId, usize>,
@@ -50,7 +50,7 @@ impl Net {
     pub fn heal(&self) {
         let mut state = self.0.lock().unwrap();
         state.cut_off.clear();
-        (state.loses, state.slow) = (None, None);
+        (state.drop_filter, state.slow) = (None, None);
     }
 
     /// Delays the entries sent to `node`.
@@ -58,9 +58,9 @@ impl Net {
         self.0.lock().unwrap().slow = Some((node, by));
     }
 
-    /// Drops the requests for which `loses` returns `true`.
-    pub fn lose(&self, loses: impl Fn(&[u8]) -> bool + Send + 'static) {
-        self.0.lock().unwrap().loses = Some(Box::new(loses));
+    /// Drops the requests for which `drop_filter` returns `true`.
+    pub fn lose(&self, drop_filter: impl Fn(&[u8]) -> bool + Send + 'static) {
+        self.0.lock().unwrap().drop_filter = Some(Box::new(drop_filter));
     }
 
     /// Sets the rule version that all nodes support.
@@ -90,8 +90,8 @@ impl Net {
         state.slow.filter(|(node, _)| *node == to).map(|(_, by)| by)
     }
 
-    fn loses(&self, body: &[u8]) -> bool {
-        self.0.lock().unwrap().loses.as_ref().is_some_and(|loses| loses(body))
+    fn drop_filter(&self, body: &[u8]) -> bool {
+        self.0.lock().unwrap().drop_filter.as_ref().is_some_and(|drop_filter| drop_filter(body))
     }
 }
 
@@ -119,7 +119,7 @@ impl Peers for Port {
         }
         let (sender, receiver) = oneshot::channel();
         // Keep the channel open, so that a lost request times out like a lost response.
-        let kept = if self.net.loses(&body) {
+        let kept = if self.net.drop_filter(&body) {
             Some(sender)
         } else {
             let send = move |body| {
@@ -128,10 +128,10 @@ impl Peers for Port {
             service.asked(self.me, body, PeerAnswer::new(send));
             None
         };
-        let answer = tokio::time::timeout(timeout, receiver).await;
+        let responder = tokio::time::timeout(timeout, receiver).await;
         drop(kept);
         // The link may have been cut during the request.
         self.net.way(self.me, to).map_err(|_| PeerError::NoAnswer)?;
-        answer.map_err(|_| PeerError::NoAnswer)?.map_err(|_| PeerError::NoAnswer)
+        responder.map_err(|_| PeerError::NoAnswer)?.map_err(|_| PeerError::NoAnswer)
     }
 }

@@ -54,14 +54,14 @@ impl Leader {
             group: SHARD,
             peers: Arc::new(Port { net: cluster.net.clone(), me: NodeId(1) }),
             sending: Default::default(),
-            refused: Arc::default(),
+            version_mismatch_log: Arc::default(),
         };
         Leader { network, vote: Vote::new_committed(term, 1) }
     }
 
     async fn append(&self, prev_log_id: Option<LogId>, entries: Vec<Entry>, leader_commit: Option<LogId>) -> bool {
         let request = AppendEntriesRequest::<TypeConfig> { vote: self.vote, prev_log_id, entries, leader_commit };
-        let body = wire::question(SHARD, Kind::Append, &request);
+        let body = wire::encode_request(SHARD, Kind::Append, &request);
         let response = self.network.ask::<WireAppendResponse>((FOLLOWER, Lane::Raft), body, TIMEOUT).await;
         matches!(response, Ok(WireAppendResponse::Success))
     }

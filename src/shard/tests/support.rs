@@ -27,9 +27,9 @@ const DEADLINE: Duration = Duration::from_secs(120);
 
 /// Records the effects of the proposer's own commands.
 #[derive(Default)]
-pub struct Kept(pub Mutex<Vec<Effect>>);
+pub struct EffectLog(pub Mutex<Vec<Effect>>);
 
-impl CarryOut for Kept {
+impl CarryOut for EffectLog {
     fn carry_out(&self, effects: Vec<Effect>) {
         self.0.lock().unwrap().extend(effects);
     }
@@ -47,7 +47,7 @@ pub fn config(data_dir: Option<&Path>) -> ShardsConfig {
 
 /// Starts a single-node cluster.
 pub async fn start(config: ShardsConfig) -> Result<Arc<Shards>, ShardError> {
-    start_with(config, Arc::new(Kept::default())).await
+    start_with(config, Arc::new(EffectLog::default())).await
 }
 
 /// Like `start`, with a custom effect handler.
@@ -100,10 +100,10 @@ pub async fn propose(shards: &Shards, command: Command) -> Result<Applied, Propo
     tokio::time::timeout(DEADLINE, receiver).await.expect("proposal timed out").expect("the callback was dropped")
 }
 
-/// Polls until `is_so` returns `true`.
-pub async fn eventually(what: &str, mut is_so: impl AsyncFnMut() -> bool) {
+/// Polls until `condition` returns `true`.
+pub async fn eventually(what: &str, mut condition: impl AsyncFnMut() -> bool) {
     let waiting = async {
-        while !is_so().await {
+        while !condition().await {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };

@@ -18,31 +18,31 @@ const SHARD: ShardId = ShardId(0);
 
 /// Result counts of a continuous stream of commands.
 #[derive(Default)]
-struct Fates {
+struct ResultCounts {
     applied: AtomicUsize,
-    refused: AtomicUsize,
+    rejected: AtomicUsize,
     unknown: AtomicUsize,
     is_over: AtomicBool,
 }
 
 /// Publishes in a loop on one node, whether or not it leads.
-fn publish_on(shards: Arc<Shards>, name: String, number: usize, fates: Arc<Fates>) {
-    if fates.is_over.load(Ordering::SeqCst) {
+fn publish_on(shards: Arc<Shards>, name: String, number: usize, counts: Arc<ResultCounts>) {
+    if counts.is_over.load(Ordering::SeqCst) {
         return;
     }
     let command = publish(&name, &format!("e{}", number % 100));
     let next = shards.clone();
     let done = move |result: Result<_, _>| {
-        let fate = match result {
-            Ok(_) => &fates.applied,
-            Err(ProposeError::Unavailable | ProposeError::TooNew) => &fates.refused,
-            Err(ProposeError::Unknown) => &fates.unknown,
+        let counter = match result {
+            Ok(_) => &counts.applied,
+            Err(ProposeError::Unavailable | ProposeError::TooNew) => &counts.rejected,
+            Err(ProposeError::Unknown) => &counts.unknown,
         };
-        fate.fetch_add(1, Ordering::SeqCst);
+        counter.fetch_add(1, Ordering::SeqCst);
         tokio::spawn(async move {
             // Paused time advances only while all tasks wait.
             tokio::time::sleep(Duration::from_millis(1)).await;
-            publish_on(next, name, number + 1, fates);
+            publish_on(next, name, number + 1, counts);
         });
     };
     shards.propose(command, Box::new(done));
@@ -56,31 +56,31 @@ async fn transfer_is_fast_and_leaves_no_unknown_results() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = Cluster::on_disks(folder.path(), &disks).await;
     let name = user_of(&cluster.node(1).shards, SHARD);
-    let fates = Arc::new(Fates::default());
+    let counts = Arc::new(ResultCounts::default());
     for node in &cluster.nodes {
         for _ in 0..4 {
-            publish_on(node.shards.clone(), name.clone(), 0, fates.clone());
+            publish_on(node.shards.clone(), name.clone(), 0, counts.clone());
         }
     }
     let mut times_ms = Vec::new();
     eventually("ten transfers succeed", async || {
         let leader = cluster.owner(SHARD).await;
         let to = cluster.nodes.iter().map(|node| node.id).find(|id| *id != leader.id).unwrap();
-        let unknown_before = fates.unknown.load(Ordering::SeqCst);
+        let unknown_before = counts.unknown.load(Ordering::SeqCst);
         let started = clock::monotonic_ms();
         let result = leader.shards.transfer(SHARD, to).await;
         if result.is_ok() {
             times_ms.push(clock::monotonic_ms() - started);
-            assert_eq!(fates.unknown.load(Ordering::SeqCst), unknown_before);
+            assert_eq!(counts.unknown.load(Ordering::SeqCst), unknown_before);
         }
         times_ms.len() == 10
     })
     .await;
-    fates.is_over.store(true, Ordering::SeqCst);
+    counts.is_over.store(true, Ordering::SeqCst);
     times_ms.sort_unstable();
     println!("transfers took {times_ms:?} ms");
     assert!(times_ms.iter().all(|took_ms| *took_ms < 100), "{times_ms:?}");
-    assert!(fates.applied.load(Ordering::SeqCst) > 0 && fates.refused.load(Ordering::SeqCst) > 0, "the test checked nothing");
+    assert!(counts.applied.load(Ordering::SeqCst) > 0 && counts.rejected.load(Ordering::SeqCst) > 0, "the test checked nothing");
     cluster.stop().await;
 }
 

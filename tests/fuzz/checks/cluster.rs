@@ -4,11 +4,11 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::balancer::ops::{GroupMembers, LeaderQuestion, OpError};
+use super::balancer::ops::{GroupMembers, LeaderRequest, OpError};
 use super::directory::heartbeat::Heartbeat;
 use super::format::{self, Unreadable};
-use super::forward::wire::{Call, Found, encode_answer};
-use super::membership::wire::{Decision, JoinAnswer, JoinRequest, Request};
+use super::forward::wire::{Call, OwnerResponse, encode_response};
+use super::membership::wire::{Decision, JoinResponse, JoinRequest, Request};
 use super::meta::MetaState;
 use super::meta::command::{Command, Reply};
 use super::meta::group::Meta;
@@ -24,23 +24,23 @@ pub fn node_message(data: &[u8]) {
     match kind {
         0 => again::<Call>(body),
         1 => {
-            if let Ok(answer) = format::decode::<Result<Found, CallError>>(body) {
-                assert!(encode_answer(answer).len() <= ANSWER_MAX_BYTES);
+            if let Ok(answer) = format::decode::<Result<OwnerResponse, CallError>>(body) {
+                assert!(encode_response(answer).len() <= ANSWER_MAX_BYTES);
             }
-            again::<Result<Found, CallError>>(body);
+            again::<Result<OwnerResponse, CallError>>(body);
         }
         2 => again::<Heartbeat>(body),
-        3 => again::<LeaderQuestion>(body),
+        3 => again::<LeaderRequest>(body),
         4 => again::<Result<GroupMembers, OpError>>(body),
         5 => again::<Request>(body),
         6 => again::<Decision>(body),
         7 => {
             if let Ok(request) = format::decode::<JoinRequest>(body) {
-                request.is_sound();
+                request.is_valid();
             }
             again::<JoinRequest>(body);
         }
-        8 => again::<JoinAnswer>(body),
+        8 => again::<JoinResponse>(body),
         9 => again::<Command>(body),
         10 => again::<Reply>(body),
         11 => again::<MetaState>(body),
@@ -77,13 +77,13 @@ mod tests {
     use std::collections::BTreeMap;
     use std::time::Duration;
 
-    use super::super::meta::Placed;
+    use super::super::meta::ShardPlacement;
     use super::*;
     use crate::cluster::balancer::ops::{Group, Step};
     use crate::cluster::directory::heartbeat::{Echo, NodeReport, Owned};
-    use crate::cluster::forward::wire::Question as Asked;
+    use crate::cluster::forward::wire::OwnerRequest;
     use crate::cluster::membership::wire::Welcome;
-    use crate::cluster::meta::command::{MetaRefusal, Reach};
+    use crate::cluster::meta::command::{MetaRejection, Reach};
     use crate::cluster::testing::{introduction, meta_of, settings};
     use crate::fuzz_corpus::walk;
     use crate::ledger::model::ids::{EdgeId, EngagementId, ShardId, UserId};
@@ -103,16 +103,16 @@ mod tests {
 
     fn calls() -> Vec<(&'static str, Vec<u8>)> {
         let (user, id) = (UserId::parse("u1").unwrap(), EngagementId::parse("nps").unwrap());
-        let call = |question: Asked| body(0, &Call::new(question, Duration::from_secs(5)));
-        let found = |found: Found| body(1, &Ok::<_, CallError>(found));
+        let call = |question: OwnerRequest| body(0, &Call::new(question, Duration::from_secs(5)));
+        let found = |found: OwnerResponse| body(1, &Ok::<_, CallError>(found));
         vec![
-            ("call_advance", call(Asked::Command(crate::ledger::Command::Withdraw { user: user.clone(), id: id.clone() }))),
-            ("call_deliveries", call(Asked::Deliveries { user: user.clone(), after: 7, limit: 100 })),
-            ("call_engagement", call(Asked::Engagement { user, id })),
-            ("call_outcomes", call(Asked::Outcomes { shard: ShardId(3), after: u64::MAX, limit: 10 })),
-            ("found_deliveries", found(Found::Deliveries(Vec::new()))),
-            ("found_outcomes", found(Found::Outcomes(Err(7)))),
-            ("found_nothing", body(1, &Err::<Found, _>(CallError::Unknown))),
+            ("call_advance", call(OwnerRequest::Command(crate::ledger::Command::Withdraw { user: user.clone(), id: id.clone() }))),
+            ("call_deliveries", call(OwnerRequest::Deliveries { user: user.clone(), after: 7, limit: 100 })),
+            ("call_engagement", call(OwnerRequest::Engagement { user, id })),
+            ("call_outcomes", call(OwnerRequest::Outcomes { shard: ShardId(3), after: u64::MAX, limit: 10 })),
+            ("found_deliveries", found(OwnerResponse::Deliveries(Vec::new()))),
+            ("found_outcomes", found(OwnerResponse::Outcomes(Err(7)))),
+            ("found_nothing", body(1, &Err::<OwnerResponse, _>(CallError::Unknown))),
         ]
     }
 
@@ -133,18 +133,18 @@ mod tests {
             Welcome { cluster_id: "c".to_owned(), node: NodeId(4), settings: settings(), members: vec![(NodeId(1), "a:1".to_owned())] };
         vec![
             ("pulse", body(2, &Heartbeat { sent_at_ms: 5, echo, about })),
-            ("step", body(3, &LeaderQuestion { group: Group::Shard(ShardId(2)), step: Some(Step::SetVoters { voters: vec![NodeId(1)] }) })),
+            ("step", body(3, &LeaderRequest { group: Group::Shard(ShardId(2)), step: Some(Step::SetVoters { voters: vec![NodeId(1)] }) })),
             ("members", body(4, &Ok::<_, OpError>(members))),
             ("meta_request", body(5, &Request::Drain { name: "n1".to_owned() })),
             ("meta_decision", body(6, &Decision::Ok(Reply::Added { node: NodeId(4) }))),
             ("join", body(7, &join)),
-            ("welcome", body(8, &JoinAnswer::Welcome(welcome))),
-            ("join_refused", body(8, &JoinAnswer::Refused(MetaRefusal::NameTaken { name: "n1".to_owned() }))),
+            ("welcome", body(8, &JoinResponse::Welcome(welcome))),
+            ("join_refused", body(8, &JoinResponse::Refused(MetaRejection::NameTaken { name: "n1".to_owned() }))),
         ]
     }
 
     fn meta() -> Vec<(&'static str, Vec<u8>)> {
-        let placed = Placed { voters: vec![NodeId(1), NodeId(2)], leader: Some(NodeId(1)) };
+        let placed = ShardPlacement { voters: vec![NodeId(1), NodeId(2)], leader: Some(NodeId(1)) };
         let placement =
             Command::SetPlacement { nodes_revision: 2, placement: BTreeMap::from([(ShardId(0), placed)]), meta_voters: vec![NodeId(1)] };
         let founded = Command::Found { node: NodeId(1), introduction: introduction("n1", 1), settings: settings() };
@@ -153,7 +153,7 @@ mod tests {
         let life = [founded, added, placement.clone(), Command::Drain { node: NodeId(2) }, removed, Command::Gone { node: NodeId(2) }];
         vec![
             ("command", body(9, &placement)),
-            ("reply", body(10, &Reply::Refused(MetaRefusal::Stale))),
+            ("reply", body(10, &Reply::Refused(MetaRejection::Stale))),
             ("state", body(11, meta_of(3).state().as_ref())),
             ("life_of_a_cluster", log(&life)),
         ]

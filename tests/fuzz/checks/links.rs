@@ -10,7 +10,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::config::LinkSecret;
 use super::frame::{FRAGMENT_MAX_BYTES, Header, Rest};
-use super::guest_frame;
+use super::joiner_frame;
 use super::handshake::{self, DialRequest, HandshakeError, Me};
 use super::hello::{
     BODY_MAX_BYTES, CHALLENGE_BYTES, Hello, HelloExtension, Identity, PREFIX_BYTES, Role, read_challenge, read_identity, read_prefix,
@@ -18,7 +18,7 @@ use super::hello::{
 };
 use super::inbox::{Inbox, InboxError};
 use super::proof::{PROOF_BYTES, Side, prove};
-use super::refusal::LinkRefusal;
+use super::rejection::LinkRejection;
 use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::NodeId;
 
@@ -40,7 +40,7 @@ pub fn link_frame(data: &[u8]) {
     }
     assert_eq!(messages(&again, usize::MAX).0, whole.0);
     let mut guest = Script::of(data);
-    if let Ok((header, body)) = at_once(guest_frame::read(&mut guest)) {
+    if let Ok((header, body)) = at_once(joiner_frame::read(&mut guest)) {
         assert_eq!(header.len_bytes, body.len());
     }
 }
@@ -74,12 +74,12 @@ pub fn handshake(data: &[u8]) {
     read_parts(data);
     let secret = LinkSecret::new("the secret of the cluster");
     let identity =
-        Identity { cluster_id: "c1", node: NodeId(1), uuid: "u1", run: EdgeId(5), name: "n1", postscript: HelloExtension::default() };
+        Identity { cluster_id: "c1", node: NodeId(1), uuid: "u1", run: EdgeId(5), name: "n1", extension: HelloExtension::default() };
     let me = Me { identity, secret: &secret };
     for proves in [None, Some(Side::Dialer)] {
         let mut stream = Script { proves, ..Script::of(data) };
         match at_once(handshake::accept(&mut stream, &me, |_| Ok(()))) {
-            Ok((role, peer)) => assert!(proves.is_some() && !peer.name.is_empty() && (role != Role::Guest || peer.node == NodeId(0))),
+            Ok((role, peer)) => assert!(proves.is_some() && !peer.name.is_empty() && (role != Role::Joiner || peer.node == NodeId(0))),
             Err(error) => check_error(&error),
         }
         assert!(stream.written.len() <= CHALLENGE_BYTES + 4 + PROOF_BYTES + BODY_MAX_BYTES);
@@ -108,12 +108,12 @@ fn read_parts(data: &[u8]) {
             match hello.write(&mut buffer) {
                 Ok(len) => {
                     let again = Hello::read(&buffer[PREFIX_BYTES..len]).expect("it was just written");
-                    assert_eq!(again.from.postscript.sync_count, hello.from.postscript.sync_count);
+                    assert_eq!(again.from.extension.sync_count, hello.from.extension.sync_count);
                     // Its addresses are left out where there is no room for them.
-                    let from = Identity { postscript: hello.from.postscript, ..again.from };
+                    let from = Identity { extension: hello.from.extension, ..again.from };
                     assert_eq!(Hello { from, ..again }, hello);
                 }
-                Err(refusal) => assert_eq!(refusal, LinkRefusal::TooLong),
+                Err(rejection) => assert_eq!(rejection, LinkRejection::TooLong),
             }
         }
     }
@@ -124,14 +124,14 @@ fn read_parts(data: &[u8]) {
         let mut buffer = [0; BODY_MAX_BYTES];
         let len = write_identity(&identity, &mut buffer).expect("what was read fits");
         let again = read_identity(&buffer[..len]).expect("it was just written");
-        assert_eq!(Identity { postscript: identity.postscript, ..again }, identity);
+        assert_eq!(Identity { extension: identity.extension, ..again }, identity);
     }
 }
 
 /// The other side: says what it was given, and ends. Where it proves, its proof stands where one belongs.
 struct Script<'d> {
     data: &'d [u8],
-    said: Vec<u8>,
+    transcript: Vec<u8>,
     written: Vec<u8>,
     chunk_bytes: usize,
     proves: Option<Side>,
@@ -139,7 +139,7 @@ struct Script<'d> {
 
 impl<'d> Script<'d> {
     fn of(data: &'d [u8]) -> Script<'d> {
-        Script { data, said: Vec::new(), written: Vec::new(), chunk_bytes: usize::MAX, proves: None }
+        Script { data, transcript: Vec::new(), written: Vec::new(), chunk_bytes: usize::MAX, proves: None }
     }
 
     /// The proof, once everything that it is over was said.
@@ -147,11 +147,11 @@ impl<'d> Script<'d> {
         let secret = LinkSecret::new("the secret of the cluster");
         match self.proves? {
             Side::Dialer if self.written.len() == CHALLENGE_BYTES => {
-                Some(prove(&secret, Side::Dialer, &[&self.said, &self.written]).to_vec())
+                Some(prove(&secret, Side::Dialer, &[&self.transcript, &self.written]).to_vec())
             }
             Side::Dialer => None,
             Side::Acceptor => {
-                let (challenge, head) = self.said.split_at_checked(CHALLENGE_BYTES).filter(|(_, head)| head.len() == 4)?;
+                let (challenge, head) = self.transcript.split_at_checked(CHALLENGE_BYTES).filter(|(_, head)| head.len() == 4)?;
                 let hello = self.written.get(..self.written.len().checked_sub(PROOF_BYTES)?)?;
                 let len = usize::from(u16::from_le_bytes([head[2], head[3]]));
                 let body = self.data.get(..len)?;
@@ -173,7 +173,7 @@ impl AsyncRead for Script<'_> {
         let count = buffer.remaining().min(self.chunk_bytes).min(self.data.len());
         let (now, later) = self.data.split_at(count);
         buffer.put_slice(now);
-        self.said.extend_from_slice(now);
+        self.transcript.extend_from_slice(now);
         self.data = later;
         Poll::Ready(Ok(()))
     }
@@ -218,7 +218,7 @@ mod tests {
 
     fn hello_of(role: Role, node: u64, cluster_id: &str) -> Vec<u8> {
         let from =
-            Identity { cluster_id, node: NodeId(node), uuid: "u2", run: EdgeId(9), name: "n2", postscript: HelloExtension::default() };
+            Identity { cluster_id, node: NodeId(node), uuid: "u2", run: EdgeId(9), name: "n2", extension: HelloExtension::default() };
         let mut buffer = [0; PREFIX_BYTES + BODY_MAX_BYTES];
         let len = Hello { role, to: NodeId(1), from, nonce: [3; NONCE_BYTES] }.write(&mut buffer).unwrap();
         buffer[..len].to_vec()
@@ -226,11 +226,11 @@ mod tests {
 
     #[test]
     fn frames_of_the_corpus_are_read_or_refused() {
-        let ask = Header { lane: Lane::Session, service: 4, ..Header::bare(Kind::Ask, 7) };
+        let ask = Header { lane: Lane::Session, service: 4, ..Header::bare(Kind::Request, 7) };
         let first = frame(Header { rest: Rest::Follows, ..ask }, b"one ");
         let other = frame(Header { lane: Lane::Raft, ..ask }, b"in between");
         let last = frame(ask, b"two");
-        let mut claims = frame(Header::bare(Kind::Tell, 1), b"");
+        let mut claims = frame(Header::bare(Kind::Message, 1), b"");
         claims[..4].copy_from_slice(&u32::MAX.to_le_bytes());
         let samples = vec![
             ("fragments", [first.clone(), other, last].concat()),
@@ -246,17 +246,17 @@ mod tests {
     fn handshakes_of_the_corpus_are_read_or_refused() {
         let mut identity = [0; BODY_MAX_BYTES];
         let from =
-            Identity { cluster_id: "c1", node: NodeId(2), uuid: "u2", run: EdgeId(9), name: "n2", postscript: HelloExtension::default() };
+            Identity { cluster_id: "c1", node: NodeId(2), uuid: "u2", run: EdgeId(9), name: "n2", extension: HelloExtension::default() };
         let len = write_identity(&from, &mut identity).unwrap();
         let head = [0, 0, u8::try_from(len).unwrap(), 0];
         let verdict = [&write_challenge(1, Ok(&[4; NONCE_BYTES]))[..], &head, &identity[..len]].concat();
         let samples = vec![
             ("member", [hello_of(Role::Member, 2, "c1"), vec![0]].concat()),
             ("knock", hello_of(Role::Knock, 2, "c1")),
-            ("guest", hello_of(Role::Guest, 0, "")),
+            ("guest", hello_of(Role::Joiner, 0, "")),
             ("of_another_cluster", hello_of(Role::Member, 2, "c2")),
             ("acceptor", verdict),
-            ("refusal", write_challenge(1, Err(LinkRefusal::Removed)).to_vec()),
+            ("refusal", write_challenge(1, Err(LinkRejection::Removed)).to_vec()),
             ("identity", identity[..len].to_vec()),
         ];
         for (name, bytes) in &samples[..2] {

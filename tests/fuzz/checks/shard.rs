@@ -16,7 +16,7 @@ use super::error::ShardError;
 use super::log::record::{self, HEAD_BYTES};
 use super::log::recovery::{MarkKind, Records, Recovery, entry_key, is_behind};
 use super::log::store::Loaded;
-use super::log::tail::Found;
+use super::log::tail::Lookup;
 use super::replication::wire::{self, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd, WireAppendResponse, WireVoteRequest};
 use super::snapshot::format::{self, Header, ReadError};
 use super::state::content::{Content, DetachedState};
@@ -51,18 +51,18 @@ pub fn raft_message(data: &[u8]) {
 
 fn asked<T: Serialize + DeserializeOwned>(group: ShardId, kind: Kind, message: &[u8]) {
     let Ok(value) = wire::message::<T>(message) else { return };
-    let body = wire::question(group, kind, &value);
+    let body = wire::encode_request(group, kind, &value);
     let (group_again, kind_again, message) = wire::parse(&body).expect("what was written is read");
     assert_eq!((group_again, kind_again), (group, kind));
     let second: T = wire::message(&message).expect("what was written is read");
-    assert_eq!(wire::question(group, kind, &second), body);
+    assert_eq!(wire::encode_request(group, kind, &second), body);
 }
 
 fn again<T: Serialize + DeserializeOwned>(answer: &[u8]) {
-    let Ok(value) = wire::parse_answer::<T>(answer) else { return };
-    let body = wire::answer(&value);
-    let second: T = wire::parse_answer(&body).expect("what was written is read");
-    assert_eq!(wire::answer(&second), body);
+    let Ok(value) = wire::parse_response::<T>(answer) else { return };
+    let body = wire::encode_response(&value);
+    let second: T = wire::parse_response(&body).expect("what was written is read");
+    assert_eq!(wire::encode_response(&second), body);
 }
 
 /// Records of a log, one behind the other: what it is, its length in two bytes, its bytes. Whether its checksum is right, the first byte says; else hardly any would be.
@@ -92,11 +92,11 @@ fn check_log(loaded: Loaded, records: &OnDisk, keep_bytes: u64) {
     let count = records.entries.iter().filter(|(index, _)| *index >= leftover.end).count();
     assert_eq!(kept.end - kept.start, count as u64, "every entry is there");
     match tail.find(kept.clone(), u64::MAX) {
-        Found::Here(entries) => {
+        Lookup::InMemory(entries) => {
             assert!(entries.iter().map(|entry| entry.log_id.index).eq(kept.clone()));
             entries.iter().for_each(check_entry);
         }
-        Found::OnDisk(range) => assert!(range.start == kept.start && range.end <= kept.end),
+        Lookup::OnDisk(range) => assert!(range.start == kept.start && range.end <= kept.end),
     }
     if let Some(last) = tail.last() {
         tail.synced(last.index, keep_bytes / 2);

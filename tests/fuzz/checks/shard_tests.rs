@@ -91,16 +91,16 @@ fn raft_messages_of_the_corpus_are_read_or_refused() {
     let begin = SnapshotBegin { id: 5, vote, meta: meta(), length_bytes: 1_000 };
     let answer = |bytes: Bytes| [&[255], &bytes[..]].concat();
     let samples = vec![
-        ("append", wire::question(SHARD, Kind::Append, &append).to_vec()),
-        ("vote", wire::question(SHARD, Kind::Vote, &asks).to_vec()),
-        ("pre_vote", wire::question(SHARD, Kind::PreVote, &asks).to_vec()),
-        ("transfer", wire::question(SHARD, Kind::TransferLeader, &TransferLeaderRequest::<TypeConfig>::new(vote, 2, Some(id(6)))).to_vec()),
-        ("snapshot_begin", wire::question(SHARD, Kind::SnapshotBegin, &begin).to_vec()),
+        ("append", wire::encode_request(SHARD, Kind::Append, &append).to_vec()),
+        ("vote", wire::encode_request(SHARD, Kind::Vote, &asks).to_vec()),
+        ("pre_vote", wire::encode_request(SHARD, Kind::PreVote, &asks).to_vec()),
+        ("transfer", wire::encode_request(SHARD, Kind::TransferLeader, &TransferLeaderRequest::<TypeConfig>::new(vote, 2, Some(id(6)))).to_vec()),
+        ("snapshot_begin", wire::encode_request(SHARD, Kind::SnapshotBegin, &begin).to_vec()),
         ("snapshot_chunk", SnapshotChunk::encode(SHARD, 5, 100, b"some bytes").to_vec()),
-        ("snapshot_end", wire::question(SHARD, Kind::SnapshotEnd, &SnapshotEnd { id: 5 }).to_vec()),
-        ("appended", answer(wire::answer(&WireAppendResponse::Conflict))),
-        ("voted", answer(wire::answer(&VoteResponse::<TypeConfig>::new(Vote::new(3, 2), Some(id(6)), true)))),
-        ("refused", answer(wire::refuse(wire::GroupRefusal::Busy))),
+        ("snapshot_end", wire::encode_request(SHARD, Kind::SnapshotEnd, &SnapshotEnd { id: 5 }).to_vec()),
+        ("appended", answer(wire::encode_response(&WireAppendResponse::Conflict))),
+        ("voted", answer(wire::encode_response(&VoteResponse::<TypeConfig>::new(Vote::new(3, 2), Some(id(6)), true)))),
+        ("refused", answer(wire::encode_rejection(wire::GroupRejection::Busy))),
     ];
     walk("raft_message", samples, raft_message);
 }

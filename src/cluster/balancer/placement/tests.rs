@@ -76,7 +76,7 @@ impl World {
     fn check(&self) {
         let Nodes { ready, draining, .. } = &self.nodes;
         assert_eq!(self.placement.len(), usize::from(self.size.shards));
-        for (shard, Placed { voters, leader }) in &self.placement {
+        for (shard, ShardPlacement { voters, leader }) in &self.placement {
             let distinct: BTreeSet<_> = voters.iter().collect();
             assert_eq!(distinct.len(), voters.len(), "shard {shard} has two replicas on one node");
             assert!(voters.iter().all(|node| ready.contains(node) || draining.contains(node)), "shard {shard} is placed on a removed node");
@@ -279,7 +279,7 @@ fn lost_zone_keeps_its_replicas_while_it_returns() {
 #[test]
 fn shard_without_a_quorum_is_not_moved() {
     let mut world = World::of(5, Size { shards: 16, replication: 3 });
-    let is_stopped = |placed: &Placed| placed.voters.contains(&NodeId(1)) && placed.voters.contains(&NodeId(2));
+    let is_stopped = |placed: &ShardPlacement| placed.voters.contains(&NodeId(1)) && placed.voters.contains(&NodeId(2));
     let stopped = |world: &World| world.placement.values().filter(|placed| is_stopped(placed)).count();
     let before = stopped(&world);
     world.fail(&[1, 2]);

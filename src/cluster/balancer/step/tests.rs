@@ -49,13 +49,13 @@ impl Model {
     }
 
     /// Performs steps until done. Learners catch up whenever the balancer waits.
-    fn settle(&mut self, desired: &GroupTarget, live: &Live) -> Vec<Step> {
+    fn settle(&mut self, desired: &GroupTarget, live: &LiveNodes) -> Vec<Step> {
         let mut steps = Vec::new();
         for _ in 0..50 {
             match next_step(desired, self.leader, &self.members, live) {
-                Next::Done => return steps,
-                Next::Wait => self.members.lags.values_mut().for_each(|lag| *lag = 0),
-                Next::Do(step) => {
+                NextAction::Done => return steps,
+                NextAction::Wait => self.members.lags.values_mut().for_each(|lag| *lag = 0),
+                NextAction::Do(step) => {
                     steps.push(step.clone());
                     self.carry_out(step);
                 }
@@ -69,9 +69,9 @@ fn desired(voters: &[u64], leader: u64) -> GroupTarget {
     GroupTarget { voters: ids(voters), learners: BTreeSet::new(), leader: Some(N(leader)) }
 }
 
-fn live(reachable: &[u64]) -> Live {
+fn live(reachable: &[u64]) -> LiveNodes {
     let reachable: BTreeSet<_> = ids(reachable).into_iter().collect();
-    Live { may_lead: reachable.clone(), reachable, ..Live::default() }
+    LiveNodes { may_lead: reachable.clone(), reachable, ..LiveNodes::default() }
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn group_grows_to_three_in_one_voter_change() {
     let steps = group.settle(&desired(&[1, 2, 3], 2), &live(&[1, 2, 3]));
     let voters = steps.iter().filter(|step| matches!(step, Step::SetVoters { .. })).count();
     assert_eq!((voters, group.leader), (1, N(2)));
-    assert_eq!(next_step(&desired(&[1, 2, 3], 2), group.leader, &group.members, &live(&[1, 2, 3])), Next::Done);
+    assert_eq!(next_step(&desired(&[1, 2, 3], 2), group.leader, &group.members, &live(&[1, 2, 3])), NextAction::Done);
 }
 
 #[test]
@@ -153,11 +153,11 @@ fn joint_change_is_finished() {
     let mut group = Model::of(&[1, 2, 3], 1);
     group.members.is_joint = true;
     let next = next_step(&desired(&[1, 2], 1), group.leader, &group.members, &live(&[1, 2, 3]));
-    assert_eq!(next, Next::Do(Step::SetVoters { voters: ids(&[1, 2]) }));
+    assert_eq!(next, NextAction::Do(Step::SetVoters { voters: ids(&[1, 2]) }));
     // This also holds while a learner is catching up.
     group.members.learners.push(N(4));
     let next = next_step(&desired(&[1, 2, 4], 1), group.leader, &group.members, &live(&[1, 2, 3, 4]));
-    assert_eq!(next, Next::Do(Step::SetVoters { voters: ids(&[1, 2, 3]) }));
+    assert_eq!(next, NextAction::Do(Step::SetVoters { voters: ids(&[1, 2, 3]) }));
 }
 
 #[test]
@@ -194,7 +194,7 @@ fn partial_swap_keeps_the_spread() {
     let mut group = Model::of(&[1, 2, 3], 3);
     let zones = (1..).map(NodeId).zip(["a", "b", "c", "a", "b"].map(String::from)).collect();
     // Zone b is down, so node 5 cannot take over from node 2 yet.
-    let live = Live { zones, staying: (1..=5).map(NodeId).collect(), ..live(&[1, 3, 4]) };
+    let live = LiveNodes { zones, staying: (1..=5).map(NodeId).collect(), ..live(&[1, 3, 4]) };
     group.settle(&desired(&[4, 5, 3], 3), &live);
     assert!(same(&group.members.voters, &ids(&[4, 2, 3])), "{:?}", group.members.voters);
 }
@@ -202,6 +202,6 @@ fn partial_swap_keeps_the_spread() {
 #[test]
 fn deferred_copy_does_not_delay_a_transfer() {
     let mut group = Model::of(&[1, 2, 3], 1);
-    let live = Live { defers_copies: true, ..live(&[1, 2, 3, 4]) };
+    let live = LiveNodes { defers_copies: true, ..live(&[1, 2, 3, 4]) };
     assert_eq!(group.settle(&desired(&[1, 2, 4], 2), &live), [Step::Transfer { to: N(2) }]);
 }

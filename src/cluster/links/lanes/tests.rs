@@ -3,15 +3,15 @@
 use bytes::Bytes;
 
 use super::{Fragment, LaneFull, Lanes, Outgoing, WRITE_BYTES};
-use crate::cluster::links::config::LaneBound;
+use crate::cluster::links::config::LaneLimit;
 use crate::cluster::links::frame::{FRAGMENT_MAX_BYTES, Header, Kind, Rest, index_of};
 use crate::ports::peers::Lane;
 use futures_util::FutureExt as _;
 
-const BOUND: LaneBound = LaneBound { bytes: 4 * 1024 * 1024, frames: 100 };
+const LIMIT: LaneLimit = LaneLimit { bytes: 4 * 1024 * 1024, frames: 100 };
 
 fn message(id: u64, len_bytes: usize) -> Outgoing {
-    Outgoing { kind: Kind::Tell, service: 1, id, body: Bytes::from(vec![7; len_bytes]) }
+    Outgoing { kind: Kind::Message, service: 1, id, body: Bytes::from(vec![7; len_bytes]) }
 }
 
 fn next(lanes: &Lanes) -> Vec<Fragment> {
@@ -22,7 +22,7 @@ fn next(lanes: &Lanes) -> Vec<Fragment> {
 
 #[test]
 fn lane_limits_bytes_and_frames() {
-    let lanes = Lanes::new([BOUND; 3]);
+    let lanes = Lanes::new([LIMIT; 3]);
     let mut taken = 0;
     while lanes.push(Lane::Raft, message(taken, 1)).is_ok() {
         taken += 1;
@@ -36,7 +36,7 @@ fn lane_limits_bytes_and_frames() {
 
 #[test]
 fn writes_are_limited_and_prioritized() {
-    let lanes = Lanes::new([BOUND; 3]);
+    let lanes = Lanes::new([LIMIT; 3]);
     lanes.push(Lane::Snapshot, message(1, 2 * 1024 * 1024)).unwrap();
     let first = next(&lanes);
     assert!(first.len() <= WRITE_BYTES / FRAGMENT_MAX_BYTES + 1, "{}", first.len());
@@ -49,7 +49,7 @@ fn writes_are_limited_and_prioritized() {
 
 #[test]
 fn starved_lane_is_served() {
-    let lanes = Lanes::new([BOUND; 3]);
+    let lanes = Lanes::new([LIMIT; 3]);
     lanes.push(Lane::Snapshot, message(1, 1024 * 1024)).unwrap();
     lanes.push(Lane::Session, message(2, 1024 * 1024)).unwrap();
     let mut served = [0_u32; 3];
@@ -58,7 +58,7 @@ fn starved_lane_is_served() {
         for fragment in next(&lanes) {
             served[index_of(fragment.header.lane)] += 1;
             if fragment.header.kind == Kind::Mark {
-                lanes.passed(fragment.header.id);
+                lanes.ack_mark(fragment.header.id);
             }
         }
     }
@@ -67,7 +67,7 @@ fn starved_lane_is_served() {
 
 #[test]
 fn window_limits_snapshot_data_in_flight() {
-    let lanes = Lanes::new([BOUND; 3]);
+    let lanes = Lanes::new([LIMIT; 3]);
     lanes.push(Lane::Snapshot, message(1, 4 * 1024 * 1024)).unwrap();
     let mut write = Vec::new();
     let mut marks = Vec::new();
@@ -79,16 +79,16 @@ fn window_limits_snapshot_data_in_flight() {
     assert!((1024 * 1024..=1024 * 1024 + FRAGMENT_MAX_BYTES).contains(&sent_bytes), "{sent_bytes}");
     lanes.push(Lane::Raft, message(2, 10)).unwrap();
     assert_eq!(next(&lanes).len(), 1, "other lanes ignore the window");
-    lanes.passed(u64::MAX);
-    lanes.passed(marks[0]);
+    lanes.ack_mark(u64::MAX);
+    lanes.ack_mark(marks[0]);
     assert!(!next(&lanes).is_empty(), "window reopened");
 }
 
 #[test]
 fn fragments_add_up_to_the_message() {
-    let lanes = Lanes::new([BOUND; 3]);
+    let lanes = Lanes::new([LIMIT; 3]);
     let body: Vec<u8> = (0..1_000_000_u32).map(|n| u8::try_from(n % 251).unwrap()).collect();
-    lanes.push(Lane::Raft, Outgoing { kind: Kind::Ask, service: 1, id: 9, body: Bytes::from(body.clone()) }).unwrap();
+    lanes.push(Lane::Raft, Outgoing { kind: Kind::Request, service: 1, id: 9, body: Bytes::from(body.clone()) }).unwrap();
     lanes.close(Header::bare(Kind::Goodbye, 0));
     let mut got = Vec::new();
     let mut last = None;

@@ -15,7 +15,7 @@ const CHUNK_BYTES: usize = 1024 * 1024;
 async fn snapshot_does_not_delay_heartbeats() {
     let (one, two) = pair().await;
     let chunk = Bytes::from(vec![7; CHUNK_BYTES]);
-    let take_received = || std::mem::take(&mut *two.join.told.lock().unwrap()).len();
+    let take_received = || std::mem::take(&mut *two.join.messages.lock().unwrap()).len();
     let (mut sent, mut received) = (0, 0);
     while received < 30 {
         while one.links.tell(NodeId(2), Lane::Snapshot, Service::Join, chunk.clone()).is_ok() {
@@ -25,7 +25,7 @@ async fn snapshot_does_not_delay_heartbeats() {
         assert_eq!(one.ask(2, b"heartbeat", SOON).await.unwrap(), "heartbeat");
         let ahead = take_received();
         assert!(ahead <= 3, "the heartbeat waited for {ahead} of {} queued chunks", sent - received);
-        until("the next chunk", || !two.join.told.lock().unwrap().is_empty()).await;
+        until("the next chunk", || !two.join.messages.lock().unwrap().is_empty()).await;
         received += ahead + take_received();
     }
 }
@@ -33,7 +33,7 @@ async fn snapshot_does_not_delay_heartbeats() {
 #[tokio::test]
 async fn lane_fills_and_stuck_peer_times_out() {
     let mut config = config(1);
-    config.tuning.session_lane = LaneBound { bytes: 1024 * 1024, frames: 1_000 };
+    config.tuning.session_lane = LaneLimit { bytes: 1024 * 1024, frames: 1_000 };
     let node = Node::start(config);
     node.links.know(NodeId(9), reserve_port().to_string());
     let (_stuck, _) = Forged::MEMBER.dial(node.address).await.unwrap();

@@ -9,7 +9,7 @@ async fn stranger_is_admitted_once_it_is_a_member() {
     // IDs are issued in order, so an unknown ID below the highest known one is not a member.
     one.links.know(NodeId(3), reserve_port().to_string());
     two.links.know(NodeId(1), one.address.to_string());
-    one.until_refused(LinkRefusal::Stranger).await;
+    one.until_rejected(LinkRejection::Stranger).await;
     one.links.know(NodeId(2), two.address.to_string());
     one.until_linked(2).await;
     two.until_linked(1).await;
@@ -31,8 +31,8 @@ async fn removed_node_is_notified_over_its_link() {
         let (one, two) = pair().await;
         let (stays, goes) = if removed == 1 { (two, one) } else { (one, two) };
         stays.links.forget(NodeId(removed));
-        let mut told = goes.links.refused_as_removed();
-        tokio::time::timeout(SOON, told.wait_for(|is_removed| *is_removed)).await.unwrap().unwrap();
+        let mut messages = goes.links.refused_as_removed();
+        tokio::time::timeout(SOON, messages.wait_for(|is_removed| *is_removed)).await.unwrap().unwrap();
         until("the links to be down", || stays.links.up().is_empty() && goes.links.up().is_empty()).await;
     }
 }
@@ -46,9 +46,9 @@ async fn node_removed_while_offline_is_notified_on_return() {
         stays.links.forget(NodeId(removed));
         let back = Node::start(config(removed));
         back.links.know(NodeId(stays_id), stays.address.to_string());
-        let mut told = back.links.refused_as_removed();
-        tokio::time::timeout(SOON, told.wait_for(|is_removed| *is_removed)).await.unwrap().unwrap();
-        stays.until_refused(LinkRefusal::Removed).await;
+        let mut messages = back.links.refused_as_removed();
+        tokio::time::timeout(SOON, messages.wait_for(|is_removed| *is_removed)).await.unwrap().unwrap();
+        stays.until_rejected(LinkRejection::Removed).await;
     }
 }
 

@@ -1,10 +1,10 @@
 //! Tests of links over real sockets, in one process.
 
-mod breaks;
-mod guests;
+mod failures;
+mod joiners;
 mod lanes;
 mod members;
-mod refusals;
+mod rejections;
 mod support;
-mod talk;
+mod messages;
 mod tls;

@@ -57,9 +57,9 @@ pub fn config(node: u64) -> LinkConfig {
 }
 
 /// Settings of a joining node.
-pub fn guest(secret: &str) -> GuestConfig {
-    let config = GuestConfig::new(LinkSecret::new(secret), "uuid-g".to_owned(), "newcomer".to_owned());
-    GuestConfig { connect_timeout_ms: LONG_MS, handshake_timeout_ms: LONG_MS, answer_timeout_ms: LONG_MS, ..config }
+pub fn joiner(secret: &str) -> JoinerConfig {
+    let config = JoinerConfig::new(LinkSecret::new(secret), "uuid-g".to_owned(), "newcomer".to_owned());
+    JoinerConfig { connect_timeout_ms: LONG_MS, handshake_timeout_ms: LONG_MS, answer_timeout_ms: LONG_MS, ..config }
 }
 
 /// Reserves a loopback port until the test's runtime ends. The port refuses connections while no node listens on it,
@@ -86,7 +86,7 @@ pub async fn skip_long_timeout() {
 /// Records one-way messages and echoes requests, except for [`KEEP`] and [`DROP`].
 #[derive(Default)]
 pub struct Recorder {
-    pub told: Mutex<Vec<(NodeId, Bytes)>>,
+    pub messages: Mutex<Vec<(NodeId, Bytes)>>,
     pub kept: Mutex<Vec<PeerAnswer>>,
 }
 
@@ -95,24 +95,24 @@ pub const DROP: &[u8] = b"drop this question";
 
 impl Serve for Recorder {
     fn told(&self, from: NodeId, body: Bytes) {
-        self.told.lock().unwrap().push((from, body));
+        self.messages.lock().unwrap().push((from, body));
     }
 
-    fn asked(&self, _: NodeId, body: Bytes, answer: PeerAnswer) {
+    fn asked(&self, _: NodeId, body: Bytes, responder: PeerAnswer) {
         match &body[..] {
-            KEEP => self.kept.lock().unwrap().push(answer),
+            KEEP => self.kept.lock().unwrap().push(responder),
             DROP => {}
-            _ => answer.send(body),
+            _ => responder.send(body),
         }
     }
 }
 
 /// A link event: the node, the link number, and whether the link came up.
-pub type Seen = (NodeId, u64, bool);
+pub type LinkEvent = (NodeId, u64, bool);
 
 /// Records link events and ended processes.
 #[derive(Default)]
-pub struct Watcher(pub Mutex<Vec<Seen>>, pub Mutex<Vec<NodeId>>);
+pub struct Watcher(pub Mutex<Vec<LinkEvent>>, pub Mutex<Vec<NodeId>>);
 
 impl LinkWatch for Watcher {
     fn up(&self, link: LinkUp) {
@@ -169,12 +169,12 @@ impl Node {
         self.links.up().iter().any(|up| up.node == NodeId(node))
     }
 
-    pub async fn until_refused(&self, refusal: LinkRefusal) {
-        until(refusal.word(), || self.links.refused_count(refusal) > 0).await;
+    pub async fn until_rejected(&self, rejection: LinkRejection) {
+        until(rejection.word(), || self.links.refused_count(rejection) > 0).await;
     }
 
     /// Waits until the watcher has seen exactly these events.
-    pub async fn until_seen(&self, seen: &[Seen]) {
+    pub async fn until_seen(&self, seen: &[LinkEvent]) {
         until("the link events", || *self.watcher.0.lock().unwrap() == seen).await;
     }
 
@@ -219,21 +219,21 @@ impl Forged {
     /// A valid node 9 that dials node 1.
     pub const MEMBER: Forged =
         Forged { cluster_id: "cluster", node: 9, uuid: "uuid-9", secret: SECRET, role: Role::Member, to: 1, run: 1, sync_count: 0 };
-    pub const GUEST: Forged =
-        Forged { cluster_id: "", node: 0, uuid: "uuid-g", secret: SECRET, role: Role::Guest, to: 0, run: 1, sync_count: 0 };
+    pub const JOINER: Forged =
+        Forged { cluster_id: "", node: 0, uuid: "uuid-g", secret: SECRET, role: Role::Joiner, to: 0, run: 1, sync_count: 0 };
 
     /// Connects and runs the handshake.
     pub async fn dial(&self, address: SocketAddr) -> Result<(TcpStream, Peer), HandshakeError> {
         let mut stream = TcpStream::connect(address).await?;
         let secret = LinkSecret::new(self.secret);
-        let postscript = HelloExtension { began_at: self.sync_count, sync_count: self.sync_count, address: "", other: "" };
+        let extension = HelloExtension { began_at: self.sync_count, sync_count: self.sync_count, address: "", other: "" };
         let identity = Identity {
             cluster_id: self.cluster_id,
             node: NodeId(self.node),
             uuid: self.uuid,
             run: EdgeId(self.run),
             name: "forged",
-            postscript,
+            extension,
         };
         let me = Me { identity, secret: &secret };
         let peer = handshake::dial(&mut stream, &me, DialRequest { role: self.role, to: NodeId(self.to) }, |_| Ok(())).await?;

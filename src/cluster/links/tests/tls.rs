@@ -7,7 +7,7 @@ use bytes::Bytes;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose};
 
 use super::super::*;
-use super::support::{Node, SECRET, SOON, config, guest, linked};
+use super::support::{Node, SECRET, SOON, config, joiner, linked};
 
 fn authority() -> CertifiedIssuer<'static, KeyPair> {
     let mut params = CertificateParams::new([]).unwrap();
@@ -42,11 +42,11 @@ async fn nodes_with_the_same_ca_link() {
     let long = vec![9; 3_000_000];
     assert!(one.ask(2, &long, SOON * 5).await.unwrap() == long);
     assert!(two.ask(1, &long, SOON * 5).await.unwrap() == long);
-    let mut guest = guest(SECRET);
+    let mut joiner = joiner(SECRET);
     let address = one.address.to_string();
-    assert!(ask_as_guest(&address, &guest, Bytes::new()).await.is_err(), "a guest without a certificate");
-    guest.tls = make("127.0.0.1");
-    assert_eq!(ask_as_guest(&address, &guest, Bytes::from_static(b"hi")).await.unwrap(), "hi");
+    assert!(send_join_request(&address, &joiner, Bytes::new()).await.is_err(), "a joining node without a certificate");
+    joiner.tls = make("127.0.0.1");
+    assert_eq!(send_join_request(&address, &joiner, Bytes::from_static(b"hi")).await.unwrap(), "hi");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -59,7 +59,7 @@ async fn wrong_ca_wrong_host_and_plaintext_are_rejected() {
         let (one, two) = (Node::start(with(1, good())), Node::start(with(2, bad)));
         two.links.know(NodeId(1), one.address.to_string());
         one.links.know(NodeId(2), two.address.to_string());
-        one.until_refused(LinkRefusal::Tls).await;
+        one.until_rejected(LinkRejection::Tls).await;
         assert!(one.links.up().is_empty() && two.links.up().is_empty(), "{what}");
         one.links.stop().await;
         two.links.stop().await;
@@ -69,7 +69,7 @@ async fn wrong_ca_wrong_host_and_plaintext_are_rejected() {
     let (one, two) = (Node::start(with(1, Some(elsewhere))), Node::start(with(2, good())));
     one.links.know(NodeId(2), two.address.to_string());
     two.links.know(NodeId(1), one.address.to_string());
-    two.until_refused(LinkRefusal::Tls).await;
+    two.until_rejected(LinkRejection::Tls).await;
     assert!(one.links.up().is_empty() && two.links.up().is_empty());
 }
 

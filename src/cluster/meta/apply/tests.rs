@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster::meta::command::{Command, Introduction, MetaRefusal, Reach, Reply};
-use crate::cluster::meta::{Difference, MemberStatus, MetaState, NODES_MAX, NodeProfile, Placed, Settings, TOMBSTONES_MAX};
+use crate::cluster::meta::command::{Command, Introduction, MetaRejection, Reach, Reply};
+use crate::cluster::meta::{Difference, MemberStatus, MetaState, NODES_MAX, NodeProfile, ShardPlacement, Settings, TOMBSTONES_MAX};
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ports::peers::NodeId;
 
@@ -53,8 +53,8 @@ fn bootstrap_happens_once() {
     let before = state.clone();
     assert_eq!(state.apply(again), Reply::Done);
     assert_eq!(state, before);
-    assert_eq!(MetaState::default().apply(Command::Drain { node: N1 }), Reply::Refused(MetaRefusal::Unknown { node: N1 }));
-    assert_eq!(add(&mut MetaState::default(), "n2", "u2"), Reply::Refused(MetaRefusal::NotFounded));
+    assert_eq!(MetaState::default().apply(Command::Drain { node: N1 }), Reply::Refused(MetaRejection::Unknown { node: N1 }));
+    assert_eq!(add(&mut MetaState::default(), "n2", "u2"), Reply::Refused(MetaRejection::NotFounded));
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn ids_are_stable_per_uuid_and_never_reused() {
     assert_eq!(add(&mut state, "n2", "u2"), Reply::Added { node: N2 });
     assert_eq!(add(&mut state, "n2", "u2"), Reply::Added { node: N2 });
     assert_eq!(state.apply(Command::Remove { node: N2, reach: Reach::Unreachable }), Reply::Done);
-    assert_eq!(add(&mut state, "n2", "u2"), Reply::Refused(MetaRefusal::Removed));
+    assert_eq!(add(&mut state, "n2", "u2"), Reply::Refused(MetaRejection::Removed));
     assert_eq!(add(&mut state, "n2", "u3"), Reply::Added { node: NodeId(3) });
 }
 
@@ -85,8 +85,8 @@ fn settings_mismatch_names_the_key() {
     let mut other = settings();
     other.ledger.insert("window.length".to_owned(), "1h".to_owned());
     let join = |settings| Command::AddNode { introduction: introduction("n2", "u2", 1), settings, replaces: None };
-    let Reply::Refused(refusal) = state.apply(join(other)) else { panic!("the join was accepted") };
-    assert!(refusal.to_string().starts_with("window.length is 1h here and 24h in the cluster"), "{refusal}");
+    let Reply::Refused(rejection) = state.apply(join(other)) else { panic!("the join was accepted") };
+    assert!(rejection.to_string().starts_with("window.length is 1h here and 24h in the cluster"), "{rejection}");
     for (key, settings) in [
         ("cluster.shards", Settings { shards: 8, ..settings() }),
         ("cluster.replication", Settings { replication: 1, ..settings() }),
@@ -94,7 +94,7 @@ fn settings_mismatch_names_the_key() {
         ("buffer.max_bytes", Settings { ledger: [("window.length".to_owned(), "24h".to_owned())].into(), ..settings() }),
     ] {
         let reply = state.apply(join(settings));
-        assert!(matches!(&reply, Reply::Refused(MetaRefusal::Setting(Difference { key: found, .. })) if found == key), "{reply:?}");
+        assert!(matches!(&reply, Reply::Refused(MetaRejection::Setting(Difference { key: found, .. })) if found == key), "{reply:?}");
     }
 }
 
@@ -103,7 +103,7 @@ fn restart_may_change_settings_except_the_lease() {
     let mut state = of_two();
     let with = |settings| Command::Announce { node: N2, introduction: introduction("n2", "u2", 2), settings };
     let lease = state.apply(with(Settings { lease_ms: 1, ..settings() }));
-    assert!(matches!(lease, Reply::Refused(MetaRefusal::Setting(_))));
+    assert!(matches!(lease, Reply::Refused(MetaRejection::Setting(_))));
     let changed = state.apply(with(Settings { replication: 5, ..settings() }));
     assert!(matches!(changed, Reply::Announced { changed: Some(Difference { ref key, .. }) } if key == "cluster.replication"));
     assert_eq!(state.settings.map(|settings| settings.replication), Some(5));
@@ -114,7 +114,7 @@ fn name_is_only_taken_from_an_unreachable_node() {
     let mut state = of_two();
     for replaces in [None, Some(N1)] {
         let taken = state.apply(Command::AddNode { introduction: introduction("n2", "u3", 1), settings: settings(), replaces });
-        assert_eq!(taken, Reply::Refused(MetaRefusal::NameTaken { name: "n2".to_owned() }));
+        assert_eq!(taken, Reply::Refused(MetaRejection::NameTaken { name: "n2".to_owned() }));
     }
     assert_eq!(add(&mut state, "n2", "u3"), Reply::Added { node: NodeId(3) });
     assert_eq!(state.standing(N2), Some(MemberStatus::Leaving));
@@ -129,13 +129,13 @@ fn repeated_join_removes_the_abandoned_entry() {
     let _ = add(&mut state, "n2", "u2");
     assert_eq!(add(&mut state, "n2", "u3"), Reply::Added { node: NodeId(3) });
     assert_eq!(state.standing(N2), Some(MemberStatus::Removed));
-    assert_eq!(announce(&mut state, N2, "n2", 1), Reply::Refused(MetaRefusal::Removed));
+    assert_eq!(announce(&mut state, N2, "n2", 1), Reply::Refused(MetaRejection::Removed));
 }
 
 #[test]
 fn member_cannot_take_another_members_name() {
     let mut state = of_two();
-    assert_eq!(announce(&mut state, N2, "n1", 2), Reply::Refused(MetaRefusal::NameTaken { name: "n1".to_owned() }));
+    assert_eq!(announce(&mut state, N2, "n1", 2), Reply::Refused(MetaRejection::NameTaken { name: "n1".to_owned() }));
     assert_eq!(announce(&mut state, N2, "n9", 2), Reply::Announced { changed: None });
     assert_eq!(state.named("n9").map(|(node, _)| node), Some(N2));
 }
@@ -155,7 +155,7 @@ fn drain_lasts_until_restart() {
 fn last_ready_node_cannot_be_drained_or_removed() {
     let mut state = of_two();
     assert_eq!(state.apply(Command::Drain { node: N1 }), Reply::Done);
-    let last = Reply::Refused(MetaRefusal::LastNode { name: "n2".to_owned() });
+    let last = Reply::Refused(MetaRejection::LastNode { name: "n2".to_owned() });
     assert_eq!(state.apply(Command::Drain { node: N2 }), last);
     assert_eq!(state.apply(Command::Remove { node: N2, reach: Reach::Unreachable }), last);
 }
@@ -164,27 +164,27 @@ fn last_ready_node_cannot_be_drained_or_removed() {
 fn removal_needs_a_drained_or_dead_node_and_is_final() {
     let mut state = of_two();
     let alive = Command::Remove { node: N2, reach: Reach::Reachable };
-    assert_eq!(state.apply(alive.clone()), Reply::Refused(MetaRefusal::NotDrained { name: "n2".to_owned() }));
+    assert_eq!(state.apply(alive.clone()), Reply::Refused(MetaRejection::NotDrained { name: "n2".to_owned() }));
     let _ = state.apply(Command::Drain { node: N2 });
     assert_eq!(state.apply(alive.clone()), Reply::Done);
     assert_eq!(state.standing(N2), Some(MemberStatus::Leaving));
     // The node must be out of the placement first.
-    state.placement.insert(ShardId(0), Placed { voters: vec![N1, N2], leader: Some(N1) });
-    assert_eq!(state.apply(Command::Gone { node: N2 }), Reply::Refused(MetaRefusal::Stale));
+    state.placement.insert(ShardId(0), ShardPlacement { voters: vec![N1, N2], leader: Some(N1) });
+    assert_eq!(state.apply(Command::Gone { node: N2 }), Reply::Refused(MetaRejection::Stale));
     state.placement.clear();
     assert_eq!(state.apply(Command::Gone { node: N2 }), Reply::Done);
     assert_eq!(state.apply(alive), Reply::Done);
     assert!(state.is_removed(N2) && state.named("n2").is_none());
-    assert_eq!(announce(&mut state, N2, "n2", 3), Reply::Refused(MetaRefusal::Removed));
+    assert_eq!(announce(&mut state, N2, "n2", 3), Reply::Refused(MetaRejection::Removed));
 }
 
 #[test]
 fn stale_placement_is_rejected() {
     let mut state = of_two();
-    let placement: BTreeMap<_, _> = [(ShardId(0), Placed { voters: vec![N1], leader: Some(N1) })].into();
+    let placement: BTreeMap<_, _> = [(ShardId(0), ShardPlacement { voters: vec![N1], leader: Some(N1) })].into();
     let place = |nodes_revision| Command::SetPlacement { nodes_revision, placement: placement.clone(), meta_voters: vec![N1] };
     let revision = state.nodes_revision;
-    assert_eq!(state.apply(place(revision - 1)), Reply::Refused(MetaRefusal::Stale));
+    assert_eq!(state.apply(place(revision - 1)), Reply::Refused(MetaRejection::Stale));
     assert_eq!(state.apply(place(revision)), Reply::Done);
     assert_eq!(state.placement, placement);
 }
@@ -195,7 +195,7 @@ fn members_and_tombstones_are_limited() {
     for number in 2..=NODES_MAX {
         let _ = add(&mut state, &format!("m{number}"), &format!("v{number}"));
     }
-    assert_eq!(add(&mut state, "x", "ux"), Reply::Refused(MetaRefusal::TooManyNodes { max: NODES_MAX }));
+    assert_eq!(add(&mut state, "x", "ux"), Reply::Refused(MetaRejection::TooManyNodes { max: NODES_MAX }));
     let mut state = founded();
     for number in 0..TOMBSTONES_MAX + 10 {
         let Reply::Added { node } = add(&mut state, "m", &format!("w{number}")) else { panic!("refused") };
@@ -204,7 +204,7 @@ fn members_and_tombstones_are_limited() {
     assert_eq!(state.nodes.len(), TOMBSTONES_MAX + 1);
     // A node whose tombstone was evicted is still rejected by its ID.
     assert!(state.is_removed(N2) && !state.is_removed(NodeId(state.last_node + 1)));
-    assert_eq!(announce(&mut state, N2, "m", 1), Reply::Refused(MetaRefusal::Removed));
+    assert_eq!(announce(&mut state, N2, "m", 1), Reply::Refused(MetaRejection::Removed));
 }
 
 #[test]
@@ -217,7 +217,7 @@ fn edge_role_is_fixed_when_the_node_joins() {
     let _ = state.apply(Command::SetProfile { node: N1, profile: profile("b", true) });
     let _ = state.apply(Command::SetProfile { node: N2, profile: profile("b", false) });
     assert_eq!((state.profile(N1), state.profile(N2)), (&profile("b", false), &profile("b", true)));
-    assert_eq!(state.apply(Command::Drain { node: N1 }), Reply::Refused(MetaRefusal::LastNode { name: "n1".to_owned() }));
+    assert_eq!(state.apply(Command::Drain { node: N1 }), Reply::Refused(MetaRejection::LastNode { name: "n1".to_owned() }));
     let _ = state.apply(Command::Remove { node: N2, reach: Reach::Unreachable });
     let _ = state.apply(Command::Gone { node: N2 });
     assert_eq!(state.profiles.len(), 1);

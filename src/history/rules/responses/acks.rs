@@ -67,8 +67,8 @@ pub(super) fn exchanges<'a>(
     let mut all: HashMap<&str, BTreeMap<Subject<'_>, Exchange<'_>>> = HashMap::new();
     let mut devices: HashMap<Session, &str> = HashMap::new();
     let mut unconfirmed: HashMap<(Session, &Key, Option<i64>), Vec<usize>> = HashMap::new();
-    for (place, entry) in entries.iter().enumerate() {
-        let moment = order.moment(entries, place);
+    for (position, entry) in entries.iter().enumerate() {
+        let moment = order.moment(entries, position);
         match &entry.what {
             Event::Hello { session, device, .. } => {
                 devices.insert(*session, device);

@@ -17,7 +17,7 @@ use crate::telemetry::names;
 
 /// Why a connection is rejected or a link is closed. The discriminants are part of the wire format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
-pub enum LinkRefusal {
+pub enum LinkRejection {
     #[error("the node is not a member of this cluster; hint: run engage join")]
     Stranger = 1,
     #[error("the node could not prove the cluster secret; hint: cluster.secret must be the same on all nodes")]
@@ -50,73 +50,73 @@ pub enum LinkRefusal {
     DiskWentBack = 14,
 }
 
-impl LinkRefusal {
-    pub const ALL: [LinkRefusal; 14] = [
-        LinkRefusal::Stranger,
-        LinkRefusal::WrongSecret,
-        LinkRefusal::WrongCluster,
-        LinkRefusal::Version,
-        LinkRefusal::Removed,
-        LinkRefusal::TooLong,
-        LinkRefusal::Broken,
-        LinkRefusal::Timeout,
-        LinkRefusal::Tls,
-        LinkRefusal::WrongNode,
-        LinkRefusal::WrongUuid,
-        LinkRefusal::Busy,
-        LinkRefusal::RunsElsewhere,
-        LinkRefusal::DiskWentBack,
+impl LinkRejection {
+    pub const ALL: [LinkRejection; 14] = [
+        LinkRejection::Stranger,
+        LinkRejection::WrongSecret,
+        LinkRejection::WrongCluster,
+        LinkRejection::Version,
+        LinkRejection::Removed,
+        LinkRejection::TooLong,
+        LinkRejection::Broken,
+        LinkRejection::Timeout,
+        LinkRejection::Tls,
+        LinkRejection::WrongNode,
+        LinkRejection::WrongUuid,
+        LinkRejection::Busy,
+        LinkRejection::RunsElsewhere,
+        LinkRejection::DiskWentBack,
     ];
 
-    /// Decodes a wire number. Unknown numbers map to [`LinkRefusal::Broken`].
+    /// Decodes a wire number. Unknown numbers map to [`LinkRejection::Broken`].
     #[must_use]
-    pub fn of(number: u8) -> LinkRefusal {
-        LinkRefusal::ALL.into_iter().find(|refusal| *refusal as u8 == number).unwrap_or(LinkRefusal::Broken)
+    pub fn of(number: u8) -> LinkRejection {
+        LinkRejection::ALL.into_iter().find(|rejection| *rejection as u8 == number).unwrap_or(LinkRejection::Broken)
     }
 
     /// Whether the cause is the data or process of an authenticated node. Every member rejects such a node until the
     /// cause is fixed.
     #[must_use]
     pub const fn is_about_the_node(self) -> bool {
-        matches!(self, LinkRefusal::Removed | LinkRefusal::WrongUuid | LinkRefusal::RunsElsewhere | LinkRefusal::DiskWentBack)
+        matches!(self, LinkRejection::Removed | LinkRejection::WrongUuid | LinkRejection::RunsElsewhere | LinkRejection::DiskWentBack)
     }
 
     /// Returns the label used in metrics and logs.
     #[must_use]
     pub const fn word(self) -> &'static str {
         match self {
-            LinkRefusal::Stranger => "stranger",
-            LinkRefusal::WrongSecret => "wrong_secret",
-            LinkRefusal::WrongCluster => "wrong_cluster",
-            LinkRefusal::Version => "version",
-            LinkRefusal::Removed => "removed",
-            LinkRefusal::TooLong => "too_long",
-            LinkRefusal::Broken => "broken",
-            LinkRefusal::Timeout => "timeout",
-            LinkRefusal::Tls => "tls",
-            LinkRefusal::WrongNode => "wrong_node",
-            LinkRefusal::WrongUuid => "wrong_uuid",
-            LinkRefusal::Busy => "busy",
-            LinkRefusal::RunsElsewhere => "runs_elsewhere",
-            LinkRefusal::DiskWentBack => "disk_went_back",
+            LinkRejection::Stranger => "stranger",
+            LinkRejection::WrongSecret => "wrong_secret",
+            LinkRejection::WrongCluster => "wrong_cluster",
+            LinkRejection::Version => "version",
+            LinkRejection::Removed => "removed",
+            LinkRejection::TooLong => "too_long",
+            LinkRejection::Broken => "broken",
+            LinkRejection::Timeout => "timeout",
+            LinkRejection::Tls => "tls",
+            LinkRejection::WrongNode => "wrong_node",
+            LinkRejection::WrongUuid => "wrong_uuid",
+            LinkRejection::Busy => "busy",
+            LinkRejection::RunsElsewhere => "runs_elsewhere",
+            LinkRejection::DiskWentBack => "disk_went_back",
         }
     }
 }
 
 const LINE_EVERY_MS: u64 = 1_000;
 /// Minimum interval between log lines for the same node and reason.
-const QUIET: Duration = Duration::from_secs(60);
+const REPEAT_INTERVAL: Duration = Duration::from_secs(60);
 
 /// When each node and reason was last logged. Limited by the number of current and former members.
 #[derive(Debug, Default)]
-struct LoggedRejections(BTreeMap<(NodeId, LinkRefusal), Instant>);
+struct LoggedRejections(BTreeMap<(NodeId, LinkRejection), Instant>);
 
 impl LoggedRejections {
-    fn is_news(&mut self, node: NodeId, refusal: LinkRefusal, now: Instant) -> bool {
-        self.0.retain(|_, said_at| now.saturating_duration_since(*said_at) < QUIET);
-        match self.0.entry((node, refusal)) {
-            Entry::Vacant(place) => {
-                place.insert(now);
+    fn should_log(&mut self, node: NodeId, rejection: LinkRejection, now: Instant) -> bool {
+        self.0.retain(|_, logged_at| now.saturating_duration_since(*logged_at) < REPEAT_INTERVAL);
+        match self.0.entry((node, rejection)) {
+            Entry::Vacant(entry) => {
+                entry.insert(now);
                 true
             }
             Entry::Occupied(_) => false,
@@ -126,39 +126,39 @@ impl LoggedRejections {
 
 /// Counts rejections and logs at most one per second.
 #[derive(Debug, Default)]
-pub struct Refusals {
+pub struct RejectionLog {
     /// When the next line may be written.
     next_line_ms: AtomicU64,
     /// Rejections suppressed since the last log line.
     suppressed_count: AtomicU64,
-    /// In the order of [`LinkRefusal::ALL`].
-    counts: [AtomicU64; LinkRefusal::ALL.len()],
-    said: Mutex<LoggedRejections>,
+    /// In the order of [`LinkRejection::ALL`].
+    counts: [AtomicU64; LinkRejection::ALL.len()],
+    logged: Mutex<LoggedRejections>,
 }
 
-impl Refusals {
+impl RejectionLog {
     /// Counts a rejection without logging it.
-    pub fn count(&self, refusal: LinkRefusal) {
-        metrics::counter!(names::LINK_REFUSED_TOTAL, "reason" => refusal.word()).increment(1);
-        self.counts[refusal as usize - 1].fetch_add(1, Ordering::Relaxed);
+    pub fn count(&self, rejection: LinkRejection) {
+        metrics::counter!(names::LINK_REFUSED_TOTAL, "reason" => rejection.word()).increment(1);
+        self.counts[rejection as usize - 1].fetch_add(1, Ordering::Relaxed);
     }
 
     /// Returns how many peers this node has rejected for a reason.
     #[must_use]
-    pub fn count_of(&self, refusal: LinkRefusal) -> u64 {
-        self.counts[refusal as usize - 1].load(Ordering::Relaxed)
+    pub fn count_of(&self, rejection: LinkRejection) -> u64 {
+        self.counts[rejection as usize - 1].load(Ordering::Relaxed)
     }
 
     /// Whether this reason is due to be logged for `node`, which may be this node.
-    pub fn is_news(&self, node: NodeId, refusal: LinkRefusal) -> bool {
-        self.said.lock().unwrap_or_else(PoisonError::into_inner).is_news(node, refusal, clock::monotonic())
+    pub fn should_log(&self, node: NodeId, rejection: LinkRejection) -> bool {
+        self.logged.lock().unwrap_or_else(PoisonError::into_inner).should_log(node, rejection, clock::monotonic())
     }
 
     /// Counts a rejection and logs it, subject to the rate limit.
-    pub fn refused(&self, peer: SocketAddr, refusal: LinkRefusal) {
-        self.count(refusal);
+    pub fn record(&self, peer: SocketAddr, rejection: LinkRejection) {
+        self.count(rejection);
         // These are logged with the node's name where they are detected.
-        if refusal.is_about_the_node() {
+        if rejection.is_about_the_node() {
             return;
         }
         let now_ms = clock::monotonic_ms();
@@ -166,8 +166,8 @@ impl Refusals {
         let is_mine = now_ms >= next_ms
             && self.next_line_ms.compare_exchange(next_ms, now_ms + LINE_EVERY_MS, Ordering::Relaxed, Ordering::Relaxed).is_ok();
         if is_mine {
-            let unsaid = self.suppressed_count.swap(0, Ordering::Relaxed);
-            warn!(%peer, reason = refusal.word(), why = %refusal, unsaid, "rejected a peer");
+            let suppressed = self.suppressed_count.swap(0, Ordering::Relaxed);
+            warn!(%peer, reason = rejection.word(), why = %rejection, unsaid = suppressed, "rejected a peer");
         } else {
             self.suppressed_count.fetch_add(1, Ordering::Relaxed);
         }
@@ -179,31 +179,31 @@ mod tests {
     use super::*;
 
     #[test]
-    fn refusal_round_trips_through_its_number() {
-        for refusal in LinkRefusal::ALL {
-            assert_eq!(LinkRefusal::of(refusal as u8), refusal);
+    fn rejection_round_trips_through_its_number() {
+        for rejection in LinkRejection::ALL {
+            assert_eq!(LinkRejection::of(rejection as u8), rejection);
         }
-        assert_eq!(LinkRefusal::of(200), LinkRefusal::Broken);
+        assert_eq!(LinkRejection::of(200), LinkRejection::Broken);
     }
 
     #[test]
     fn node_problem_is_logged_once_per_interval() {
-        let (mut said, start) = (LoggedRejections::default(), clock::monotonic());
-        let mut is_news = |node, refusal, after| said.is_news(NodeId(node), refusal, start + after);
-        assert!(is_news(1, LinkRefusal::Removed, Duration::ZERO));
-        assert!(!is_news(1, LinkRefusal::Removed, QUIET / 2));
-        assert!(is_news(2, LinkRefusal::Removed, QUIET / 2) && is_news(1, LinkRefusal::WrongUuid, QUIET / 2));
-        assert!(is_news(1, LinkRefusal::Removed, QUIET) && !is_news(1, LinkRefusal::Removed, QUIET));
+        let (mut logged, start) = (LoggedRejections::default(), clock::monotonic());
+        let mut should_log = |node, rejection, after| logged.should_log(NodeId(node), rejection, start + after);
+        assert!(should_log(1, LinkRejection::Removed, Duration::ZERO));
+        assert!(!should_log(1, LinkRejection::Removed, REPEAT_INTERVAL / 2));
+        assert!(should_log(2, LinkRejection::Removed, REPEAT_INTERVAL / 2) && should_log(1, LinkRejection::WrongUuid, REPEAT_INTERVAL / 2));
+        assert!(should_log(1, LinkRejection::Removed, REPEAT_INTERVAL) && !should_log(1, LinkRejection::Removed, REPEAT_INTERVAL));
     }
 
     #[test]
     fn rejections_are_counted_and_rate_limited() {
-        let refusals = Refusals::default();
+        let rejections = RejectionLog::default();
         let peer = "127.0.0.1:9".parse().unwrap();
         for _ in 0..1_000 {
-            refusals.refused(peer, LinkRefusal::Stranger);
+            rejections.record(peer, LinkRejection::Stranger);
         }
-        assert!(refusals.suppressed_count.load(Ordering::Relaxed) >= 990);
-        assert_eq!(refusals.count_of(LinkRefusal::Stranger), 1_000);
+        assert!(rejections.suppressed_count.load(Ordering::Relaxed) >= 990);
+        assert_eq!(rejections.count_of(LinkRejection::Stranger), 1_000);
     }
 }

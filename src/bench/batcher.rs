@@ -14,9 +14,9 @@ use super::publisher::Publisher;
 const IN_FLIGHT_MAX: usize = 2;
 
 /// Queues publishes per node and sends them in batches.
-pub(super) struct Inbox {
+pub(super) struct PublishBatcher {
     publisher: Rc<Publisher>,
-    places: Vec<NodeQueue>,
+    queues: Vec<NodeQueue>,
     /// Maximum items per request.
     batch_max: usize,
 }
@@ -24,19 +24,19 @@ pub(super) struct Inbox {
 /// The publishes waiting for one node.
 #[derive(Default)]
 struct NodeQueue {
-    waiting: RefCell<VecDeque<Envelope>>,
+    waiting: RefCell<VecDeque<QueuedItem>>,
     in_flight: Cell<usize>,
 }
 
-struct Envelope {
+struct QueuedItem {
     /// An item of the request, as JSON.
     item: String,
-    answer: oneshot::Sender<io::Result<Taken>>,
+    sender: oneshot::Sender<io::Result<Accepted>>,
 }
 
 /// Whether a node accepted an item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Taken {
+pub(super) enum Accepted {
     Yes,
     No,
 }
@@ -52,64 +52,64 @@ struct Outcome<'a> {
     status: &'a str,
 }
 
-impl Inbox {
-    pub(super) fn new(publisher: Rc<Publisher>, place_count: usize, batch_max: usize) -> Inbox {
-        Inbox { publisher, places: (0..place_count).map(|_| NodeQueue::default()).collect(), batch_max }
+impl PublishBatcher {
+    pub(super) fn new(publisher: Rc<Publisher>, node_count: usize, batch_max: usize) -> PublishBatcher {
+        PublishBatcher { publisher, queues: (0..node_count).map(|_| NodeQueue::default()).collect(), batch_max }
     }
 
     /// Sends an item in the next batch. After an error, the item may or may not have been accepted.
     ///
     /// The queue is bounded by the number of callers, because each waits for its result.
-    pub(super) async fn post(self: &Rc<Self>, place: usize, item: String) -> io::Result<Taken> {
-        let number = place % self.places.len();
-        let place = &self.places[number];
-        let (answer, answered) = oneshot::channel();
-        place.waiting.borrow_mut().push_back(Envelope { item, answer });
-        if place.in_flight.get() < IN_FLIGHT_MAX {
-            place.in_flight.set(place.in_flight.get() + 1);
-            tokio::task::spawn_local(Rc::clone(self).empty(number));
+    pub(super) async fn post(self: &Rc<Self>, node_index: usize, item: String) -> io::Result<Accepted> {
+        let number = node_index % self.queues.len();
+        let queue = &self.queues[number];
+        let (sender, receiver) = oneshot::channel();
+        queue.waiting.borrow_mut().push_back(QueuedItem { item, sender });
+        if queue.in_flight.get() < IN_FLIGHT_MAX {
+            queue.in_flight.set(queue.in_flight.get() + 1);
+            tokio::task::spawn_local(Rc::clone(self).drain_queue(number));
         }
-        answered.await.map_err(io::Error::other)?
+        receiver.await.map_err(io::Error::other)?
     }
 
     /// Sends batches until the node's queue is empty.
-    async fn empty(self: Rc<Self>, number: usize) {
-        let place = &self.places[number];
+    async fn drain_queue(self: Rc<Self>, number: usize) {
+        let queue = &self.queues[number];
         loop {
             // Let other ready tasks enqueue their items first.
             tokio::task::yield_now().await;
-            let envelopes: Vec<Envelope> = {
-                let mut waiting = place.waiting.borrow_mut();
+            let batch: Vec<QueuedItem> = {
+                let mut waiting = queue.waiting.borrow_mut();
                 let count = waiting.len().min(self.batch_max);
                 waiting.drain(..count).collect()
             };
-            if envelopes.is_empty() {
+            if batch.is_empty() {
                 break;
             }
-            let items: Vec<&str> = envelopes.iter().map(|envelope| envelope.item.as_str()).collect();
+            let items: Vec<&str> = batch.iter().map(|queued| queued.item.as_str()).collect();
             let body = format!(r#"{{"items":[{}]}}"#, items.join(","));
-            let answers =
-                self.publisher.post(number, "/v1/engagements", &body).await.and_then(|answer| read(&answer.body, envelopes.len()));
-            for (place, envelope) in envelopes.into_iter().enumerate() {
-                let answer = match &answers {
-                    Ok(taken) => Ok(taken[place]),
+            let results =
+                self.publisher.post(number, "/v1/engagements", &body).await.and_then(|response| read(&response.body, batch.len()));
+            for (index, queued) in batch.into_iter().enumerate() {
+                let result = match &results {
+                    Ok(accepted) => Ok(accepted[index]),
                     Err(error) => Err(error.kind().into()),
                 };
                 // The receiver is gone once the run has ended.
-                let _ = envelope.answer.send(answer);
+                let _ = queued.sender.send(result);
             }
         }
-        place.in_flight.set(place.in_flight.get() - 1);
+        queue.in_flight.set(queue.in_flight.get() - 1);
     }
 }
 
 /// Parses the per-item results of a batch response.
-fn read(body: &[u8], count: usize) -> io::Result<Vec<Taken>> {
+fn read(body: &[u8], count: usize) -> io::Result<Vec<Accepted>> {
     let read: Results<'_> = serde_json::from_slice(body).map_err(|_| io::Error::from(io::ErrorKind::InvalidData))?;
     if read.results.len() != count {
         return Err(io::ErrorKind::InvalidData.into());
     }
-    Ok(read.results.iter().map(|one| if matches!(one.status, "queued" | "duplicate") { Taken::Yes } else { Taken::No }).collect())
+    Ok(read.results.iter().map(|one| if matches!(one.status, "queued" | "duplicate") { Accepted::Yes } else { Accepted::No }).collect())
 }
 
 #[cfg(test)]
@@ -119,7 +119,7 @@ mod tests {
     #[test]
     fn batch_response_needs_one_result_per_item() {
         let body = br#"{"results":[{"user":"u","id":"a","status":"queued"},{"user":"u","status":"error","code":"overloaded"},{"status":"duplicate"}]}"#;
-        assert_eq!(read(body, 3).unwrap(), [Taken::Yes, Taken::No, Taken::Yes]);
+        assert_eq!(read(body, 3).unwrap(), [Accepted::Yes, Accepted::No, Accepted::Yes]);
         assert!(read(body, 2).is_err());
         assert!(read(b"busy", 1).is_err());
     }

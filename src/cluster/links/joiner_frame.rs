@@ -1,4 +1,4 @@
-//! Framing for guest connections. Each message is a single fragment, read without buffering ahead.
+//! Framing for joiner connections. Each message is a single fragment, read without buffering ahead.
 
 use bytes::Bytes;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -8,8 +8,8 @@ use super::handshake::Wire;
 use super::inbox::InboxError;
 use crate::ports::peers::Lane;
 
-/// Maximum size of a guest request or response.
-pub const GUEST_MAX_BYTES: usize = FRAGMENT_MAX_BYTES;
+/// Maximum size of a joiner request or response.
+pub const JOINER_MAX_BYTES: usize = FRAGMENT_MAX_BYTES;
 const STEP_BYTES: usize = 4 * 1024;
 
 /// Writes the frame.
@@ -17,7 +17,7 @@ const STEP_BYTES: usize = 4 * 1024;
 /// # Errors
 /// The connection broke, or the body is too long.
 pub async fn write<S: Wire>(stream: &mut S, (kind, service): (Kind, u8), body: &[u8]) -> Result<(), InboxError> {
-    if body.len() > GUEST_MAX_BYTES {
+    if body.len() > JOINER_MAX_BYTES {
         return Err(FrameError::TooLong.into());
     }
     let header = Header { kind, lane: Lane::Session, service, id: 1, len_bytes: body.len(), rest: Rest::None };

@@ -11,36 +11,36 @@ use crate::client::ApiError;
 
 /// An error that is sent as a problem document, like those of the nodes.
 #[derive(Debug)]
-pub(super) struct Refusal {
+pub(super) struct Problem {
     status: StatusCode,
     code: String,
     detail: String,
 }
 
-impl Refusal {
+impl Problem {
     /// The request did not come from the demo page.
-    pub(super) fn foreign(detail: &str) -> Refusal {
-        Refusal { status: StatusCode::FORBIDDEN, code: "forbidden".to_owned(), detail: detail.to_owned() }
+    pub(super) fn foreign(detail: &str) -> Problem {
+        Problem { status: StatusCode::FORBIDDEN, code: "forbidden".to_owned(), detail: detail.to_owned() }
     }
 
     /// The named resource or action does not exist.
-    pub(super) fn unknown(what: &str) -> Refusal {
-        Refusal { status: StatusCode::NOT_FOUND, code: "not_found".to_owned(), detail: format!("unknown {what}") }
+    pub(super) fn unknown(what: &str) -> Problem {
+        Problem { status: StatusCode::NOT_FOUND, code: "not_found".to_owned(), detail: format!("unknown {what}") }
     }
 
     /// No node could handle the request.
-    pub(super) fn unavailable(detail: impl fmt::Display) -> Refusal {
-        Refusal { status: StatusCode::SERVICE_UNAVAILABLE, code: "unavailable".to_owned(), detail: detail.to_string() }
+    pub(super) fn unavailable(detail: impl fmt::Display) -> Problem {
+        Problem { status: StatusCode::SERVICE_UNAVAILABLE, code: "unavailable".to_owned(), detail: detail.to_string() }
     }
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.code, self.detail)
     }
 }
 
-impl ResponseError for Refusal {
+impl ResponseError for Problem {
     fn status_code(&self) -> StatusCode {
         self.status
     }
@@ -51,24 +51,24 @@ impl ResponseError for Refusal {
     }
 }
 
-impl From<ApiError> for Refusal {
-    fn from(error: ApiError) -> Refusal {
+impl From<ApiError> for Problem {
+    fn from(error: ApiError) -> Problem {
         match error {
-            ApiError::Problem(problem) => Refusal {
+            ApiError::Problem(problem) => Problem {
                 status: StatusCode::from_u16(problem.status).unwrap_or(StatusCode::BAD_GATEWAY),
                 code: problem.code,
                 detail: problem.detail,
             },
-            other => Refusal::unavailable(other),
+            other => Problem::unavailable(other),
         }
     }
 }
 
-impl From<DemoError> for Refusal {
-    fn from(error: DemoError) -> Refusal {
+impl From<DemoError> for Problem {
+    fn from(error: DemoError) -> Problem {
         match error {
             DemoError::Api(error) => error.into(),
-            other => Refusal { status: StatusCode::INTERNAL_SERVER_ERROR, code: "internal".to_owned(), detail: other.to_string() },
+            other => Problem { status: StatusCode::INTERNAL_SERVER_ERROR, code: "internal".to_owned(), detail: other.to_string() },
         }
     }
 }

@@ -40,7 +40,7 @@ async fn end(cluster: Cluster) {
 }
 
 /// Publishes to each user after the given number of ms. Returns each completion time, in ms from now.
-async fn answered_after(cluster: &Cluster, publishes: impl IntoIterator<Item = (&str, u64)>) -> Vec<u64> {
+async fn completed_after(cluster: &Cluster, publishes: impl IntoIterator<Item = (&str, u64)>) -> Vec<u64> {
     let started_ms = clock::monotonic_ms();
     join_all(publishes.into_iter().enumerate().map(async |(number, (name, after_ms))| {
         sleep(Duration::from_millis(after_ms)).await;
@@ -54,8 +54,8 @@ async fn answered_after(cluster: &Cluster, publishes: impl IntoIterator<Item = (
 async fn commands_in_one_interval_share_an_entry() {
     let (cluster, name) = node_with(delayed).await;
     let before = cluster.node(1).members(SHARD).last_index;
-    let answered = answered_after(&cluster, [1, 20, 45, 55, 95].map(|after_ms| (name.as_str(), after_ms))).await;
-    assert_eq!(answered, [50, 50, 50, 100, 100]);
+    let completed = completed_after(&cluster, [1, 20, 45, 55, 95].map(|after_ms| (name.as_str(), after_ms))).await;
+    assert_eq!(completed, [50, 50, 50, 100, 100]);
     cluster.settle(SHARD).await;
     assert_eq!(cluster.node(1).members(SHARD).last_index - before, 2);
     end(cluster).await;
@@ -65,35 +65,35 @@ async fn commands_in_one_interval_share_an_entry() {
 async fn shards_commit_at_the_same_time() {
     let (cluster, name) = node_with(delayed).await;
     let other = user_of(&cluster.node(1).shards, ShardId(1));
-    assert_eq!(answered_after(&cluster, [(name.as_str(), 5), (other.as_str(), 40)]).await, [50, 50]);
+    assert_eq!(completed_after(&cluster, [(name.as_str(), 5), (other.as_str(), 40)]).await, [50, 50]);
     end(cluster).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn zero_delay_commits_immediately() {
     let (cluster, name) = node_with(|_| ()).await;
-    assert_eq!(answered_after(&cluster, [(name.as_str(), 5), (name.as_str(), 40)]).await, [5, 40]);
+    assert_eq!(completed_after(&cluster, [(name.as_str(), 5), (name.as_str(), 40)]).await, [5, 40]);
     end(cluster).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn full_entry_ends_the_delay() {
     let (cluster, name) = node_with(|config| (config.tuning.commit_delay_ms, config.tuning.entry_commands_max) = (DELAY_MS, 3)).await;
-    assert_eq!(answered_after(&cluster, [1, 5, 9, 13].map(|after_ms| (name.as_str(), after_ms))).await, [9, 9, 9, 50]);
+    assert_eq!(completed_after(&cluster, [1, 5, 9, 13].map(|after_ms| (name.as_str(), after_ms))).await, [9, 9, 9, 50]);
     end(cluster).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn user_in_flight_limit_ends_the_delay() {
     let (cluster, name) = node_with(|config| (config.tuning.commit_delay_ms, config.tuning.user_in_flight_max) = (DELAY_MS, 2)).await;
-    assert_eq!(answered_after(&cluster, [1, 5, 9].map(|after_ms| (name.as_str(), after_ms))).await, [5, 5, 50]);
+    assert_eq!(completed_after(&cluster, [1, 5, 9].map(|after_ms| (name.as_str(), after_ms))).await, [5, 5, 50]);
     end(cluster).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn half_full_queue_ends_the_delay() {
     let (cluster, name) = node_with(|config| (config.tuning.commit_delay_ms, config.tuning.queue_commands_max) = (DELAY_MS, 4)).await;
-    assert_eq!(answered_after(&cluster, (1..=6).map(|after_ms| (name.as_str(), after_ms))).await, [2, 2, 4, 4, 6, 6]);
+    assert_eq!(completed_after(&cluster, (1..=6).map(|after_ms| (name.as_str(), after_ms))).await, [2, 2, 4, 4, 6, 6]);
     end(cluster).await;
 }
 
@@ -101,7 +101,7 @@ async fn half_full_queue_ends_the_delay() {
 async fn due_timer_flushes_delayed_commands() {
     let (cluster, name) = node_with(delayed).await;
     cluster.propose(publish_for(&name, "short", Millis(10))).await;
-    assert_eq!(answered_after(&cluster, [(name.as_str(), 3)]).await, [10]);
+    assert_eq!(completed_after(&cluster, [(name.as_str(), 3)]).await, [10]);
     end(cluster).await;
 }
 
@@ -116,9 +116,9 @@ async fn connection_ack_is_delayed_but_urgent_commands_are_not() {
     };
     let note = Command::Note { name: NoteName::parse("hooks/crm").unwrap(), seen: 0, text: None };
     let started_ms = clock::monotonic_ms();
-    let (sender, is_noted) = oneshot::channel();
+    let (sender, is_applied) = oneshot::channel();
     cluster.node(1).shards.propose_to(SHARD, note, Box::new(|result| drop(sender.send(result))));
-    is_noted.await.unwrap().unwrap();
+    is_applied.await.unwrap().unwrap();
     for command in [attach(&name, EdgeId(7)), ack(None), Command::Forget { user: user(&name) }] {
         cluster.propose(command).await;
     }
@@ -132,12 +132,12 @@ async fn connection_ack_is_delayed_but_urgent_commands_are_not() {
 #[tokio::test(start_paused = true)]
 async fn withdraw_does_not_overtake_a_delayed_publish() {
     let (cluster, name) = node_with(delayed).await;
-    let (answered, withdrawn) = tokio::join!(answered_after(&cluster, [(name.as_str(), 1)]), async {
+    let (completed, withdrawn) = tokio::join!(completed_after(&cluster, [(name.as_str(), 1)]), async {
         sleep(Duration::from_millis(5)).await;
         cluster.propose(Command::Withdraw { user: user(&name), id: engagement("e0").id }).await;
         cluster.node(1).held(SHARD, &name)
     });
-    assert_eq!((answered, withdrawn[0].state), (vec![5], State::Withdrawn));
+    assert_eq!((completed, withdrawn[0].state), (vec![5], State::Withdrawn));
     end(cluster).await;
 }
 

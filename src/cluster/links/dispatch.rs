@@ -4,12 +4,12 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 
-use super::ending::Ending;
+use super::close_reason::CloseReason;
 use super::frame::{Header, Kind, index_of, service_of};
 use super::inbox::Incoming;
 use super::lanes::Outgoing;
 use super::link::Link;
-use super::refusal::LinkRefusal;
+use super::rejection::LinkRejection;
 use super::shared::LinkState;
 use crate::ports::peers::{Lane, PeerAnswer, Serve, Service};
 
@@ -35,40 +35,41 @@ impl Services {
 ///
 /// # Errors
 /// The peer ended the link.
-pub fn take(link: &Arc<Link>, shared: &LinkState, message: Incoming) -> Result<(), Ending> {
+pub fn dispatch(link: &Arc<Link>, shared: &LinkState, message: Incoming) -> Result<(), CloseReason> {
     let Incoming { kind, lane, service, id, body } = message;
-    let way = &link.meters.r#in[index_of(lane)];
-    way.bytes.increment(u64::try_from(body.len()).unwrap_or(u64::MAX));
-    way.messages.increment(1);
+    let meters = &link.meters.r#in[index_of(lane)];
+    meters.bytes.increment(u64::try_from(body.len()).unwrap_or(u64::MAX));
+    meters.messages.increment(1);
     // Services added in a later version have no handler.
     let serve = service_of(service).and_then(|service| shared.services.get(service));
     match kind {
-        Kind::Tell => {
+        Kind::Message => {
             if let Some(serve) = serve {
                 serve.told(link.up.node, body);
             }
         }
-        Kind::Ask => {
+        Kind::Request => {
             let reply = ReturnPath { link: Arc::clone(link), lane, id, is_sent: false };
             if let Some(serve) = serve {
                 serve.asked(link.up.node, body, PeerAnswer::new(move |body| reply.send(body)));
             }
         }
-        Kind::Answer => link.asks.answer(id, body),
-        Kind::Void => link.asks.void(id),
+        Kind::Response => link.requests.complete(id, body),
+        Kind::NoResponse => link.requests.fail(id),
         Kind::Ping => link.lanes.push_control(Header::bare(Kind::Pong, id)),
         Kind::Pong => link.pong(id),
-        Kind::Mark => link.lanes.push_control(Header::bare(Kind::Passed, id)),
-        Kind::Passed => link.lanes.passed(id),
+        Kind::Mark => link.lanes.push_control(Header::bare(Kind::MarkAck, id)),
+        Kind::MarkAck => link.lanes.ack_mark(id),
         Kind::Goodbye => {
             let number = u8::try_from(id).unwrap_or(u8::MAX);
-            return Err(Ending::Goodbye((number != 0).then(|| LinkRefusal::of(number))));
+            return Err(CloseReason::Goodbye((number != 0).then(|| LinkRejection::of(number))));
         }
     }
     Ok(())
 }
 
-/// Sends the response to one request. If dropped unused, it sends `Void` so that the caller fails without a timeout.
+/// Sends the response to one request. If dropped unused, it sends `NoResponse` so that the caller fails without a
+/// timeout.
 struct ReturnPath {
     link: Arc<Link>,
     lane: Lane,
@@ -78,7 +79,7 @@ struct ReturnPath {
 
 impl ReturnPath {
     fn send(mut self, body: Bytes) {
-        self.is_sent = self.push(Kind::Answer, body);
+        self.is_sent = self.push(Kind::Response, body);
     }
 
     fn push(&self, kind: Kind, body: Bytes) -> bool {
@@ -90,7 +91,7 @@ impl Drop for ReturnPath {
     fn drop(&mut self) {
         // If the lane is too full even for this, the caller times out.
         if !self.is_sent && !self.link.is_ended() {
-            self.push(Kind::Void, Bytes::new());
+            self.push(Kind::NoResponse, Bytes::new());
         }
     }
 }

@@ -11,38 +11,38 @@ use tokio::sync::oneshot;
 
 /// Pending requests by ID.
 #[derive(Debug)]
-pub struct Asks {
-    state: Mutex<AskState>,
+pub struct PendingRequests {
+    state: Mutex<PendingState>,
     count_max: usize,
 }
 
 #[derive(Debug)]
-struct AskState {
+struct PendingState {
     /// `None` after the link has ended.
     waiting: Option<HashMap<u64, oneshot::Sender<Bytes>>>,
     last_id: u64,
 }
 
-impl Asks {
+impl PendingRequests {
     /// Allows at most `count_max` pending requests.
     #[must_use]
-    pub fn new(count_max: usize) -> Arc<Asks> {
-        Arc::new(Asks { state: Mutex::new(AskState { waiting: Some(HashMap::new()), last_id: 0 }), count_max })
+    pub fn new(count_max: usize) -> Arc<PendingRequests> {
+        Arc::new(PendingRequests { state: Mutex::new(PendingState { waiting: Some(HashMap::new()), last_id: 0 }), count_max })
     }
 
     /// Registers a request. Returns `None` if the limit is reached or the link has ended.
-    pub fn begin(self: &Arc<Asks>) -> Option<Ask> {
+    pub fn begin(self: &Arc<PendingRequests>) -> Option<PendingRequest> {
         let mut state = self.lock();
         let id = state.last_id + 1;
         let waiting = state.waiting.as_mut().filter(|waiting| waiting.len() < self.count_max)?;
         let (sender, receiver) = oneshot::channel();
         waiting.insert(id, sender);
         state.last_id = id;
-        Some(Ask { id, asks: Arc::clone(self), receiver })
+        Some(PendingRequest { id, requests: Arc::clone(self), receiver })
     }
 
     /// Completes a request. A response to an unknown request is dropped.
-    pub fn answer(&self, id: u64, body: Bytes) {
+    pub fn complete(&self, id: u64, body: Bytes) {
         if let Some(sender) = self.remove(id) {
             // The caller may just have given up.
             let _ = sender.send(body);
@@ -50,7 +50,7 @@ impl Asks {
     }
 
     /// Fails a request.
-    pub fn void(&self, id: u64) {
+    pub fn fail(&self, id: u64) {
         drop(self.remove(id));
     }
 
@@ -64,20 +64,20 @@ impl Asks {
         self.lock().waiting.as_mut()?.remove(&id)
     }
 
-    fn lock(&self) -> MutexGuard<'_, AskState> {
+    fn lock(&self) -> MutexGuard<'_, PendingState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// A pending request. Resolves to the response, or to `None` if the request failed. Dropping it frees its slot.
 #[derive(Debug)]
-pub struct Ask {
+pub struct PendingRequest {
     pub id: u64,
-    asks: Arc<Asks>,
+    requests: Arc<PendingRequests>,
     receiver: oneshot::Receiver<Bytes>,
 }
 
-impl Future for Ask {
+impl Future for PendingRequest {
     type Output = Option<Bytes>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Bytes>> {
@@ -85,9 +85,9 @@ impl Future for Ask {
     }
 }
 
-impl Drop for Ask {
+impl Drop for PendingRequest {
     fn drop(&mut self) {
-        self.asks.void(self.id);
+        self.requests.fail(self.id);
     }
 }
 
@@ -97,24 +97,24 @@ mod tests {
 
     #[test]
     fn requests_are_limited_and_freed_on_drop() {
-        let asks = Asks::new(2);
-        let first = asks.begin().unwrap();
-        let second = asks.begin().unwrap();
-        assert!(asks.begin().is_none(), "third request exceeds the limit");
+        let requests = PendingRequests::new(2);
+        let first = requests.begin().unwrap();
+        let second = requests.begin().unwrap();
+        assert!(requests.begin().is_none(), "third request exceeds the limit");
         assert_ne!(first.id, second.id);
         drop(first);
-        assert!(asks.begin().is_some(), "slot was freed");
+        assert!(requests.begin().is_some(), "slot was freed");
     }
 
     #[tokio::test]
     async fn link_end_fails_pending_requests() {
-        let asks = Asks::new(8);
-        let answered = asks.begin().unwrap();
-        let left = asks.begin().unwrap();
-        asks.answer(answered.id, Bytes::from_static(b"yes"));
-        asks.end();
-        assert_eq!(answered.await, Some(Bytes::from_static(b"yes")));
+        let requests = PendingRequests::new(8);
+        let completed = requests.begin().unwrap();
+        let left = requests.begin().unwrap();
+        requests.complete(completed.id, Bytes::from_static(b"yes"));
+        requests.end();
+        assert_eq!(completed.await, Some(Bytes::from_static(b"yes")));
         assert_eq!(left.await, None);
-        assert!(asks.begin().is_none(), "link has ended");
+        assert!(requests.begin().is_none(), "link has ended");
     }
 }

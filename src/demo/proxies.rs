@@ -22,7 +22,7 @@ const CONNECTIONS_MAX: usize = 64;
 
 /// The proxy address at which a device reaches a node.
 #[derive(Clone, Debug, Serialize)]
-pub(super) struct Line {
+pub(super) struct Proxy {
     pub(super) node: String,
     pub(super) url: String,
 }
@@ -31,32 +31,32 @@ pub(super) struct Line {
 pub(super) struct Device {
     pub(super) name: &'static str,
     pub(super) wire: Arc<Wire>,
-    pub(super) lines: Vec<Line>,
+    pub(super) lines: Vec<Proxy>,
 }
 
 /// All proxies. Dropping this stops them.
-pub(super) struct Lines {
+pub(super) struct Proxies {
     devices: Vec<Device>,
     _tasks: JoinSet<()>,
 }
 
-impl Lines {
+impl Proxies {
     /// Starts a proxy for each pair of device and node.
-    pub(super) async fn lay(devices: &[&'static str], nodes: &[&Settings]) -> Result<Lines, DemoError> {
+    pub(super) async fn start(devices: &[&'static str], nodes: &[&Settings]) -> Result<Proxies, DemoError> {
         let mut tasks = JoinSet::new();
-        let mut laid = Vec::with_capacity(devices.len());
+        let mut started = Vec::with_capacity(devices.len());
         for name in devices {
             let wire = Arc::new(Wire::new());
             let mut lines = Vec::with_capacity(nodes.len());
             for node in nodes {
                 let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(DemoError::NoPort)?;
                 let address = listener.local_addr().map_err(DemoError::NoPort)?;
-                lines.push(Line { node: node.name.clone(), url: format!("http://{address}") });
-                tasks.spawn(carry_all(listener, SocketAddr::from((Ipv4Addr::LOCALHOST, node.http_port)), wire.clone()));
+                lines.push(Proxy { node: node.name.clone(), url: format!("http://{address}") });
+                tasks.spawn(accept_connections(listener, SocketAddr::from((Ipv4Addr::LOCALHOST, node.http_port)), wire.clone()));
             }
-            laid.push(Device { name, wire, lines });
+            started.push(Device { name, wire, lines });
         }
-        Ok(Lines { devices: laid, _tasks: tasks })
+        Ok(Proxies { devices: started, _tasks: tasks })
     }
 
     pub(super) fn all(&self) -> &[Device] {
@@ -68,42 +68,42 @@ impl Lines {
     }
 }
 
-async fn carry_all(listener: TcpListener, node: SocketAddr, wire: Arc<Wire>) {
-    let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-    let mut carried = JoinSet::new();
+async fn accept_connections(listener: TcpListener, node: SocketAddr, wire: Arc<Wire>) {
+    let permits = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    let mut connections = JoinSet::new();
     loop {
-        let Ok(place) = places.clone().acquire_owned().await else { return };
+        let Ok(permit) = permits.clone().acquire_owned().await else { return };
         // Accept errors are transient: an aborted connection or a temporary lack of resources.
         match listener.accept().await {
-            Ok((device, _)) => drop(carried.spawn(carry(device, node, wire.watch(), place))),
+            Ok((device, _)) => drop(connections.spawn(proxy_connection(device, node, wire.watch(), permit))),
             Err(_) => tokio::task::yield_now().await,
         }
-        while carried.try_join_next().is_some() {}
+        while connections.try_join_next().is_some() {}
     }
 }
 
 /// Proxies one connection and then releases its permit.
-async fn carry(mut device: TcpStream, node: SocketAddr, mut watch: Watch, place: OwnedSemaphorePermit) {
-    if carry_until_torn(&mut device, node, &mut watch).await.is_err() {
+async fn proxy_connection(mut device: TcpStream, node: SocketAddr, mut watch: Watch, permit: OwnedSemaphorePermit) {
+    if copy_until_reset(&mut device, node, &mut watch).await.is_err() {
         // With zero linger, dropping the socket sends a reset.
         let _ = device.set_zero_linger();
     }
-    drop(place);
+    drop(permit);
 }
 
-async fn carry_until_torn(device: &mut TcpStream, node: SocketAddr, watch: &mut Watch) -> io::Result<()> {
-    let torn = || io::Error::from(io::ErrorKind::ConnectionReset);
+async fn copy_until_reset(device: &mut TcpStream, node: SocketAddr, watch: &mut Watch) -> io::Result<()> {
+    let reset_error = || io::Error::from(io::ErrorKind::ConnectionReset);
     if watch.is_cut() {
-        return Err(torn());
+        return Err(reset_error());
     }
     let mut node = TcpStream::connect(node).await?;
     node.set_nodelay(true)?;
     device.set_nodelay(true)?;
     tokio::select! {
         done = copy_bidirectional(device, &mut node) => done.map(drop),
-        () = watch.torn() => {
+        () = watch.until_reset() => {
             node.set_zero_linger()?;
-            Err(torn())
+            Err(reset_error())
         }
     }
 }
@@ -121,7 +121,7 @@ mod tests {
     const DEADLINE: Duration = Duration::from_secs(10);
 
     /// Starts an echo server and a line to it.
-    async fn echo() -> (Lines, SocketAddr) {
+    async fn echo() -> (Proxies, SocketAddr) {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("a free port");
         let http_port = listener.local_addr().expect("an address").port();
         tokio::spawn(async move {
@@ -133,7 +133,7 @@ mod tests {
             }
         });
         let settings = Settings { name: "n1".to_owned(), http_port, cluster_port: 0, folder: PathBuf::new(), data_dir: PathBuf::new() };
-        let lines = Lines::lay(&["phone"], &[&settings]).await.expect("free ports");
+        let lines = Proxies::start(&["phone"], &[&settings]).await.expect("free ports");
         let url = &lines.of("phone").expect("the device exists").lines[0].url;
         let address = url.strip_prefix("http://").expect("a URL").parse().expect("an address");
         (lines, address)
@@ -153,10 +153,10 @@ mod tests {
         let wire = &lines.of("phone").expect("the device exists").wire;
         let mut stream = echo_once(address).await.expect("the line is connected");
         wire.cut();
-        let torn = timeout(DEADLINE, stream.read_u8()).await.expect("closes before the deadline").expect_err("the connection is reset");
-        assert_eq!(torn.kind(), io::ErrorKind::ConnectionReset);
+        let reset_error = timeout(DEADLINE, stream.read_u8()).await.expect("closes before the deadline").expect_err("the connection is reset");
+        assert_eq!(reset_error.kind(), io::ErrorKind::ConnectionReset);
         assert!(echo_once(address).await.is_err());
-        wire.mend();
+        wire.restore();
         echo_once(address).await.expect("the line is restored");
     }
 }

@@ -1,7 +1,7 @@
 //! Damages a data directory at a random position. The node must then start with the same state, or fail with an error
 //! that names the file. It must never hang, panic or silently lose committed data.
 //!
-//! Run the full set with `ENGAGE_PLACES=500 cargo test --lib anywhere -- --nocapture`. Set `ENGAGE_SEED` to choose
+//! Run the full set with `ENGAGE_PLACES=500 cargo test --lib random_damage -- --nocapture`. Set `ENGAGE_SEED` to choose
 //! other positions.
 
 use std::collections::BTreeMap;
@@ -136,21 +136,21 @@ enum Damage {
 }
 
 /// The location and kind of damage.
-struct Place<'i> {
+struct DamageSite<'i> {
     image: &'i Image,
     file: &'i Path,
     damage: Damage,
 }
 
-impl fmt::Display for Place<'_> {
+impl fmt::Display for DamageSite<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {} {:?}", self.image.name, self.file.display(), self.damage)
     }
 }
 
-impl<'i> Place<'i> {
+impl<'i> DamageSite<'i> {
     /// Half of the draws choose uniformly among files, and the other half among bytes.
-    fn draw(image: &'i Image, random: &mut StdRng) -> Place<'i> {
+    fn draw(image: &'i Image, random: &mut StdRng) -> DamageSite<'i> {
         let all: usize = image.files.iter().map(|(_, content, _)| content.len()).sum();
         let mut at = random.random_range(0..all);
         let is_by_bytes = random.random_bool(0.5);
@@ -170,10 +170,10 @@ impl<'i> Place<'i> {
             8 => Damage::Zeros(at, random.random_range(1..5_000)),
             _ => Damage::Removed,
         };
-        Place { image, file, damage }
+        DamageSite { image, file, damage }
     }
 
-    fn inflict(&self, folder: &Path) {
+    fn apply_damage(&self, folder: &Path) {
         let path = folder.join(self.file);
         let (mut content, mut file_length) = read_trimmed(&path).unwrap();
         match self.damage {
@@ -208,20 +208,20 @@ enum End {
     Lost,
 }
 
-async fn start_damaged(place: &Place<'_>) -> (End, String) {
+async fn start_damaged(site: &DamageSite<'_>) -> (End, String) {
     let folder = tempfile::tempdir().unwrap();
-    place.image.unpack(folder.path());
-    place.inflict(folder.path());
+    site.image.unpack(folder.path());
+    site.apply_damage(folder.path());
     let started = tokio::time::timeout(START_MAX, start(config_of(folder.path()))).await;
-    match started.unwrap_or_else(|_| panic!("{place}: the start hangs")) {
+    match started.unwrap_or_else(|_| panic!("{site}: the start hangs")) {
         Ok(shards) => {
-            let is_equal = all_of(&shards, &users()).await == place.image.state;
-            tokio::time::timeout(START_MAX, shards.stop()).await.unwrap_or_else(|_| panic!("{place}: the stop hangs"));
+            let is_equal = all_of(&shards, &users()).await == site.image.state;
+            tokio::time::timeout(START_MAX, shards.stop()).await.unwrap_or_else(|_| panic!("{site}: the stop hangs"));
             (if is_equal { End::Equal } else { End::Lost }, String::new())
         }
         Err(error) => {
             let text = error.to_string();
-            assert!(text.contains(folder.path().to_str().unwrap()), "{place}: the error names no file: {text}");
+            assert!(text.contains(folder.path().to_str().unwrap()), "{site}: the error names no file: {text}");
             (End::Refused, text)
         }
     }
@@ -241,25 +241,25 @@ fn kind(file: &Path) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn random_damage_is_reported_or_harmless() {
-    let (seed, places) = (number("ENGAGE_SEED", 1), number("ENGAGE_PLACES", 24));
-    println!("seed {seed}, {places} places");
+    let (seed, site_count) = (number("ENGAGE_SEED", 1), number("ENGAGE_PLACES", 24));
+    println!("seed {seed}, {site_count} places");
     let images = images().await;
     let [stopped, killed, without_mark] = &images;
     let mut random = StdRng::seed_from_u64(seed);
     let mut ends = Ends::new();
-    for number in 0..places {
+    for number in 0..site_count {
         let image = match number % 4 {
             0 | 2 => stopped,
             1 => killed,
             _ => without_mark,
         };
-        let place = Place::draw(image, &mut random);
-        let (end, error) = start_damaged(&place).await;
-        println!("{number}: {place}: {end:?} {error}");
+        let site = DamageSite::draw(image, &mut random);
+        let (end, error) = start_damaged(&site).await;
+        println!("{number}: {site}: {end:?} {error}");
         // Losing both the mark and the end of the synced log is undetectable, so it is only counted.
-        let may_lose = image.name == without_mark.name && kind(place.file) == "journal";
-        assert!(end != End::Lost || may_lose, "seed {seed}, place {number}, {place}: committed data was silently lost");
-        *ends.entry((image.name, kind(place.file), end)).or_default() += 1;
+        let may_lose = image.name == without_mark.name && kind(site.file) == "journal";
+        assert!(end != End::Lost || may_lose, "seed {seed}, place {number}, {site}: committed data was silently lost");
+        *ends.entry((image.name, kind(site.file), end)).or_default() += 1;
     }
     for ((image, kind, end), count) in &ends {
         println!("{image:>16} {kind:>24} {end:>8?} {count:>4}");

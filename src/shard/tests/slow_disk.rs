@@ -96,10 +96,10 @@ impl Held {
             is_founding: true,
             peers: Arc::new(NoPeers),
             ownership_changed: Arc::new(watch::channel(0).0),
-            refused: Arc::default(),
+            version_mismatch_log: Arc::default(),
             erasures: Arc::new(crate::shard::erasure::Erasures::open(None)),
             disk: Some(LogDisk { store: store.clone(), committer: committer.clone() }),
-            effects: Arc::new(Kept::default()),
+            effects: Arc::new(EffectLog::default()),
             outcomes_changed: Arc::new(watch::channel(0).0),
             snapshot_turns: Arc::new(Semaphore::new(1)),
             config,
@@ -191,9 +191,9 @@ async fn last_change_does_not_wait_for_snapshot_io() {
         })
     });
     is_begun.recv().unwrap();
-    let (told, is_told) = mpsc::channel();
-    thread::spawn(move || told.send(shards.last_change(SHARD)));
-    assert_eq!(is_told.recv_timeout(Duration::from_secs(60)), Ok(None), "last_change blocked on the disk");
+    let (sender, receiver) = mpsc::channel();
+    thread::spawn(move || sender.send(shards.last_change(SHARD)));
+    assert_eq!(receiver.recv_timeout(Duration::from_secs(60)), Ok(None), "last_change blocked on the disk");
     drop(release);
     publishing.join().unwrap().unwrap();
     cluster.stop().await;

@@ -20,9 +20,9 @@ fn node() -> Node {
     node
 }
 
-async fn refused_by(forged: &Forged, address: SocketAddr) -> (LinkRefusal, Proven) {
+async fn rejected_by(forged: &Forged, address: SocketAddr) -> (LinkRejection, Proven) {
     match forged.dial(address).await {
-        Err(HandshakeError::RefusedBy { refusal, proof, .. }) => (refusal, proof),
+        Err(HandshakeError::RejectedBy { rejection, proof, .. }) => (rejection, proof),
         other => panic!("{forged:?}: {:?}", other.map(|(_, peer)| peer)),
     }
 }
@@ -32,20 +32,20 @@ async fn invalid_peers_are_rejected_with_a_reason() {
     let node = node();
     node.links.forget(NodeId(8));
     let cases = [
-        (Forged { node: 7, ..Forged::MEMBER }, LinkRefusal::Stranger, Proven::Yes),
-        (Forged { node: 8, ..Forged::MEMBER }, LinkRefusal::Removed, Proven::Yes),
-        (Forged { to: 2, ..Forged::MEMBER }, LinkRefusal::WrongNode, Proven::Yes),
-        (Forged { node: 1, ..Forged::MEMBER }, LinkRefusal::WrongUuid, Proven::Yes),
-        (Forged { role: Role::Knock, ..Forged::MEMBER }, LinkRefusal::Broken, Proven::Yes),
-        (Forged { secret: "another secret", ..Forged::MEMBER }, LinkRefusal::WrongSecret, Proven::No),
-        (Forged { secret: "another secret", ..Forged::GUEST }, LinkRefusal::WrongSecret, Proven::No),
-        (Forged { cluster_id: "another cluster", ..Forged::MEMBER }, LinkRefusal::WrongCluster, Proven::No),
-        (Forged { cluster_id: "", ..Forged::MEMBER }, LinkRefusal::WrongCluster, Proven::No),
+        (Forged { node: 7, ..Forged::MEMBER }, LinkRejection::Stranger, Proven::Yes),
+        (Forged { node: 8, ..Forged::MEMBER }, LinkRejection::Removed, Proven::Yes),
+        (Forged { to: 2, ..Forged::MEMBER }, LinkRejection::WrongNode, Proven::Yes),
+        (Forged { node: 1, ..Forged::MEMBER }, LinkRejection::WrongUuid, Proven::Yes),
+        (Forged { role: Role::Knock, ..Forged::MEMBER }, LinkRejection::Broken, Proven::Yes),
+        (Forged { secret: "another secret", ..Forged::MEMBER }, LinkRejection::WrongSecret, Proven::No),
+        (Forged { secret: "another secret", ..Forged::JOINER }, LinkRejection::WrongSecret, Proven::No),
+        (Forged { cluster_id: "another cluster", ..Forged::MEMBER }, LinkRejection::WrongCluster, Proven::No),
+        (Forged { cluster_id: "", ..Forged::MEMBER }, LinkRejection::WrongCluster, Proven::No),
     ];
-    for (forged, refusal, proof) in cases {
-        let before = node.links.refused_count(refusal);
-        assert_eq!(refused_by(&forged, node.address).await, (refusal, proof));
-        until(refusal.word(), || node.links.refused_count(refusal) == before + 1).await;
+    for (forged, rejection, proof) in cases {
+        let before = node.links.refused_count(rejection);
+        assert_eq!(rejected_by(&forged, node.address).await, (rejection, proof));
+        until(rejection.word(), || node.links.refused_count(rejection) == before + 1).await;
     }
     assert!(node.links.up().is_empty());
     assert!(node.watcher.0.lock().unwrap().is_empty());
@@ -58,7 +58,7 @@ async fn second_uuid_for_an_id_is_rejected_both_ways() {
     let (_first, _) = Forged::MEMBER.dial(node.address).await.unwrap();
     node.until_linked(9).await;
     let other = Forged { uuid: "another-uuid", ..Forged::MEMBER };
-    assert_eq!(refused_by(&other, node.address).await, (LinkRefusal::WrongUuid, Proven::Yes));
+    assert_eq!(rejected_by(&other, node.address).await, (LinkRejection::WrongUuid, Proven::Yes));
     assert_eq!(node.links.up()[0].link, 1, "the first process keeps its link");
 
     // The dialing side: node 2 knows node 1, and then another data directory responds as node 1.
@@ -71,7 +71,7 @@ async fn second_uuid_for_an_id_is_rejected_both_ways() {
     imposter.node_uuid = "another-uuid".to_owned();
     let imposter = Node::start_at(imposter, one.address);
     imposter.links.know(NodeId(2), two.address.to_string());
-    two.until_refused(LinkRefusal::WrongUuid).await;
+    two.until_rejected(LinkRejection::WrongUuid).await;
     assert!(!two.is_linked_to(1) && !imposter.is_linked_to(2));
 }
 
@@ -83,14 +83,14 @@ async fn second_process_is_rejected_with_the_first_address() {
     node.until_linked(9).await;
     let copy = Forged { run: 2, sync_count: 5, ..Forged::MEMBER };
     match copy.dial(node.address).await {
-        Err(HandshakeError::RefusedBy { refusal: LinkRefusal::RunsElsewhere, proof: Proven::Yes, by }) => {
+        Err(HandshakeError::RejectedBy { rejection: LinkRejection::RunsElsewhere, proof: Proven::Yes, by }) => {
             assert_eq!(by.other, first_address)
         }
         other => panic!("{:?}", other.map(|(_, peer)| peer)),
     }
     assert_eq!(node.links.up()[0].link, 1, "the first process keeps its link");
-    let is_noted = tokio::time::timeout(Duration::from_secs(30), node.links.shared.config.disks.until_second_run(Duration::from_secs(600)));
-    is_noted.await.expect("the rejection triggers recording the sync count");
+    let is_recorded = tokio::time::timeout(Duration::from_secs(30), node.links.shared.config.disks.until_second_run(Duration::from_secs(600)));
+    is_recorded.await.expect("the rejection triggers recording the sync count");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -101,7 +101,7 @@ async fn rolled_back_disk_is_rejected() {
     drop(first);
     until("the end of the link", || !node.is_linked_to(9)).await;
     let old = Forged { run: 2, sync_count: 40, ..Forged::MEMBER };
-    assert_eq!(refused_by(&old, node.address).await, (LinkRefusal::DiskWentBack, Proven::Yes));
+    assert_eq!(rejected_by(&old, node.address).await, (LinkRejection::DiskWentBack, Proven::Yes));
     assert!(Forged { run: 2, sync_count: 61, ..Forged::MEMBER }.dial(node.address).await.is_ok(), "a restart");
 }
 
@@ -119,7 +119,7 @@ async fn retrying_copy_is_logged_once_on_each_side() {
     copy.links.know(NodeId(1), one.address.to_string());
     let mut unheard = copy.links.unheard();
     tokio::time::timeout(SOON, unheard.wait_for(Option::is_some)).await.unwrap().unwrap();
-    assert!(one.links.refused_count(LinkRefusal::RunsElsewhere) > 1);
+    assert!(one.links.refused_count(LinkRejection::RunsElsewhere) > 1);
     for line in
         ["a second process claims to be this member", "peer rejected this node: another process with the same identity is already running"]
     {
@@ -151,7 +151,7 @@ async fn wrong_node_at_an_address_is_rejected() {
     two.links.know(NodeId(3), three.address.to_string());
     // Node 1's address is now that of node 2.
     three.links.know(NodeId(1), two.address.to_string());
-    two.until_refused(LinkRefusal::WrongNode).await;
+    two.until_rejected(LinkRejection::WrongNode).await;
     assert!(three.links.up().is_empty());
 }
 
@@ -159,14 +159,14 @@ async fn wrong_node_at_an_address_is_rejected() {
 async fn garbage_is_rejected_without_a_response() {
     let node = node();
     for garbage in [&b"GET / HTTP/1.1\r\nHost: x\r\n\r\n"[..], &[0; 64], &[255; 4096]] {
-        let before = node.links.refused_count(LinkRefusal::Broken);
+        let before = node.links.refused_count(LinkRejection::Broken);
         let mut stream = TcpStream::connect(node.address).await.unwrap();
         stream.write_all(garbage).await.unwrap();
-        let mut answer = Vec::new();
+        let mut response = Vec::new();
         // Unread data may turn the close into a reset.
-        let _ = tokio::time::timeout(SOON, stream.read_to_end(&mut answer)).await.unwrap();
-        assert_eq!(answer, b"");
-        until("the count", || node.links.refused_count(LinkRefusal::Broken) == before + 1).await;
+        let _ = tokio::time::timeout(SOON, stream.read_to_end(&mut response)).await.unwrap();
+        assert_eq!(response, b"");
+        until("the count", || node.links.refused_count(LinkRejection::Broken) == before + 1).await;
     }
 }
 
@@ -181,13 +181,13 @@ fn prefix(newest: u16, oldest: u16, len: u16) -> [u8; PREFIX_BYTES] {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn hello_with_bad_version_or_length_is_rejected() {
     let node = node();
-    for (hello, refusal) in [(prefix(u16::MAX, u16::MAX - 1, 0), LinkRefusal::Version), (prefix(1, 1, u16::MAX), LinkRefusal::TooLong)] {
+    for (hello, rejection) in [(prefix(u16::MAX, u16::MAX - 1, 0), LinkRejection::Version), (prefix(1, 1, u16::MAX), LinkRejection::TooLong)] {
         let mut stream = TcpStream::connect(node.address).await.unwrap();
         stream.write_all(&hello).await.unwrap();
-        let mut answer = Vec::new();
-        tokio::time::timeout(SOON, stream.read_to_end(&mut answer)).await.unwrap().unwrap();
-        assert_eq!(answer[10], refusal as u8, "{refusal}");
-        node.until_refused(refusal).await;
+        let mut response = Vec::new();
+        tokio::time::timeout(SOON, stream.read_to_end(&mut response)).await.unwrap().unwrap();
+        assert_eq!(response[10], rejection as u8, "{rejection}");
+        node.until_rejected(rejection).await;
     }
 }
 
@@ -203,15 +203,15 @@ async fn slow_handshakes_do_not_block_members() {
         stream.write_all(b"engage").await.unwrap();
         slow.push(stream);
     }
-    until("the oldest to be evicted", || node.links.refused_count(LinkRefusal::Busy) >= 12).await;
+    until("the oldest to be evicted", || node.links.refused_count(LinkRejection::Busy) >= 12).await;
     let (_member, _) = Forged::MEMBER.dial(node.address).await.unwrap();
     node.until_linked(9).await;
     skip_long_timeout().await;
-    until("the rest to time out", || node.links.refused_count(LinkRefusal::Timeout) >= 7).await;
+    until("the rest to time out", || node.links.refused_count(LinkRejection::Timeout) >= 7).await;
     for mut stream in slow {
-        let mut answer = Vec::new();
-        let _ = tokio::time::timeout(SOON, stream.read_to_end(&mut answer)).await.unwrap();
-        assert_eq!(answer, b"");
+        let mut response = Vec::new();
+        let _ = tokio::time::timeout(SOON, stream.read_to_end(&mut response)).await.unwrap();
+        assert_eq!(response, b"");
     }
 }
 
@@ -246,7 +246,7 @@ async fn replayed_handshake_is_rejected() {
     let mut fresh = [0; 48];
     again.read_exact(&mut fresh).await.unwrap();
     assert_ne!(fresh, challenge);
-    node.until_refused(LinkRefusal::WrongSecret).await;
+    node.until_rejected(LinkRejection::WrongSecret).await;
     assert!(node.links.up().is_empty());
 }
 
@@ -269,13 +269,13 @@ async fn acceptor_without_the_secret_is_not_trusted() {
     let mut verdict = vec![0; 4];
     verdict.extend_from_slice(&proof);
     stream.write_all(&verdict).await.unwrap();
-    two.until_refused(LinkRefusal::WrongSecret).await;
+    two.until_rejected(LinkRejection::WrongSecret).await;
     // A "removed" verdict without a valid proof.
     let (mut stream, _) = fake.accept().await.unwrap();
     assert_ne!(stream.read(&mut hello).await.unwrap(), 0);
     stream.write_all(&challenge).await.unwrap();
     stream.read_exact(&mut proof).await.unwrap();
-    let mut verdict = vec![LinkRefusal::Removed as u8, 0, 0, 0];
+    let mut verdict = vec![LinkRejection::Removed as u8, 0, 0, 0];
     verdict.extend_from_slice(&[0; 32]);
     stream.write_all(&verdict).await.unwrap();
     let mut rest = Vec::new();

@@ -23,19 +23,19 @@ fn next() -> Key {
     Key::new("u", "x", "w2")
 }
 
-type Odd = (&'static str, Sample);
+type Case = (&'static str, Sample);
 
 #[test]
 fn unusual_valid_histories_pass() {
-    let judged = [moving(), resuming(), disturbed(), publishing(), settling(), timing()]
+    let verdict_of = [moving(), resuming(), disturbed(), publishing(), settling(), timing()]
         .concat()
         .into_iter()
-        .map(|(name, sample)| (name, crate::history::judge(&sample.entries).violations));
-    let found: Vec<_> = judged.filter(|(_, violations)| !violations.is_empty()).collect();
+        .map(|(name, sample)| (name, crate::history::check_history(&sample.entries).violations));
+    let found: Vec<_> = verdict_of.filter(|(_, violations)| !violations.is_empty()).collect();
     assert!(found.is_empty(), "{found:#?}");
 }
 
-fn moving() -> Vec<Odd> {
+fn moving() -> Vec<Case> {
     let two = || Sample::held().hello(2);
     vec![
         ("offered again after a lost connection's lease expired", two().end(1, Leave::Lost).wait(10).offer(2, 1)),
@@ -76,7 +76,7 @@ fn moving() -> Vec<Odd> {
     ]
 }
 
-fn resuming() -> Vec<Odd> {
+fn resuming() -> Vec<Case> {
     vec![
         ("resumes at the next step", Sample::held().ack(1, 1).confirm(1, 1, "in_progress").end(1, Leave::Closed).hello(3).offer(3, 2)),
         ("ack committed but not confirmed", Sample::held().ack(1, 1).end(1, Leave::Lost).hello(3).offer(3, 2)),
@@ -94,7 +94,7 @@ fn resuming() -> Vec<Odd> {
     ]
 }
 
-fn disturbed() -> Vec<Odd> {
+fn disturbed() -> Vec<Case> {
     let slow = |kind| Sample::held().fault("n2", kind).ack(1, 1).wait(400).then(error(1)).fault("n2", Fault::Heal);
     vec![
         ("errors of a node that was paused", Sample::held().fault("n1", Fault::Pause).ack(1, 1).then(error(1))),
@@ -105,7 +105,7 @@ fn disturbed() -> Vec<Odd> {
     ]
 }
 
-fn publishing() -> Vec<Odd> {
+fn publishing() -> Vec<Case> {
     let other = |call| Sample::held().fault("all", Fault::NoMajority).publish_other(call, "y");
     let nobody = || Sample::new(Targets::Active).publish(1);
     let full = || nobody().with(|run| run.buffer_max = Some(1)).published(1, 201, "queued").publish_other(2, "y");
@@ -135,7 +135,7 @@ fn publishing() -> Vec<Odd> {
     ]
 }
 
-fn settling() -> Vec<Odd> {
+fn settling() -> Vec<Case> {
     let open = |sample: Sample| sample.then(Event::Last { key: key(), state: "offered".to_owned() });
     let ends = |reason| Sample::held().with(|run| run.buffer_max = Some(1)).outcome(None, "c1").feed(key(), "expired", Some(reason));
     vec![
@@ -143,7 +143,7 @@ fn settling() -> Vec<Odd> {
         ("a campaign whose payload was edited between two offers", edited_campaign()),
         (
             "completed before a merge and published again",
-            Sample::settled().noted_of("anon").merge("anon").publish(2).published(2, 200, "completed"),
+            Sample::settled().recorded_for("anon").merge("anon").publish(2).published(2, 200, "completed"),
         ),
         ("late ack of a settled delivery", late_ack()),
         ("late ack of an expired delivery", ends("window_closed").ack(1, 1).confirm(1, 0, "expired")),
@@ -165,7 +165,7 @@ fn settling() -> Vec<Odd> {
     ]
 }
 
-fn timing() -> Vec<Odd> {
+fn timing() -> Vec<Case> {
     let window =
         |id: &str, opened_at| Event::Window { session: 1, window: Window { id: id.to_owned(), opened_at, closes_at: opened_at + 50 } };
     let jumped = || Sample::held().hello(2).fault("n2", Fault::ClockJump);
@@ -363,7 +363,7 @@ fn answered_by_another_ledger() -> Sample {
     let (key, state) = (key(), "completed".to_owned());
     asked
         .then(Event::Confirm { session: 1, key, step: 2, state, yours: true, at: 1_000_060, reference: Some(2), stored: None })
-        .noted_of("visitor")
+        .recorded_for("visitor")
 }
 
 /// On a WebSocket this would violate G6.
@@ -397,7 +397,7 @@ fn behind() -> Sample {
 #[test]
 fn moves_are_counted() {
     let moved = Sample::held().hello(2).withdraw(1, "moved").offer(2, 1);
-    assert_eq!(crate::history::judge(&moved.entries).moves, 1);
+    assert_eq!(crate::history::check_history(&moved.entries).moves, 1);
     let about = crate::history::about(&moved.entries, &crate::history::Violation::new("G5", 0, String::new()).of(&key()));
     // The run, the publish and its response, two hellos and welcomes, two offers and the withdraw.
     assert_eq!(about.len(), 10, "{about:?}");

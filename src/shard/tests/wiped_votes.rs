@@ -27,9 +27,9 @@ fn last(cluster: &Cluster, node: NodeId) -> Option<LogId> {
 async fn is_elected(cluster: &Cluster, kind: Kind, last: Option<LogId>) -> bool {
     let vote = Vote::new(cluster.node(1).shards.newest_term(SHARD) + 100, BEHIND.0);
     let port = Port { net: cluster.net.clone(), me: BEHIND };
-    let request = wire::question(SHARD, kind, &WireVoteRequest::from(VoteRequest::<TypeConfig>::new(vote, last)));
-    let answer = port.ask(EMPTIED, Lane::Raft, Service::Raft, request, Duration::from_secs(5)).await.unwrap();
-    wire::parse_answer::<VoteResponse<TypeConfig>>(&answer).is_ok_and(|response| response.vote_granted)
+    let request = wire::encode_request(SHARD, kind, &WireVoteRequest::from(VoteRequest::<TypeConfig>::new(vote, last)));
+    let body = port.ask(EMPTIED, Lane::Raft, Service::Raft, request, Duration::from_secs(5)).await.unwrap();
+    wire::parse_response::<VoteResponse<TypeConfig>>(&body).is_ok_and(|response| response.vote_granted)
 }
 
 /// Isolates node 3, commits more entries, replaces nodes 2 and 3 with node 4, and wipes node 2. Returns the last log

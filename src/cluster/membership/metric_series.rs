@@ -10,9 +10,9 @@ use crate::telemetry;
 
 /// The names of the other members at the last update.
 #[derive(Default)]
-pub(crate) struct Series(BTreeSet<String>);
+pub(crate) struct MetricSeries(BTreeSet<String>);
 
-impl Series {
+impl MetricSeries {
     /// Adds and hides series to match the current members.
     pub(crate) fn follow(&mut self, state: &MetaState, me: NodeId) {
         let others = state.nodes.iter().filter(|(node, member)| **node != me && member.standing != MemberStatus::Removed);
@@ -56,7 +56,7 @@ mod tests {
     #[test]
     fn series_exist_from_join_until_removal() {
         install_metrics().unwrap();
-        let mut series = Series::default();
+        let mut series = MetricSeries::default();
         series.follow(&state(&[(1, "series-me", MemberStatus::Ready), (2, "series-two", MemberStatus::Ready)]), ME);
         assert!(has_link_series("series-two") && !has_link_series("series-me"));
         series.follow(&state(&[(1, "series-me", MemberStatus::Ready), (2, "series-two", MemberStatus::Removed)]), ME);

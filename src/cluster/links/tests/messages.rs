@@ -20,25 +20,25 @@ async fn messages_arrive_in_order_both_ways() {
         two.links.tell(NodeId(1), Lane::Session, Service::Session, body).unwrap();
     }
     for (node, from) in [(&one, NodeId(2)), (&two, NodeId(1))] {
-        until("all messages", || node.session.told.lock().unwrap().len() == COUNT as usize).await;
-        let told = node.session.told.lock().unwrap();
-        assert!(told.iter().zip(0..COUNT).all(|(told, n)| *told == (from, Bytes::copy_from_slice(&n.to_le_bytes()))));
+        until("all messages", || node.session.messages.lock().unwrap().len() == COUNT as usize).await;
+        let messages = node.session.messages.lock().unwrap();
+        assert!(messages.iter().zip(0..COUNT).all(|(messages, n)| *messages == (from, Bytes::copy_from_slice(&n.to_le_bytes()))));
     }
-    assert!(one.raft.told.lock().unwrap().is_empty(), "other services receive nothing");
+    assert!(one.raft.messages.lock().unwrap().is_empty(), "other services receive nothing");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn responses_match_their_requests() {
     let (one, two) = pair().await;
-    let questions: Vec<Vec<u8>> = (0..200_u32).map(|n| vec![u8::try_from(n % 200).unwrap(); 1 + (n as usize * 997) % 200_000]).collect();
-    let asked = join_all(questions.iter().enumerate().map(|(n, question)| {
+    let requests: Vec<Vec<u8>> = (0..200_u32).map(|n| vec![u8::try_from(n % 200).unwrap(); 1 + (n as usize * 997) % 200_000]).collect();
+    let asked = join_all(requests.iter().enumerate().map(|(n, request)| {
         let (from, to) = if n % 2 == 0 { (&one, 2) } else { (&two, 1) };
         let lane = [Lane::Raft, Lane::Session][n / 2 % 2];
-        let body = Bytes::copy_from_slice(question);
+        let body = Bytes::copy_from_slice(request);
         async move { from.links.ask(NodeId(to), lane, Service::Raft, body, SOON).await }
     }));
-    for (question, answer) in questions.iter().zip(asked.await) {
-        assert!(answer.unwrap() == question);
+    for (request, response) in requests.iter().zip(asked.await) {
+        assert!(response.unwrap() == request);
     }
 }
 

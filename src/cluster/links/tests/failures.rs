@@ -58,15 +58,15 @@ async fn pending_requests_fail_when_the_link_breaks() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn process_end_is_reported_but_link_loss_is_not() {
-    for ending in [1_u64, 2] {
+    for stopped_id in [1_u64, 2] {
         let (one, two) = pair().await;
-        let (stays, goes) = if ending == 1 { (two, one) } else { (one, two) };
-        let link = stays.links.shared.last_link_to(NodeId(ending)).unwrap();
+        let (stays, goes) = if stopped_id == 1 { (two, one) } else { (one, two) };
+        let link = stays.links.shared.last_link_to(NodeId(stopped_id)).unwrap();
         link.close(None);
         until("the next link", || stays.links.up().iter().any(|up| up.link == 2)).await;
         assert_eq!(*stays.watcher.1.lock().unwrap(), [], "the process is still running");
         goes.links.stop().await;
-        until("the notification", || *stays.watcher.1.lock().unwrap() == [NodeId(ending)]).await;
+        until("the notification", || *stays.watcher.1.lock().unwrap() == [NodeId(stopped_id)]).await;
     }
 }
 
@@ -77,7 +77,7 @@ async fn stop_flushes_queued_messages() {
         one.links.tell(NodeId(2), Lane::Session, Service::Session, Bytes::from_static(b"queued message")).unwrap();
     }
     one.links.stop().await;
-    until("the queued messages", || two.session.told.lock().unwrap().len() == 100).await;
+    until("the queued messages", || two.session.messages.lock().unwrap().len() == 100).await;
     assert!(one.links.up().is_empty());
     let changes = one.links.events();
     assert_eq!(*changes.borrow(), 2, "one up, one down");
@@ -116,7 +116,7 @@ async fn invalid_frame_ends_the_link_and_is_counted() {
     let node = Node::start(config);
     node.links.know(NodeId(9), reserve_port().to_string());
     let mut bad_sum = Vec::new();
-    let header = Header { kind: Kind::Tell, lane: Lane::Session, service: Service::Session as u8, id: 0, len_bytes: 5, rest: Rest::None };
+    let header = Header { kind: Kind::Message, lane: Lane::Session, service: Service::Session as u8, id: 0, len_bytes: 5, rest: Rest::None };
     header.write(b"hello", &mut bad_sum);
     *bad_sum.last_mut().unwrap() ^= 1;
     let mut too_long = Vec::new();
@@ -127,14 +127,14 @@ async fn invalid_frame_ends_the_link_and_is_counted() {
     let mut claims = Vec::new();
     Header { len_bytes: 0, ..header }.write(b"", &mut claims);
     claims[..4].copy_from_slice(&(16 * 1024 * 1024_u32).to_le_bytes());
-    for (wire, refusal, count) in
-        [(bad_sum, LinkRefusal::Broken, 1), (too_long, LinkRefusal::TooLong, 1), (claims, LinkRefusal::TooLong, 2)]
+    for (wire, rejection, count) in
+        [(bad_sum, LinkRejection::Broken, 1), (too_long, LinkRejection::TooLong, 1), (claims, LinkRejection::TooLong, 2)]
     {
         let (mut stream, _) = Forged::MEMBER.dial(node.address).await.unwrap();
         stream.write_all(&wire).await.unwrap();
-        until(refusal.word(), || node.links.refused_count(refusal) == count && !node.is_linked_to(9)).await;
+        until(rejection.word(), || node.links.refused_count(rejection) == count && !node.is_linked_to(9)).await;
     }
-    assert!(node.session.told.lock().unwrap().is_empty());
+    assert!(node.session.messages.lock().unwrap().is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

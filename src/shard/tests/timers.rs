@@ -12,7 +12,7 @@ use crate::ports::Read;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn timers_fire_and_run_effects() {
-    let effects = Arc::new(Kept::default());
+    let effects = Arc::new(EffectLog::default());
     let shards = start_with(config(None), effects.clone()).await.unwrap();
     let mut changed = shards.outcomes_changed();
     propose(&shards, attach("ann", EdgeId(7))).await.unwrap();
