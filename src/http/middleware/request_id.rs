@@ -58,8 +58,8 @@ mod tests {
             assert_eq!(id_of(id), id);
         }
         for id in ["", "two words", "tab\tin it", &"x".repeat(129)] {
-            let generate = id_of(id);
-            assert!(generate.len() == 16 && generate != id, "{generate}");
+            let generated = id_of(id);
+            assert!(generated.len() == 16 && generated != id, "{generated}");
         }
         assert_ne!(id_of(""), id_of(""));
     }

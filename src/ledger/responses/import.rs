@@ -60,7 +60,7 @@ impl Import {
             is_superseded,
             is_late: false,
         };
-        let key = ResponseKey { campaign: campaign.number, user, window: window? };
+        let key = ResponseKey { campaign: campaign.campaign_number, user, window: window? };
         campaign.stores(&record).then_some((Response { key, record }, cause))
     }
 }

@@ -16,7 +16,7 @@ use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async};
 
 use super::*;
 use crate::edge::connections::Connections;
-use crate::edge::testing::fakes::{FakeLedger, effect, offer, until, user, yes, yes_and};
+use crate::edge::testing::fakes::{FakeLedger, effect, offer, until, user, success, success_with};
 use crate::edge::testing::harness::{FakeOwners, TestNode};
 use crate::edge::token_keys::TokenKeys;
 use crate::events::Events;
@@ -75,8 +75,8 @@ fn node(ledger: Arc<FakeLedger>, limits: Limits) -> Node {
     Node { address, ledger, connections, registry, owners, server: handle }
 }
 
-fn agreeable() -> Node {
-    node(FakeLedger::agreeable(), Limits::default())
+fn accepting_node() -> Node {
+    node(FakeLedger::accepting_all(), Limits::default())
 }
 
 fn token(for_s: u64) -> String {
@@ -174,7 +174,7 @@ async fn close_after(node: &Node, messages: Vec<Message>) -> (String, u16) {
 
 #[actix_web::test]
 async fn websocket_handles_hello_ack_ping_and_close() {
-    let node = agreeable();
+    let node = accepting_node();
     let mut socket = node.hello("d1").await;
     let messages =
         json!([{"type": "ack", "id": "a", "window": "w1", "step": 1, "ref": 7}, {"type": "dance", "ref": 8}, {"type": "ping", "ref": 9}]);
@@ -197,7 +197,7 @@ async fn websocket_handles_hello_ack_ping_and_close() {
 
 #[actix_web::test]
 async fn broken_connection_counts_as_lost() {
-    let node = agreeable();
+    let node = accepting_node();
     drop(node.hello("d1").await);
     until("the ledger records the detach", || node.departures() == [Departure::Lost]).await;
 }
@@ -205,7 +205,7 @@ async fn broken_connection_counts_as_lost() {
 #[actix_web::test]
 async fn protocol_violation_closes_connection() {
     // The node must not cut the socket while the test is still sending.
-    let node = node(FakeLedger::agreeable(), Limits { close_timeout_ms: 60_000, ..Limits::default() });
+    let node = node(FakeLedger::accepting_all(), Limits { close_timeout_ms: 60_000, ..Limits::default() });
     let text = |text: &str| vec![Message::text(text)];
     assert_eq!(close_after(&node, text("{")).await, ("bad_message".to_owned(), 4400));
     assert_eq!(close_after(&node, vec![Message::binary(vec![1, 2])]).await, ("bad_message".to_owned(), 4400));
@@ -223,7 +223,7 @@ async fn protocol_violation_closes_connection() {
 
 #[actix_web::test]
 async fn fragmented_message_is_reassembled() {
-    let node = agreeable();
+    let node = accepting_node();
     let mut socket = node.hello("d1").await;
     let part = |text: &str, kind, is_final| Message::Frame(Frame::message(text.to_owned(), OpCode::Data(kind), is_final));
     socket.send(part(r#"{"type":"pi"#, Data::Text, false)).await.unwrap();
@@ -235,8 +235,8 @@ async fn fragmented_message_is_reassembled() {
 
 #[actix_web::test]
 async fn first_message_must_be_valid_hello() {
-    let impatient = node(FakeLedger::agreeable(), Limits { hello_timeout_ms: 300, ..Limits::default() });
-    let node = agreeable();
+    let impatient = node(FakeLedger::accepting_all(), Limits { hello_timeout_ms: 300, ..Limits::default() });
+    let node = accepting_node();
     let other_device = mint_hs256(SECRET, &user("u1"), Some(&DeviceId::parse("d2").unwrap()), clock::wall_ms() / 1000 + 60).unwrap();
     let other_key = mint_hs256(b"another secret of the same length", &user("u1"), None, clock::wall_ms() / 1000 + 60).unwrap();
     let expired = mint_hs256(SECRET, &user("u1"), None, 1_000).unwrap();
@@ -264,7 +264,7 @@ async fn first_message_must_be_valid_hello() {
 /// Regression test: these clients used to get an error about an unknown delivery or step.
 #[actix_web::test]
 async fn missing_hello_is_reported_before_other_errors() {
-    let node = agreeable();
+    let node = accepting_node();
     let ack = |window: &str, step: i32| json!({"type": "ack", "id": "x", "window": window, "step": step});
     let missing = "the first message must be a hello";
     let cases = [
@@ -287,7 +287,7 @@ async fn missing_hello_is_reported_before_other_errors() {
 
 #[actix_web::test]
 async fn connection_closes_unless_token_is_renewed() {
-    let node = agreeable();
+    let node = accepting_node();
     let (mut renewed, mut expiring) = (node.open().await, node.open().await);
     // Token expiry follows the wall clock. This leaves at least 5 s for both hellos and the renewal.
     let short_lived = token(6);
@@ -307,7 +307,7 @@ async fn connection_closes_unless_token_is_renewed() {
 
 #[actix_web::test]
 async fn upgrade_is_validated() {
-    let node = node(FakeLedger::agreeable(), Limits { connections_max: 3, ..Limits::default() });
+    let node = node(FakeLedger::accepting_all(), Limits { connections_max: 3, ..Limits::default() });
     assert_eq!(node.rejection_status("Origin", "https://evil.example.com").await, 403);
     assert_eq!(node.rejection_status("Origin", "https://app.example.com.evil.com").await, 403);
     assert_eq!(node.rejection_status("Origin", "null").await, 403);
@@ -329,7 +329,7 @@ async fn upgrade_is_validated() {
 
 #[actix_web::test]
 async fn stream_serves_connection_over_sse() {
-    let node = node(FakeLedger::agreeable(), Limits { heartbeat_ms: 100, ..Limits::default() });
+    let node = node(FakeLedger::accepting_all(), Limits { heartbeat_ms: 100, ..Limits::default() });
     let mut response = node.post("/v1/stream", &json!({"type": "hello", "token": token(60), "device": "d1"})).await;
     assert_eq!((response.status().as_u16(), response.headers()["content-type"].to_str().unwrap()), (200, "text/event-stream"));
     // A heartbeat may precede the welcome or share its chunk.
@@ -351,7 +351,7 @@ async fn stream_serves_connection_over_sse() {
 
 #[actix_web::test]
 async fn wrong_method_returns_405_with_allow() {
-    let node = agreeable();
+    let node = accepting_node();
     for (path, allow) in [("/v1/connect", "GET, HEAD"), ("/v1/stream", "POST, OPTIONS"), ("/v1/messages", "POST, OPTIONS")] {
         let response = reqwest::Client::new().put(format!("http://{}{path}", node.address)).send().await.unwrap();
         assert_eq!((response.status().as_u16(), response.headers()["allow"].to_str().unwrap()), (405, allow));
@@ -363,7 +363,7 @@ async fn wrong_method_returns_405_with_allow() {
 /// Regression test: the dry run used to be executed.
 #[actix_web::test]
 async fn client_routes_reject_dry_run() {
-    let node = agreeable();
+    let node = accepting_node();
     let ack = json!({"id": "a", "window": "w1", "step": 1});
     let hello = json!({"type": "hello", "token": token(60), "device": "d1", "acks": [ack]});
     let messages = json!({"token": token(60), "device": "d1", "messages": [{"type": "ack", "id": "a", "window": "w1", "step": 1}]});
@@ -378,7 +378,7 @@ async fn client_routes_reject_dry_run() {
 
 #[actix_web::test]
 async fn posted_messages_get_responses_in_order() {
-    let node = agreeable();
+    let node = accepting_node();
     let messages = json!([
         {"type": "ack", "id": "a", "window": "w1", "step": 1, "ref": 1},
         {"type": "ack", "id": "b", "window": "?", "step": 1, "ref": 2},
@@ -410,7 +410,7 @@ async fn posted_messages_get_responses_in_order() {
 /// Regression test: these messages used to be reported as successful.
 #[actix_web::test]
 async fn posts_without_owner_get_retryable_error() {
-    let node = agreeable();
+    let node = accepting_node();
     node.owners.set(None);
     let messages = json!([{"type": "visible", "visible": false}, {"type": "token", "token": token(90)}, {"type": "ping", "ref": 1}]);
     let response = node.post("/v1/messages", &json!({"token": token(60), "device": "d1", "messages": messages})).await;
@@ -422,7 +422,7 @@ async fn posts_without_owner_get_retryable_error() {
 
 #[actix_web::test]
 async fn allowed_origin_gets_cors_headers() {
-    let node = agreeable();
+    let node = accepting_node();
     let preflight = |origin: &'static str| {
         let request = reqwest::Client::new().request(reqwest::Method::OPTIONS, format!("http://{}/v1/messages", node.address));
         request.header("Origin", origin).send()
@@ -449,9 +449,9 @@ async fn non_reading_client_is_disconnected() {
             if let Action::Offer(offer) = &mut action {
                 offer.offer = offers_count;
             }
-            Some(Ok(yes_and(command, vec![effect(crate::edge::testing::fakes::connection(1), action)])))
+            Some(Ok(success_with(command, vec![effect(crate::edge::testing::fakes::connection(1), action)])))
         }
-        _ => Some(Ok(yes(command))),
+        _ => Some(Ok(success(command))),
     });
     let limits = Limits {
         outbox_bytes_max: 200_000,
@@ -489,7 +489,7 @@ fn frame(text: &str) -> Vec<u8> {
 
 #[actix_web::test]
 async fn drain_sends_bye_to_all_clients() {
-    let node = agreeable();
+    let node = accepting_node();
     let mut sockets = Vec::new();
     for at in 0..50 {
         sockets.push(node.hello(&format!("d{at}")).await);
@@ -526,7 +526,7 @@ async fn drain_sends_bye_to_all_clients() {
 #[actix_web::test]
 async fn heartbeat_closes_only_silent_clients() {
     // A client has one heartbeat interval to respond. The second ping is sent only if it responded to the first.
-    let node = node(FakeLedger::agreeable(), Limits { heartbeat_ms: 3_000, close_timeout_ms: 200, ..Limits::default() });
+    let node = node(FakeLedger::accepting_all(), Limits { heartbeat_ms: 3_000, close_timeout_ms: 200, ..Limits::default() });
     let mut responsive = node.hello("d1").await;
     // This client never reads, so it never responds to a ping.
     let _silent = node.hello("d2").await;
