@@ -1,0 +1,278 @@
+//! Handles an owner's messages: updates the held deliveries and produces client protocol messages.
+
+use metrics::{counter, histogram};
+use std::time::Instant;
+
+use super::{Hello, Session, Stage, too_many_pending};
+use crate::edge::admission::HelloAcks;
+use crate::edge::outbox::Ending;
+use crate::edge::outbox::Output;
+use crate::ledger::model::command::Key;
+use crate::ledger::model::effect::{Action, CloseReason};
+use crate::ledger::model::reply::AckReply;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::window::Window;
+use crate::owner::limits::Limits;
+use crate::ports::session::{AttachRefused, Hold, Item};
+use crate::protocol::code::Code;
+use crate::protocol::refusal::Refusal;
+use crate::protocol::server_message::{Answer, Bye, ServerMessage, Welcome};
+use crate::telemetry::names;
+use crate::traces;
+
+/// Edge-side values needed to build messages for the client.
+#[derive(Clone, Copy, Debug)]
+pub struct EdgeContext<'a> {
+    /// The name of the node that holds the connection.
+    pub node: &'a str,
+    pub limits: &'a Limits,
+    pub now: Instant,
+}
+
+impl Session {
+    /// Handles the owner's items for the current attempt.
+    pub fn take(&mut self, items: Vec<Item>, context: &EdgeContext<'_>, output: &mut Output) {
+        for item in items {
+            if self.owner().is_none() {
+                break;
+            }
+            self.handle_item(item, context, output);
+        }
+        self.is_resuming = false;
+    }
+
+    fn handle_item(&mut self, item: Item, context: &EdgeContext<'_>, output: &mut Output) {
+        match item {
+            Item::Welcome { window, at, acks } => {
+                self.mark_attached();
+                self.observe_time(at, context);
+                // A second welcome would be a bug in the owner, and is ignored.
+                match self.hello.take() {
+                    Some(hello) if !hello.is_welcomed => self.handle_welcome(*hello, (window, acks), context, output),
+                    Some(_) if self.held.window != Some(window.id) => self.handle_action(&Action::Window(window), context, output),
+                    Some(_) | None => {}
+                }
+            }
+            Item::EarlyWelcome { window, at } => {
+                if let Some(hello) = self.hello.as_mut().filter(|hello| !hello.is_welcomed) {
+                    hello.is_welcomed = true;
+                    let hello_acks = std::mem::take(&mut hello.hello_acks);
+                    self.observe_time(at, context);
+                    self.send_welcome((window, Vec::new()), hello_acks, context, output);
+                    self.handle_action(&Action::CaughtUp, context, output);
+                }
+            }
+            Item::Resumed => {
+                self.mark_attached();
+                self.is_resuming = true;
+            }
+            Item::Refused { why, acks } => self.handle_rejected_attach(why, acks, output),
+            Item::NotNow => self.back_off(context.now),
+            Item::Answer { number, reply } => self.handle_response(number, reply, context, output),
+            Item::NotTaken { number } => self.handle_rejected_request(number, output),
+            Item::Noted { key, step, hold } => self.held.noted(&key, step, hold),
+            Item::Do(mut action) => {
+                if let Action::Offer(offer) = &mut action {
+                    offer.resume = offer.resume.filter(|_| self.can_defer);
+                }
+                self.handle_action(&action, context, output);
+            }
+            Item::Notice { id, payload, at } => output.tell(&ServerMessage::Notice { id: &id, payload: &payload, at }),
+            Item::Renew { expires_at_ms } => output.expires_at_ms = Some(expires_at_ms),
+            Item::NewToken(token) => {
+                output.expires_at_ms = Some(token.expires_at_ms);
+                self.renew((token.tags, token.issued_at), context.now);
+            }
+            Item::Visible(visibility) => self.visibility = visibility,
+            Item::Probe => output.needs_probe |= self.held.is_holding(),
+        }
+    }
+
+    /// Records that the owner accepted the attach.
+    fn mark_attached(&mut self) {
+        if let Stage::Attaching { owner, .. } = self.stage {
+            self.stage = Stage::Attached(owner);
+            self.vouched = Some(owner);
+        }
+        self.is_ownerless = false;
+        self.lease_deadline = None;
+        self.tries = 0;
+    }
+
+    fn observe_time(&mut self, at: LedgerTime, context: &EdgeContext<'_>) {
+        self.last_ledger_time = (self.last_ledger_time.0.max(at), context.now);
+    }
+
+    fn handle_welcome(&mut self, hello: Hello, (window, acks): (Window, Vec<AckReply>), context: &EdgeContext<'_>, output: &mut Output) {
+        self.held.open(hello.open, hello.revisions);
+        for ack in &acks {
+            if let AckReply::Confirm(confirm) = ack {
+                self.held.confirmed(confirm, Hold::Kept);
+                traces::confirmed(&self.user, confirm, context.now);
+            }
+        }
+        self.send_welcome((window, acks), hello.hello_acks, context, output);
+    }
+
+    fn send_welcome(&mut self, (window, acks): (Window, Vec<AckReply>), hello_acks: HelloAcks, context: &EdgeContext<'_>, output: &mut Output) {
+        self.held.window = Some(window.id);
+        let (acks, dismissals) = hello_responses(acks, hello_acks);
+        let welcome = Welcome {
+            user: &self.user,
+            device: &self.device,
+            connection: self.connection,
+            node: context.node,
+            window,
+            server_time: self.last_ledger_time.0,
+            heartbeat_ms: context.limits.heartbeat_ms,
+            max_in_flight: self.max_in_flight,
+            acks: &acks,
+            dismissals: dismissals.as_deref(),
+            link_schemes: &context.limits.link_schemes,
+        };
+        output.tell(&ServerMessage::Welcome(welcome));
+    }
+
+    fn handle_rejected_attach(&mut self, why: AttachRefused, acks: Vec<AckReply>, output: &mut Output) {
+        if let Some(hello) = self.hello.take() {
+            // The hello's acks are applied only in these two cases.
+            if matches!(why, AttachRefused::TooManyDevices | AttachRefused::Merged) {
+                let (acks, dismissals) = hello_responses(acks, hello.hello_acks);
+                for (response, reference) in acks.into_iter().chain(dismissals.into_iter().flatten()) {
+                    output.tell(&response.message(reference));
+                }
+            }
+        }
+        self.stage = if why == AttachRefused::Merged { Stage::Merged } else { Stage::Ended };
+        let limited = |limit: &'static str, refusal: Refusal| {
+            counter!(names::LIMITED_TOTAL, "limit" => limit).increment(1);
+            Ending::refused(&refusal)
+        };
+        output.end(match why {
+            AttachRefused::TooManyDevices => {
+                let refusal = Refusal::new(Code::TooManyConnections, "this user has reached the connection limit");
+                limited("connections_per_user", refusal)
+            }
+            AttachRefused::Full => limited("ledger_bytes_per_shard", Refusal::new(Code::Unavailable, "the user's shard is full")),
+            AttachRefused::Overloaded => limited("user_queue", too_many_pending()),
+            AttachRefused::Replaced => Ending::bye(bye(CloseReason::Replaced)),
+            AttachRefused::Merged => Ending::bye(bye(CloseReason::Merged)),
+            AttachRefused::SignedOut => {
+                Ending::refused(&Refusal::new(Code::Unauthorized, "the user signed out after this token was issued; hint: get a new token"))
+            }
+            AttachRefused::Late => Ending::refused(&Refusal::new(Code::Unavailable, "the device reconnected while this hello was delayed")),
+        });
+    }
+
+    fn handle_response(&mut self, number: u64, reply: AckReply, context: &EdgeContext<'_>, output: &mut Output) {
+        let request = self.pending.answered(number);
+        if let AckReply::Confirm(confirm) = &reply {
+            self.observe_time(confirm.at, context);
+            // A dismiss that does not settle the delivery snoozes it, so no device holds it.
+            let hold = if request.as_ref().is_some_and(|request| request.is_dismiss()) { Hold::Over } else { Hold::Kept };
+            self.held.confirmed(confirm, hold);
+        }
+        // The request has timed out. The client got `unavailable` and will resend it.
+        let Some(request) = request else { return };
+        if let AckReply::Confirm(confirm) = &reply {
+            traces::confirmed(&self.user, confirm, request.taken_at);
+        }
+        let mut response = Answer::from(reply);
+        response.refer_to(request.reference);
+        count_response(&response);
+        output.tell(&response.message(request.reference));
+        histogram!(names::ACK_SECONDS).record(context.now.saturating_duration_since(request.taken_at).as_secs_f64());
+    }
+
+    fn handle_rejected_request(&mut self, number: u64, output: &mut Output) {
+        let Some(request) = self.pending.answered(number) else { return };
+        let key = request.key();
+        let refusal = too_many_pending().with_reference(request.reference).with_key(&key.id, key.window);
+        counter!(names::LIMITED_TOTAL, "limit" => "user_queue").increment(1);
+        counter!(names::ACKS_TOTAL, "result" => refusal.code.name()).increment(1);
+        output.tell(&ServerMessage::Error(&refusal));
+    }
+
+    fn handle_action(&mut self, action: &Action, context: &EdgeContext<'_>, output: &mut Output) {
+        match action {
+            Action::Offer(offer) => {
+                self.observe_time(offer.at, context);
+                if !self.held.offered(offer) {
+                    counter!(names::SESSION_DROPPED_TOTAL, "reason" => "offered").increment(1);
+                    return;
+                }
+                counter!(names::OFFERS_TOTAL).increment(1);
+                traces::offered(&self.user, offer);
+                output.tell(&ServerMessage::Offer(offer));
+            }
+            Action::Progress { id, window, step, data } => {
+                self.held.progressed(&Key { id: id.clone(), window: *window }, *step);
+                output.tell(&ServerMessage::Progress { id, window: *window, step: *step, data: data.as_ref() });
+            }
+            Action::Withdraw { id, window, reason, at } => {
+                self.observe_time(*at, context);
+                let was_held = self.held.withdrawn(&Key { id: id.clone(), window: *window });
+                // The re-attach listed this delivery, but an earlier ack has since been confirmed, so the client
+                // already knows.
+                if self.is_resuming && !was_held {
+                    return;
+                }
+                output.tell(&ServerMessage::Withdraw { id, window: *window, reason: *reason, at: *at });
+            }
+            Action::Update { id, window, payload, revision } => {
+                if self.held.updated(&Key { id: id.clone(), window: *window }, *revision) {
+                    output.tell(&ServerMessage::Update { id, window: *window, payload, revision: *revision });
+                }
+            }
+            Action::Grant { id, window, request } => output.tell(&ServerMessage::Grant { id, window: *window, request: *request }),
+            Action::Window(window) => {
+                self.held.window = Some(window.id);
+                output.tell(&ServerMessage::Window(*window));
+            }
+            Action::CaughtUp => {
+                if !std::mem::replace(&mut self.held.is_caught_up, true) {
+                    output.tell(&ServerMessage::CaughtUp);
+                }
+            }
+            Action::Close(reason) => {
+                self.stage = if *reason == CloseReason::Merged { Stage::Merged } else { Stage::Ended };
+                output.end(Ending::bye(bye(*reason)));
+            }
+        }
+    }
+}
+
+/// Responses, each with the client's `ref`.
+type Responses = Vec<(Answer, Option<i64>)>;
+
+/// Merges the ledger's replies with the entries that the edge rejected, in the order of the hello. Returns the responses
+/// to the acks and those to the dismissals, which are `None` if a shard with older rules ignored them.
+fn hello_responses(replies: Vec<AckReply>, hello_acks: HelloAcks) -> (Responses, Option<Responses>) {
+    let mut responses: Vec<Answer> = replies.into_iter().map(Answer::from).collect();
+    for (index, refusal) in hello_acks.refused {
+        responses.insert(index.min(responses.len()), Answer::Error(refusal));
+    }
+    responses.iter().for_each(count_response);
+    let ack_count = hello_acks.references.len() - hello_acks.dismissal_count;
+    let mut acks: Responses = responses.into_iter().zip(hello_acks.references).collect();
+    acks.iter_mut().for_each(|(response, reference)| response.refer_to(*reference));
+    let dismissals = acks.split_off(ack_count.min(acks.len()));
+    (acks, Some(dismissals).filter(|dismissals| dismissals.len() == hello_acks.dismissal_count))
+}
+
+fn count_response(response: &Answer) {
+    let result = if let Answer::Error(refusal) = response { refusal.code.name() } else { "confirm" };
+    counter!(names::ACKS_TOTAL, "result" => result).increment(1);
+}
+
+fn bye(reason: CloseReason) -> Bye {
+    match reason {
+        CloseReason::Replaced => Bye { code: Code::Replaced, reason: "replaced by another connection from this device", after_ms: 0 },
+        CloseReason::SignedOut => Bye { code: Code::Unauthorized, reason: "the user signed out", after_ms: 0 },
+        CloseReason::Merged => {
+            Bye { code: Code::Merged, reason: "the user was merged into another ID; hint: get a token for that ID", after_ms: 0 }
+        }
+        // Released JavaScript clients recognise an erased user by the word "forgotten". Do not change it.
+        CloseReason::Forgotten => Bye { code: Code::Forbidden, reason: "the user was forgotten", after_ms: 0 },
+    }
+}

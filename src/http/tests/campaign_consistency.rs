@@ -1,0 +1,103 @@
+//! Tests of campaign consistency across shards.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actix_web::http::Method;
+use bytes::Bytes;
+use serde_json::json;
+use tokio::time::timeout;
+
+use super::fakes::{SHARD_COUNT, node};
+use super::{Campaigns, Millis, admin, campaigns, send, start};
+use crate::http::middleware::audit::AUDIT_SHARD;
+use crate::http::middleware::warnings;
+use crate::ledger::Command;
+use crate::ledger::campaign::registry::CampaignFilter;
+use crate::ledger::campaign::{Audience, CampaignSpec, Change};
+use crate::ledger::model::engagement::{Engagement, Payload};
+use crate::ledger::model::ids::{EngagementId, ShardId};
+use crate::ports::Read as _;
+
+#[tokio::test(start_paused = true)]
+async fn campaign_created_during_reconciliation_survives() {
+    let node = node();
+    let id = EngagementId::parse("nps").unwrap();
+    let engagement = Engagement::new(id.clone(), Payload(Bytes::from_static(b"{}")));
+    let spec = CampaignSpec::new(engagement, Audience::Everyone);
+    let put = Command::ChangeCampaign { id, change: Change::Put(Box::new(spec)) };
+    node.read.change(|facts| facts.after_next_read = Some(put));
+    let parts = campaigns::CampaignsParts {
+        users: node.users.clone(),
+        read: node.read.clone(),
+        owners: node.members.clone(),
+        keep: Millis(3_600_000),
+        responses_max_bytes: u64::MAX,
+    };
+    // Allow only one reconciliation. A later one would restore a lost campaign and offer it to all users again.
+    timeout(Duration::from_millis(1_500), Arc::clone(&Campaigns::new(parts)).tend()).await.unwrap_err();
+    for shard in (0..SHARD_COUNT).map(ShardId) {
+        assert_eq!(node.read.campaigns(shard, &CampaignFilter::All).await.unwrap().len(), 1, "shard {shard}");
+    }
+}
+
+#[actix_web::test]
+async fn partial_commit_is_reported_as_uncertain() {
+    for (shard, advice) in [(0, "the request was not applied"), (SHARD_COUNT - 1, "may or may not have been applied")] {
+        let node = node();
+        node.users.leaderless.lock().unwrap().insert(ShardId(shard));
+        let spec = json!({"engagement": {"payload": {}}, "audience": "everyone"});
+        let problem = send(&node, admin(Method::PUT, "/v1/campaigns/nps").set_json(spec)).await.problem(503, "unavailable");
+        assert!(problem["detail"].as_str().unwrap().contains(advice), "shard {shard}: {problem}");
+        let exists = send(&node, admin(Method::GET, "/v1/campaigns/nps")).await.status == 200;
+        assert_eq!(exists, shard != 0);
+    }
+}
+
+#[actix_web::test]
+async fn invalid_result_query_names_the_parameter() {
+    let node = node();
+    for (query, code, field, hint) in [
+        ("responses?from=1800000000", "bad_request", "from", "use 1800000000000"),
+        ("responses?to=2027-01-15", "bad_request", "to", "milliseconds"),
+        ("responses?limit=1001", "bad_request", "limit", "1 to 1000"),
+        ("responses?since=1", "unknown_field", "since", "from, to, limit"),
+        ("summary?from=20270115", "bad_request", "from", "milliseconds"),
+        ("summary?from=1800000000001&to=1800000000000", "bad_request", "from", "after `to`"),
+        ("summary?interval=year", "bad_request", "interval", "day, week or month"),
+        ("summary?by=", "bad_request", "by", "attribute name"),
+    ] {
+        let problem = send(&node, admin(Method::GET, &format!("/v1/campaigns/nps/{query}"))).await.problem(400, code);
+        assert!(problem["field"] == field && problem["detail"].as_str().unwrap().contains(hint), "{query}: {problem}");
+    }
+}
+
+#[actix_web::test]
+async fn invalid_patch_names_the_field() {
+    let node = node();
+    for (body, field) in [(json!({}), "paused"), (json!({"ended": false}), "ended"), (json!({"ended": true, "paused": false}), "ended")] {
+        let problem = send(&node, admin(Method::PATCH, "/v1/campaigns/nps").set_json(body)).await.problem(400, "bad_request");
+        assert_eq!(problem["field"], field);
+    }
+}
+
+#[actix_web::test]
+async fn user_export_needs_a_finished_upgrade() {
+    let problem = send(&node(), admin(Method::GET, "/v1/users/ann/export")).await.problem(503, "unavailable");
+    assert!(problem["detail"].as_str().unwrap().contains("finish the upgrade"), "{problem}");
+}
+
+#[actix_web::test]
+async fn failed_audit_commit_returns_a_warning() {
+    let node = node();
+    let spec = json!({"engagement": {"payload": {}}, "audience": "everyone"});
+    assert_eq!(send(&node, admin(Method::PUT, "/v1/campaigns/nps").set_json(spec)).await.status, 201);
+    let export = async || {
+        let response = warnings::named(start(&node, admin(Method::GET, "/v1/campaigns/nps/answers")).await);
+        assert_eq!(response.status(), 200);
+        response.headers().get("engage-warning").cloned()
+    };
+    assert_eq!(export().await, None);
+    node.users.leaderless.lock().unwrap().insert(AUDIT_SHARD);
+    assert_eq!(export().await.unwrap(), "the request succeeded but may be missing from the audit log");
+}

@@ -1,0 +1,55 @@
+//! Blocks Raft traffic until the other members have accepted this process or are found to be unreachable. A process
+//! started from a copy of a member's disk must not vote or acknowledge entries before a peer can report that the
+//! original is running.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+
+use crate::ledger::model::version::Version;
+use crate::ports::network::Network;
+use crate::ports::peers::{Lane, NodeId, PeerResponder, PeerError, Peers, Serve, Service};
+
+/// Gates outgoing Raft messages.
+pub(super) struct GatedPeers(pub Arc<dyn Network>);
+
+#[async_trait]
+impl Peers for GatedPeers {
+    fn version(&self) -> Version {
+        self.0.version()
+    }
+
+    fn version_of(&self, node: NodeId) -> Version {
+        self.0.version_of(node)
+    }
+
+    fn tell(&self, to: NodeId, lane: Lane, service: Service, body: Bytes) -> Result<(), PeerError> {
+        if self.0.is_heard() { self.0.tell(to, lane, service, body) } else { Err(PeerError::NotSent) }
+    }
+
+    async fn ask(&self, to: NodeId, lane: Lane, service: Service, body: Bytes, timeout: Duration) -> Result<Bytes, PeerError> {
+        if self.0.is_heard() { self.0.ask(to, lane, service, body, timeout).await } else { Err(PeerError::NotSent) }
+    }
+}
+
+/// Gates incoming Raft messages. Until this process is accepted, peers get no response, as if it had not started.
+pub(super) struct GatedService {
+    pub network: Arc<dyn Network>,
+    pub service: Arc<dyn Serve>,
+}
+
+impl Serve for GatedService {
+    fn told(&self, from: NodeId, body: Bytes) {
+        if self.network.is_heard() {
+            self.service.told(from, body);
+        }
+    }
+
+    fn asked(&self, from: NodeId, body: Bytes, responder: PeerResponder) {
+        if self.network.is_heard() {
+            self.service.asked(from, body, responder);
+        }
+    }
+}
