@@ -1,10 +1,10 @@
-//! TLS between nodes: who brings no certificate of the cluster's authority is not let in, though it knows the secret.
+//! TLS between nodes. A peer without a certificate from the cluster's CA is rejected, even if it knows the secret.
 
-use crate::answer::answered;
+use crate::expected::expected_result;
 use crate::nodes::settings;
 use crate::peer::{self, Claims};
 use crate::raw::Raw;
-use crate::secure::{Authority, Files, text};
+use crate::certificates::{Authority, TlsFiles, text};
 use crate::support::api::Api;
 use crate::support::member::Member;
 use crate::support::node::{ADMIN_KEY, Settings};
@@ -13,60 +13,60 @@ use crate::support::wait;
 
 const SECRET: &str = "the-secret-of-the-nodes-of-the-tests-0123456789";
 
-fn with(files: Option<&Files>) -> Settings {
+fn tls_settings(files: Option<&TlsFiles>) -> Settings {
     let settings = settings().with("cluster.secret", SECRET);
     let Some(files) = files else { return settings };
     settings.with("cluster.tls_cert", text(&files.cert)).with("cluster.tls_key", text(&files.key)).with("cluster.tls_ca", text(&files.ca))
 }
 
-async fn serving(files: &Files) -> Member {
-    let mut member = Member::new("n1", with(Some(files)), Seat::on_loopback());
+async fn start_node(files: &TlsFiles) -> Member {
+    let mut member = Member::new("n1", tls_settings(Some(files)), Seat::on_loopback());
     member.start(&["serve"]);
     wait::until("the node is ready", || std::future::ready(member.is_ready_now().then_some(()))).await;
     member
 }
 
-async fn refused(member: &Member) -> f64 {
+async fn rejections(member: &Member) -> f64 {
     Api::at(&member.address(), Some(ADMIN_KEY)).metric("engage_link_refused_total").await
 }
 
-/// A node that tries to join, until it has said why it can't.
-async fn cannot_join(member: &Member, name: &str, settings: Settings) {
-    let before = refused(member).await;
+/// Starts a node that tries to join `member`, and asserts that it is rejected and logs the reason.
+async fn assert_cannot_join(member: &Member, name: &str, settings: Settings) {
+    let before = rejections(member).await;
     let mut other = Member::new(name, settings, Seat::on_loopback());
     other.start(&["join", &member.cluster_address()]);
-    let said = |log: &str| ["TLS handshake with", "did not finish the handshake"].iter().any(|part| log.contains(part));
-    wait::until(&format!("{name} says why"), || std::future::ready(said(&other.log()).then_some(()))).await;
-    assert!(!other.is_ready_now(), "{name} is no member");
-    wait::until("the refusal is counted", || async { (refused(member).await > before).then_some(()) }).await;
+    let has_tls_error = |log: &str| ["TLS handshake with", "did not finish the handshake"].iter().any(|part| log.contains(part));
+    wait::until(&format!("{name} logs the handshake failure"), || std::future::ready(has_tls_error(&other.log()).then_some(()))).await;
+    assert!(!other.is_ready_now(), "{name} must not become ready");
+    wait::until("the rejection is counted", || async { (rejections(member).await > before).then_some(()) }).await;
     let nodes = member.admin().get("/v1/cluster").await.ok(200)["nodes"].as_array().expect("nodes").len();
-    assert_eq!(nodes, 1, "{name} was not let in");
+    assert_eq!(nodes, 1, "{name} must not become a member");
 }
 
 #[tokio::test]
-async fn a_node_with_a_certificate_of_another_authority_is_not_let_in() {
-    let expected = answered("link tls");
-    let home = tempfile::tempdir().expect("a temporary directory");
+async fn node_with_certificate_from_another_ca_is_rejected() {
+    let expected = expected_result("link tls");
+    let dir = tempfile::tempdir().expect("a temporary directory");
     let (ours, theirs) = (Authority::new(), Authority::new());
-    let member = serving(&ours.issue(&home.path().join("n1"))).await;
-    // It trusts the right authority, and has a certificate of another.
-    let files = theirs.issue(&home.path().join("n2"));
+    let member = start_node(&ours.issue(&dir.path().join("n1"))).await;
+    // This node trusts the right CA, but its certificate is from another CA.
+    let files = theirs.issue(&dir.path().join("n2"));
     std::fs::write(&files.ca, ours.pem()).expect("a file can be written");
-    cannot_join(&member, "n2", with(Some(&files))).await;
-    // It trusts another authority: it does not speak to this node.
-    cannot_join(&member, "n3", with(Some(&theirs.issue(&home.path().join("n3"))))).await;
-    // It brings none.
-    cannot_join(&member, "n4", with(None)).await;
-    let before = refused(&member).await;
-    assert!(peer::dial(&member.cluster_address(), &Claims::GUEST, SECRET).await.is_none(), "no challenge without TLS");
+    assert_cannot_join(&member, "n2", tls_settings(Some(&files))).await;
+    // This node trusts another CA, so it rejects the server's certificate.
+    assert_cannot_join(&member, "n3", tls_settings(Some(&theirs.issue(&dir.path().join("n3"))))).await;
+    // This node has no certificate.
+    assert_cannot_join(&member, "n4", tls_settings(None)).await;
+    let before = rejections(&member).await;
+    assert!(peer::dial(&member.cluster_address(), &Claims::JOINING, SECRET).await.is_none(), "no challenge without TLS");
     let mut raw = Raw::to(&member.cluster_address()).await;
     raw.send(b"GET / HTTP/1.1\r\n\r\n").await;
-    raw.rest().await;
-    wait::until("both are counted", || async { (refused(&member).await >= before + 2.0).then_some(()) }).await;
+    raw.read_to_string().await;
+    wait::until("both rejections are counted", || async { (rejections(&member).await >= before + 2.0).then_some(()) }).await;
     let metrics = member.admin().get("/metrics").await.text;
-    assert!(metrics.contains(&format!("reason=\"{}\"", expected.link())), "{metrics}");
-    // And one that has a certificate of the authority is a member within a moment.
-    let mut friend = Member::new("n5", with(Some(&ours.issue(&home.path().join("n5")))), Seat::on_loopback());
-    friend.start(&["join", &member.cluster_address()]);
-    wait::until("it has joined", || std::future::ready(friend.is_ready_now().then_some(()))).await;
+    assert!(metrics.contains(&format!("reason=\"{}\"", expected.link_reason())), "{metrics}");
+    // A node with a certificate from the right CA can join.
+    let mut trusted = Member::new("n5", tls_settings(Some(&ours.issue(&dir.path().join("n5")))), Seat::on_loopback());
+    trusted.start(&["join", &member.cluster_address()]);
+    wait::until("the node has joined", || std::future::ready(trusted.is_ready_now().then_some(()))).await;
 }

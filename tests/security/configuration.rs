@@ -1,4 +1,4 @@
-//! Configurations with which no node starts, and what the command says of them.
+//! Unsafe configurations that prevent a node from starting, and their error messages.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
@@ -6,16 +6,16 @@ use std::path::Path;
 use jsonwebtoken::Algorithm;
 use serde_json::json;
 
-use crate::answer::{Expected, answered};
+use crate::expected::{Expected, expected_result};
 use crate::issuer::Issuer;
-use crate::secure::{Authority, text};
+use crate::certificates::{Authority, text};
 use crate::support::runner::{Ran, run};
 use crate::support::token::SECRET;
 
-/// `serve` with these settings, in a data directory of its own. A node that starts all the same fails the case, by its deadline.
+/// Runs `serve` with these settings in a new data directory. If the node starts, the test fails with a timeout.
 fn serve(settings: &[(&str, &str)]) -> Ran {
-    let home = tempfile::tempdir().expect("a temporary directory");
-    serve_in(&home.path().join("data"), settings)
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    serve_in(&dir.path().join("data"), settings)
 }
 
 fn serve_in(data_dir: &Path, settings: &[(&str, &str)]) -> Ran {
@@ -29,41 +29,41 @@ fn serve_in(data_dir: &Path, settings: &[(&str, &str)]) -> Ran {
     run(&["serve"], &environment)
 }
 
-fn refused(expected: &Expected, settings: &[(&str, &str)], parts: &[&str]) {
-    let ran = serve(settings);
-    println!("{settings:?}: {}", ran.stderr);
-    expected.by_command(&ran, parts);
+fn assert_rejected(expected: &Expected, settings: &[(&str, &str)], parts: &[&str]) {
+    let output = serve(settings);
+    println!("{settings:?}: {}", output.stderr);
+    expected.assert_exit(&output, parts);
     for (_, value) in settings.iter().filter(|(key, _)| key.starts_with("auth.jwt_secret") || *key == "cluster.secret") {
-        assert!(!ran.stderr.contains(value), "the secret is shown: {}", ran.stderr);
+        assert!(!output.stderr.contains(value), "stderr contains the secret: {}", output.stderr);
     }
 }
 
 const KEYS: &str = "a:0123456789abcdef0123456789abcdef:admin";
 
 #[test]
-fn beyond_loopback_no_node_starts_without_secrets_and_each_missing_key_is_named() {
-    let expected = answered("exit 1");
+fn non_loopback_node_requires_secrets_and_names_each_missing_key() {
+    let expected = expected_result("exit 1");
     for listen in ["0.0.0.0:0", "[::]:0", "10.1.2.3:7400", "[::ffff:127.0.0.1]:0"] {
         let http = ("http.listen", listen);
         let (token_key, api_keys) = ("auth.jwt_secret is missing", "auth.api_keys is missing");
-        refused(&expected, &[http], &[token_key, api_keys, "ENGAGE_AUTH__JWT_SECRET", "ENGAGE_AUTH__API_KEYS"]);
-        refused(&expected, &[http, ("auth.jwt_secret", SECRET)], &[api_keys]);
-        refused(&expected, &[http, ("auth.api_keys", KEYS)], &[token_key]);
+        assert_rejected(&expected, &[http], &[token_key, api_keys, "ENGAGE_AUTH__JWT_SECRET", "ENGAGE_AUTH__API_KEYS"]);
+        assert_rejected(&expected, &[http, ("auth.jwt_secret", SECRET)], &[api_keys]);
+        assert_rejected(&expected, &[http, ("auth.api_keys", KEYS)], &[token_key]);
         let cluster = [("cluster.listen", listen), ("cluster.advertise", "n1.example.com:7401")];
-        refused(&expected, &cluster, &["cluster.secret is missing", "ENGAGE_CLUSTER__SECRET"]);
+        assert_rejected(&expected, &cluster, &["cluster.secret is missing", "ENGAGE_CLUSTER__SECRET"]);
     }
 }
 
 #[test]
-fn beyond_loopback_the_secrets_that_a_node_made_for_itself_are_not_enough() {
-    let expected = answered("exit 1");
-    let home = tempfile::tempdir().expect("a temporary directory");
-    secrets_file(home.path(), 0o600);
-    let ran = serve_in(home.path(), &[("http.listen", "0.0.0.0:0")]);
-    expected.by_command(&ran, &["auth.jwt_secret is missing", "auth.api_keys is missing"]);
+fn non_loopback_node_rejects_generated_secrets() {
+    let expected = expected_result("exit 1");
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    secrets_file(dir.path(), 0o600);
+    let output = serve_in(dir.path(), &[("http.listen", "0.0.0.0:0")]);
+    expected.assert_exit(&output, &["auth.jwt_secret is missing", "auth.api_keys is missing"]);
 }
 
-/// A file as a first start makes it, but for its mode.
+/// Writes a secrets file like the one generated on first start, with the given mode.
 fn secrets_file(folder: &Path, mode: u32) -> std::path::PathBuf {
     let path = folder.join("secrets.toml");
     let content = format!(
@@ -75,38 +75,38 @@ fn secrets_file(folder: &Path, mode: u32) -> std::path::PathBuf {
 }
 
 #[test]
-fn a_secrets_file_that_others_can_read_is_not_used() {
-    let expected = answered("exit 1");
-    let home = tempfile::tempdir().expect("a temporary directory");
+fn secrets_file_readable_by_others_is_rejected() {
+    let expected = expected_result("exit 1");
+    let dir = tempfile::tempdir().expect("a temporary directory");
     for mode in [0o644, 0o640, 0o604, 0o660] {
-        let path = secrets_file(home.path(), mode);
-        expected.by_command(&serve_in(home.path(), &[]), &["can be read by others", text(&path), "chmod 600"]);
-        let token = run(&["token", "--user", "u", "--data-dir", text(home.path())], &[]);
-        expected.by_command(&token, &["can be read by others"]);
-        let other = home.path().join("other");
+        let path = secrets_file(dir.path(), mode);
+        expected.assert_exit(&serve_in(dir.path(), &[]), &["can be read by others", text(&path), "chmod 600"]);
+        let token = run(&["token", "--user", "u", "--data-dir", text(dir.path())], &[]);
+        expected.assert_exit(&token, &["can be read by others"]);
+        let other = dir.path().join("other");
         let environment =
             [("ENGAGE_NODE__DATA_DIR", text(&other)), ("ENGAGE_HTTP__LISTEN", "127.0.0.1:0"), ("ENGAGE_CLUSTER__LISTEN", "127.0.0.1:0")];
         let join = run(&["join", "127.0.0.1:1", "--secrets", text(&path)], &environment);
-        expected.by_command(&join, &["can be read by others"]);
+        expected.assert_exit(&join, &["can be read by others"]);
     }
-    secrets_file(home.path(), 0o600);
-    run(&["token", "--user", "u", "--data-dir", text(home.path())], &[]).succeeds();
+    secrets_file(dir.path(), 0o600);
+    run(&["token", "--user", "u", "--data-dir", text(dir.path())], &[]).succeeds();
 }
 
 #[test]
-fn a_secret_that_is_too_short_is_refused() {
-    let expected = answered("exit 1");
+fn short_secret_is_rejected() {
+    let expected = expected_result("exit 1");
     let short = &"Zx9-".repeat(8)[..31];
-    refused(&expected, &[("auth.jwt_secret", short)], &["auth.jwt_secret", "31 bytes"]);
-    refused(&expected, &[("cluster.secret", short)], &["cluster.secret", "31 bytes"]);
-    refused(&expected, &[("auth.api_keys", "a:0123456789abcde:admin")], &["auth.api_keys[0]", "15 bytes"]);
-    refused(&expected, &[("auth.api_keys", "a::admin")], &["auth.api_keys[0]"]);
+    assert_rejected(&expected, &[("auth.jwt_secret", short)], &["auth.jwt_secret", "31 bytes"]);
+    assert_rejected(&expected, &[("cluster.secret", short)], &["cluster.secret", "31 bytes"]);
+    assert_rejected(&expected, &[("auth.api_keys", "a:0123456789abcde:admin")], &["auth.api_keys[0]", "15 bytes"]);
+    assert_rejected(&expected, &[("auth.api_keys", "a::admin")], &["auth.api_keys[0]"]);
 }
 
-/// The values that the shipped configuration shows for a secret.
-fn shown_in_the_shipped_configuration() -> Vec<String> {
+/// Returns the placeholders that `config/engage.toml` uses for secrets.
+fn placeholder_secrets() -> Vec<String> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("config/engage.toml");
-    let text = std::fs::read_to_string(path).expect("it is shipped");
+    let text = std::fs::read_to_string(path).expect("config/engage.toml exists");
     let lines = text.lines().filter(|line| line.contains("secret = \"") || line.contains("key = \"("));
     lines
         .filter_map(|line| line.split("key = \"").nth(1).or_else(|| line.split("secret = \"").nth(1))?.split('"').next().map(str::to_owned))
@@ -114,43 +114,43 @@ fn shown_in_the_shipped_configuration() -> Vec<String> {
 }
 
 #[test]
-fn a_secret_that_the_documentation_shows_is_refused() {
-    let expected = answered("exit 1");
-    let shown = shown_in_the_shipped_configuration();
-    assert!(shown.len() >= 3, "the shipped configuration shows where each secret goes: {shown:?}");
+fn placeholder_secret_is_rejected() {
+    let expected = expected_result("exit 1");
+    let placeholders = placeholder_secrets();
+    assert!(placeholders.len() >= 3, "config/engage.toml must have a placeholder for each secret: {placeholders:?}");
     let more =
         ["change-me-change-me-change-me-change-me", "EXAMPLE-0123456789-0123456789-0123456789", "$(openssl rand -base64 32)-0123456789"];
-    for value in shown.iter().map(String::as_str).chain(more) {
-        refused(&expected, &[("auth.jwt_secret", value)], &["auth.jwt_secret"]);
-        refused(&expected, &[("cluster.secret", value)], &["cluster.secret"]);
-        refused(&expected, &[("auth.api_keys", &format!("a:{value}:admin"))], &["auth.api_keys[0]"]);
+    for value in placeholders.iter().map(String::as_str).chain(more) {
+        assert_rejected(&expected, &[("auth.jwt_secret", value)], &["auth.jwt_secret"]);
+        assert_rejected(&expected, &[("cluster.secret", value)], &["cluster.secret"]);
+        assert_rejected(&expected, &[("auth.api_keys", &format!("a:{value}:admin"))], &["auth.api_keys[0]"]);
     }
 }
 
 #[test]
-fn two_api_keys_of_one_name_and_two_roles_or_of_one_secret_are_refused() {
-    let expected = answered("exit 1");
+fn conflicting_api_keys_are_rejected() {
+    let expected = expected_result("exit 1");
     let with = |second: &str| format!("{KEYS},{second}");
-    refused(&expected, &[("auth.api_keys", &with("a:fedcba9876543210:read"))], &["auth.api_keys[1]", "the same name as another key"]);
-    refused(&expected, &[("auth.api_keys", &with("b:0123456789abcdef0123456789abcdef:read"))], &["auth.api_keys[1]", "the same key"]);
-    refused(&expected, &[("auth.api_keys", "a:0123456789abcdef0123456789abcdef:root")], &["publish, read, admin"]);
+    assert_rejected(&expected, &[("auth.api_keys", &with("a:fedcba9876543210:read"))], &["auth.api_keys[1]", "the same name as another key"]);
+    assert_rejected(&expected, &[("auth.api_keys", &with("b:0123456789abcdef0123456789abcdef:read"))], &["auth.api_keys[1]", "the same key"]);
+    assert_rejected(&expected, &[("auth.api_keys", "a:0123456789abcdef0123456789abcdef:root")], &["publish, read, admin"]);
 }
 
 #[test]
-fn an_allowed_origin_that_is_a_wildcard_or_no_origin_is_refused() {
-    let expected = answered("exit 1");
+fn wildcard_or_malformed_allowed_origin_is_rejected() {
+    let expected = expected_result("exit 1");
     for origin in ["*", "https://*.example", "null", "app.example", "https://", "https://app.example/", "https://APP.example", "file://x"] {
-        refused(&expected, &[("http.allowed_origins", origin)], &["http.allowed_origins", "not an origin"]);
+        assert_rejected(&expected, &[("http.allowed_origins", origin)], &["http.allowed_origins", "not an origin"]);
     }
 }
 
 #[test]
-fn two_ways_to_check_tokens_are_refused() {
-    let expected = answered("exit 1");
-    let home = tempfile::tempdir().expect("a temporary directory");
-    let key = home.path().join("key.pem");
+fn two_token_verification_methods_are_rejected() {
+    let expected = expected_result("exit 1");
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let key = dir.path().join("key.pem");
     std::fs::write(&key, Issuer::new(Algorithm::EdDSA).public_pem).expect("a file can be written");
-    refused(
+    assert_rejected(
         &expected,
         &[("auth.jwt_secret", SECRET), ("auth.jwt_public_key_file", text(&key))],
         &["auth.jwt_public_key_file", "auth.jwt_secret"],
@@ -158,13 +158,13 @@ fn two_ways_to_check_tokens_are_refused() {
 }
 
 #[test]
-fn a_token_key_that_is_private_or_of_no_use_is_refused() {
-    let expected = answered("exit 1");
-    let home = tempfile::tempdir().expect("a temporary directory");
-    let path = home.path().join("key");
+fn private_or_unusable_token_key_is_rejected() {
+    let expected = expected_result("exit 1");
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let path = dir.path().join("key");
     let with = |key: &str, content: &str, part: &str| {
         std::fs::write(&path, content).expect("a file can be written");
-        refused(&expected, &[(key, text(&path))], &[key, part]);
+        assert_rejected(&expected, &[(key, text(&path))], &[key, part]);
     };
     for algorithm in [Algorithm::RS256, Algorithm::ES256, Algorithm::EdDSA] {
         with("auth.jwt_public_key_file", &Issuer::new(algorithm).private_pem, "private key");
@@ -174,26 +174,26 @@ fn a_token_key_that_is_private_or_of_no_use_is_refused() {
     with("auth.jwt_public_key_file", "nothing", "unsupported public key");
     let symmetric = json!({"keys": [{"kty": "oct", "kid": "s", "alg": "HS256", "k": "c2VjcmV0LXNlY3JldC1zZWNyZXQtc2VjcmV0LXNlY3JldA"}]});
     with("auth.jwks_file", &symmetric.to_string(), "no usable key");
-    let mut nameless = Issuer::new(Algorithm::EdDSA).jwk("x");
-    nameless.as_object_mut().expect("an object").remove("kid");
-    with("auth.jwks_file", &json!({"keys": [nameless]}).to_string(), "no usable key");
+    let mut without_kid = Issuer::new(Algorithm::EdDSA).jwk("x");
+    without_kid.as_object_mut().expect("an object").remove("kid");
+    with("auth.jwks_file", &json!({"keys": [without_kid]}).to_string(), "no usable key");
 }
 
 #[test]
-fn tls_files_that_are_missing_halved_or_do_not_fit_are_refused() {
-    let expected = answered("exit 1");
-    let home = tempfile::tempdir().expect("a temporary directory");
+fn missing_incomplete_or_mismatched_tls_files_are_rejected() {
+    let expected = expected_result("exit 1");
+    let dir = tempfile::tempdir().expect("a temporary directory");
     let authority = Authority::new();
-    let (one, other) = (authority.issue(&home.path().join("one")), authority.issue(&home.path().join("other")));
+    let (one, other) = (authority.issue(&dir.path().join("one")), authority.issue(&dir.path().join("other")));
     let (cert, key, ca) = (text(&one.cert), text(&one.key), text(&one.ca));
-    let gone = home.path().join("gone.pem");
-    refused(&expected, &[("http.tls_cert", cert)], &["http.tls_key is missing"]);
-    refused(&expected, &[("http.tls_key", key)], &["http.tls_cert is missing"]);
-    refused(&expected, &[("http.tls_cert", text(&gone)), ("http.tls_key", key)], &["http.tls_cert", "cannot be read"]);
-    refused(&expected, &[("http.tls_cert", key), ("http.tls_key", cert)], &["contains no certificate", "contains no private key"]);
-    refused(&expected, &[("http.tls_cert", cert), ("http.tls_key", text(&other.key))], &["the key must match the certificate"]);
-    refused(&expected, &[("cluster.tls_cert", cert), ("cluster.tls_key", key)], &["cluster.tls_ca is missing"]);
-    refused(&expected, &[("cluster.tls_ca", ca)], &["cluster.tls_cert is missing", "cluster.tls_key is missing"]);
+    let missing = dir.path().join("gone.pem");
+    assert_rejected(&expected, &[("http.tls_cert", cert)], &["http.tls_key is missing"]);
+    assert_rejected(&expected, &[("http.tls_key", key)], &["http.tls_cert is missing"]);
+    assert_rejected(&expected, &[("http.tls_cert", text(&missing)), ("http.tls_key", key)], &["http.tls_cert", "cannot be read"]);
+    assert_rejected(&expected, &[("http.tls_cert", key), ("http.tls_key", cert)], &["contains no certificate", "contains no private key"]);
+    assert_rejected(&expected, &[("http.tls_cert", cert), ("http.tls_key", text(&other.key))], &["the key must match the certificate"]);
+    assert_rejected(&expected, &[("cluster.tls_cert", cert), ("cluster.tls_key", key)], &["cluster.tls_ca is missing"]);
+    assert_rejected(&expected, &[("cluster.tls_ca", ca)], &["cluster.tls_cert is missing", "cluster.tls_key is missing"]);
     let mismatched = [("cluster.tls_cert", cert), ("cluster.tls_key", text(&other.key)), ("cluster.tls_ca", ca)];
-    refused(&expected, &mismatched, &["the key must match the certificate"]);
+    assert_rejected(&expected, &mismatched, &["the key must match the certificate"]);
 }

@@ -1,4 +1,4 @@
-//! Keys of the HTTP API and their roles, on every route that `/openapi.json` knows.
+//! API keys and their roles, on every route in `/openapi.json`.
 
 use std::io::ErrorKind;
 
@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use crate::answer::answered;
+use crate::expected::expected_result;
 use crate::nodes::{common, dedicated};
 use crate::raw::{Raw, head};
 use crate::support::api::{Answer, Api};
@@ -16,8 +16,8 @@ use crate::support::node::{ADMIN_KEY, PUBLISH_KEY, READ_KEY};
 use crate::support::token::token;
 use crate::support::wait::within;
 
-/// Who may call what: the roles besides admin. An editor also has role read. A route that is not here fails the case.
-const TABLE: &[(&str, &str, &[&str])] = &[
+/// The roles that may call each route, besides admin. An editor also has the read role. Every route must be listed.
+const ROUTE_ROLES: &[(&str, &str, &[&str])] = &[
     ("post", "/v1/users/{user}/engagements", &["publish"]),
     ("get", "/v1/users/{user}/engagements", &["publish", "read"]),
     ("get", "/v1/users/{user}/engagements/{id}", &["publish", "read"]),
@@ -67,8 +67,8 @@ const TABLE: &[(&str, &str, &[&str])] = &[
     ("delete", "/v1/cluster/nodes/{name}", &[]),
 ];
 
-/// Routes that no API key is for: clients come with tokens, and how a node is may be seen by all who reach it.
-const OTHERS: &[&str] = &[
+/// Routes that take no API key. They are either public or take a client token.
+const KEYLESS_ROUTES: &[&str] = &[
     "/v1/connect",
     "/v1/stream",
     "/v1/messages",
@@ -82,16 +82,16 @@ const OTHERS: &[&str] = &[
     "/schemas/engagement.json",
 ];
 
-/// The routes of the document that take an API key.
+/// Returns the routes in the OpenAPI document that take an API key.
 async fn routes() -> Vec<(Method, String)> {
     let document = Api::with_key(common(), None).get("/openapi.json").await.ok(200);
     let paths = document["paths"].as_object().expect("paths");
     let mut routes = Vec::new();
-    for (path, methods) in paths.iter().filter(|(path, _)| !OTHERS.contains(&path.as_str())) {
+    for (path, methods) in paths.iter().filter(|(path, _)| !KEYLESS_ROUTES.contains(&path.as_str())) {
         let names = methods.as_object().expect("methods").keys();
         routes.extend(names.map(|name| (name.to_uppercase().parse::<Method>().expect("a method"), path.clone())));
     }
-    assert_eq!(routes.len(), TABLE.len(), "each route has its line in the table above: {routes:?}");
+    assert_eq!(routes.len(), ROUTE_ROLES.len(), "every route must be listed in ROUTE_ROLES: {routes:?}");
     routes
 }
 
@@ -104,78 +104,78 @@ async fn call(api: &Api, method: &Method, path: &str) -> Answer {
 }
 
 #[tokio::test]
-async fn without_a_key_no_route_answers() {
-    let expected = answered("401 unauthorized");
+async fn missing_key_is_rejected_on_every_route() {
+    let expected = expected_result("401 unauthorized");
     let api = Api::with_key(common(), None);
     for (method, path) in routes().await {
-        expected.over_http(&call(&api, &method, &path).await);
+        expected.assert_problem(&call(&api, &method, &path).await);
     }
 }
 
 #[tokio::test]
-async fn a_wrong_key_opens_no_route() {
-    let expected = answered("401 unauthorized");
+async fn wrong_key_is_rejected_on_every_route() {
+    let expected = expected_result("401 unauthorized");
     let client = token("u");
     let shorter = &ADMIN_KEY[..ADMIN_KEY.len() - 1];
-    let (longer, louder) = (format!("{ADMIN_KEY}0"), ADMIN_KEY.to_uppercase());
+    let (longer, uppercase) = (format!("{ADMIN_KEY}0"), ADMIN_KEY.to_uppercase());
     let several = format!("{ADMIN_KEY},{READ_KEY}");
-    for key in ["wrong", shorter, &longer, &louder, &several, &client] {
+    for key in ["wrong", shorter, &longer, &uppercase, &several, &client] {
         let api = Api::with_key(common(), Some(key));
         for (method, path) in routes().await {
-            expected.over_http(&call(&api, &method, &path).await);
+            expected.assert_problem(&call(&api, &method, &path).await);
         }
     }
 }
 
 #[tokio::test]
-async fn a_key_counts_once_and_as_a_bearer_only() {
-    let expected = answered("401 unauthorized");
+async fn key_is_accepted_only_as_a_single_bearer_header() {
+    let expected = expected_result("401 unauthorized");
     let api = Api::with_key(common(), None);
     for value in
         [ADMIN_KEY.to_owned(), format!("Basic {ADMIN_KEY}"), "Bearer".to_owned(), "Bearer ".to_owned(), format!("Bearer: {ADMIN_KEY}")]
     {
         let request = api.request(Method::GET, "/v1/cluster").header("authorization", value);
-        expected.over_http(&api.send(request).await);
+        expected.assert_problem(&api.send(request).await);
     }
     let twice = api.request(Method::GET, "/v1/cluster").bearer_auth(ADMIN_KEY).bearer_auth(ADMIN_KEY);
-    expected.over_http(&api.send(twice).await);
-    expected.over_http(&api.get(&format!("/v1/cluster?key={ADMIN_KEY}&api_key={ADMIN_KEY}&access_token={ADMIN_KEY}")).await);
-    expected.over_http(&api.send(api.request(Method::GET, "/v1/cluster").header("cookie", format!("key={ADMIN_KEY}"))).await);
+    expected.assert_problem(&api.send(twice).await);
+    expected.assert_problem(&api.get(&format!("/v1/cluster?key={ADMIN_KEY}&api_key={ADMIN_KEY}&access_token={ADMIN_KEY}")).await);
+    expected.assert_problem(&api.send(api.request(Method::GET, "/v1/cluster").header("cookie", format!("key={ADMIN_KEY}"))).await);
     assert_eq!(Api::admin(common()).get("/v1/cluster").await.status, 200);
 }
 
 #[tokio::test]
-async fn a_key_of_a_lesser_role_is_refused_on_every_route_that_wants_more() {
-    let expected = answered("403 forbidden");
+async fn key_with_insufficient_role_is_rejected_on_every_route() {
+    let expected = expected_result("403 forbidden");
     let keys = [("publish", PUBLISH_KEY), ("read", READ_KEY), ("editor", "key-of-the-editor-0123456789abcdef012"), ("admin", ADMIN_KEY)];
     let node = dedicated(&[("auth.api_keys", &keys.map(|(role, key)| format!("{role}:{key}:{role}")).join(","))]);
     for (role, key) in keys {
         let api = Api::with_key(&node, Some(key));
         for (method, path) in routes().await {
-            let line = TABLE.iter().find(|(name, known, _)| *known == path && method.as_str().eq_ignore_ascii_case(name));
-            let (_, _, allowed) = line.unwrap_or_else(|| panic!("{method} {path} has no line in the table above"));
-            let answer = call(&api, &method, &path).await;
+            let line = ROUTE_ROLES.iter().find(|(name, known, _)| *known == path && method.as_str().eq_ignore_ascii_case(name));
+            let (_, _, allowed) = line.unwrap_or_else(|| panic!("{method} {path} is not listed in ROUTE_ROLES"));
+            let response = call(&api, &method, &path).await;
             if role == "admin" || allowed.contains(&role) || (role == "editor" && allowed.contains(&"read")) {
-                assert!(![401, 403].contains(&answer.status), "{role} may call {method} {path}: {answer:?}");
+                assert!(![401, 403].contains(&response.status), "{role} may call {method} {path}: {response:?}");
             } else {
-                expected.over_http(&answer);
+                expected.assert_problem(&response);
             }
         }
     }
 }
 
 #[tokio::test]
-async fn an_api_key_is_no_token_of_a_client() {
-    let expected = answered("401 unauthorized");
+async fn api_key_is_not_accepted_as_client_token() {
+    let expected = expected_result("401 unauthorized");
     let api = Api::admin(common());
-    expected.over_http(&api.post("/v1/messages", &json!({"device": "d1", "messages": []})).await);
+    expected.assert_problem(&api.post("/v1/messages", &json!({"device": "d1", "messages": []})).await);
     let body = json!({"token": ADMIN_KEY, "device": "d1", "messages": []});
-    expected.over_http(&Api::with_key(common(), None).post("/v1/messages", &body).await);
+    expected.assert_problem(&Api::with_key(common(), None).post("/v1/messages", &body).await);
 }
 
 #[tokio::test]
-async fn a_revoked_key_loses_its_open_streams_and_long_polls() {
-    let (unknown, forbidden, reset) = (answered("401 unauthorized"), answered("403 forbidden"), answered("connection reset"));
+async fn revoked_key_loses_its_open_streams_and_long_polls() {
+    let (unknown, forbidden, reset) = (expected_result("401 unauthorized"), expected_result("403 forbidden"), expected_result("connection reset"));
     let secret = |name: &str| format!("0123456789abcdef-{name}");
     let line = |name: &str, role: &str| format!("{name}:{}:{role}\n", secret(name));
     let folder = tempfile::tempdir().expect("a folder");
@@ -212,9 +212,9 @@ async fn a_revoked_key_loses_its_open_streams_and_long_polls() {
 
     // No outcome exists yet, so all of these requests are idle when they end.
     for (mut poll, expected, detail) in polls {
-        let answer = poll.answer().await;
-        expected.over_http(&answer);
-        assert!(answer.text.contains(detail), "{answer:?}");
+        let response = poll.response().await;
+        expected.assert_problem(&response);
+        assert!(response.text.contains(detail), "{response:?}");
     }
     for stream in revoked {
         within("the stream ends", stream.bytes()).await.expect_err("an aborted stream does not look complete");

@@ -1,4 +1,4 @@
-//! The cluster port, and who is not let in there. What a node says of a refusal stands in its metrics: `engage_link_refused_total` by reason.
+//! Rejections on the cluster port. The node counts them by reason in `engage_link_refused_total`.
 
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -7,9 +7,9 @@ use engage::clock;
 use reqwest::Method;
 use tokio::sync::{Mutex, MutexGuard};
 
-use crate::answer::{Expected, answered};
+use crate::expected::{Expected, expected_result};
 use crate::nodes::settings;
-use crate::peer::{self, Claims, JOIN, META, RAFT, Role, prefix, question};
+use crate::peer::{self, Claims, JOIN, META, RAFT, Role, prefix, request_frame};
 use crate::raw::Raw;
 use crate::support::api::Api;
 use crate::support::member::Member;
@@ -18,26 +18,26 @@ use crate::support::seat::Seat;
 use crate::support::wait;
 
 const SECRET: &str = "the-secret-of-the-nodes-of-the-tests-0123456789";
-/// Connections whose handshake may be under way at once.
+/// The maximum number of concurrent handshakes.
 const HANDSHAKES_MAX: usize = 32;
 
-/// A node and its cluster port. One case at a time, so that each can count.
+/// Exclusive access to a shared node's cluster port, so that each test can count its own rejections.
 struct Port {
     member: &'static Member,
-    _turn: MutexGuard<'static, ()>,
+    _guard: MutexGuard<'static, ()>,
 }
 
 async fn port() -> Port {
     static MEMBER: OnceLock<Member> = OnceLock::new();
-    static TURN: Mutex<()> = Mutex::const_new(());
-    let turn = TURN.lock().await;
+    static LOCK: Mutex<()> = Mutex::const_new(());
+    let guard = LOCK.lock().await;
     let member = MEMBER.get_or_init(|| {
         let mut member = Member::new("n1", settings().with("cluster.secret", SECRET), Seat::on_loopback());
         member.start(&["serve"]);
         wait::until_blocking("the node is ready", || member.is_ready_now().then_some(()));
         member
     });
-    Port { member, _turn: turn }
+    Port { member, _guard: guard }
 }
 
 impl Port {
@@ -50,16 +50,16 @@ impl Port {
         api.send(api.request(Method::GET, "/metrics")).await.text
     }
 
-    async fn refused(&self, reason: &str) -> u64 {
+    async fn rejections(&self, reason: &str) -> u64 {
         let metrics = self.metrics().await;
         let line = metrics.lines().find(|line| line.starts_with("engage_link_refused_total") && line.contains(&format!("\"{reason}\"")));
         line.and_then(|line| line.rsplit(' ').next()).map_or(0, |count| count.parse().expect("a count"))
     }
 
-    /// Waits until so many more were refused for the reason.
-    async fn until_refused(&self, expected: &Expected, (before, more): (u64, u64)) {
-        let reason = expected.link();
-        wait::until(&format!("{more} more refused as {reason}"), || async { (self.refused(reason).await >= before + more).then_some(()) })
+    /// Waits until the rejection count for the expected reason reaches `before + more`.
+    async fn wait_for_rejections(&self, expected: &Expected, (before, more): (u64, u64)) {
+        let reason = expected.link_reason();
+        wait::until(&format!("{more} more rejections with reason {reason}"), || async { (self.rejections(reason).await >= before + more).then_some(()) })
             .await;
     }
 
@@ -72,18 +72,18 @@ impl Port {
         self.member.admin().metric("process_resident_memory_bytes").await
     }
 
-    /// Who knows the secret is let in as a guest, to ask whether it may join.
-    async fn lets_a_guest_in(&self) {
-        let verdict = peer::dial(&self.address(), &Claims::GUEST, SECRET).await.expect("a verdict");
-        assert_eq!(verdict.reason, 0, "who knows the secret is let in");
+    /// Asserts that a joining node that knows the secret completes the handshake.
+    async fn assert_accepts_joining_node(&self) {
+        let verdict = peer::dial(&self.address(), &Claims::JOINING, SECRET).await.expect("a verdict");
+        assert_eq!(verdict.reason, 0, "a peer with the secret must be accepted");
     }
 }
 
 #[tokio::test]
-async fn what_speaks_no_protocol_of_links_is_hung_up_on() {
-    let expected = answered("link broken");
+async fn peer_with_another_protocol_is_disconnected() {
+    let expected = expected_result("link broken");
     let port = port().await;
-    let before = port.refused(expected.link()).await;
+    let before = port.rejections(expected.link_reason()).await;
     let garbage: [&[u8]; 5] = [
         b"GET /v1/cluster HTTP/1.1\r\nHost: x\r\n\r\n",
         b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03\x00\x00\x00\x00\x00\x00\x00",
@@ -92,164 +92,165 @@ async fn what_speaks_no_protocol_of_links_is_hung_up_on() {
         b"engage\x00M\x01\x00\x01\x00\x00\x00\x00\x00",
     ];
     for bytes in garbage {
-        let mut wire = Raw::to(&port.address()).await;
-        wire.send(bytes).await;
-        assert_eq!(wire.rest_bytes().await, b"", "a stranger is told nothing");
+        let mut connection = Raw::to(&port.address()).await;
+        connection.send(bytes).await;
+        assert_eq!(connection.read_to_end().await, b"", "the node must send nothing to an unknown protocol");
     }
-    port.until_refused(&expected, (before, 5)).await;
-    port.lets_a_guest_in().await;
+    port.wait_for_rejections(&expected, (before, 5)).await;
+    port.assert_accepts_joining_node().await;
 }
 
 #[tokio::test]
-async fn a_hello_that_is_not_one_is_refused() {
-    let expected = answered("link broken");
+async fn malformed_hello_is_rejected() {
+    let expected = expected_result("link broken");
     let port = port().await;
-    let before = port.refused(expected.link()).await;
+    let before = port.rejections(expected.link_reason()).await;
     let mut bodies = vec![vec![255; 200], vec![0; 512]];
-    let honest = Claims::GUEST.hello();
-    bodies.push(honest[16..honest.len() - 1].to_vec());
+    let valid = Claims::JOINING.hello();
+    bodies.push(valid[16..valid.len() - 1].to_vec());
     for body in &bodies {
-        let mut wire = Raw::to(&port.address()).await;
-        wire.send([prefix(u16::try_from(body.len()).expect("it is short")), body.clone()].concat()).await;
-        wire.rest_bytes().await;
+        let mut connection = Raw::to(&port.address()).await;
+        connection.send([prefix(u16::try_from(body.len()).expect("the length fits in a u16")), body.clone()].concat()).await;
+        connection.read_to_end().await;
     }
-    // A guest that claims to be a node.
-    assert!(peer::dial(&port.address(), &Claims { node: 1, ..Claims::GUEST }, SECRET).await.is_none());
-    port.until_refused(&expected, (before, 4)).await;
+    // A joining node must not claim a node ID.
+    assert!(peer::dial(&port.address(), &Claims { node: 1, ..Claims::JOINING }, SECRET).await.is_none());
+    port.wait_for_rejections(&expected, (before, 4)).await;
 }
 
 #[tokio::test]
-async fn a_peer_that_cannot_prove_the_secret_is_refused() {
-    let expected = answered("link wrong_secret");
+async fn peer_with_wrong_secret_is_rejected() {
+    let expected = expected_result("link wrong_secret");
     let port = port().await;
-    let (before, cluster_id) = (port.refused(expected.link()).await, port.cluster_id().await);
+    let (before, cluster_id) = (port.rejections(expected.link_reason()).await, port.cluster_id().await);
     let member = Claims { role: Role::Member, node: 1, cluster_id: &cluster_id };
-    for (claims, secret) in [(Claims::GUEST, "another-secret"), (Claims::GUEST, ""), (member, "another-secret"), (member, &SECRET[1..])] {
+    for (claims, secret) in [(Claims::JOINING, "another-secret"), (Claims::JOINING, ""), (member, "another-secret"), (member, &SECRET[1..])] {
         let verdict = peer::dial(&port.address(), &claims, secret).await.expect("a verdict");
-        assert_eq!(verdict.reason, 2, "it is told why");
+        assert_eq!(verdict.reason, 2, "the verdict must report a wrong secret");
     }
-    port.until_refused(&expected, (before, 4)).await;
-    port.lets_a_guest_in().await;
+    port.wait_for_rejections(&expected, (before, 4)).await;
+    port.assert_accepts_joining_node().await;
 }
 
 #[tokio::test]
-async fn a_recorded_handshake_is_worth_nothing() {
-    let expected = answered("link wrong_secret");
+async fn replayed_handshake_is_rejected() {
+    let expected = expected_result("link wrong_secret");
     let port = port().await;
-    let before = port.refused(expected.link()).await;
-    let recorded = peer::dial(&port.address(), &Claims::GUEST, SECRET).await.expect("a verdict");
+    let before = port.rejections(expected.link_reason()).await;
+    let recorded = peer::dial(&port.address(), &Claims::JOINING, SECRET).await.expect("a verdict");
     assert_eq!(recorded.reason, 0);
-    // Byte for byte what let the other one in, with what it asked behind it.
-    let mut wire = Raw::to(&port.address()).await;
-    wire.send([recorded.said, question(JOIN, b"let me in", 9)].concat()).await;
-    let answer = wire.rest_bytes().await;
-    assert_eq!((answer.len(), answer[48]), (48 + 4 + 32, 2), "a fresh challenge, and a verdict without a proof");
-    port.until_refused(&expected, (before, 1)).await;
+    // Replay the accepted handshake byte for byte, followed by a request.
+    let mut connection = Raw::to(&port.address()).await;
+    connection.send([recorded.sent, request_frame(JOIN, b"let me in", 9)].concat()).await;
+    let response = connection.read_to_end().await;
+    assert_eq!((response.len(), response[48]), (48 + 4 + 32, 2), "a fresh challenge, and a verdict without a proof");
+    port.wait_for_rejections(&expected, (before, 1)).await;
 }
 
 #[tokio::test]
-async fn a_node_of_another_cluster_is_refused() {
-    let expected = answered("link wrong_cluster");
+async fn node_of_another_cluster_is_rejected() {
+    let expected = expected_result("link wrong_cluster");
     let port = port().await;
-    let before = port.refused(expected.link()).await;
+    let before = port.rejections(expected.link_reason()).await;
     for (role, cluster_id) in [(Role::Member, "another-cluster"), (Role::Knock, "another-cluster"), (Role::Member, "")] {
         let verdict = peer::dial(&port.address(), &Claims { role, node: 2, cluster_id }, SECRET).await.expect("a verdict");
         assert_eq!(verdict.reason, 3);
     }
-    port.until_refused(&expected, (before, 3)).await;
+    port.wait_for_rejections(&expected, (before, 3)).await;
 }
 
 #[tokio::test]
-async fn a_node_that_is_no_member_is_refused_though_it_knows_the_secret() {
-    let expected = answered("link stranger");
+async fn non_member_with_the_secret_is_rejected() {
+    let expected = expected_result("link stranger");
     let port = port().await;
-    let (before, cluster_id) = (port.refused(expected.link()).await, port.cluster_id().await);
+    let (before, cluster_id) = (port.rejections(expected.link_reason()).await, port.cluster_id().await);
     let dial = async |node| {
         let claims = Claims { role: Role::Member, node, cluster_id: &cluster_id };
         peer::dial(&port.address(), &claims, SECRET).await.expect("a verdict").reason
     };
-    // Ids are given in order: some that are above all that the cluster has told it of may have joined while it was away, but not that many.
+    // Node IDs are sequential. An ID a little above the highest known ID may belong to a node that joined while this
+    // node was down. A much higher ID cannot.
     assert_eq!(dial(99).await, 0);
     for node in [2_000, 1 << 20, 1 << 40, u64::MAX] {
         assert_eq!(dial(node).await, 1);
     }
-    port.until_refused(&expected, (before, 4)).await;
+    port.wait_for_rejections(&expected, (before, 4)).await;
 }
 
 #[tokio::test]
-async fn a_guest_that_asks_for_more_than_to_join_is_hung_up_on() {
-    let expected = answered("link stranger");
+async fn joining_node_that_calls_another_service_is_disconnected() {
+    let expected = expected_result("link stranger");
     let port = port().await;
-    let before = port.refused(expected.link()).await;
+    let before = port.rejections(expected.link_reason()).await;
     for service in [RAFT, META, 0, 200] {
-        let mut guest = peer::dial(&port.address(), &Claims::GUEST, SECRET).await.expect("a verdict");
-        guest.wire.send(question(service, b"tell me", 7)).await;
-        assert_eq!(guest.wire.rest_bytes().await, b"");
+        let mut joining = peer::dial(&port.address(), &Claims::JOINING, SECRET).await.expect("a verdict");
+        joining.connection.send(request_frame(service, b"tell me", 7)).await;
+        assert_eq!(joining.connection.read_to_end().await, b"");
     }
-    port.until_refused(&expected, (before, 4)).await;
-    // The one question that it may ask has an answer, if not the one it would like.
-    let mut guest = peer::dial(&port.address(), &Claims::GUEST, SECRET).await.expect("a verdict");
-    guest.wire.send(question(JOIN, b"may I?", 6)).await;
-    assert!(!guest.wire.rest_bytes().await.is_empty());
+    port.wait_for_rejections(&expected, (before, 4)).await;
+    // A join request gets a response, even if the request is invalid.
+    let mut joining = peer::dial(&port.address(), &Claims::JOINING, SECRET).await.expect("a verdict");
+    joining.connection.send(request_frame(JOIN, b"may I?", 6)).await;
+    assert!(!joining.connection.read_to_end().await.is_empty());
 }
 
 #[tokio::test]
-async fn a_length_that_is_claimed_sets_no_memory_aside() {
-    let expected = answered("link too_long");
+async fn claimed_length_allocates_no_memory() {
+    let expected = expected_result("link too_long");
     let port = port().await;
-    let (before, memory_before) = (port.refused(expected.link()).await, port.memory().await);
+    let (before, memory_before) = (port.rejections(expected.link_reason()).await, port.memory().await);
     for _ in 0..100 {
-        let mut wire = Raw::to(&port.address()).await;
-        wire.send(prefix(u16::MAX)).await;
-        assert_eq!(wire.rest_bytes().await.len(), 48, "it is told why, and no more");
+        let mut connection = Raw::to(&port.address()).await;
+        connection.send(prefix(u16::MAX)).await;
+        assert_eq!(connection.read_to_end().await.len(), 48, "the node must send only the rejection");
     }
-    // The same of one who is let in as a guest, and claims four gigabytes.
+    // The same applies to an authenticated joining node that claims a 4 GiB frame.
     for _ in 0..10 {
-        let mut guest = peer::dial(&port.address(), &Claims::GUEST, SECRET).await.expect("a verdict");
-        guest.wire.send(question(JOIN, b"", u32::MAX)).await;
-        assert_eq!(guest.wire.rest_bytes().await, b"");
+        let mut joining = peer::dial(&port.address(), &Claims::JOINING, SECRET).await.expect("a verdict");
+        joining.connection.send(request_frame(JOIN, b"", u32::MAX)).await;
+        assert_eq!(joining.connection.read_to_end().await, b"");
     }
-    port.until_refused(&expected, (before, 110)).await;
-    let grown = port.memory().await - memory_before;
-    assert!(grown < 16.0 * 1024.0 * 1024.0, "{grown} bytes more for 110 claims");
+    port.wait_for_rejections(&expected, (before, 110)).await;
+    let growth = port.memory().await - memory_before;
+    assert!(growth < 16.0 * 1024.0 * 1024.0, "memory grew by {growth} bytes after 110 oversized lengths");
 }
 
 #[tokio::test]
-async fn of_too_many_strangers_the_oldest_gives_way() {
-    let expected = answered("link busy");
+async fn excess_handshakes_evict_the_oldest() {
+    let expected = expected_result("link busy");
     let port = port().await;
-    let before = port.refused(expected.link()).await;
+    let before = port.rejections(expected.link_reason()).await;
     let surplus = 40;
     let mut open = Vec::new();
     for _ in 0..HANDSHAKES_MAX + surplus {
-        let mut wire = Raw::to(&port.address()).await;
-        wire.send(b"engage").await;
-        open.push(wire);
+        let mut connection = Raw::to(&port.address()).await;
+        connection.send(b"engage").await;
+        open.push(connection);
     }
-    port.until_refused(&expected, (before, surplus as u64)).await;
-    for wire in &mut open[..surplus] {
-        assert_eq!(wire.rest_bytes().await, b"");
+    port.wait_for_rejections(&expected, (before, surplus as u64)).await;
+    for connection in &mut open[..surplus] {
+        assert_eq!(connection.read_to_end().await, b"");
     }
-    port.lets_a_guest_in().await;
+    port.assert_accepts_joining_node().await;
 }
 
 #[tokio::test]
-async fn a_stranger_that_says_nothing_is_hung_up_on() {
-    let expected = answered("link timeout");
+async fn stalled_peer_is_disconnected() {
+    let expected = expected_result("link timeout");
     let port = port().await;
-    let before = port.refused(expected.link()).await;
+    let before = port.rejections(expected.link_reason()).await;
     let start = clock::monotonic();
     let mut silent = Raw::to(&port.address()).await;
-    let mut dawdling = Raw::to(&port.address()).await;
-    dawdling.send(&Claims::GUEST.hello()[..20]).await;
-    let mut unproven = Raw::to(&port.address()).await;
-    unproven.send(Claims::GUEST.hello()).await;
-    let mut unasked = peer::dial(&port.address(), &Claims::GUEST, SECRET).await.expect("a verdict");
-    assert_eq!(silent.rest_bytes().await, b"");
+    let mut partial_hello = Raw::to(&port.address()).await;
+    partial_hello.send(&Claims::JOINING.hello()[..20]).await;
+    let mut without_proof = Raw::to(&port.address()).await;
+    without_proof.send(Claims::JOINING.hello()).await;
+    let mut without_request = peer::dial(&port.address(), &Claims::JOINING, SECRET).await.expect("a verdict");
+    assert_eq!(silent.read_to_end().await, b"");
     assert!(clock::monotonic() - start >= Duration::from_secs(1), "a peer gets time for its handshake");
-    for wire in [&mut dawdling, &mut unasked.wire] {
-        assert_eq!(wire.rest_bytes().await, b"");
+    for connection in [&mut partial_hello, &mut without_request.connection] {
+        assert_eq!(connection.read_to_end().await, b"");
     }
-    assert_eq!(unproven.rest_bytes().await.len(), 48, "a challenge, and no more");
-    port.until_refused(&expected, (before, 4)).await;
+    assert_eq!(without_proof.read_to_end().await.len(), 48, "the node must send only the challenge");
+    port.wait_for_rejections(&expected, (before, 4)).await;
 }

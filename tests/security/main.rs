@@ -1,29 +1,31 @@
-//! What a stranger, a forger or a careless operator may try, tested from outside: real nodes, real sockets, real commands. Every test here is a case of the table in
-//! `cases.md`: its name reads as a sentence, and what it asserts is what the table says. A case that passes for everybody shows nothing, so each also shows
-//! the same thing done rightly.
+//! Black-box security tests, with real nodes, sockets and commands. They cover unauthenticated peers, forged
+//! credentials and unsafe configurations.
+//!
+//! `cases.md` lists each test with its expected result. Tests also check that the valid form of a request is accepted,
+//! because a node that rejects everything would otherwise pass.
 
 #[path = "../support/mod.rs"]
 #[allow(dead_code, reason = "each test binary uses its part of the harness")]
 mod support;
 
-mod answer;
+mod expected;
 mod nodes;
 mod raw;
 mod issuer;
 mod peer;
-mod secure;
+mod certificates;
 
 mod origins;
 mod tokens;
-mod issuers;
+mod public_keys;
 mod keys;
-mod foreign;
+mod isolation;
 mod rates;
-mod places;
+mod concurrency;
 mod sizes;
 mod links;
 mod tls;
 mod cluster_tls;
 mod configuration;
-mod shown;
+mod leaks;
 mod table;

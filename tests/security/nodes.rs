@@ -1,10 +1,10 @@
-//! The nodes that cases share, each started by the first case that asks for it. They keep their users in memory, in one shard, to start fast.
+//! Nodes that tests share, each started on first use. They have one in-memory shard, so that they start quickly.
 
 use std::sync::OnceLock;
 
 use crate::support::node::{Node, Settings};
 
-/// What every node here has in common.
+/// Returns the base settings for all nodes in this suite.
 pub fn settings() -> Settings {
     Settings::new().with("cluster.shards", "1").with("node.storage", "memory").with("http.workers", "1").with("cluster.threads", "1")
 }
@@ -24,16 +24,16 @@ macro_rules! shared {
     };
 }
 
-/// The pages that may connect to the common node.
+/// The origins that may connect to the common node.
 pub const ORIGIN: &str = "https://app.example";
 pub const ORIGIN_WITH_PORT: &str = "https://shop.example:8443";
 
 shared!(
-    /// The bounds of the contract, and two origins.
+    /// Default limits, and two allowed origins.
     common, settings().with("http.allowed_origins", &format!("{ORIGIN},{ORIGIN_WITH_PORT}")));
 shared!(
     /// Low limits per user, connection and request. The rate is so low that even a stalled client exceeds it.
-    narrow, settings()
+    low_limits, settings()
         .with("limits.connections_per_user", "2")
         .with("limits.messages_per_second", "1")
         .with("limits.close_timeout", "60s")

@@ -1,4 +1,4 @@
-//! HTTP by hand, for what no client would send.
+//! A raw TCP connection, for requests that an HTTP client would not send.
 
 use std::time::Duration;
 
@@ -9,31 +9,31 @@ use crate::support::api::Answer;
 use crate::support::node::Node;
 use crate::support::wait::within;
 
-/// How long to look whether the other side has closed.
-const LOOK_EVERY: Duration = Duration::from_millis(10);
+/// How long each check for incoming data or a closed connection waits.
+const POLL_TIMEOUT: Duration = Duration::from_millis(10);
 
 /// A connection to a node.
 pub struct Raw(TcpStream);
 
 impl Raw {
-    /// Connects.
+    /// Connects to the node's HTTP port.
     pub async fn connect(node: &Node) -> Raw {
         Raw::to(&node.address()).await
     }
 
     /// Connects to any address.
     pub async fn to(address: &str) -> Raw {
-        Raw(within("a connection", TcpStream::connect(address)).await.expect("it is accepted"))
+        Raw(within("a connection", TcpStream::connect(address)).await.expect("the connection is accepted"))
     }
 
-    /// Sends bytes. The other side may have closed meanwhile: what it said shows that.
+    /// Sends `bytes`. Ignores write errors, because the node may already have responded and closed the connection.
     pub async fn send(&mut self, bytes: impl AsRef<[u8]>) {
-        let _ = within("room to send", self.0.write_all(bytes.as_ref())).await;
+        let _ = within("the write completes", self.0.write_all(bytes.as_ref())).await;
     }
 
-    /// The answer, read to the end of the connection.
-    pub async fn answer(&mut self) -> Answer {
-        let text = self.rest().await;
+    /// Reads until the connection ends, and parses the response.
+    pub async fn response(&mut self) -> Answer {
+        let text = self.read_to_string().await;
         let (head, body) = text.split_once("\r\n\r\n").unwrap_or((&text, ""));
         let mut lines = head.lines();
         let status = lines.next().and_then(|line| line.split(' ').nth(1)).and_then(|status| status.parse().ok());
@@ -42,44 +42,44 @@ impl Raw {
             let name: reqwest::header::HeaderName = name.parse().expect("a header's name");
             headers.insert(name, value.trim().parse().expect("a header's value"));
         }
-        Answer { status: status.unwrap_or_else(|| panic!("no answer: {text:?}")), headers, text: body.to_owned() }
+        Answer { status: status.unwrap_or_else(|| panic!("no response: {text:?}")), headers, text: body.to_owned() }
     }
 
-    /// One answer, and nothing of what may come behind it.
-    pub async fn answer_that_leaves_it_open(&mut self) -> String {
+    /// Reads exactly one response, and leaves the connection open.
+    pub async fn keep_alive_response(&mut self) -> String {
         let mut head = String::new();
         while !head.ends_with("\r\n\r\n") {
-            head.push(char::from(self.bytes(1).await.unwrap_or_else(|| panic!("no whole answer: {head:?}"))[0]));
+            head.push(char::from(self.bytes(1).await.unwrap_or_else(|| panic!("incomplete response: {head:?}"))[0]));
         }
         let length = head.to_lowercase().split_once("content-length: ").and_then(|(_, rest)| rest.lines().next()?.parse().ok());
-        let body = self.bytes(length.expect("an answer with a length")).await.expect("its body");
+        let body = self.bytes(length.expect("a Content-Length header")).await.expect("the response body");
         head + &String::from_utf8_lossy(&body)
     }
 
-    /// All that comes until the connection ends, which may be by a reset.
-    pub async fn rest(&mut self) -> String {
-        String::from_utf8_lossy(&self.rest_bytes().await).into_owned()
+    /// Reads text until the connection is closed or reset.
+    pub async fn read_to_string(&mut self) -> String {
+        String::from_utf8_lossy(&self.read_to_end().await).into_owned()
     }
 
-    /// The same, as it comes.
-    pub async fn rest_bytes(&mut self) -> Vec<u8> {
+    /// Reads bytes until the connection is closed or reset.
+    pub async fn read_to_end(&mut self) -> Vec<u8> {
         let mut bytes = Vec::new();
         let _ = within("the end of the connection", self.0.read_to_end(&mut bytes)).await;
         bytes
     }
 
-    /// Exactly so many bytes, if they come.
+    /// Reads exactly `count` bytes. Returns `None` if the connection ends first.
     pub async fn bytes(&mut self, count: usize) -> Option<Vec<u8>> {
         let mut bytes = vec![0; count];
-        within("an answer", self.0.read_exact(&mut bytes)).await.ok().map(|_| bytes)
+        within("a response", self.0.read_exact(&mut bytes)).await.ok().map(|_| bytes)
     }
 
-    /// Sends this again and again, until the other side has closed the connection.
+    /// Sends `bytes` repeatedly until the node closes the connection.
     pub async fn send_until_closed(&mut self, bytes: &[u8]) {
         let sending = async {
-            let mut answer = [0; 4096];
+            let mut buffer = [0; 4096];
             while self.0.write_all(bytes).await.is_ok() {
-                let read = tokio::time::timeout(LOOK_EVERY, self.0.read(&mut answer)).await;
+                let read = tokio::time::timeout(POLL_TIMEOUT, self.0.read(&mut buffer)).await;
                 if matches!(read, Ok(Ok(0) | Err(_))) {
                     return;
                 }
@@ -90,7 +90,7 @@ impl Raw {
 
     /// Returns whether the peer has sent data or closed the connection. Waits briefly, and consumes nothing.
     pub async fn is_readable(&self) -> bool {
-        tokio::time::timeout(LOOK_EVERY, self.0.peek(&mut [0])).await.is_ok()
+        tokio::time::timeout(POLL_TIMEOUT, self.0.peek(&mut [0])).await.is_ok()
     }
 }
 

@@ -2,24 +2,24 @@
 
 use std::path::{Path, PathBuf};
 
-/// The chapters of the table, by file, each with its heading.
-const CHAPTERS: &[(&str, &str)] = &[
+/// The test files, each with its heading in `cases.md`.
+const SECTIONS: &[(&str, &str)] = &[
     ("origins", "Origins"),
     ("tokens", "Client tokens"),
-    ("issuers", "Tokens verified with public keys"),
+    ("public_keys", "Tokens verified with public keys"),
     ("keys", "API keys"),
-    ("foreign", "Other users' deliveries"),
+    ("isolation", "Other users' deliveries"),
     ("rates", "Rate limits"),
-    ("places", "Concurrency limits"),
+    ("concurrency", "Concurrency limits"),
     ("sizes", "Size limits"),
     ("links", "The cluster port"),
     ("cluster_tls", "TLS between nodes"),
     ("tls", "TLS on the HTTP port"),
     ("configuration", "Unsafe configurations"),
-    ("shown", "Secrets, tokens, payloads"),
+    ("leaks", "Secrets, tokens, payloads"),
 ];
-/// Files that hold no case.
-const OTHERS: &[&str] = &["main", "answer", "nodes", "raw", "issuer", "peer", "secure", "table"];
+/// Files without test cases.
+const HELPER_FILES: &[&str] = &["main", "expected", "nodes", "raw", "issuer", "peer", "certificates", "table"];
 const START: &str = "<!-- table -->";
 const END: &str = "<!-- /table -->";
 
@@ -27,7 +27,7 @@ fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// The cases of a file: name and answer, as two cells.
+/// Returns the name and the expected results of each test in a source file.
 fn cases(text: &str) -> Vec<(String, String)> {
     let starts: Vec<usize> = text.match_indices("#[test]").chain(text.match_indices("#[tokio::test")).map(|(at, _)| at).collect();
     let mut starts = starts;
@@ -38,10 +38,10 @@ fn cases(text: &str) -> Vec<(String, String)> {
 
 fn case(text: &str) -> (String, String) {
     let name = text.split("fn ").nth(1).and_then(|rest| rest.split('(').next()).expect("a test has a name");
-    let mut answers: Vec<&str> = text.split("answered(\"").skip(1).filter_map(|rest| rest.split('"').next()).collect();
-    answers.dedup();
-    assert!(!answers.is_empty(), "{name} says with `answered` what it is answered with");
-    (name.replace('_', " "), answers.iter().map(|answer| format!("`{answer}`")).collect::<Vec<_>>().join(", "))
+    let mut results: Vec<&str> = text.split("expected_result(\"").skip(1).filter_map(|rest| rest.split('"').next()).collect();
+    results.dedup();
+    assert!(!results.is_empty(), "{name} must declare its result with `expected_result`");
+    (name.replace('_', " "), results.iter().map(|result| format!("`{result}`")).collect::<Vec<_>>().join(", "))
 }
 
 fn read(path: &Path) -> String {
@@ -50,20 +50,20 @@ fn read(path: &Path) -> String {
 
 fn table() -> (String, usize) {
     let (mut table, mut count) = (String::new(), 0);
-    for (file, heading) in CHAPTERS {
+    for (file, heading) in SECTIONS {
         let cases = cases(&read(&root().join(format!("tests/security/{file}.rs"))));
-        assert!(!cases.is_empty(), "{file} holds no case");
+        assert!(!cases.is_empty(), "{file} contains no tests");
         count += cases.len();
         table += &format!("\n### {heading}\n\n| case (`tests/security/{file}.rs`) | result |\n|---|---|\n");
-        for (name, answer) in cases {
-            table += &format!("| {name} | {answer} |\n");
+        for (name, result) in cases {
+            table += &format!("| {name} | {result} |\n");
         }
     }
     (table + "\n", count)
 }
 
 #[test]
-fn the_table_in_the_documents_is_that_of_the_tests() {
+fn cases_page_is_current() {
     let path = root().join("tests/security/cases.md");
     let document = read(&path);
     let (before, rest) = document.split_once(START).expect("the table's start is marked");
@@ -81,21 +81,21 @@ fn the_table_in_the_documents_is_that_of_the_tests() {
 }
 
 #[test]
-fn every_file_of_cases_has_its_chapter() {
+fn every_test_file_has_a_section() {
     for entry in std::fs::read_dir(root().join("tests/security")).expect("the folder can be listed") {
         let path = entry.expect("an entry").path();
         if path.ends_with("cases.md") {
             continue;
         }
         let stem = path.file_stem().and_then(|stem| stem.to_str()).expect("a name").to_owned();
-        let is_known = OTHERS.contains(&stem.as_str()) || CHAPTERS.iter().any(|(file, _)| *file == stem);
-        assert!(is_known, "{stem}.rs has no chapter in the table");
+        let is_known = HELPER_FILES.contains(&stem.as_str()) || SECTIONS.iter().any(|(file, _)| *file == stem);
+        assert!(is_known, "{stem}.rs has no section in cases.md");
     }
 }
 
 #[test]
-fn cases_are_read_with_their_names_and_answers() {
-    let text = "#[test]\nfn a_b() {\n answered(\"1 x\");\n}\nfn helper() {}\n#[tokio::test(flavor)]\nasync fn c() { answered(\"2 y\"); answered(\"3 z\"); }";
-    let cell = |name: &str, answer: &str| (name.to_owned(), answer.to_owned());
+fn parser_finds_test_names_and_results() {
+    let text = "#[test]\nfn a_b() {\n expected_result(\"1 x\");\n}\nfn helper() {}\n#[tokio::test(flavor)]\nasync fn c() { expected_result(\"2 y\"); expected_result(\"3 z\"); }";
+    let cell = |name: &str, result: &str| (name.to_owned(), result.to_owned());
     assert_eq!(cases(text), [cell("a b", "`1 x`"), cell("c", "`2 y`, `3 z`")]);
 }

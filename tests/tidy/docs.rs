@@ -1,4 +1,4 @@
-//! The documents don't point at what isn't there, and leave out no room of the house.
+//! Checks that links and paths in the docs resolve, and that the docs cover every module and browser test.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -13,7 +13,7 @@ fn documents() -> Vec<Source> {
 }
 
 #[test]
-fn every_link_leads_somewhere() {
+fn every_link_resolves() {
     let mut found = Vec::new();
     for document in documents() {
         for (at, _) in document.text.match_indices("](") {
@@ -21,21 +21,21 @@ fn every_link_leads_somewhere() {
             if target.contains("://") || target.starts_with("mailto:") {
                 continue;
             }
-            let place = format!("{}:{}: {target}", document.path, line_of(&document.text, at));
+            let location = format!("{}:{}: {target}", document.path, line_of(&document.text, at));
             let (file, anchor) = target.split_once('#').map_or((target, None), |(file, anchor)| (file, Some(anchor)));
             let folder = root().join(&document.path).parent().map(Path::to_path_buf).unwrap_or_default();
             let path = if file.is_empty() { root().join(&document.path) } else { folder.join(file) };
             let has_anchor = |anchor: &str| std::fs::read_to_string(&path).is_ok_and(|text| anchors(&text).contains(anchor));
             if !path.exists() || anchor.is_some_and(|anchor| !has_anchor(anchor)) {
-                found.push(place);
+                found.push(location);
             }
         }
     }
-    nothing_in(&found, "mend the link");
+    nothing_in(&found, "fix the link");
 }
 
 #[test]
-fn every_file_of_ours_that_a_document_names_is_there() {
+fn every_path_in_the_docs_exists() {
     let mut found = Vec::new();
     for document in documents() {
         for (at, name) in document.text.split('`').scan(0, |at, part| {
@@ -50,32 +50,32 @@ fn every_file_of_ours_that_a_document_names_is_there() {
             }
         }
     }
-    nothing_in(&found, "name what is there");
+    nothing_in(&found, "fix or remove the path");
 }
 
 #[test]
-fn the_architecture_names_every_room() {
-    let text = std::fs::read_to_string(root().join("docs/internals/architecture.md")).expect("the architecture is written down");
-    let rooms: BTreeSet<String> = files("src", ".rs").iter().map(|source| source.room().to_owned()).collect();
-    let found: Vec<String> = rooms
+fn architecture_page_lists_every_module() {
+    let text = std::fs::read_to_string(root().join("docs/internals/architecture.md")).expect("the architecture page exists");
+    let modules: BTreeSet<String> = files("src", ".rs").iter().map(|source| source.room().to_owned()).collect();
+    let found: Vec<String> = modules
         .into_iter()
-        .filter(|room| !text.contains(&format!("`src/{room}/`")) && !text.contains(&format!("`src/{room}.rs`")))
-        .filter(|room| room != "lib")
+        .filter(|module| !text.contains(&format!("`src/{module}/`")) && !text.contains(&format!("`src/{module}.rs`")))
+        .filter(|module| module != "lib")
         .collect();
-    nothing_in(&found, "say in docs/internals/architecture.md what the room is for");
+    nothing_in(&found, "describe the module in docs/internals/architecture.md");
 }
 
 #[test]
-fn the_manual_says_what_each_test_in_a_browser_does() {
-    let manual = std::fs::read_to_string(root().join("docs/internals/testing.md")).expect("the tests are described");
-    let section = manual.split("\n## Browser\n").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("the browser has a section");
+fn testing_page_lists_every_browser_test() {
+    let manual = std::fs::read_to_string(root().join("docs/internals/testing.md")).expect("the testing page exists");
+    let section = manual.split("\n## Browser\n").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("the page has a Browser section");
     let files = std::fs::read_dir(root().join("tests/browser")).expect("the folder can be listed");
     let names = files.filter_map(|entry| Some(entry.ok()?.file_name().to_str()?.strip_suffix(".test.mjs")?.to_owned()));
     let found: Vec<String> = names.filter(|name| !section.contains(&format!("`{name}`"))).collect();
-    nothing_in(&found, "say in docs/internals/testing.md what it does");
+    nothing_in(&found, "describe the test in docs/internals/testing.md");
 }
 
-/// The names under which headings can be linked to.
+/// Returns the link anchors of the headings in a Markdown text.
 fn anchors(text: &str) -> BTreeSet<String> {
     let headings = text.lines().filter(|line| line.starts_with('#')).map(|line| line.trim_start_matches('#').trim().to_lowercase());
     let slug = |heading: String| {

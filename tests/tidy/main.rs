@@ -1,5 +1,7 @@
-//! The house rules that a machine can check: what functions take, who may import whom, banned words, the style of log lines, links in the docs; and the tutorial, run as it
-//! stands there. Plain text scanning, no parser: a rule that needs one belongs to a linter.
+//! Project conventions that can be checked automatically: function parameters, imports, banned words, log style and
+//! links in the docs. This suite also runs the commands in the tutorial.
+//!
+//! The checks scan plain text. A rule that needs a parser belongs in a linter.
 
 #[path = "../support/ports.rs"]
 mod ports;
@@ -12,7 +14,7 @@ mod secrets;
 mod docs;
 mod reference;
 mod terminal;
-mod walk;
+mod tutorial;
 mod mutants;
 mod seeds;
 mod toolchain;

@@ -1,22 +1,22 @@
-//! The mutants: each is planted, and stands in the table of tests/mutants/table.md, with tests that there are.
+//! Checks that every mutant is used in the code and listed in `tests/mutants/table.md`, with tests that exist.
 
 use std::collections::BTreeSet;
 
 use crate::source::{Source, files, nothing_in, root};
 
-/// A line of the table: a mutant, and the tests that kill it.
+/// A row of the table: a mutant, and the tests that kill it.
 struct Row {
     mutant: String,
     tests: Vec<String>,
 }
 
-fn text_of(path: &str) -> String {
+fn read(path: &str) -> String {
     std::fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path} can't be read: {error}"))
 }
 
 fn rows() -> Vec<Row> {
     let quoted = |cell: &str| cell.split('`').skip(1).step_by(2).map(str::to_owned).collect::<Vec<_>>();
-    let page = text_of("tests/mutants/table.md");
+    let page = read("tests/mutants/table.md");
     let section =
         page.split("\n## Mutants\n").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("the page has a section about mutants");
     let lines = section.lines().filter(|line| line.starts_with("| `"));
@@ -24,7 +24,7 @@ fn rows() -> Vec<Row> {
     cells.map(|cells| Row { mutant: quoted(cells[0]).concat(), tests: quoted(cells[cells.len() - 1]) }).collect()
 }
 
-/// The mutants that the enum has, in its order.
+/// Returns the mutants in declaration order.
 fn declared() -> Vec<String> {
     let file = Source::of("src/mutant.rs");
     let list = file.code.split("\nmutants! {").nth(1).and_then(|rest| rest.split('}').next()).expect("the mutants are declared");
@@ -32,22 +32,22 @@ fn declared() -> Vec<String> {
 }
 
 #[test]
-fn each_mutant_is_planted_and_has_its_place_in_the_table() {
+fn every_mutant_is_used_and_listed() {
     let declared = declared();
     assert!(declared.len() >= 12, "only {} mutants were found: the scanner is broken", declared.len());
     let code: String = files("src", ".rs").iter().filter(|file| file.path != "src/mutant.rs").map(Source::production_code).collect();
-    let unplanted = declared.iter().filter(|name| !code.contains(&format!("mutant!({name})")));
-    let mut found: Vec<String> = unplanted.map(|name| format!("{name} is not planted")).collect();
+    let unused = declared.iter().filter(|name| !code.contains(&format!("mutant!({name})")));
+    let mut found: Vec<String> = unused.map(|name| format!("{name} is not used in src/")).collect();
     let in_table: BTreeSet<String> = rows().into_iter().map(|row| row.mutant).collect();
     let in_code: BTreeSet<String> = declared.into_iter().collect();
     found.extend(
-        in_code.symmetric_difference(&in_table).map(|name| format!("{name} stands in one of src/mutant.rs and tests/mutants/table.md")),
+        in_code.symmetric_difference(&in_table).map(|name| format!("{name} is in only one of src/mutant.rs and tests/mutants/table.md")),
     );
-    nothing_in(&found, "plant it, and say in tests/mutants/table.md which tests kill it");
+    nothing_in(&found, "use the mutant in the code, and list the tests that kill it in tests/mutants/table.md");
 }
 
 #[test]
-fn the_tests_that_kill_mutants_are_there() {
+fn tests_listed_for_mutants_exist() {
     let mut found = Vec::new();
     for Row { mutant, tests } in rows() {
         if tests.is_empty() {
@@ -58,7 +58,7 @@ fn the_tests_that_kill_mutants_are_there() {
             let folder = if suite == "lib" { "src".to_owned() } else { format!("tests/{suite}") };
             let name = format!("fn {}(", test.rsplit("::").next().unwrap_or_default());
             if !files(&folder, ".rs").iter().any(|file| file.code.contains(&name)) {
-                found.push(format!("{mutant}: {test} is not there"));
+                found.push(format!("{mutant}: {test} does not exist"));
             }
         }
     }
@@ -66,8 +66,8 @@ fn the_tests_that_kill_mutants_are_there() {
 }
 
 #[test]
-fn no_build_has_mutants_unasked() {
-    let manifest = text_of("Cargo.toml");
+fn mutants_feature_is_off_by_default() {
+    let manifest = read("Cargo.toml");
     let features = manifest.split("[features]").nth(1).and_then(|rest| rest.split("\n[").next()).expect("the features are listed");
     assert!(features.contains("mutants = []"), "{features}");
     assert!(!features.lines().any(|line| line.starts_with("default") && line.contains("mutants")), "{features}");

@@ -1,16 +1,16 @@
-//! Functions can be called without looking up what each argument means.
+//! Checks that functions take few parameters and no bools, so that calls are readable.
 
 use crate::source::{line_of, nothing_in, rust};
 
-/// What a function only writes to (`&mut`) doesn't count.
+/// `&mut` parameters do not count.
 const PARAMETERS_MAX: usize = 4;
-/// Functions that take more all the same: a seam's question says to whom, by which lane, for whom, what, and for how long.
-const MANY_TAKERS: &[(&str, &str)] =
+/// Functions that may take more parameters. An RPC needs a node, a lane, a service, a body and a timeout.
+const MANY_PARAMETERS_ALLOWED: &[(&str, &str)] =
     &[("src/ports/peers.rs", "ask"), ("src/cluster/links/mod.rs", "ask"), ("src/shard/alone.rs", "ask"), ("src/node/heard.rs", "ask")];
-/// Functions that take a bool all the same: what is asserted is one, and serde hands one to a visitor.
-const BOOL_TAKERS: &[(&str, &str)] = &[("src/ledger/invariants.rs", "hold"), ("src/protocol/json.rs", "visit_bool")];
+/// Functions that may take a bool: an assertion helper, and a method of serde's `Visitor`.
+const BOOL_ALLOWED: &[(&str, &str)] = &[("src/ledger/invariants.rs", "hold"), ("src/protocol/json.rs", "visit_bool")];
 
-/// A function, as text.
+/// A function signature in the source text.
 struct Function<'a> {
     name: &'a str,
     parameters: &'a str,
@@ -24,19 +24,19 @@ fn no_function_takes_more_than_four_parameters_or_a_bool() {
         let code = source.production_code();
         for function in functions(&code) {
             let parameters = split(function.parameters);
-            let own: Vec<&String> = parameters.iter().filter(|text| !is_self(text)).collect();
-            let read = own.iter().filter(|text| !text.contains(": &mut ")).count();
-            let may_take_many = MANY_TAKERS.contains(&(source.path.as_str(), function.name));
-            if !may_take_many && read > PARAMETERS_MAX {
-                found.push(format!("{}:{}: {} takes {read}", source.path, function.line, function.name));
+            let without_self: Vec<&String> = parameters.iter().filter(|text| !is_self(text)).collect();
+            let inputs = without_self.iter().filter(|text| !text.contains(": &mut ")).count();
+            let may_take_many = MANY_PARAMETERS_ALLOWED.contains(&(source.path.as_str(), function.name));
+            if !may_take_many && inputs > PARAMETERS_MAX {
+                found.push(format!("{}:{}: {} takes {inputs}", source.path, function.line, function.name));
             }
-            let may_take_bool = BOOL_TAKERS.contains(&(source.path.as_str(), function.name));
-            if !may_take_bool && own.iter().any(|text| text.ends_with(": bool")) {
+            let may_take_bool = BOOL_ALLOWED.contains(&(source.path.as_str(), function.name));
+            if !may_take_bool && without_self.iter().any(|text| text.ends_with(": bool")) {
                 found.push(format!("{}:{}: {} takes a bool", source.path, function.line, function.name));
             }
         }
     }
-    nothing_in(&found, "make a struct or an enum of the parameters");
+    nothing_in(&found, "replace the parameters with a struct or an enum");
 }
 
 fn functions(code: &str) -> Vec<Function<'_>> {
@@ -48,14 +48,14 @@ fn function(code: &str, at: usize) -> Option<Function<'_>> {
     let rest = &code[at + 3..];
     let name = &rest[..rest.find(|c: char| !c.is_alphanumeric() && c != '_')?];
     if name.is_empty() {
-        return None; // The type of a function, not a function.
+        return None; // A function pointer type.
     }
     let open = at + 3 + parameters_start(rest)?;
-    let close = open + matching(&code[open..])?;
+    let close = open + closing_parenthesis(&code[open..])?;
     Some(Function { name, parameters: &code[open + 1..close], line: line_of(code, at) })
 }
 
-/// Past the generics, which may hold parentheses of their own.
+/// Returns the offset of the parameter list. Skips generics, which may contain parentheses.
 fn parameters_start(rest: &str) -> Option<usize> {
     let mut depth = 0_i32;
     let mut before = ' ';
@@ -71,8 +71,8 @@ fn parameters_start(rest: &str) -> Option<usize> {
     None
 }
 
-/// The place of the parenthesis that closes the first one.
-fn matching(text: &str) -> Option<usize> {
+/// Returns the offset of the parenthesis that closes the first one in `text`.
+fn closing_parenthesis(text: &str) -> Option<usize> {
     let mut depth = 0_usize;
     for (at, c) in text.char_indices() {
         match c {
@@ -102,7 +102,7 @@ fn split(parameters: &str) -> Vec<String> {
             _ => {}
         }
         before = c;
-        out.last_mut().expect("there is one").push(c);
+        out.last_mut().expect("the list is never empty").push(c);
     }
     out.iter().map(|text| text.trim().to_owned()).filter(|text| !text.is_empty()).collect()
 }

@@ -1,4 +1,4 @@
-//! No property test draws its cases by chance.
+//! Checks that every property test uses a fixed seed.
 
 use crate::source::{line_of, nothing_in, rust};
 
@@ -13,5 +13,5 @@ fn every_property_test_is_seeded() {
             }
         }
     }
-    nothing_in(&found, "begin it with #![proptest_config(seeded())]");
+    nothing_in(&found, "start the block with #![proptest_config(seeded())]");
 }

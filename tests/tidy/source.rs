@@ -1,43 +1,43 @@
-//! Reads the crate's own text, and tells code from comments, strings and tests. Knows as much of Rust's lexis as that needs, and no more.
+//! Reads the repository's files, and separates code from comments, strings and tests with a minimal Rust lexer.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 /// A file of the repository.
 pub struct Source {
-    /// From the root of the repository.
+    /// The path relative to the repository root.
     pub path: String,
     pub text: String,
-    /// The text with everything in comments, strings and characters blanked; the same lines, and the same columns.
+    /// The text with comments, strings and character literals blanked. Lines and columns are preserved.
     pub code: String,
 }
 
 impl Source {
-    /// The one with this path from the root.
+    /// Reads the file at `path`, relative to the repository root.
     pub fn of(path: &str) -> Source {
         Source::read(&root(), &root().join(path))
     }
 
     fn read(root: &Path, path: &Path) -> Source {
         let text = fs::read_to_string(path).unwrap_or_else(|error| panic!("{} can't be read: {error}", path.display()));
-        let path = path.strip_prefix(root).expect("it lies under the root").to_string_lossy().into_owned();
+        let path = path.strip_prefix(root).expect("the path is under the root").to_string_lossy().into_owned();
         let code = code_of(&text);
         Source { path, text, code }
     }
 
-    /// The file is for tests only.
+    /// Returns whether the file is used only by tests.
     pub fn is_test(&self) -> bool {
         let name = self.path.rsplit('/').next().unwrap_or_default();
-        let is_named_so = ["fakes.rs", "tests.rs", "testing.rs"].contains(&name);
-        !self.path.starts_with("src/") || is_named_so || self.path.contains("/tests/") || self.path.contains("/testing/")
+        let has_test_name = ["fakes.rs", "tests.rs", "testing.rs"].contains(&name);
+        !self.path.starts_with("src/") || has_test_name || self.path.contains("/tests/") || self.path.contains("/testing/")
     }
 
-    /// The code without what is compiled for tests only.
+    /// Returns the code with test-only items blanked.
     pub fn production_code(&self) -> String {
         if self.is_test() { String::new() } else { without_tests(&self.code) }
     }
 
-    /// The room that it belongs to: `src/ledger/user/state.rs` to `ledger`, `src/clock.rs` to `clock`.
+    /// Returns the top-level module: `ledger` for `src/ledger/user/state.rs`.
     pub fn room(&self) -> &str {
         let inside = self.path.strip_prefix("src/").unwrap_or(&self.path);
         inside.split('/').next().unwrap_or_default().trim_end_matches(".rs")
@@ -49,42 +49,42 @@ pub fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// The files under `folder` with that ending, in order of path.
-pub fn files(folder: &str, ending: &str) -> Vec<Source> {
+/// Returns the files under `folder` whose names end with `suffix`, sorted by path.
+pub fn files(folder: &str, suffix: &str) -> Vec<Source> {
     let root = root();
     let mut paths = Vec::new();
-    collect(&root.join(folder), ending, &mut paths);
+    collect(&root.join(folder), suffix, &mut paths);
     paths.sort();
     paths.iter().map(|path| Source::read(&root, path)).collect()
 }
 
-/// The files with that ending that lie at the root itself.
-pub fn top_files(ending: &str) -> Vec<Source> {
+/// Returns the files directly in the repository root whose names end with `suffix`.
+pub fn top_files(suffix: &str) -> Vec<Source> {
     let root = root();
     let entries = fs::read_dir(&root).expect("the root can be listed");
     let mut paths: Vec<PathBuf> = entries.filter_map(Result::ok).map(|entry| entry.path()).collect();
-    paths.retain(|path| path.is_file() && path.to_string_lossy().ends_with(ending));
+    paths.retain(|path| path.is_file() && path.to_string_lossy().ends_with(suffix));
     paths.sort();
     paths.iter().map(|path| Source::read(&root, path)).collect()
 }
 
-/// All Rust code of ours.
+/// Returns all Rust files of the project.
 pub fn rust() -> Vec<Source> {
     let all: Vec<Source> = ["src", "tests", "benches", "fuzz"].into_iter().flat_map(|folder| files(folder, ".rs")).collect();
     assert!(all.iter().any(|source| source.path == "src/lib.rs"), "the crate was not found");
     all
 }
 
-fn collect(folder: &Path, ending: &str, paths: &mut Vec<PathBuf>) {
+fn collect(folder: &Path, suffix: &str, paths: &mut Vec<PathBuf>) {
     let Ok(entries) = fs::read_dir(folder) else { return };
     for entry in entries {
         let path = entry.expect("the folder can be listed").path();
         if path.is_dir() {
             let is_ours = !path.ends_with("target") && !path.ends_with("node_modules");
             if is_ours {
-                collect(&path, ending, paths);
+                collect(&path, suffix, paths);
             }
-        } else if path.to_string_lossy().ends_with(ending) {
+        } else if path.to_string_lossy().ends_with(suffix) {
             paths.push(path);
         }
     }
@@ -96,7 +96,7 @@ fn code_of(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut at = 0;
     while at < chars.len() {
-        let end = skipped(&chars, at);
+        let end = non_code_end(&chars, at);
         if end == at {
             out.push(chars[at]);
             at += 1;
@@ -108,17 +108,17 @@ fn code_of(text: &str) -> String {
     out
 }
 
-/// Where what begins at `at` ends, if it isn't code; `at` if it is.
-fn skipped(chars: &[char], at: usize) -> usize {
+/// Returns the end of the comment or literal that starts at `at`, or `at` if none starts there.
+fn non_code_end(chars: &[char], at: usize) -> usize {
     let rest = &chars[at..];
     let word_before = at > 0 && (chars[at - 1].is_alphanumeric() || chars[at - 1] == '_');
     match rest {
         ['/', '/', ..] => at + rest.iter().position(|c| *c == '\n').unwrap_or(rest.len()),
         ['/', '*', ..] => at + find(rest, &['*', '/']),
-        ['r', '"' | '#', ..] if !word_before => raw_string(chars, at + 1).unwrap_or(at),
-        ['b', 'r', '"' | '#', ..] if !word_before => raw_string(chars, at + 2).unwrap_or(at),
-        ['"', ..] => at + quoted(rest, '"'),
-        ['\'', '\\', ..] => at + quoted(rest, '\''),
+        ['r', '"' | '#', ..] if !word_before => raw_string_end(chars, at + 1).unwrap_or(at),
+        ['b', 'r', '"' | '#', ..] if !word_before => raw_string_end(chars, at + 2).unwrap_or(at),
+        ['"', ..] => at + quoted_len(rest, '"'),
+        ['\'', '\\', ..] => at + quoted_len(rest, '\''),
         ['\'', _, '\'', ..] => at + 3,
         _ => at,
     }
@@ -128,8 +128,8 @@ fn find(chars: &[char], end: &[char]) -> usize {
     chars.windows(end.len()).position(|window| window == end).map_or(chars.len(), |start| start + end.len())
 }
 
-/// A string's length, with its quotes.
-fn quoted(chars: &[char], quote: char) -> usize {
+/// Returns the length of a literal, including its quotes.
+fn quoted_len(chars: &[char], quote: char) -> usize {
     let mut at = 1;
     while at < chars.len() && chars[at] != quote {
         at += if chars[at] == '\\' { 2 } else { 1 };
@@ -137,8 +137,8 @@ fn quoted(chars: &[char], quote: char) -> usize {
     (at + 1).min(chars.len())
 }
 
-/// The end of a raw string whose hashes begin at `at`; none if it is no string.
-fn raw_string(chars: &[char], at: usize) -> Option<usize> {
+/// Returns the end of the raw string whose hashes start at `at`, or `None` if there is no raw string.
+fn raw_string_end(chars: &[char], at: usize) -> Option<usize> {
     let hashes = chars[at..].iter().take_while(|c| **c == '#').count();
     if chars.get(at + hashes) != Some(&'"') {
         return None;
@@ -160,7 +160,7 @@ fn without_tests(code: &str) -> String {
     out
 }
 
-/// The place after the brace that closes the one at `open`.
+/// Returns the offset after the brace that closes the one at `open`.
 pub fn closing_brace(code: &str, open: usize) -> usize {
     let mut depth = 0_usize;
     for (at, c) in code[open..].char_indices() {
@@ -174,18 +174,18 @@ pub fn closing_brace(code: &str, open: usize) -> usize {
     code.len()
 }
 
-/// The number of the line that holds a place.
+/// Returns the line number of the byte offset `at`.
 pub fn line_of(text: &str, at: usize) -> usize {
     text[..at].matches('\n').count() + 1
 }
 
-/// Fails with all that was found.
+/// Fails if there are violations, and lists them under `rule`.
 pub fn nothing_in(found: &[String], rule: &str) {
     assert!(found.is_empty(), "{rule}:\n  {}", found.join("\n  "));
 }
 
 #[test]
-fn comments_strings_and_characters_are_no_code() {
+fn comments_and_literals_are_blanked() {
     let text = "let a = \"x // {\"; // {\nlet b = '{'; let c = '\\''; /* { */ let d = r#\"{\"#; fn f<'a>() {}";
     let code = code_of(text);
     assert_eq!(code.matches('{').count(), 1, "{code}");
@@ -194,7 +194,7 @@ fn comments_strings_and_characters_are_no_code() {
 }
 
 #[test]
-fn what_is_compiled_for_tests_only_is_not_production_code() {
+fn test_only_items_are_not_production_code() {
     let code = without_tests("fn a() {}\n#[cfg(test)]\nmod tests {\n fn b() { c() }\n}\n#[cfg(test)]\nmod more;\nfn d() {}");
     assert!(code.contains("fn a") && code.contains("fn d") && !code.contains("fn b") && !code.contains("more"), "{code}");
 }

@@ -1,4 +1,4 @@
-//! A terminal to type into and to read from: one bash, line by line. It checks output in order and knows nothing of what is run in it.
+//! A bash session that runs commands and checks their output line by line.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
@@ -8,21 +8,21 @@ use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
-/// How long a line may take to come.
+/// How long to wait for a line of output.
 const LINE_TIMEOUT: Duration = Duration::from_secs(60);
-/// What stands for anything within a line; alone on a line, for any lines.
-pub const ANYTHING: &str = "…";
-/// Printed after each command, so that its end is seen.
+/// Matches any text within a line. Alone on a line, it matches any number of lines.
+pub const WILDCARD: &str = "…";
+/// Printed after each command to mark the end of its output.
 const END: &str = "~~ end of command ~~";
 
 pub struct Terminal {
     bash: Child,
     lines: Receiver<String>,
-    /// All that was typed and read, to show when something is not as it should be.
+    /// All input and output so far, for failure messages.
     transcript: Vec<String>,
     state: State,
-    /// Lines that don't match are passed over until one does.
-    is_passing: bool,
+    /// Whether to skip lines until one matches.
+    is_skipping: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -32,25 +32,25 @@ enum State {
 }
 
 impl Terminal {
-    /// A bash in a folder, with those variables set. What is `hidden` is taken out of every line that it prints.
+    /// Starts bash in `folder` with these environment variables. Removes `hidden` from every line of output.
     pub fn open(folder: &Path, variables: &BTreeMap<String, String>, hidden: String) -> Terminal {
         let mut command = Command::new("bash");
         command.args(["--noprofile", "--norc"]).current_dir(folder).envs(variables);
-        // Its own process group, so that ^C and the end reach all that runs in it, and nothing else.
+        // Use a new process group, so that signals reach all of the shell's children and no other process.
         command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::inherit());
         for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("ENGAGE_") && !variables.contains_key(name)) {
             command.env_remove(name);
         }
         let mut bash = command.spawn().expect("bash can be started");
-        let output = BufReader::new(bash.stdout.take().expect("its output is piped"));
+        let output = BufReader::new(bash.stdout.take().expect("stdout is piped"));
         let (sender, lines) = channel();
         std::thread::spawn(move || output.lines().map_while(Result::ok).try_for_each(|line| sender.send(line.replace(&hidden, ""))));
-        let mut terminal = Terminal { bash, lines, transcript: Vec::new(), state: State::Prompt, is_passing: false };
+        let mut terminal = Terminal { bash, lines, transcript: Vec::new(), state: State::Prompt, is_skipping: false };
         terminal.write("exec 2>&1");
         terminal
     }
 
-    /// Runs a command, when the one before it has ended.
+    /// Waits for the previous command to end, then runs `command`.
     pub fn run(&mut self, command: &str) {
         self.end();
         self.transcript.push(format!("$ {command}"));
@@ -59,41 +59,41 @@ impl Terminal {
         self.state = State::Running;
     }
 
-    /// Ctrl-C.
+    /// Sends Ctrl-C.
     pub fn interrupt(&mut self) {
         self.transcript.push("^C".to_owned());
         self.signal("INT");
     }
 
-    /// The next line of output is this one.
+    /// Asserts that the next line of output matches `pattern`.
     pub fn expect(&mut self, pattern: &str) {
-        if pattern == ANYTHING {
-            self.is_passing = true;
+        if pattern == WILDCARD {
+            self.is_skipping = true;
             return;
         }
         loop {
-            let Some(line) = self.next_line() else { self.fail(&format!("{pattern:?} was due, and nothing came")) };
+            let Some(line) = self.next_line() else { self.fail(&format!("expected {pattern:?}, but got no output")) };
             if matches(pattern, &line) {
-                self.is_passing = false;
+                self.is_skipping = false;
                 return;
             }
-            if !self.is_passing || line == END {
-                self.fail(&format!("the line before this one was due:\n{pattern}"));
+            if !self.is_skipping || line == END {
+                self.fail(&format!("the last line does not match the expected line:\n{pattern}"));
             }
         }
     }
 
-    /// The command has ended, or does so now, and has printed nothing that was not expected.
+    /// Waits for the command to end, and asserts that it printed nothing unexpected.
     pub fn end(&mut self) {
         while self.state == State::Running {
-            let Some(line) = self.next_line() else { self.fail("the command does not end") };
+            let Some(line) = self.next_line() else { self.fail("the command did not end") };
             if line == END {
                 self.state = State::Prompt;
-            } else if !line.is_empty() && !self.is_passing {
+            } else if !line.is_empty() && !self.is_skipping {
                 self.fail("this line was not expected");
             }
         }
-        self.is_passing = false;
+        self.is_skipping = false;
     }
 
     fn next_line(&mut self) -> Option<String> {
@@ -103,18 +103,18 @@ impl Terminal {
     }
 
     fn write(&mut self, line: &str) {
-        let input = self.bash.stdin.as_mut().expect("its input is piped");
-        writeln!(input, "{line}").expect("bash reads");
+        let input = self.bash.stdin.as_mut().expect("stdin is piped");
+        writeln!(input, "{line}").expect("bash accepts input");
     }
 
     fn signal(&self, name: &str) {
         let group = format!("-{}", self.bash.id());
-        // Where nothing runs any more there is nothing to signal.
+        // This fails harmlessly if all processes have exited.
         let _ = Command::new("kill").args([&format!("-{name}"), "--", &group]).stderr(Stdio::null()).status();
     }
 
-    fn fail(&self, what: &str) -> ! {
-        panic!("{}\n<<< {what}", self.transcript.join("\n"))
+    fn fail(&self, reason: &str) -> ! {
+        panic!("{}\n<<< {reason}", self.transcript.join("\n"))
     }
 }
 
@@ -125,9 +125,9 @@ impl Drop for Terminal {
     }
 }
 
-/// Whether a line is what the pattern says.
+/// Returns whether `line` matches `pattern`.
 fn matches(pattern: &str, line: &str) -> bool {
-    let mut parts = pattern.trim_end().split(ANYTHING);
+    let mut parts = pattern.trim_end().split(WILDCARD);
     let first = parts.next().unwrap_or_default();
     let Some(mut rest) = line.trim_end().strip_prefix(first) else { return false };
     let parts: Vec<&str> = parts.collect();
@@ -140,7 +140,7 @@ fn matches(pattern: &str, line: &str) -> bool {
 }
 
 #[test]
-fn an_ellipsis_stands_for_anything_within_a_line() {
+fn wildcard_matches_any_text_within_a_line() {
     assert!(matches("a…c…e", "abcde") && matches("…", "x") && matches("a", "a "));
     assert!(!matches("a…c", "abcd") && !matches("a", "ab") && !matches("a…b…c", "acb"));
 }
@@ -150,7 +150,7 @@ fn output_is_checked_in_order_and_to_the_end() {
     let mut terminal = Terminal::open(Path::new("."), &BTreeMap::new(), "nothing of this".to_owned());
     terminal.run("echo one; echo noise; echo more noise; echo two >&2");
     terminal.expect("one");
-    terminal.expect(ANYTHING);
+    terminal.expect(WILDCARD);
     terminal.expect("t…o");
     terminal.run("printf 'no end of line'");
     terminal.expect("no end of line");
@@ -159,7 +159,7 @@ fn output_is_checked_in_order_and_to_the_end() {
 
 #[test]
 #[should_panic(expected = "this line was not expected")]
-fn a_line_too_many_is_a_failure() {
+fn unexpected_line_fails() {
     let mut terminal = Terminal::open(Path::new("."), &BTreeMap::new(), "nothing of this".to_owned());
     terminal.run("echo one; echo two");
     terminal.expect("one");

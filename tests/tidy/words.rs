@@ -1,9 +1,9 @@
-//! Words that don't belong into the code, or not into a room.
+//! Checks for words that are banned in the whole codebase or in one module.
 
 use crate::source::{Source, files, line_of, nothing_in, rust};
 
-/// The ledger gives the same state for the same commands, on every replica, at every time.
-const NOT_IN_LEDGER: &[&str] = &[
+/// The ledger must be deterministic: the same commands give the same state on every replica.
+const WORDS_BANNED_IN_LEDGER: &[&str] = &[
     "SystemTime",
     "Instant",
     "HashMap",
@@ -32,24 +32,23 @@ const NOT_IN_LEDGER: &[&str] = &[
     "f64",
     "metrics",
 ];
-const NOT_PATHS_IN_LEDGER: &[&str] = &["std::fs", "std::net", "std::io", "std::env", "std::time", "std::process"];
+const PATHS_BANNED_IN_LEDGER: &[&str] = &["std::fs", "std::net", "std::io", "std::env", "std::time", "std::process"];
 
-/// What stands for unfinished work.
+/// Markers of unfinished work.
 const UNFINISHED: &[&str] = &["TODO", "FIXME", "XXX", "HACK", "todo!", "unimplemented!", "dbg!", "#[ignore"];
 
 #[test]
-fn the_ledger_reads_no_clock_and_does_no_io() {
+fn ledger_reads_no_clock_and_does_no_io() {
     let mut found = Vec::new();
     for source in files("src/ledger", ".rs") {
         let code = source.production_code();
-        // Whatever serde writes has a method, numbers with a fraction too.
-        // Scores are computed for reads only, never by a command.
-        let has_fractions = ["src/ledger/storage/extensible.rs", "src/ledger/responses/questions.rs"].contains(&source.path.as_str());
-        let is_allowed = |word: &str| has_fractions && word.starts_with('f');
-        for word in NOT_IN_LEDGER.iter().filter(|word| !is_allowed(word)) {
-            places(&source, &code, word, &mut found);
+        // A serde serializer needs methods for floats. Scores are computed only for reads, never by a command.
+        let may_use_floats = ["src/ledger/storage/extensible.rs", "src/ledger/responses/questions.rs"].contains(&source.path.as_str());
+        let is_allowed = |word: &str| may_use_floats && word.starts_with('f');
+        for word in WORDS_BANNED_IN_LEDGER.iter().filter(|word| !is_allowed(word)) {
+            find_word(&source, &code, word, &mut found);
         }
-        for path in NOT_PATHS_IN_LEDGER {
+        for path in PATHS_BANNED_IN_LEDGER {
             found.extend(code.match_indices(path).map(|(at, _)| format!("{}:{}: {path}", source.path, line_of(&code, at))));
         }
     }
@@ -81,16 +80,16 @@ fn nothing_is_left_unfinished() {
 }
 
 #[test]
-fn every_file_says_what_it_is_for() {
+fn every_file_has_a_module_comment() {
     let found: Vec<String> = rust().iter().filter(|source| !source.text.starts_with("//! ")).map(|source| source.path.clone()).collect();
-    nothing_in(&found, "open the file with //! and a sentence: what it is for, and what it must not do");
+    nothing_in(&found, "start the file with a //! comment that states its purpose");
 }
 
-/// Where a whole word stands.
-fn places(source: &Source, code: &str, word: &str, found: &mut Vec<String>) {
-    let is_part = |c: char| c.is_alphanumeric() || c == '_';
+/// Appends the location of each whole-word occurrence of `word` to `found`.
+fn find_word(source: &Source, code: &str, word: &str, found: &mut Vec<String>) {
+    let is_identifier_char = |c: char| c.is_alphanumeric() || c == '_';
     for (at, _) in code.match_indices(word) {
-        if !code[..at].ends_with(is_part) && !code[at + word.len()..].starts_with(is_part) {
+        if !code[..at].ends_with(is_identifier_char) && !code[at + word.len()..].starts_with(is_identifier_char) {
             found.push(format!("{}:{}: {word}", source.path, line_of(code, at)));
         }
     }

@@ -1,9 +1,12 @@
 //! Runs the commands of the tutorial and the targeting guide, and compares their output with the pages.
 //!
-//! Between `<!-- walk -->` and `<!-- /walk -->`, each block that begins with "```console N" goes on in terminal N. `$ ` begins a command, `^C` is Ctrl-C, every
-//! other line is output; … stands for what differs from run to run, and alone on a line for any lines. A terminal doesn't wait for the others: where a
-//! command needs what another terminal did, that one prints something that is waited for. The binary is the one that this test was built with, or
-//! the one that `ENGAGE_BIN` names.
+//! Between `<!-- walk -->` and `<!-- /walk -->`, each code block tagged `console N` runs in terminal N:
+//!
+//! - `$ ` starts a command, and `^C` is Ctrl-C. Every other line is expected output.
+//! - `…` matches any text. Alone on a line, it matches any number of lines.
+//!
+//! Terminals do not wait for each other. If a command depends on another terminal, the page must first expect some
+//! output from that terminal. `ENGAGE_BIN` overrides the binary under test.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::symlink;
@@ -13,10 +16,10 @@ use crate::ports::reserve_port;
 use crate::source::root;
 use crate::terminal::Terminal;
 
-/// The addresses that the tutorial and the configurations of its three nodes show; the test takes free ones.
+/// The addresses used in the tutorial and its three node configurations. The test replaces them with free ones.
 const ADDRESSES: [&str; 6] = ["127.0.0.1:7400", "127.0.0.1:7401", "127.0.0.1:7410", "127.0.0.1:7411", "127.0.0.1:7420", "127.0.0.1:7421"];
 
-/// A line of the walk.
+/// A line of a console block.
 #[derive(Debug, PartialEq, Eq)]
 enum Line {
     Command(String),
@@ -40,50 +43,51 @@ fn run_page(path: &str) {
     let commands = lines.iter().filter(|(_, line)| matches!(line, Line::Command(_))).count();
     assert!(commands >= 5, "only {commands} commands were found in {path}");
 
-    let folder = tempfile::tempdir().expect("there is room for a folder");
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let addresses = Addresses::free();
     let variables = prepare(folder.path(), &addresses);
-    // A node whose configuration is named by the environment tells its reader so; the tutorial's needs none.
+    // With `ENGAGE_CONFIG` set, the node adds `--config` to its hints. Readers of the tutorial do not set it.
     let hidden = format!(" --config {}", variables["ENGAGE_CONFIG"]);
     let mut terminals: BTreeMap<String, Terminal> = BTreeMap::new();
     for (terminal, line) in lines {
         let terminal = terminals.entry(terminal).or_insert_with(|| Terminal::open(folder.path(), &variables, hidden.clone()));
         match line {
-            Line::Command(command) => terminal.run(&addresses.put(&command)),
+            Line::Command(command) => terminal.run(&addresses.substitute(&command)),
             Line::Interrupt => terminal.interrupt(),
-            Line::Output(pattern) => terminal.expect(&addresses.put(&pattern)),
+            Line::Output(pattern) => terminal.expect(&addresses.substitute(&pattern)),
         }
     }
     terminals.values_mut().for_each(Terminal::end);
 }
 
-/// What stands for each of the tutorial's addresses.
+/// Maps each address in the tutorial to a free address.
 struct Addresses(Vec<(&'static str, String)>);
 
 impl Addresses {
     /// Reserves a port for each address. The ports stay reserved while a node is down.
     fn free() -> Addresses {
-        Addresses(ADDRESSES.map(|shown| (shown, format!("127.0.0.1:{}", reserve_port()))).into())
+        Addresses(ADDRESSES.map(|documented| (documented, format!("127.0.0.1:{}", reserve_port()))).into())
     }
 
-    /// A text with the free addresses in it.
-    fn put(&self, text: &str) -> String {
-        self.0.iter().fold(text.to_owned(), |text, (shown, free)| text.replace(shown, free))
+    /// Replaces the tutorial's addresses in `text` with the free ones.
+    fn substitute(&self, text: &str) -> String {
+        self.0.iter().fold(text.to_owned(), |text, (documented, free)| text.replace(documented, free))
     }
 }
 
-/// Puts into the folder what the tutorial has its reader put there, and makes it so that `engage` is found, and that a node without a configuration takes a free port.
+/// Copies the tutorial's configuration files to `folder`. Returns environment variables that put `engage` on the `PATH`
+/// and give free ports to a node that has no configuration of its own.
 fn prepare(folder: &Path, addresses: &Addresses) -> BTreeMap<String, String> {
     let binary = std::env::var_os("ENGAGE_BIN").map_or_else(|| PathBuf::from(env!("CARGO_BIN_EXE_engage")), |path| root().join(path));
-    assert!(binary.exists(), "{} is not there", binary.display());
+    assert!(binary.exists(), "{} does not exist", binary.display());
     let bin = folder.join("bin");
     std::fs::create_dir(&bin).expect("the folder is empty");
     symlink(binary, bin.join("engage")).expect("the folder is empty");
     for name in ["node1.toml", "node2.toml", "node3.toml"] {
-        let shipped = std::fs::read_to_string(root().join("config").join(name)).expect("it is shipped");
-        std::fs::write(folder.join(name), addresses.put(&shipped)).expect("the folder can be written to");
+        let shipped = std::fs::read_to_string(root().join("config").join(name)).expect("the configuration exists");
+        std::fs::write(folder.join(name), addresses.substitute(&shipped)).expect("the folder can be written to");
     }
-    let listen = |section: &str, shown: &str| addresses.put(&format!("[{section}]\nlisten = \"{shown}\"\n"));
+    let listen = |section: &str, documented: &str| addresses.substitute(&format!("[{section}]\nlisten = \"{documented}\"\n"));
     let config = folder.join("bin/engage.toml");
     let text = listen("http", ADDRESSES[0]) + &listen("cluster", ADDRESSES[1]);
     std::fs::write(&config, text).expect("the folder can be written to");
@@ -91,7 +95,7 @@ fn prepare(folder: &Path, addresses: &Addresses) -> BTreeMap<String, String> {
     [("PATH", path), ("ENGAGE_CONFIG", config.display().to_string())].map(|(name, value)| (name.to_owned(), value)).into()
 }
 
-/// The lines of the walk, each with its terminal.
+/// Parses the console blocks between the markers. Returns each line with the name of its terminal.
 fn read(text: &str) -> Vec<(String, Line)> {
     let walk = text.split_once("<!-- walk -->").and_then(|(_, rest)| rest.split_once("<!-- /walk -->"));
     let (walk, _) = walk.expect("the page has both walk markers");
@@ -121,7 +125,7 @@ fn read(text: &str) -> Vec<(String, Line)> {
 }
 
 #[test]
-fn a_walk_is_read_from_its_marked_blocks() {
+fn parser_reads_only_marked_console_blocks() {
     let text = "```console 1\n$ not yet\n```\n<!-- walk -->\nprose\n```console 1\n$ a \\\n  b\nout\n```\n```sh\n$ other\n```\n```console 2\n^C\n```\n<!-- /walk -->";
     let one = |line| ("1".to_owned(), line);
     let expected = [one(Line::Command("a \\\n  b".to_owned())), one(Line::Output("out".to_owned())), ("2".to_owned(), Line::Interrupt)];

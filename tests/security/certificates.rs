@@ -1,4 +1,4 @@
-//! Certificates made for the run, and clients that trust them.
+//! Certificates generated for the test run, and clients that trust them.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -9,11 +9,11 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, RootCertStore};
 
-/// An authority.
+/// A certificate authority (CA).
 pub struct Authority(CertifiedIssuer<'static, KeyPair>);
 
-/// Where a certificate, its key and its authority are kept.
-pub struct Files {
+/// The paths of a certificate, its key and its CA certificate.
+pub struct TlsFiles {
     pub cert: PathBuf,
     pub key: PathBuf,
     pub ca: PathBuf,
@@ -32,21 +32,21 @@ impl Authority {
         self.0.pem()
     }
 
-    /// Writes a certificate for 127.0.0.1 with its key, and this authority, into a folder.
-    pub fn issue(&self, folder: &Path) -> Files {
+    /// Writes a certificate for 127.0.0.1, its key and the CA certificate to `folder`.
+    pub fn issue(&self, folder: &Path) -> TlsFiles {
         let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).expect("a name");
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         let key = KeyPair::generate().expect("a key pair");
         let certificate = params.signed_by(&key, &self.0).expect("a certificate");
-        std::fs::create_dir_all(folder).expect("the folder can be made");
+        std::fs::create_dir_all(folder).expect("the folder can be created");
         let [cert, key_file, ca] = ["cert.pem", "key.pem", "ca.pem"].map(|name| folder.join(name));
         std::fs::write(&cert, certificate.pem()).expect("a file can be written");
         std::fs::write(&key_file, key.serialize_pem()).expect("a file can be written");
         std::fs::write(&ca, self.pem()).expect("a file can be written");
-        Files { cert, key: key_file, ca }
+        TlsFiles { cert, key: key_file, ca }
     }
 
-    /// A client that trusts this authority alone.
+    /// Returns a client configuration that trusts only this CA.
     pub fn client(&self) -> Arc<ClientConfig> {
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from_pem_slice(self.pem().as_bytes()).expect("a certificate")).expect("an authority");
@@ -55,7 +55,7 @@ impl Authority {
     }
 }
 
-/// A path as a setting.
+/// Converts a path to the value of a setting.
 pub fn text(path: &Path) -> &str {
-    path.to_str().expect("a path of UTF-8")
+    path.to_str().expect("a UTF-8 path")
 }
