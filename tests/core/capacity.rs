@@ -1,4 +1,4 @@
-//! Attributes, event counts and lists cannot fill a ledger, and are freed when they serve nothing.
+//! Ledger capacity: attributes, event counts and lists cannot fill a ledger, and are freed when no longer needed.
 
 use engage::ledger::campaign::explain::Cause;
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
@@ -13,8 +13,8 @@ use serde_json::json;
 
 use crate::campaigns::{id, nps, put};
 use crate::merges::{merge, user, visitor};
-use crate::person::*;
-use crate::snapshots::bytes_of;
+use crate::harness::*;
+use crate::snapshots::snapshot_chunks;
 use crate::targeting::{DAY, attributes, change, event, explain, patch, restart, send, triggered};
 
 const LIMIT_BYTES: u64 = 100_000;
@@ -22,155 +22,155 @@ const ATTRIBUTES_REJECTED: Reply = Reply::Attributes(AttributesReply::Full);
 const EVENT_REJECTED: Reply = Reply::Track(TrackReply::Full);
 const EVENT_COUNTED: Reply = Reply::Track(TrackReply::Done);
 
-fn small_ledger(version: Version) -> Person {
-    Person::under(version, Settings { ledger_bytes_max: LIMIT_BYTES, ..Settings::default() })
+fn small_ledger(version: Version) -> Harness {
+    Harness::with_version(version, Settings { ledger_bytes_max: LIMIT_BYTES, ..Settings::default() })
 }
 
-/// Gives one visitor after another a note, until that is rejected. Returns the percentage of the limit that is used.
-fn fill_with_notes(person: &mut Person, note_bytes: usize) -> u64 {
+/// Sets a `note` attribute on successive visitors until one is rejected. Returns the percentage of the limit in use.
+fn fill_with_notes(harness: &mut Harness, note_bytes: usize) -> u64 {
     let is_rejected = |number: &u32| {
-        person.user = user(&format!("visitor-{number}"));
-        patch(person, &json!({"note": "x".repeat(note_bytes)})).reply == ATTRIBUTES_REJECTED
+        harness.user = user(&format!("visitor-{number}"));
+        patch(harness, &json!({"note": "x".repeat(note_bytes)})).reply == ATTRIBUTES_REJECTED
     };
     (0..1_000).find(is_rejected).expect("a note is rejected");
-    person.ledger.counts().ledger_bytes * 100 / LIMIT_BYTES
+    harness.ledger.counts().ledger_bytes * 100 / LIMIT_BYTES
 }
 
-fn anonymous_attributes(person: &Person) -> Command {
+fn anonymous_attributes(harness: &Harness) -> Command {
     let patch = AttributePatch::from_json(json!({"source": "ad"}).as_object().unwrap()).unwrap();
-    Command::SetAnonymousAttributes { user: person.user.clone(), patch }
+    Command::SetAnonymousAttributes { user: harness.user.clone(), patch }
 }
 
 #[test]
 fn targeting_data_leaves_capacity_for_deliveries() {
-    let mut person = small_ledger(Version::NEWEST);
-    put(&mut person, triggered(9, 0));
-    assert_eq!(fill_with_notes(&mut person, 100), 75);
-    assert_eq!(send(&mut person, event(1)).reply, EVENT_REJECTED);
-    assert_eq!(explain(&person).0, Cause::Storage);
-    person.user = user("visitor-0");
-    assert_eq!(send(&mut person, event(1)).reply, EVENT_COUNTED);
-    assert_eq!(explain(&person).0, Cause::Trigger);
+    let mut harness = small_ledger(Version::NEWEST);
+    put(&mut harness, triggered(9, 0));
+    assert_eq!(fill_with_notes(&mut harness, 100), 75);
+    assert_eq!(send(&mut harness, event(1)).reply, EVENT_REJECTED);
+    assert_eq!(explain(&harness).0, Cause::Storage);
+    harness.user = user("visitor-0");
+    assert_eq!(send(&mut harness, event(1)).reply, EVENT_COUNTED);
+    assert_eq!(explain(&harness).0, Cause::Trigger);
 
-    assert_eq!(fill_with_notes(&mut person, 500), 90);
-    person.user = user("visitor-0");
-    assert_eq!([1, 2].map(|key| send(&mut person, event(key)).reply), [EVENT_COUNTED, EVENT_REJECTED]);
-    assert_eq!(explain(&person).0, Cause::Storage);
-    assert_ne!(patch(&mut person, &json!({"note": "y".repeat(500)})).reply, ATTRIBUTES_REJECTED);
+    assert_eq!(fill_with_notes(&mut harness, 500), 90);
+    harness.user = user("visitor-0");
+    assert_eq!([1, 2].map(|key| send(&mut harness, event(key)).reply), [EVENT_COUNTED, EVENT_REJECTED]);
+    assert_eq!(explain(&harness).0, Cause::Storage);
+    assert_ne!(patch(&mut harness, &json!({"note": "y".repeat(500)})).reply, ATTRIBUTES_REJECTED);
 
-    person.user = user("ann");
-    person.attach("phone");
-    assert!(matches!(person.publish(engagement("receipt")), PublishReply::Queued { .. }));
-    assert_eq!(put(&mut person, nps()), ["phone: offer nps #1 step 1/3"]);
+    harness.user = user("ann");
+    harness.attach("phone");
+    assert!(matches!(harness.publish(engagement("receipt")), PublishReply::Queued { .. }));
+    assert_eq!(put(&mut harness, nps()), ["phone: offer nps #1 step 1/3"]);
 }
 
 #[test]
 fn full_ledger_is_explained() {
     // Under rule version 7, attributes can still use the whole limit.
-    let mut person = small_ledger(Version::SEVENTH);
-    person.attach("phone");
-    assert!(fill_with_notes(&mut person, 1) >= 99);
-    person.user = user("u1");
-    assert!(put(&mut person, nps()).is_empty());
-    assert_eq!((person.ledger.capacity(), explain(&person).0), (Capacity::Full, Cause::Storage));
+    let mut harness = small_ledger(Version::SEVENTH);
+    harness.attach("phone");
+    assert!(fill_with_notes(&mut harness, 1) >= 99);
+    harness.user = user("u1");
+    assert!(put(&mut harness, nps()).is_empty());
+    assert_eq!((harness.ledger.capacity(), explain(&harness).0), (Capacity::Full, Cause::Storage));
 }
 
-/// Adds a count, or a place on the campaign's list, for each of 300 users.
-fn populate(person: &mut Person, is_listed: bool) {
-    put(person, if is_listed { CampaignSpec { audience: Audience::Listed, ..nps() } } else { triggered(9, 0) });
-    person.bulk(|person| {
+/// Adds an event count, or an entry in the campaign's list, for each of 300 users.
+fn populate(harness: &mut Harness, is_listed: bool) {
+    put(harness, if is_listed { CampaignSpec { audience: Audience::Listed, ..nps() } } else { triggered(9, 0) });
+    harness.bulk(|harness| {
         for number in 0..300 {
             let user = user(&format!("visitor-{number}"));
-            person.apply(if is_listed { Command::List { user, campaign: id() } } else { Command::Track { user, track: event(1) } });
+            harness.apply(if is_listed { Command::List { user, campaign: id() } } else { Command::Track { user, track: event(1) } });
         }
     });
-    person.pass(2 * DAY);
-    assert_eq!(person.ledger.counts().users, 300);
+    harness.advance(2 * DAY);
+    assert_eq!(harness.ledger.counts().users, 300);
 }
 
 #[test]
 fn withdrawn_campaign_frees_counts_and_lists() {
     for (is_listed, ending) in [(false, Change::TakeBack), (false, Change::End), (true, Change::TakeBack), (true, Change::End)] {
-        let (mut person, mut restarted) = (Person::new(), Person::new());
-        for person in [&mut person, &mut restarted] {
-            populate(person, is_listed);
-            change(person, ending.clone());
-            person.pass(60_000);
-            assert!((1..300).contains(&person.ledger.counts().users), "the scan takes several steps");
+        let (mut harness, mut restarted) = (Harness::new(), Harness::new());
+        for harness in [&mut harness, &mut restarted] {
+            populate(harness, is_listed);
+            change(harness, ending.clone());
+            harness.advance(60_000);
+            assert!((1..300).contains(&harness.ledger.counts().users), "the scan takes several steps");
         }
         restart(&mut restarted);
-        person.pass(HOUR);
-        restarted.pass(HOUR);
-        assert_eq!(person.ledger.counts().ledger_bytes, 0, "listed: {is_listed}, {ending:?}");
-        assert_eq!(bytes_of(&restarted.ledger), bytes_of(&person.ledger));
+        harness.advance(HOUR);
+        restarted.advance(HOUR);
+        assert_eq!(harness.ledger.counts().ledger_bytes, 0, "listed: {is_listed}, {ending:?}");
+        assert_eq!(snapshot_chunks(&restarted.ledger), snapshot_chunks(&harness.ledger));
     }
 }
 
 #[test]
 fn upgrade_frees_the_counts_of_campaigns_deleted_earlier() {
-    let mut person = Person::under(Version::SEVENTH, Settings::default());
-    populate(&mut person, false);
-    change(&mut person, Change::TakeBack);
-    person.pass(DAY);
-    assert_eq!(person.ledger.counts().users, 300);
-    person.apply(Command::Upgrade { settings: Settings { version: Version::NEWEST, ..Settings::default() } });
-    person.pass(HOUR);
-    assert_eq!(person.ledger.counts().users, 0);
+    let mut harness = Harness::with_version(Version::SEVENTH, Settings::default());
+    populate(&mut harness, false);
+    change(&mut harness, Change::TakeBack);
+    harness.advance(DAY);
+    assert_eq!(harness.ledger.counts().users, 300);
+    harness.apply(Command::Upgrade { settings: Settings { version: Version::NEWEST, ..Settings::default() } });
+    harness.advance(HOUR);
+    assert_eq!(harness.ledger.counts().users, 0);
 }
 
 #[test]
 fn cleanup_keeps_the_counts_of_other_campaigns() {
-    let mut person = Person::new();
-    put(&mut person, triggered(9, 0));
-    send(&mut person, event(1));
-    change(&mut person, Change::TakeBack);
-    put(&mut person, triggered(9, 0));
-    send(&mut person, event(2));
-    person.pass(2 * DAY);
-    assert_eq!(explain(&person).1, "the user has sent 1 of 9 matching checkout events");
+    let mut harness = Harness::new();
+    put(&mut harness, triggered(9, 0));
+    send(&mut harness, event(1));
+    change(&mut harness, Change::TakeBack);
+    put(&mut harness, triggered(9, 0));
+    send(&mut harness, event(2));
+    harness.advance(2 * DAY);
+    assert_eq!(explain(&harness).1, "the user has sent 1 of 9 matching checkout events");
 }
 
 #[test]
 fn anonymous_visitor_expires_after_30_days() {
-    let mut person = visitor();
-    put(&mut person, triggered(9, 0));
+    let mut harness = visitor();
+    put(&mut harness, triggered(9, 0));
     for key in 0..2 {
-        person.apply(anonymous_attributes(&person));
-        send(&mut person, Track { is_anonymous: true, ..event(key) });
-        restart(&mut person);
-        person.pass(30 * DAY - 1);
-        assert_eq!(attributes(&person), json!({"source": "ad"}));
+        harness.apply(anonymous_attributes(&harness));
+        send(&mut harness, Track { is_anonymous: true, ..event(key) });
+        restart(&mut harness);
+        harness.advance(30 * DAY - 1);
+        assert_eq!(attributes(&harness), json!({"source": "ad"}));
     }
-    person.pass(1);
-    assert_eq!(person.ledger.counts().users, 0);
+    harness.advance(1);
+    assert_eq!(harness.ledger.counts().users, 0);
 }
 
 #[test]
 fn identified_visitor_keeps_attributes() {
-    let identifications: [fn(&mut Person); 3] = [
-        |person| drop((person.attach("phone"), person.close("phone"))),
-        |person| drop(patch(person, &json!({"source": "ad"}))),
-        |person| {
-            merge(person);
-            person.user = user("ann");
+    let identifications: [fn(&mut Harness); 3] = [
+        |harness| drop((harness.attach("phone"), harness.close("phone"))),
+        |harness| drop(patch(harness, &json!({"source": "ad"}))),
+        |harness| {
+            merge(harness);
+            harness.user = user("ann");
         },
     ];
     for identify in identifications {
-        let mut person = visitor();
-        person.apply(anonymous_attributes(&person));
-        identify(&mut person);
-        person.pass(10 * DAY);
-        person.apply(anonymous_attributes(&person));
-        person.pass(399 * DAY);
-        assert_eq!(attributes(&person), json!({"source": "ad"}));
+        let mut harness = visitor();
+        harness.apply(anonymous_attributes(&harness));
+        identify(&mut harness);
+        harness.advance(10 * DAY);
+        harness.apply(anonymous_attributes(&harness));
+        harness.advance(399 * DAY);
+        assert_eq!(attributes(&harness), json!({"source": "ad"}));
     }
 }
 
 #[test]
 fn anonymous_commands_have_a_form_for_rule_version_7() {
-    let person = visitor();
+    let harness = visitor();
     let track = Command::Track { user: user("anon"), track: Track { is_anonymous: true, ..event(1) } };
-    for command in [anonymous_attributes(&person), track] {
+    for command in [anonymous_attributes(&harness), track] {
         assert_eq!(command.version(), Version::EIGHTH);
         assert_eq!(command.clone().for_version(Version::SEVENTH).map(|older| older.version()), Some(Version::SEVENTH));
         assert_eq!(command.for_version(Version::SIXTH), None);

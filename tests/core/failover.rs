@@ -1,5 +1,5 @@
-//! Owners that die before they have said what was committed, links that break, leaders whose clocks disagree: after a connection is reported again, its screen is what the
-//! ledger says that its device holds, and it was told nothing twice.
+//! Property tests with owner crashes, link failures and clock skew between leaders. After a reattach, each screen must
+//! match the ledger, and no message may arrive twice (G8).
 
 use crate::seeded::seeded;
 use engage::ledger::Command;
@@ -8,16 +8,16 @@ use engage::ledger::ids::EngagementId;
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 
-use crate::owner::{World, user};
+use crate::owner_model::{World, user};
 
-/// One thing that happens; numbers are reduced to the few devices and engagements there are.
+/// One random event. The numbers index a small set of devices and engagements.
 #[derive(Clone, Debug)]
 enum Step {
     Publish {
         id: u8,
         kind: u16,
     },
-    /// A client opens a connection; one that it had may linger at its edge.
+    /// A client opens a connection. Its previous connection may remain open at the edge.
     Hello {
         device: u8,
         kind: u16,
@@ -32,7 +32,7 @@ enum Step {
         device: u8,
         visible: bool,
     },
-    Say {
+    Ack {
         device: u8,
         id: u8,
         step: u8,
@@ -45,28 +45,28 @@ enum Step {
         id: u8,
     },
     Forget {
-        really: u8,
+        roll: u8,
     },
-    /// The owner gets to say so much of what it has to say.
+    /// The owner sends up to `count` queued messages.
     Send {
         count: u8,
     },
-    /// The link to the edge of a device breaks; what is on the way is lost.
-    Cut {
+    /// The link to a device's edge fails, and the messages in flight are lost.
+    CutLink {
         device: u8,
     },
-    /// The owner dies when it has said `sent` more words; another takes over after a while, with a clock that is ahead.
+    /// The owner sends `sent` more messages and crashes. After an outage, a new owner with a faster clock takes over.
     Takeover {
         sent: u8,
         outage_ms: u16,
         ahead_ms: u32,
     },
-    /// The edges of a device report its connections to the owner.
-    Report {
+    /// The edges reattach a device's connections.
+    Reattach {
         device: u8,
     },
-    ReportAll,
-    Pass {
+    ReattachAll,
+    Advance {
         span_ms: u16,
     },
 }
@@ -81,55 +81,55 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         1 => device().prop_map(|device| Step::Close { device }),
         2 => device().prop_map(|device| Step::Break { device }),
         5 => (device(), any::<bool>()).prop_map(|(device, visible)| Step::Show { device, visible }),
-        9 => (device(), 0..6u8, 0..4u8).prop_map(|(device, id, step)| Step::Say { device, id, step }),
+        9 => (device(), 0..6u8, 0..4u8).prop_map(|(device, id, step)| Step::Ack { device, id, step }),
         2 => (device(), 0..6u8).prop_map(|(device, id)| Step::Dismiss { device, id }),
         1 => (0..6u8).prop_map(|id| Step::Withdraw { id }),
-        1 => (0..8u8).prop_map(|really| Step::Forget { really }),
+        1 => (0..8u8).prop_map(|roll| Step::Forget { roll }),
         5 => (0..30u8).prop_map(|count| Step::Send { count }),
-        2 => device().prop_map(|device| Step::Cut { device }),
+        2 => device().prop_map(|device| Step::CutLink { device }),
         4 => (0..6u8, outage, ahead).prop_map(|(sent, outage_ms, ahead_ms)| Step::Takeover { sent, outage_ms, ahead_ms }),
-        6 => device().prop_map(|device| Step::Report { device }),
-        3 => Just(Step::ReportAll),
-        4 => (0..700u16).prop_map(|span_ms| Step::Pass { span_ms }),
+        6 => device().prop_map(|device| Step::Reattach { device }),
+        3 => Just(Step::ReattachAll),
+        4 => (0..700u16).prop_map(|span_ms| Step::Advance { span_ms }),
     ];
     prop::collection::vec(step, 1..100)
 }
 
 impl World {
-    fn take(&mut self, step: &Step) {
-        self.run_leases_out();
+    fn run_step(&mut self, step: &Step) {
+        self.expire_leases();
         match *step {
             Step::Publish { id, kind } => self.publish(id, kind),
             Step::Hello { device, kind } => self.hello(device, kind),
             Step::Close { device } => self.end(device, Departure::Closed),
             Step::Break { device } => self.end(device, Departure::Lost),
             Step::Show { device, visible } => self.show(device, if visible { Visibility::Visible } else { Visibility::Hidden }),
-            Step::Say { device, id, step } => {
+            Step::Ack { device, id, step } => {
                 let Some(&window) = self.windows.get(&id) else { return };
                 let ack = Ack::new(EngagementId::parse(&format!("e{id}")).unwrap(), window, u32::from(step), None);
-                self.say(device, Command::Ack { user: user(), by: self.by(device), ack });
+                self.request(device, Command::Ack { user: user(), by: self.by(device), ack });
             }
             Step::Dismiss { device, id } => self.dismiss(device, id),
             Step::Withdraw { id } => {
-                self.do_now(Command::Withdraw { user: user(), id: EngagementId::parse(&format!("e{id}")).unwrap() });
+                self.apply_and_queue(Command::Withdraw { user: user(), id: EngagementId::parse(&format!("e{id}")).unwrap() });
             }
-            Step::Forget { really: 0 } => {
+            Step::Forget { roll: 0 } => {
                 self.edges.forget();
                 self.steps.clear();
-                self.do_now(Command::Forget { user: user() });
+                self.apply_and_queue(Command::Forget { user: user() });
             }
             Step::Forget { .. } => {}
             Step::Send { count } => self.send(usize::from(count)),
-            Step::Cut { device } => self.cut(device),
+            Step::CutLink { device } => self.cut(device),
             Step::Takeover { sent, outage_ms, ahead_ms } => {
                 self.send(usize::from(sent));
                 self.take_over(u64::from(outage_ms), u64::from(ahead_ms));
             }
-            Step::Report { device } => self.report(|line| line.device == device),
-            Step::ReportAll => self.report(|_| true),
-            Step::Pass { span_ms } => self.pass(u64::from(span_ms)),
+            Step::Reattach { device } => self.reattach(|state| state.device == device),
+            Step::ReattachAll => self.reattach(|_| true),
+            Step::Advance { span_ms } => self.advance(u64::from(span_ms)),
         }
-        if self.unsaid.is_empty() {
+        if self.outbox.is_empty() {
             self.check_screens();
         }
     }
@@ -139,32 +139,33 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 2 * seeded().cases, max_shrink_iters: 20_000, ..seeded() })]
 
     #[test]
-    fn whatever_an_owner_left_unsaid_every_screen_is_right_again_and_nothing_came_twice(steps in steps()) {
+    fn screens_converge_without_duplicates_after_random_failovers(steps in steps()) {
         let mut world = World::new();
         for step in &steps {
-            world.take(step);
+            world.run_step(step);
         }
-        world.come_to_rest();
+        world.quiesce();
     }
 }
 
 #[test]
-fn random_failovers_reach_every_way_of_coming_back() {
+fn random_failovers_cover_every_recovery_path() {
     use proptest::strategy::ValueTree;
     use proptest::test_runner::TestRunner;
     let mut runner = TestRunner::deterministic();
-    let mut reached = BTreeMap::new();
+    let mut coverage = BTreeMap::new();
     for _ in 0..300 {
         let mut world = World::new();
         for step in steps().new_tree(&mut runner).unwrap().current() {
-            world.take(&step);
+            world.run_step(&step);
         }
-        world.come_to_rest();
-        for (what, count) in world.reached {
-            *reached.entry(what).or_insert(0) += count;
+        world.quiesce();
+        for (what, count) in world.coverage {
+            *coverage.entry(what).or_insert(0) += count;
         }
     }
-    let wanted = [
+    // The labels passed to `World::cover`. An "again" is a reattach.
+    let expected = [
         "an again was replaced",
         "an offer was told again",
         "a repeated hello was told its offer again",
@@ -178,6 +179,6 @@ fn random_failovers_reach_every_way_of_coming_back() {
         "an edge withdrew what its connections held",
         "screens were compared",
     ];
-    let missing: Vec<_> = wanted.iter().filter(|name| !reached.contains_key(**name)).collect();
-    assert!(missing.is_empty(), "never reached: {missing:?}; reached: {reached:?}");
+    let missing: Vec<_> = expected.iter().filter(|name| !coverage.contains_key(**name)).collect();
+    assert!(missing.is_empty(), "never reached: {missing:?}; reached: {coverage:?}");
 }

@@ -1,6 +1,7 @@
-//! CONTRACT §3: how long something lives, what blocks it afterwards, and what "ask again" does. By the rules of today, and by those that a shard keeps until it is upgraded.
+//! Delivery lifetimes: expiry, how long a delivery blocks a republish, and resets. Covers the current rules and those
+//! that a shard uses until it is upgraded.
 
-use crate::person::*;
+use crate::harness::*;
 use bytes::Bytes;
 use engage::ledger::engagement::{Engagement, Payload};
 use engage::ledger::ids::{EngagementId, WindowId};
@@ -21,204 +22,204 @@ fn is_new(reply: &PublishReply) -> bool {
     matches!(reply, PublishReply::Queued { .. })
 }
 
-/// A person with a tour of three steps on the phone, whose first step was done an hour before its time is over.
-fn on_tour() -> Person {
-    let mut person = Person::new();
-    person.publish(tour("tour", 3));
-    person.attach("phone");
-    person.pass(23 * HOUR);
-    person.ack("phone", "tour", 1);
-    person
+/// Returns a user whose phone acked the first of three steps an hour before the window closes.
+fn on_tour() -> Harness {
+    let mut harness = Harness::new();
+    harness.publish(tour("tour", 3));
+    harness.attach("phone");
+    harness.advance(23 * HOUR);
+    harness.ack("phone", "tour", 1);
+    harness
 }
 
 #[test]
-fn time_starts_at_the_publish_whenever_the_session_window_opened() {
-    let mut person = Person::new();
-    person.attach("phone");
-    person.close("phone");
-    person.pass(23 * HOUR);
-    let PublishReply::Queued { closes_at, .. } = person.publish(engagement("late")) else { panic!("not queued") };
-    assert_eq!(closes_at.0, person.now + 24 * HOUR);
-    person.pass(23 * HOUR);
-    assert_eq!(person.attach("phone")[0], "phone: offer late #1 step 1/1");
+fn lifetime_starts_at_the_publish() {
+    let mut harness = Harness::new();
+    harness.attach("phone");
+    harness.close("phone");
+    harness.advance(23 * HOUR);
+    let PublishReply::Queued { closes_at, .. } = harness.publish(engagement("late")) else { panic!("not queued") };
+    assert_eq!(closes_at.0, harness.now + 24 * HOUR);
+    harness.advance(23 * HOUR);
+    assert_eq!(harness.attach("phone")[0], "phone: offer late #1 step 1/1");
 }
 
 #[test]
-fn what_a_person_works_on_is_not_taken_away_by_the_clock() {
-    let mut person = on_tour();
-    assert_eq!(person.pass(2 * HOUR), ["phone: window"]);
-    assert_eq!(confirmed(&person.ack("phone", "tour", 2).0), "InProgress 2/3");
-    assert_eq!(confirmed(&person.ack("phone", "tour", 3).0), "Completed 3/3 yours");
+fn delivery_in_progress_outlives_its_window() {
+    let mut harness = on_tour();
+    assert_eq!(harness.advance(2 * HOUR), ["phone: window"]);
+    assert_eq!(confirmed(&harness.ack("phone", "tour", 2).0), "InProgress 2/3");
+    assert_eq!(confirmed(&harness.ack("phone", "tour", 3).0), "Completed 3/3 yours");
 }
 
 #[test]
-fn past_its_time_it_goes_on_for_the_carry_at_most() {
-    let mut person = on_tour();
-    person.pass(HOUR);
-    assert!(person.pass(6 * HOUR - 1).is_empty());
-    assert_eq!(person.pass(1), ["phone: withdraw tour Expired"]);
-    assert_eq!(person.outcomes().last().unwrap(), "expired tour WindowClosed");
+fn overdue_delivery_expires_after_the_carry() {
+    let mut harness = on_tour();
+    harness.advance(HOUR);
+    assert!(harness.advance(6 * HOUR - 1).is_empty());
+    assert_eq!(harness.advance(1), ["phone: withdraw tour Expired"]);
+    assert_eq!(harness.outcomes().last().unwrap(), "expired tour WindowClosed");
 }
 
 #[test]
-fn past_its_time_it_ends_when_it_is_hidden_for_longer_than_a_lease_or_its_holder_is_gone() {
-    let mut person = on_tour();
-    person.pass(2 * HOUR);
-    person.hide("phone");
-    assert!(person.pass(9_999).is_empty());
-    person.show("phone");
-    person.hide("phone");
-    assert_eq!(person.pass(10_000), ["phone: withdraw tour Expired"]);
+fn overdue_delivery_expires_when_its_holder_hides_or_leaves() {
+    let mut harness = on_tour();
+    harness.advance(2 * HOUR);
+    harness.hide("phone");
+    assert!(harness.advance(9_999).is_empty());
+    harness.show("phone");
+    harness.hide("phone");
+    assert_eq!(harness.advance(10_000), ["phone: withdraw tour Expired"]);
 
-    let mut person = on_tour();
-    person.pass(2 * HOUR);
-    person.close("phone");
-    person.pass(1);
-    assert_eq!(person.outcomes().last().unwrap(), "expired tour WindowClosed");
+    let mut harness = on_tour();
+    harness.advance(2 * HOUR);
+    harness.close("phone");
+    harness.advance(1);
+    assert_eq!(harness.outcomes().last().unwrap(), "expired tour WindowClosed");
 }
 
 #[test]
 fn lost_offer_is_not_resent_after_its_window() {
-    let mut person = on_tour();
-    person.pass(2 * HOUR);
-    assert!(person.attach_with(person.again("phone")).1.is_empty());
-    person.pass(1);
-    assert_eq!(person.outcomes().last().unwrap(), "expired tour WindowClosed");
+    let mut harness = on_tour();
+    harness.advance(2 * HOUR);
+    assert!(harness.attach_with(harness.reattach("phone")).1.is_empty());
+    harness.advance(1);
+    assert_eq!(harness.outcomes().last().unwrap(), "expired tour WindowClosed");
 }
 
 #[test]
-fn past_its_time_it_moves_to_no_other_device() {
-    let mut person = on_tour();
-    person.attach_hidden("laptop");
-    person.pass(2 * HOUR);
-    person.show("laptop");
-    assert!(person.hide("phone").is_empty());
-    assert_eq!(person.pass(10_000), ["phone: withdraw tour Expired"]);
+fn overdue_delivery_does_not_move_to_another_device() {
+    let mut harness = on_tour();
+    harness.attach_hidden("laptop");
+    harness.advance(2 * HOUR);
+    harness.show("laptop");
+    assert!(harness.hide("phone").is_empty());
+    assert_eq!(harness.advance(10_000), ["phone: withdraw tour Expired"]);
 }
 
 #[test]
-fn a_ttl_ends_it_whoever_works_on_it() {
-    let mut person = Person::new();
-    person.publish(Engagement { ttl: Some(ms(5_000)), ..tour("tour", 3) });
-    person.attach("phone");
-    person.ack("phone", "tour", 1);
-    assert_eq!(person.pass(5_000), ["phone: withdraw tour Expired"]);
+fn ttl_expires_a_delivery_in_progress() {
+    let mut harness = Harness::new();
+    harness.publish(Engagement { ttl: Some(ms(5_000)), ..tour("tour", 3) });
+    harness.attach("phone");
+    harness.ack("phone", "tour", 1);
+    assert_eq!(harness.advance(5_000), ["phone: withdraw tour Expired"]);
 }
 
 #[test]
-fn a_ttl_that_reaches_beyond_the_window_is_heeded_too() {
+fn ttl_longer_than_the_window_still_applies() {
     for (ttl, ends_after) in [(24, 24), (26, 26), (90, 30)] {
-        let mut person = Person::new();
-        person.publish(Engagement { ttl: Some(ms(ttl * HOUR)), ..tour("tour", 3) });
-        person.attach("phone");
-        person.ack("phone", "tour", 1);
-        assert!(!person.pass(ends_after * HOUR - 1).contains(&"phone: withdraw tour Expired".to_owned()));
-        assert!(person.pass(1).contains(&"phone: withdraw tour Expired".to_owned()), "a ttl of {ttl} h");
+        let mut harness = Harness::new();
+        harness.publish(Engagement { ttl: Some(ms(ttl * HOUR)), ..tour("tour", 3) });
+        harness.attach("phone");
+        harness.ack("phone", "tour", 1);
+        assert!(!harness.advance(ends_after * HOUR - 1).contains(&"phone: withdraw tour Expired".to_owned()));
+        assert!(harness.advance(1).contains(&"phone: withdraw tour Expired".to_owned()), "a ttl of {ttl} h");
         let reason = if ttl == ends_after { "Ttl" } else { "WindowClosed" };
-        assert_eq!(*person.outcomes().last().unwrap(), format!("expired tour {reason}"));
+        assert_eq!(*harness.outcomes().last().unwrap(), format!("expired tour {reason}"));
     }
 }
 
 #[test]
-fn what_nobody_saw_blocks_until_its_time_is_over_and_what_was_seen_for_the_carry_too() {
-    let mut person = Person::new();
-    person.publish(engagement("missed"));
-    person.pass(24 * HOUR - 1);
-    assert!(!is_new(&person.publish(engagement("missed"))));
-    person.pass(1);
-    assert!(is_new(&person.publish(engagement("missed"))));
+fn carry_blocks_a_republish_only_if_the_delivery_was_shown() {
+    let mut harness = Harness::new();
+    harness.publish(engagement("missed"));
+    harness.advance(24 * HOUR - 1);
+    assert!(!is_new(&harness.publish(engagement("missed"))));
+    harness.advance(1);
+    assert!(is_new(&harness.publish(engagement("missed"))));
 
-    let mut person = on_tour();
-    person.close("phone");
-    person.pass(HOUR);
-    assert!(!is_new(&person.publish(tour("tour", 3))));
-    person.pass(6 * HOUR);
-    assert!(is_new(&person.publish(tour("tour", 3))));
+    let mut harness = on_tour();
+    harness.close("phone");
+    harness.advance(HOUR);
+    assert!(!is_new(&harness.publish(tour("tour", 3))));
+    harness.advance(6 * HOUR);
+    assert!(is_new(&harness.publish(tour("tour", 3))));
 }
 
 #[test]
-fn forever_means_never_again_seen_or_not() {
+fn forever_blocks_a_republish_even_if_never_shown() {
     let forever = |id: &str| Engagement { window: Some(ms(366 * 24 * HOUR)), is_forever: true, ..engagement(id) };
-    let mut person = Person::new();
-    person.attach("phone");
-    person.publish(forever("terms"));
-    person.ack("phone", "terms", 0);
-    person.close("phone");
-    person.publish(forever("news"));
-    person.pass(365 * 24 * HOUR);
-    assert_eq!(person.attach("phone")[0], "phone: offer news #1 step 1/1");
-    person.close("phone");
-    person.pass(3_000 * 24 * HOUR);
-    assert!(!is_new(&person.publish(engagement("terms"))) && !is_new(&person.publish(forever("news"))));
+    let mut harness = Harness::new();
+    harness.attach("phone");
+    harness.publish(forever("terms"));
+    harness.ack("phone", "terms", 0);
+    harness.close("phone");
+    harness.publish(forever("news"));
+    harness.advance(365 * 24 * HOUR);
+    assert_eq!(harness.attach("phone")[0], "phone: offer news #1 step 1/1");
+    harness.close("phone");
+    harness.advance(3_000 * 24 * HOUR);
+    assert!(!is_new(&harness.publish(engagement("terms"))) && !is_new(&harness.publish(forever("news"))));
 }
 
 #[test]
-fn after_a_reset_the_next_publish_is_the_first_under_an_id_that_was_never_used() {
-    let mut person = Person::new();
-    let first = window_of(&person.publish(engagement("nps")));
-    person.attach("phone");
-    person.ack("phone", "nps", 0);
-    let open = window_of(&person.publish(tour("tour", 3)));
+fn reset_allows_a_republish_under_a_new_window_id() {
+    let mut harness = Harness::new();
+    let first = window_of(&harness.publish(engagement("nps")));
+    harness.attach("phone");
+    harness.ack("phone", "nps", 0);
+    let open = window_of(&harness.publish(tour("tour", 3)));
     for id in ["nps", "tour", "never"] {
-        person.apply(Command::Reset { user: person.user.clone(), id: EngagementId::parse(id).unwrap() });
+        harness.apply(Command::Reset { user: harness.user.clone(), id: EngagementId::parse(id).unwrap() });
     }
-    assert_eq!(person.outcomes().last().unwrap(), "withdrawn tour Reset");
+    assert_eq!(harness.outcomes().last().unwrap(), "withdrawn tour Reset");
     for (id, before) in [("nps", first), ("tour", open)] {
-        let (again, said) = person.publish_told(engagement(id));
+        let (again, effects) = harness.publish_with_effects(engagement(id));
         assert!(is_new(&again) && window_of(&again) != before, "{again:?}");
-        assert_eq!(said, [format!("phone: offer {id} #1 step 1/1")]);
+        assert_eq!(effects, [format!("phone: offer {id} #1 step 1/1")]);
     }
 }
 
-fn answer(person: &mut Person, id: &str, step: u32, data: &str) {
-    let ack = person.ack_of(id, step, Some(data));
-    person.ack_with("phone", ack);
+fn answer(harness: &mut Harness, id: &str, step: u32, data: &str) {
+    let ack = harness.build_ack(id, step, Some(data));
+    harness.ack_with("phone", ack);
 }
 
-/// What the outcomes of a person say that was answered.
-fn answers(person: &Person) -> Vec<String> {
-    let all = person.ledger.outcomes().after(0, usize::MAX).unwrap();
+/// Returns the outcomes that have data, as `kind data`.
+fn answers(harness: &Harness) -> Vec<String> {
+    let all = harness.ledger.outcomes().after(0, usize::MAX).unwrap();
     let answered = all.iter().filter_map(|(_, outcome)| Some((outcome.what, outcome.data.as_ref()?)));
     answered.map(|(what, data)| format!("{} {}", what.as_str(), String::from_utf8_lossy(&data.0))).collect()
 }
 
 #[test]
-fn what_was_answered_stands_in_the_outcomes_whichever_way_it_ends() {
-    let mut person = Person::new();
-    person.attach("phone");
+fn outcomes_include_answers_however_the_delivery_ends() {
+    let mut harness = Harness::new();
+    harness.attach("phone");
     for id in ["a", "b", "c"] {
-        person.publish(tour(id, 3));
-        answer(&mut person, id, 1, "[1]");
+        harness.publish(tour(id, 3));
+        answer(&mut harness, id, 1, "[1]");
     }
-    answer(&mut person, "a", 3, "[1,2]");
-    person.withdraw("b");
-    let (by, key) = (person.by("phone"), person.key("c"));
-    person.apply(Command::DismissWithData { user: person.user.clone(), by, key, data: Payload(Bytes::from_static(b"\"why\"")) });
-    let told = answers(&person);
-    assert_eq!(told, ["step [1]", "step [1]", "step [1]", "step [1,2]", "completed [1,2]", "withdrawn [1]", "dismissed \"why\""]);
-    person.publish(tour("d", 3));
-    answer(&mut person, "d", 1, "[9]");
-    person.apply(Command::Forget { user: person.user.clone() });
-    assert!(!answers(&person).contains(&"dropped [9]".to_owned()), "a forgotten person's answers are gone");
+    answer(&mut harness, "a", 3, "[1,2]");
+    harness.withdraw("b");
+    let (by, key) = (harness.by("phone"), harness.key("c"));
+    harness.apply(Command::DismissWithData { user: harness.user.clone(), by, key, data: Payload(Bytes::from_static(b"\"why\"")) });
+    let reported = answers(&harness);
+    assert_eq!(reported, ["step [1]", "step [1]", "step [1]", "step [1,2]", "completed [1,2]", "withdrawn [1]", "dismissed \"why\""]);
+    harness.publish(tour("d", 3));
+    answer(&mut harness, "d", 1, "[9]");
+    harness.apply(Command::Forget { user: harness.user.clone() });
+    assert!(!answers(&harness).contains(&"dropped [9]".to_owned()), "an erased user's answers are not reported");
 }
 
 #[test]
-fn until_it_is_upgraded_a_shard_keeps_the_released_rules_and_what_it_holds_then_keeps_its_end() {
-    let mut person = Person::under(Version::RELEASED, Settings::default());
-    person.attach("phone");
-    person.close("phone");
-    person.pass(23 * HOUR);
-    let PublishReply::Queued { closes_at, .. } = person.publish(engagement("old")) else { panic!("not queued") };
-    assert_eq!(closes_at, LedgerTime(person.now + HOUR));
-    person.apply(Command::Upgrade { settings: Settings { version: Version::NEWEST, ..Settings::default() } });
-    let PublishReply::Queued { closes_at, .. } = person.publish(engagement("new")) else { panic!("not queued") };
-    assert_eq!(closes_at, LedgerTime(person.now + 24 * HOUR));
-    person.pass(HOUR);
-    assert_eq!(person.outcomes(), ["expired old WindowClosed"]);
+fn upgrade_changes_the_lifetime_of_new_deliveries_only() {
+    let mut harness = Harness::with_version(Version::RELEASED, Settings::default());
+    harness.attach("phone");
+    harness.close("phone");
+    harness.advance(23 * HOUR);
+    let PublishReply::Queued { closes_at, .. } = harness.publish(engagement("old")) else { panic!("not queued") };
+    assert_eq!(closes_at, LedgerTime(harness.now + HOUR));
+    harness.apply(Command::Upgrade { settings: Settings { version: Version::NEWEST, ..Settings::default() } });
+    let PublishReply::Queued { closes_at, .. } = harness.publish(engagement("new")) else { panic!("not queued") };
+    assert_eq!(closes_at, LedgerTime(harness.now + 24 * HOUR));
+    harness.advance(HOUR);
+    assert_eq!(harness.outcomes(), ["expired old WindowClosed"]);
 }
 
 #[test]
-fn settings_mean_the_same_to_who_proposed_them_and_to_who_read_them_from_a_log() {
+fn settings_have_the_same_effect_after_a_log_round_trip() {
     for version in [Version::RELEASED, Version::NEWEST] {
         let settings = Settings { version, outcomes_keep: Millis(77_000), outcomes_bytes_max: 77_777, ..Settings::default() };
         for command in [Command::take_over(settings.clone()), Command::Upgrade { settings }] {
@@ -237,14 +238,14 @@ fn settings_mean_the_same_to_who_proposed_them_and_to_who_read_them_from_a_log()
 }
 
 #[test]
-fn a_reset_of_what_was_settled_leaves_a_word_in_the_outcomes_once() {
-    let mut person = Person::new();
-    person.attach("phone");
-    person.publish(engagement("a"));
-    person.ack("phone", "a", 0);
-    let reset = Command::Reset { user: person.user.clone(), id: engagement("a").id };
+fn reset_of_a_settled_delivery_is_reported_once() {
+    let mut harness = Harness::new();
+    harness.attach("phone");
+    harness.publish(engagement("a"));
+    harness.ack("phone", "a", 0);
+    let reset = Command::Reset { user: harness.user.clone(), id: engagement("a").id };
     for _ in 0..2 {
-        person.apply(reset.clone());
-        assert_eq!(person.outcomes(), ["shown a on phone", "completed a on phone", "withdrawn a Reset"]);
+        harness.apply(reset.clone());
+        assert_eq!(harness.outcomes(), ["shown a on phone", "completed a on phone", "withdrawn a Reset"]);
     }
 }

@@ -1,32 +1,32 @@
-//! The ledger by itself: the rules of the contract, one test each, and properties over random commands.
+//! Tests of the ledger in isolation: one test per rule, and property tests over random commands.
 
-mod person;
+mod harness;
 #[path = "../support/seeded.rs"]
 mod seeded;
 mod lifetimes;
 mod windows;
 mod states;
 mod devices;
-mod again;
+mod reattach;
 mod takeover;
-mod bounds;
-mod spread;
+mod limits;
+mod device_scope;
 mod campaigns;
 mod targeting;
 mod capacity;
 mod audit;
 mod groups;
 mod merges;
-mod merged_spreads;
+mod device_scope_merges;
 mod outcomes;
 mod responses;
 mod offline;
 mod show_on;
 mod snapshots;
 mod properties;
-mod edges;
-mod owner;
+mod edge_model;
+mod owner_model;
 mod failover;
-mod travel;
+mod encoding;
 mod upgrades;
 mod public_api;

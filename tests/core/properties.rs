@@ -1,5 +1,5 @@
-//! Random commands of random people: after each, every invariant of the ledger holds, and an oracle that saw only what clients and publishers see agrees
-//! with the guarantees.
+//! Property tests over random commands. After each command, the ledger's invariants must hold. An oracle that sees only
+//! what clients and publishers see checks the guarantees.
 
 use crate::seeded::seeded;
 use crate::show_on::{context, mobile_only};
@@ -22,7 +22,7 @@ use proptest::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// One thing that happens; numbers are reduced to the few users, devices and engagements there are.
+/// One random event. The numbers index a small set of users, devices and engagements.
 #[derive(Clone, Debug)]
 pub enum Step {
     Publish { user: u8, id: u8, kind: u16 },
@@ -36,8 +36,8 @@ pub enum Step {
     Forget { user: u8 },
     Takeover,
     Jump { windows: u8 },
-    Pass { span_ms: u16 },
-    Long { windows: u8 },
+    Advance { span_ms: u16 },
+    Stall { windows: u8 },
     Campaign { id: u8, kind: u16 },
     TakeBack { id: u8 },
     End { id: u8 },
@@ -48,8 +48,8 @@ pub enum Step {
 }
 
 impl Step {
-    /// The same, done by or to the first user.
-    pub fn of_the_first(&self) -> Step {
+    /// Returns this step with the first user as its subject.
+    pub fn for_first_user(&self) -> Step {
         let mut step = self.clone();
         match &mut step {
             Step::Publish { user, .. }
@@ -64,8 +64,8 @@ impl Step {
             Step::Forget { user } | Step::SignOut { user } => *user = if *user < 2 { 0 } else { *user },
             Step::Takeover
             | Step::Jump { .. }
-            | Step::Pass { .. }
-            | Step::Long { .. }
+            | Step::Advance { .. }
+            | Step::Stall { .. }
             | Step::Campaign { .. }
             | Step::TakeBack { .. }
             | Step::End { .. }
@@ -89,8 +89,8 @@ pub fn steps() -> impl Strategy<Value = Vec<Step>> {
         1 => (0..20u8).prop_map(|user| Step::Forget { user }),
         1 => Just(Step::Takeover),
         1 => (0..3u8).prop_map(|windows| Step::Jump { windows }),
-        6 => (0..2_000u16).prop_map(|span_ms| Step::Pass { span_ms }),
-        1 => (0..3u8).prop_map(|windows| Step::Long { windows }),
+        6 => (0..2_000u16).prop_map(|span_ms| Step::Advance { span_ms }),
+        1 => (0..3u8).prop_map(|windows| Step::Stall { windows }),
         2 => (6..8u8, any::<u16>()).prop_map(|(id, kind)| Step::Campaign { id, kind }),
         1 => (6..8u8).prop_map(|id| Step::TakeBack { id }),
         1 => (6..8u8).prop_map(|id| Step::End { id }),
@@ -102,7 +102,7 @@ pub fn steps() -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec(step, 1..120)
 }
 
-/// Small numbers, so that every bound is met.
+/// Returns small limits, so that random runs reach all of them.
 pub fn settings() -> Settings {
     Settings {
         version: Version::NEWEST,
@@ -116,7 +116,7 @@ pub fn settings() -> Settings {
         devices_max: 3,
         outcomes_max: 100_000,
         ledger_bytes_max: 1_000_000,
-        // All that ever happened is counted in the end.
+        // Retain all outcomes, because the final check counts them.
         outcomes_keep: Millis(366 * 24 * 3_600_000),
         ..Settings::default()
     }
@@ -124,7 +124,7 @@ pub fn settings() -> Settings {
 
 type OracleKey = (u8, Option<u8>, String, WindowId);
 
-/// A ledger with its clients, and what they saw.
+/// A ledger, its clients, and the oracle's record of what they observed.
 pub struct World {
     pub ledger: Ledger,
     now: u64,
@@ -132,34 +132,34 @@ pub struct World {
     connections: u64,
     /// The live connection of each device.
     live: BTreeMap<(u8, u8), ConnectionId>,
-    /// When new tokens are made; each sign-out is a second later.
+    /// The issue time of new tokens. Each sign-out advances it by a second.
     issued_at: u64,
-    whose: BTreeMap<ConnectionId, (u8, u8)>,
+    connection_devices: BTreeMap<ConnectionId, (u8, u8)>,
     /// The last window in which each id was published.
     windows: BTreeMap<(u8, u8), WindowId>,
-    /// When the time of each publish is over.
+    /// The time at which each publish's window closes.
     published: BTreeMap<Publish, LedgerTime>,
-    /// The last window in which each device was offered each id, as whichever user.
+    /// The last window in which each device was offered each ID, under any user.
     offered: BTreeMap<(u8, u8), WindowId>,
-    /// Settled by a confirm, with the confirm's time.
+    /// The time of the first settling confirm of each delivery.
     confirmed: BTreeMap<OracleKey, u64>,
     steps: BTreeMap<OracleKey, u32>,
-    /// What each live connection shows.
+    /// The keys on screen at each live connection.
     screens: BTreeMap<ConnectionId, BTreeSet<(String, WindowId)>>,
-    seen: u64,
+    last_outcome: u64,
     settled: BTreeMap<OracleKey, What>,
-    /// What settled for a person as they were forgotten: its outcomes don't say whose it was.
-    settled_by_forget: usize,
-    /// The second user was merged into the first: of two copies the one that stayed may have done fewer steps.
+    /// The number of user-scoped deliveries settled by an erasure. Their outcomes have no user ID.
+    settled_by_erasure: usize,
+    /// Whether the second user was merged into the first. The surviving copy of a delivery may be at a lower step.
     has_merged: bool,
 }
 
-/// What must not be offered after a merge.
-pub struct Over {
+/// Settled deliveries that must not be offered after a merge.
+pub struct SettledDeliveries {
     ended: Vec<Outcome>,
     published: BTreeSet<Publish>,
-    /// The last outcome before.
-    seen: u64,
+    /// The sequence number of the last outcome before the merge.
+    last_outcome: u64,
 }
 
 type Publish = (String, Option<WindowId>);
@@ -175,7 +175,7 @@ pub fn run(steps: &[Step]) -> World {
 pub fn run_with(settings: Settings, steps: &[Step]) -> World {
     let mut world = World::new(settings);
     for step in steps {
-        world.take(step);
+        world.run_step(step);
     }
     world
 }
@@ -196,10 +196,11 @@ pub fn engagement(id: u8, kind: u16) -> Engagement {
     let steps = 1 + (kind % 4) as u8;
     let flag = |bit: u16| kind >> bit & 1 == 1;
     Engagement {
-        // The content of an id is mostly the same.
+        // Most publishes of an ID have the same content.
         fingerprint: u64::from(kind.is_multiple_of(7)),
         steps,
-        settle_on: if flag(2) { SettleOn::Shown } else { SettleOn::Completed }, // An id has one scope: , so that the oracle knows its key.
+        settle_on: if flag(2) { SettleOn::Shown } else { SettleOn::Completed },
+        // Each ID has a fixed scope, so that the oracle can derive its key.
         scope: if id < 2 { Scope::Device } else { Scope::User },
         targets: if id < 4 { Targets::All } else { Targets::Active },
         window: flag(3).then_some(Millis(3_000)),
@@ -225,28 +226,28 @@ impl World {
             connections: 0,
             live: BTreeMap::new(),
             issued_at: 1,
-            whose: BTreeMap::new(),
+            connection_devices: BTreeMap::new(),
             windows: BTreeMap::new(),
             published: BTreeMap::new(),
             offered: BTreeMap::new(),
             confirmed: BTreeMap::new(),
             steps: BTreeMap::new(),
             screens: BTreeMap::new(),
-            seen: 0,
+            last_outcome: 0,
             settled: BTreeMap::new(),
-            settled_by_forget: 0,
+            settled_by_erasure: 0,
             has_merged: false,
         };
         world.apply(Command::take_over(settings));
         world
     }
 
-    /// Those of the next leader: the rules are what they were.
+    /// Returns the current settings, so that a new leader keeps the rule version.
     fn settings(&self) -> Settings {
         self.ledger.settings().clone()
     }
 
-    pub fn take(&mut self, step: &Step) -> Vec<Applied> {
+    pub fn run_step(&mut self, step: &Step) -> Vec<Applied> {
         match *step {
             Step::Publish { user, id, kind } => self.publish(user, id, kind),
             Step::Attach { user, device, kind } => self.attach(user, device, kind),
@@ -263,15 +264,15 @@ impl World {
             }
             Step::Ack { user, device, id, step } => {
                 let Some(ack) = self.ack((user, device), id, step) else { return Vec::new() };
-                vec![self.answer(user, device, Command::Ack { user: user_id(user), by: By::posted(device_id(device)), ack })]
+                vec![self.apply_ack(user, device, Command::Ack { user: user_id(user), by: By::posted(device_id(device)), ack })]
             }
             Step::Dismiss { user, device, id } => {
                 let Some(window) = self.window_known_to((user, device), id) else { return Vec::new() };
                 let id = EngagementId::parse(&format!("e{id}")).unwrap();
                 let shown = (id.to_string(), window);
                 let applied =
-                    self.answer(user, device, Command::Dismiss { user: user_id(user), by: By::posted(device_id(device)), id, window });
-                // Whoever dismisses takes it off the own screen; an edit that the ledger came to with the same command may be told before.
+                    self.apply_ack(user, device, Command::Dismiss { user: user_id(user), by: By::posted(device_id(device)), id, window });
+                // The client clears its own screen. Do that last, because the same command may first send an update.
                 if let Some(screen) = self.live.get(&(user, device)).and_then(|connection| self.screens.get_mut(connection)) {
                     screen.remove(&shown);
                 }
@@ -282,7 +283,7 @@ impl World {
             }
             Step::Forget { user } if user < 2 => {
                 let mut all = vec![self.apply(Command::Forget { user: user_id(user) })];
-                // Another id of the person is forgotten too.
+                // Erase the IDs that were merged into the user as well.
                 for MergeView { into, from, taken, .. } in self.ledger.merges() {
                     let forget = MergeStep::Forget { taken };
                     all.push(self.apply(Command::Merge { user: from.clone(), other: into.clone(), step: forget }));
@@ -301,7 +302,7 @@ impl World {
                 self.now += u64::from(windows) * 14_000;
                 vec![self.apply(Command::RenewLeases)]
             }
-            Step::Pass { span_ms } => self.pass(u64::from(span_ms)),
+            Step::Advance { span_ms } => self.advance(u64::from(span_ms)),
             Step::Campaign { id, kind } => {
                 let audience = match kind >> 12 & 3 {
                     0 => Audience::Listed,
@@ -309,11 +310,11 @@ impl World {
                     _ => Audience::Everyone,
                 };
                 let flag = |bit: u16| kind >> bit & 1 == 1;
-                // For ever would be longer than the test.
+                // Use a short window, so that the campaign repeats within a run.
                 let engagement = Engagement { window: Some(Millis(3_000)), revision: 0, steps: 2, ..engagement(id, kind) };
                 let starts_at = flag(14).then_some(LedgerTime(self.now + 900));
                 let ends_at = flag(15).then_some(LedgerTime(self.now + 4_000));
-                let wanted = Wanted {
+                let spec = Wanted {
                     engagement,
                     audience,
                     starts_at,
@@ -322,7 +323,7 @@ impl World {
                     again: kind.is_multiple_of(5),
                     options: Default::default(),
                 };
-                vec![self.change(id, Change::Put(Box::new(wanted)))]
+                vec![self.change(id, Change::Put(Box::new(spec)))]
             }
             Step::TakeBack { id } => vec![self.change(id, Change::TakeBack)],
             // A leader never proposes a command that the shard's rules cannot decode.
@@ -348,22 +349,23 @@ impl World {
                 vec![self.apply(Command::SignOut { user: user_id(user), before: self.issued_at })]
             }
             Step::SignOut { .. } => Vec::new(),
-            // Nobody advances the ledger for a while: everything is overdue at once.
-            Step::Long { windows } => {
+            // Skip `Advance`, so that many timers are overdue together.
+            Step::Stall { windows } => {
                 self.now += u64::from(windows) * 14_000;
                 Vec::new()
             }
         }
     }
 
-    /// The first user takes in the second, and every step is taken twice. `look` sees the ledger while something is on its way.
-    pub fn merge(&mut self, look: impl Fn(&Ledger)) {
+    /// Merges the second user into the first, repeating steps to check idempotence. `inspect` receives the ledger while
+    /// the merge is in progress.
+    pub fn merge(&mut self, inspect: impl Fn(&Ledger)) {
         let (into, from) = (user_id(0), user_id(1));
         self.has_merged = true;
         let rename = |(user, device, id, window): OracleKey| (if user == 1 { 0 } else { user }, device, id, window);
         self.confirmed = std::mem::take(&mut self.confirmed).into_iter().map(|(key, at)| (rename(key), at)).collect();
         self.steps = std::mem::take(&mut self.steps).into_iter().map(|(key, step)| (rename(key), step)).collect();
-        let mut of = |user: &UserId, other: &UserId, step: MergeStep| {
+        let mut apply_twice = |user: &UserId, other: &UserId, step: MergeStep| {
             let command = Command::Merge { user: user.clone(), other: other.clone(), step };
             let first = self.apply(command.clone()).reply;
             let again = self.apply(command).reply;
@@ -371,18 +373,18 @@ impl World {
             (reply, again)
         };
         let mut taken = 0;
-        of(&into, &from, MergeStep::Begin);
+        apply_twice(&into, &from, MergeStep::Begin);
         loop {
-            let (MergeReply::Part(part), again) = of(&from, &into, MergeStep::Give { taken }) else { panic!("nothing is given") };
+            let (MergeReply::Part(part), again) = apply_twice(&from, &into, MergeStep::Give { taken }) else { panic!("the source returned no part") };
             assert_eq!(again, Reply::Merge(MergeReply::Part(part.clone())));
             if part.is_empty() {
                 break;
             }
-            let (MergeReply::Taken(now), again) = of(&into, &from, MergeStep::Take(part)) else { panic!("nothing is taken") };
+            let (MergeReply::Taken(now), again) = apply_twice(&into, &from, MergeStep::Take(part)) else { panic!("the target did not accept the part") };
             assert_eq!(again, Reply::Merge(MergeReply::Taken(now)));
             taken = now;
         }
-        look(&self.ledger);
+        inspect(&self.ledger);
         self.apply(Command::Merge { user: from.clone(), other: into.clone(), step: MergeStep::Given });
         self.apply(Command::Merge { user: into, other: from, step: MergeStep::End });
         for id in 0..8 {
@@ -392,30 +394,30 @@ impl World {
         }
     }
 
-    /// What was completed, dismissed or taken back of publishes whose time is not over, under whichever id.
-    pub fn over(&mut self) -> Over {
-        // What is due is offered now, and not with the first step of the merge.
-        self.pass(0);
+    /// Returns the completed, dismissed and withdrawn deliveries of both users whose window is still open.
+    pub fn settled_deliveries(&mut self) -> SettledDeliveries {
+        // Send due offers now, so that they are not attributed to the merge.
+        self.advance(0);
         let outcomes = self.ledger.outcomes().after(0, usize::MAX).unwrap();
         let is_final = |outcome: &Outcome| matches!(outcome.what, What::Completed | What::Dismissed | What::Withdrawn);
         let is_open = |outcome: &Outcome| self.published.get(&publish_of(outcome)).is_some_and(|closes_at| closes_at.0 > self.now);
         let ended =
             outcomes.iter().map(|(_, outcome)| outcome).filter(|outcome| !outcome.is_anonymous && is_final(outcome) && is_open(outcome));
-        Over { ended: ended.cloned().collect(), published: self.published.keys().cloned().collect(), seen: self.seen }
+        SettledDeliveries { ended: ended.cloned().collect(), published: self.published.keys().cloned().collect(), last_outcome: self.last_outcome }
     }
 
-    /// The first offer since of one of these, by a publish of before.
-    pub fn offered_of(&self, over: &Over) -> Option<Outcome> {
+    /// Returns the first later offer of a delivery in `settled`, ignoring publishes made since.
+    pub fn repeated_offer(&self, settled: &SettledDeliveries) -> Option<Outcome> {
         let is_again = |offer: &Outcome| {
-            // What a publisher takes back is over for all devices.
+            // A withdrawal applies to all devices.
             let is_for_all = |ended: &Outcome| number(ended.id.as_str()) >= 2 || ended.what == What::Withdrawn;
-            let is_over = over.ended.iter().any(|ended| ended.id == offer.id && (is_for_all(ended) || ended.device == offer.device));
-            offer.what == What::Offered && is_over && over.published.contains(&publish_of(offer))
+            let is_over = settled.ended.iter().any(|ended| ended.id == offer.id && (is_for_all(ended) || ended.device == offer.device));
+            offer.what == What::Offered && is_over && settled.published.contains(&publish_of(offer))
         };
-        self.ledger.outcomes().after(over.seen, usize::MAX).unwrap().into_iter().map(|(_, outcome)| outcome).find(is_again)
+        self.ledger.outcomes().after(settled.last_outcome, usize::MAX).unwrap().into_iter().map(|(_, outcome)| outcome).find(is_again)
     }
 
-    /// In the end everything that was published has settled, once.
+    /// Ends all activity, and checks that every publish has settled exactly once.
     pub fn end_all(&mut self) {
         self.live.clear();
         self.screens.clear();
@@ -423,18 +425,18 @@ impl World {
         for id in 6..8 {
             self.change(id, Change::TakeBack);
         }
-        // What was shown of a group, a sign-out, and other ids are remembered for 90 days.
-        self.pass(91 * 24 * 3_600_000);
+        // Group history, sign-outs and merged IDs are retained for 90 days.
+        self.advance(91 * 24 * 3_600_000);
         assert_eq!(self.ledger.counts().users, 0);
         let outcomes = self.ledger.outcomes();
         let published = outcomes.total(What::Published);
         let settling = [What::Completed, What::Dismissed, What::Expired, What::Withdrawn, What::Dropped];
         let settled: u64 = settling.iter().map(|what| outcomes.total(*what)).sum();
-        assert!(settled >= published, "{settled} of {published} published have settled");
-        let of_person = self.settled.keys().filter(|(_, device, id, _)| device.is_none() && number(id) >= 2).count();
+        assert!(settled >= published, "{settled} of {published} publishes have settled");
+        let user_scoped = self.settled.keys().filter(|(_, device, id, _)| device.is_none() && number(id) >= 2).count();
         let all = outcomes.after(0, usize::MAX).unwrap();
-        let published_for_person = all.iter().filter(|(_, o)| o.what == What::Published && number(o.id.as_str()) >= 2).count();
-        assert_eq!(of_person + self.settled_by_forget, published_for_person);
+        let published_user_scoped = all.iter().filter(|(_, o)| o.what == What::Published && number(o.id.as_str()) >= 2).count();
+        assert_eq!(user_scoped + self.settled_by_erasure, published_user_scoped);
     }
 
     fn has_device_conditions(&self) -> bool {
@@ -445,7 +447,7 @@ impl World {
         self.apply(Command::ChangeCampaign { id: EngagementId::parse(&format!("e{id}")).unwrap(), change })
     }
 
-    /// After a merge devices may know an engagement by different keys: each names the one that it was offered last.
+    /// Returns the window that a device uses for `id`. After a merge devices can differ: each uses its last offer.
     fn window_known_to(&self, (user, device): (u8, u8), id: u8) -> Option<WindowId> {
         let published = self.windows.get(&(user, id));
         if self.has_merged { self.offered.get(&(device, id)).or(published.filter(|_| id >= 2)) } else { published }.copied()
@@ -463,7 +465,7 @@ impl World {
         let tried = self.ledger.try_publish(&user_id(user), &engagement, LedgerTime(self.now));
         self.ledger.check().unwrap();
         let applied = self.apply(Command::Publish { user: user_id(user), engagement });
-        assert_eq!(tried.map(Reply::Publish).as_ref(), Some(&applied.reply), "a trial says what the publish is answered");
+        assert_eq!(tried.map(Reply::Publish).as_ref(), Some(&applied.reply), "a dry run predicts the reply to the publish");
         let Reply::Publish(reply) = &applied.reply else { panic!("{:?}", applied.reply) };
         if let PublishReply::Queued { window, closes_at, .. } = reply {
             self.windows.insert((user, id), *window);
@@ -475,11 +477,11 @@ impl World {
     fn attach(&mut self, user: u8, device: u8, kind: u16) -> Vec<Applied> {
         self.connections += 1;
         let connection = ConnectionId { edge: EdgeId(self.edge), number: self.connections };
-        self.whose.insert(connection, (user, device));
+        self.connection_devices.insert(connection, (user, device));
         let earlier = self.live.remove(&(user, device));
         let shown = earlier.and_then(|earlier| self.screens.remove(&earlier)).unwrap_or_default();
-        let names = |(id, window): (String, WindowId)| Key { id: EngagementId::parse(&id).unwrap(), window };
-        let open: Vec<Key> = if kind.is_multiple_of(2) { shown.into_iter().map(names).collect() } else { Vec::new() };
+        let to_key = |(id, window): (String, WindowId)| Key { id: EngagementId::parse(&id).unwrap(), window };
+        let open: Vec<Key> = if kind.is_multiple_of(2) { shown.into_iter().map(to_key).collect() } else { Vec::new() };
         self.screens.insert(connection, open.iter().map(|key| (key.id.to_string(), key.window)).collect());
         let acks: Vec<Ack> =
             (0..6).filter(|id| kind >> (id + 4) & 1 == 1).filter_map(|id| self.ack((user, device), id, (kind % 5) as u8)).collect();
@@ -494,36 +496,36 @@ impl World {
             context: if self.has_device_conditions() && device % 2 == 1 { context("ios") } else { Default::default() },
             ..Attach::new(device_id(device), connection)
         };
-        let (at, is_attach) = (self.now, Command::Attach { user: user_id(user), attach });
-        let quiet = self.ledger.quiet_window(&is_attach, LedgerTime(at));
-        let applied = self.ledger.apply(is_attach, LedgerTime(at));
+        let (at, command) = (self.now, Command::Attach { user: user_id(user), attach });
+        let quiet = self.ledger.quiet_window(&command, LedgerTime(at));
+        let applied = self.ledger.apply(command, LedgerTime(at));
         if let Some(window) = quiet {
             assert_eq!(applied.reply, Reply::Attach(AttachReply::Attached { window, acks: Vec::new() }), "a quiet attach is accepted");
             assert!(applied.effects.iter().all(|effect| matches!(effect.action, Action::CaughtUp | Action::Close(_))), "{applied:?}");
         }
         self.ledger.check().unwrap();
-        // What the hello's acks settled must not be offered on this very connection (G9): they are heard before the effects.
+        // Process the confirms before the effects: a delivery that the hello's acks settled must not be offered (G9).
         let Reply::Attach(reply) = &applied.reply else { panic!("{:?}", applied.reply) };
         let (AttachReply::Attached { acks, .. } | AttachReply::TooManyDevices { acks }) = reply else { panic!("the ledger is full") };
         for reply in acks {
-            self.hear(user, device, reply);
+            self.record_reply(user, device, reply);
         }
         if matches!(reply, AttachReply::Attached { .. }) {
             self.live.insert((user, device), connection);
         } else {
             self.screens.remove(&connection);
         }
-        self.watch(&applied);
+        self.check_effects(&applied);
         vec![applied]
     }
 
-    fn pass(&mut self, span_ms: u64) -> Vec<Applied> {
+    fn advance(&mut self, span_ms: u64) -> Vec<Applied> {
         let end = self.now + span_ms;
         let mut all = Vec::new();
         while let Some(due) = self.ledger.next_due().filter(|due| due.0 <= end) {
             self.now = self.now.max(due.0);
             all.push(self.apply(Command::Advance));
-            // People are looked at once more where something changed while they were.
+            // The sweep restarts immediately if a campaign changed while it was running.
             let next = self.ledger.next_due();
             assert!(next.is_none_or(|next| next.0 > self.now || next == self.ledger.now()), "at {}, {next:?} is still due", self.now);
         }
@@ -537,16 +539,16 @@ impl World {
         }
         let applied = self.ledger.apply(command, LedgerTime(self.now));
         self.ledger.check().unwrap();
-        self.watch(&applied);
+        self.check_effects(&applied);
         applied
     }
 
-    /// The answer is heard before the effects, as on the wire.
-    fn answer(&mut self, user: u8, device: u8, command: Command) -> Applied {
+    /// Applies an ack or dismiss. The reply is processed before the effects, as on the wire.
+    fn apply_ack(&mut self, user: u8, device: u8, command: Command) -> Applied {
         let applied = self.ledger.apply(command, LedgerTime(self.now));
         self.ledger.check().unwrap();
         let Reply::Ack(reply) = &applied.reply else { panic!("{:?}", applied.reply) };
-        self.hear(user, device, reply);
+        self.record_reply(user, device, reply);
         if let AckReply::Unknown { id, window } = reply {
             let screen = self.live.get(&(user, device)).and_then(|connection| self.screens.get(connection));
             assert!(
@@ -554,11 +556,11 @@ impl World {
                 "{id} is on the screen, and its answer is lost"
             );
         }
-        self.watch(&applied);
+        self.check_effects(&applied);
         applied
     }
 
-    /// A person who asks to be forgotten gives up the guarantees.
+    /// Resets the oracle for an erased user, to whom the guarantees no longer apply.
     fn forget(&mut self, user: u8) {
         self.confirmed.retain(|key, _| key.0 != user);
         self.steps.retain(|key, _| key.0 != user);
@@ -568,11 +570,11 @@ impl World {
         (user, (number(id) < 2).then_some(device), id.to_string(), window)
     }
 
-    fn hear(&mut self, user: u8, device: u8, reply: &AckReply) {
+    fn record_reply(&mut self, user: u8, device: u8, reply: &AckReply) {
         let AckReply::Confirm(confirm) = reply else { return };
         let key = self.key(user, device, confirm.id.as_str(), confirm.window);
         let step = self.steps.entry(key.clone()).or_default();
-        assert!(confirm.step >= *step || self.has_merged, "the step of {key:?} fell from {step} to {}", confirm.step);
+        assert!(confirm.step >= *step || self.has_merged, "the step of {key:?} decreased from {step} to {}", confirm.step);
         *step = confirm.step;
         if confirm.state.is_settled() {
             self.confirmed.entry(key).or_insert(confirm.at.0);
@@ -586,10 +588,10 @@ impl World {
         }
     }
 
-    /// G1, G4, G5 as the clients see them; one settling outcome for each key.
-    fn watch(&mut self, applied: &Applied) {
+    /// Checks G1, G4 and G5 from the clients' view, and that each key has at most one settling outcome.
+    fn check_effects(&mut self, applied: &Applied) {
         for effect in &applied.effects {
-            let (user, device) = self.whose[&effect.connection];
+            let (user, device) = self.connection_devices[&effect.connection];
             assert_eq!(effect.user, user_id(user), "an effect went to another user's connection");
             match &effect.action {
                 Action::Offer(offer) => {
@@ -600,16 +602,16 @@ impl World {
                     }
                     assert!(!self.confirmed.contains_key(&key), "{key:?} was offered after it was confirmed as settled");
                     let known = self.steps.get(&key).copied().unwrap_or_default();
-                    // The other copy's key may have brought it further.
+                    // After a merge, an ack under the other copy's key may have advanced the step.
                     assert!(offer.step == known + 1 || (self.has_merged && offer.step > known), "{key:?} was not resumed");
                     assert!(self.live.get(&(user, device)) == Some(&effect.connection), "{key:?} was offered to a connection that is gone");
                     if number(offer.id.as_str()) >= 4 {
                         let shown = (offer.id.to_string(), offer.window);
-                        let mut others = self.screens.iter().filter(|(other, _)| self.whose[*other].0 == user);
+                        let mut others = self.screens.iter().filter(|(other, _)| self.connection_devices[*other].0 == user);
                         assert!(!others.any(|(_, screen)| screen.contains(&shown)), "{key:?} is on two screens");
                     }
                     let screen = self.screens.entry(effect.connection).or_default();
-                    assert!(screen.insert((offer.id.to_string(), offer.window)) || offer.offer > 1, "{key:?} came twice");
+                    assert!(screen.insert((offer.id.to_string(), offer.window)) || offer.offer > 1, "{key:?} was offered twice");
                 }
                 Action::Withdraw { id, window, .. } => {
                     if let Some(screen) = self.screens.get_mut(&effect.connection) {
@@ -621,26 +623,27 @@ impl World {
                     self.live.retain(|_, connection| *connection != effect.connection);
                 }
                 Action::Update { id, window, .. } => {
-                    // Who is about to leave may be told, and who has just settled it: the edge passes over that.
+                    // An update may reach a connection that is closing or has just settled the delivery. The edge drops
+                    // it.
                     let screen = self.screens.get(&effect.connection);
                     let is_over = self.confirmed.contains_key(&self.key(user, device, id.as_str(), *window));
                     let is_shown = is_over || screen.is_none_or(|screen| screen.contains(&(id.to_string(), *window)));
-                    assert!(is_shown, "{id} is edited where it is not on the screen");
+                    assert!(is_shown, "{id} was updated on a connection that does not show it");
                 }
                 Action::Grant { .. } | Action::Progress { .. } | Action::Window(_) | Action::CaughtUp => {}
             }
         }
-        self.watch_outcomes();
+        self.check_outcomes();
     }
 
-    fn watch_outcomes(&mut self) {
-        for (sequence, outcome) in self.ledger.outcomes().after(self.seen, usize::MAX).unwrap() {
-            self.seen = sequence;
+    fn check_outcomes(&mut self) {
+        for (sequence, outcome) in self.ledger.outcomes().after(self.last_outcome, usize::MAX).unwrap() {
+            self.last_outcome = sequence;
             if matches!(outcome.what, What::Published | What::Offered | What::Shown | What::Step | What::Unseen | What::Late) {
                 continue;
             }
             if outcome.is_anonymous {
-                self.settled_by_forget += usize::from(number(outcome.id.as_str()) >= 2);
+                self.settled_by_erasure += usize::from(number(outcome.id.as_str()) >= 2);
                 continue;
             }
             let device = outcome.device.as_ref().filter(|_| number(outcome.id.as_str()) < 2).map(|device| number(device.as_str()));
@@ -655,17 +658,17 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 2 * seeded().cases, max_shrink_iters: 20_000, ..seeded() })]
 
     #[test]
-    fn whatever_happens_every_invariant_and_every_guarantee_holds(steps in steps(), is_newest in any::<bool>()) {
-        // The rules of the version before are those of a cluster that is being upgraded.
+    fn invariants_and_guarantees_hold_under_random_commands(steps in steps(), is_newest in any::<bool>()) {
+        // A cluster uses older rules while it is being upgraded.
         let version = if is_newest { Version::NEWEST } else { Version::SECOND };
         run_with(Settings { version, ..settings() }, &steps).end_all();
     }
 }
 
-/// What a run reached, by name.
-fn reached(world: &mut World, steps: &[Step], found: &mut BTreeMap<String, usize>) {
+/// Runs the steps, and counts each kind of reply, effect and outcome in `found`.
+fn count_coverage(world: &mut World, steps: &[Step], found: &mut BTreeMap<String, usize>) {
     for step in steps {
-        for applied in world.take(step) {
+        for applied in world.run_step(step) {
             let reply = format!("{:?}", applied.reply);
             let kind = reply.split(['{', ' ']).next().unwrap_or_default().to_string();
             *found.entry(kind.replace("Some(EndState", "Some")).or_default() += 1;
@@ -686,16 +689,16 @@ fn reached(world: &mut World, steps: &[Step], found: &mut BTreeMap<String, usize
 }
 
 #[test]
-fn random_commands_reach_every_reply_effect_and_ending() {
+fn random_commands_cover_every_reply_effect_and_outcome() {
     use proptest::strategy::ValueTree;
     use proptest::test_runner::TestRunner;
     let mut runner = TestRunner::deterministic();
     let mut found = BTreeMap::new();
     for _ in 0..400 {
         let steps = steps().new_tree(&mut runner).unwrap().current();
-        reached(&mut World::new(settings()), &steps, &mut found);
+        count_coverage(&mut World::new(settings()), &steps, &mut found);
     }
-    let wanted = [
+    let expected = [
         "Publish(Queued",
         "Publish(Duplicate",
         "Publish(Different",
@@ -746,6 +749,6 @@ fn random_commands_reach_every_reply_effect_and_ending() {
         "step None",
         "late None",
     ];
-    let missing: Vec<_> = wanted.iter().filter(|name| !found.contains_key(**name)).collect();
+    let missing: Vec<_> = expected.iter().filter(|name| !found.contains_key(**name)).collect();
     assert!(missing.is_empty(), "never reached: {missing:?}; reached: {found:?}");
 }

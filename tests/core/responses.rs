@@ -17,13 +17,13 @@ use engage::ledger::{Command, Reply};
 
 use crate::campaigns::{nps, put};
 use crate::merges::{merge, merge_between, step, user};
-use crate::person::*;
-use crate::snapshots::{bytes_of, restored};
+use crate::harness::*;
+use crate::snapshots::{snapshot_chunks, restored};
 
 const DAY: u64 = 24 * HOUR;
 
 /// Applies all emitted changes to an empty store.
-pub fn store_of(person: &Person) -> BTreeMap<ResponseKey, ResponseRecord> {
+pub fn store_of(harness: &Harness) -> BTreeMap<ResponseKey, ResponseRecord> {
     fn upsert(store: &mut BTreeMap<ResponseKey, ResponseRecord>, Response { key, record }: Response, cause: Cause) {
         let record = match store.remove(&key) {
             Some(stored) => record.after(stored, cause),
@@ -32,7 +32,7 @@ pub fn store_of(person: &Person) -> BTreeMap<ResponseKey, ResponseRecord> {
         store.insert(key, record);
     }
     let mut store = BTreeMap::new();
-    for change in person.response_changes.clone() {
+    for change in harness.response_changes.clone() {
         match change {
             ResponseChange::Put(response, cause) => upsert(&mut store, response, cause),
             ResponseChange::Import(import) => import.responses().for_each(|(response, cause)| upsert(&mut store, response, cause)),
@@ -41,13 +41,13 @@ pub fn store_of(person: &Person) -> BTreeMap<ResponseKey, ResponseRecord> {
             ResponseChange::DropCampaign(campaign) => store.retain(|key, _| key.campaign != campaign),
         }
     }
-    assert_eq!(person.ledger.response_sequence(), person.response_changes.len() as u64);
+    assert_eq!(harness.ledger.response_sequence(), harness.response_changes.len() as u64);
     store
 }
 
 /// Returns the stored records as `user state data`.
-fn stored(person: &Person) -> Vec<String> {
-    store_of(person).iter().map(|(key, record)| format!("{} {:?} {}", key.user, record.state, text(record.data.as_ref()))).collect()
+fn stored(harness: &Harness) -> Vec<String> {
+    store_of(harness).iter().map(|(key, record)| format!("{} {:?} {}", key.user, record.state, text(record.data.as_ref()))).collect()
 }
 
 pub fn text(data: Option<&Payload>) -> String {
@@ -55,50 +55,50 @@ pub fn text(data: Option<&Payload>) -> String {
 }
 
 /// Returns a user whose phone holds the campaign `nps`, which has three steps.
-pub fn respondent(version: Version) -> Person {
-    let mut person = Person::under(version, Settings::default());
-    person.attach("phone");
-    put(&mut person, nps());
-    person
+pub fn respondent(version: Version) -> Harness {
+    let mut harness = Harness::with_version(version, Settings::default());
+    harness.attach("phone");
+    put(&mut harness, nps());
+    harness
 }
 
-fn answer(person: &mut Person, step: u32, data: &str) -> String {
-    let ack = person.ack_of("nps", step, Some(data));
-    confirmed(&person.ack_with("phone", ack).0)
+fn answer(harness: &mut Harness, step: u32, data: &str) -> String {
+    let ack = harness.build_ack("nps", step, Some(data));
+    confirmed(&harness.ack_with("phone", ack).0)
 }
 
-pub fn change(person: &mut Person, id: &str, change: Change) -> CampaignReply {
-    match person.apply(Command::ChangeCampaign { id: EngagementId::parse(id).unwrap(), change }).reply {
+pub fn change(harness: &mut Harness, id: &str, change: Change) -> CampaignReply {
+    match harness.apply(Command::ChangeCampaign { id: EngagementId::parse(id).unwrap(), change }).reply {
         Reply::Campaign(reply) => reply,
         other => panic!("expected a campaign reply, got {other:?}"),
     }
 }
 
-fn create(person: &mut Person, id: &str) -> CampaignReply {
+fn create(harness: &mut Harness, id: &str) -> CampaignReply {
     let engagement = Engagement { id: EngagementId::parse(id).unwrap(), ..nps().engagement };
-    change(person, id, Change::Put(Box::new(Wanted { engagement, ..nps() })))
+    change(harness, id, Change::Put(Box::new(Wanted { engagement, ..nps() })))
 }
 
-pub fn reload(person: &mut Person) {
-    person.ledger = restored(&bytes_of(&person.ledger)).unwrap();
+pub fn reload(harness: &mut Harness) {
+    harness.ledger = restored(&snapshot_chunks(&harness.ledger)).unwrap();
 }
 
 #[test]
 fn feed_reports_at_most_20_corrections() {
     for (version, step_count) in [(Version::SIXTH, 31), (Version::NEWEST, 21)] {
-        let mut person = respondent(version);
+        let mut harness = respondent(version);
         for rating in 0..=30 {
-            answer(&mut person, 1, &rating.to_string());
+            answer(&mut harness, 1, &rating.to_string());
             if rating == 10 {
-                reload(&mut person);
+                reload(&mut harness);
             }
         }
         if version == Version::NEWEST {
-            assert_eq!(stored(&person), ["u1 InProgress 30"]);
+            assert_eq!(stored(&harness), ["u1 InProgress 30"]);
         }
-        person.dismiss("phone", "nps");
+        harness.dismiss("phone", "nps");
 
-        let feed = person.ledger.outcomes();
+        let feed = harness.ledger.outcomes();
         let outcomes: Vec<Outcome> =
             feed.after(feed.before_oldest(), usize::MAX).unwrap().into_iter().map(|(_, outcome)| outcome).collect();
         assert_eq!(outcomes.iter().filter(|outcome| outcome.what == What::Step).count(), step_count, "{version:?}");
@@ -109,179 +109,179 @@ fn feed_reports_at_most_20_corrections() {
 
 #[test]
 fn end_withdraws_deliveries_and_keeps_responses() {
-    let mut person = respondent(Version::NEWEST);
-    answer(&mut person, 1, "4");
+    let mut harness = respondent(Version::NEWEST);
+    answer(&mut harness, 1, "4");
 
-    let CampaignReply::Changed(ended) = change(&mut person, "nps", Change::End) else { panic!("the campaign did not end") };
+    let CampaignReply::Changed(ended) = change(&mut harness, "nps", Change::End) else { panic!("the campaign did not end") };
     assert!(matches!(ended.ended, Some(CampaignEnd::Stopped(_))));
-    assert_eq!(person.pass(1_000), ["phone: withdraw nps Withdrawn"]);
-    assert!(matches!(change(&mut person, "nps", Change::End), CampaignReply::Same(_)));
-    assert!(matches!(create(&mut person, "nps"), CampaignReply::Same(_)));
-    assert_eq!(change(&mut person, "nps", Change::Put(Box::new(Wanted { again: true, ..nps() }))), CampaignReply::Ended);
-    assert_eq!(change(&mut person, "nps", Change::Pause(false)), CampaignReply::Ended);
+    assert_eq!(harness.advance(1_000), ["phone: withdraw nps Withdrawn"]);
+    assert!(matches!(change(&mut harness, "nps", Change::End), CampaignReply::Same(_)));
+    assert!(matches!(create(&mut harness, "nps"), CampaignReply::Same(_)));
+    assert_eq!(change(&mut harness, "nps", Change::Put(Box::new(Wanted { again: true, ..nps() }))), CampaignReply::Ended);
+    assert_eq!(change(&mut harness, "nps", Change::Pause(false)), CampaignReply::Ended);
 
-    change(&mut person, "nps", Change::TakeBack);
-    assert_eq!(stored(&person), ["u1 Withdrawn 4"]);
-    person.apply(Command::DropCampaign { id: ended.id().clone(), number: ended.number });
-    assert!(stored(&person).is_empty());
+    change(&mut harness, "nps", Change::TakeBack);
+    assert_eq!(stored(&harness), ["u1 Withdrawn 4"]);
+    harness.apply(Command::DropCampaign { id: ended.id().clone(), number: ended.number });
+    assert!(stored(&harness).is_empty());
 }
 
 #[test]
 fn full_store_blocks_new_offers_until_space_is_freed() {
-    let mut person = respondent(Version::NEWEST);
-    person.apply(Command::ResponseStore { is_full: true });
-    reload(&mut person);
-    person.user = user("u2");
-    assert_eq!(person.attach("laptop"), ["laptop: caught up"]);
+    let mut harness = respondent(Version::NEWEST);
+    harness.apply(Command::ResponseStore { is_full: true });
+    reload(&mut harness);
+    harness.user = user("u2");
+    assert_eq!(harness.attach("laptop"), ["laptop: caught up"]);
 
-    person.user = user("u1");
-    assert_eq!(answer(&mut person, 3, "9"), "Completed 3/3 yours");
-    assert_eq!(stored(&person), ["u1 Completed 9"]);
+    harness.user = user("u1");
+    assert_eq!(answer(&mut harness, 3, "9"), "Completed 3/3 yours");
+    assert_eq!(stored(&harness), ["u1 Completed 9"]);
 
-    person.apply(Command::ResponseStore { is_full: false });
-    assert_eq!(person.pass(1_000), ["laptop: offer nps #1 step 1/3"]);
+    harness.apply(Command::ResponseStore { is_full: false });
+    assert_eq!(harness.advance(1_000), ["laptop: offer nps #1 step 1/3"]);
 }
 
 #[test]
 fn campaign_limit_evicts_only_deleted_campaigns() {
-    let mut person = respondent(Version::NEWEST);
-    answer(&mut person, 3, "9");
-    person.close("phone");
-    change(&mut person, "nps", Change::End);
-    person.bulk(|person| {
+    let mut harness = respondent(Version::NEWEST);
+    answer(&mut harness, 3, "9");
+    harness.close("phone");
+    change(&mut harness, "nps", Change::End);
+    harness.bulk(|harness| {
         for id in (1..1_024).map(|number| format!("c{number}")) {
-            assert!(matches!(create(person, &id), CampaignReply::Made(_)), "{id}");
-            change(person, &id, Change::End);
+            assert!(matches!(create(harness, &id), CampaignReply::Made(_)), "{id}");
+            change(harness, &id, Change::End);
         }
     });
-    assert_eq!(create(&mut person, "new"), CampaignReply::TooManyStored);
+    assert_eq!(create(&mut harness, "new"), CampaignReply::TooManyStored);
 
-    change(&mut person, "c7", Change::TakeBack);
-    assert!(matches!(create(&mut person, "new"), CampaignReply::Made(_)));
-    assert!(person.ledger.campaigns(&Which::Brief(EngagementId::parse("c7").unwrap())).is_empty());
-    assert_eq!(stored(&person), ["u1 Completed 9"]);
+    change(&mut harness, "c7", Change::TakeBack);
+    assert!(matches!(create(&mut harness, "new"), CampaignReply::Made(_)));
+    assert!(harness.ledger.campaigns(&Which::Brief(EngagementId::parse("c7").unwrap())).is_empty());
+    assert_eq!(stored(&harness), ["u1 Completed 9"]);
 
-    change(&mut person, "nps", Change::TakeBack);
-    assert!(matches!(create(&mut person, "newer"), CampaignReply::Made(_)));
-    assert!(stored(&person).is_empty());
+    change(&mut harness, "nps", Change::TakeBack);
+    assert!(matches!(create(&mut harness, "newer"), CampaignReply::Made(_)));
+    assert!(stored(&harness).is_empty());
 }
 
 #[test]
 fn erased_sign_out_survives_a_snapshot_without_the_id() {
     const ID: &str = "Zq7vK2mXw9RtB4";
-    let is_in_snapshot = |person: &Person| bytes_of(&person.ledger).concat().windows(ID.len()).any(|bytes| bytes == ID.as_bytes());
-    let mut person = Person::with(Settings { hash_key: HashKey([7; 16]), ..Settings::default() });
-    person.user = user(ID);
-    person.attach("phone");
-    put(&mut person, nps());
-    answer(&mut person, 1, "4");
-    person.apply(Command::SignOut { user: user(ID), before: 100 });
-    assert!(is_in_snapshot(&person));
+    let is_in_snapshot = |harness: &Harness| snapshot_chunks(&harness.ledger).concat().windows(ID.len()).any(|bytes| bytes == ID.as_bytes());
+    let mut harness = Harness::with_settings(Settings { hash_key: HashKey([7; 16]), ..Settings::default() });
+    harness.user = user(ID);
+    harness.attach("phone");
+    put(&mut harness, nps());
+    answer(&mut harness, 1, "4");
+    harness.apply(Command::SignOut { user: user(ID), before: 100 });
+    assert!(is_in_snapshot(&harness));
 
-    person.apply(Command::Forget { user: user(ID) });
-    assert!(!is_in_snapshot(&person));
-    assert!(stored(&person).is_empty());
+    harness.apply(Command::Forget { user: user(ID) });
+    assert!(!is_in_snapshot(&harness));
+    assert!(stored(&harness).is_empty());
 
-    reload(&mut person);
+    reload(&mut harness);
     // A new leader proposes its own key, which must not replace the one in use.
-    person.apply(Command::take_over(Settings { hash_key: HashKey([8; 16]), ..person.ledger.settings().clone() }));
-    assert_eq!(person.attach_with(Attach { issued_at: 99, ..person.hello("phone") }).0, AttachReply::SignedOut);
-    assert!(!is_in_snapshot(&person));
-    assert!(matches!(person.attach_with(Attach { issued_at: 100, ..person.hello("phone") }).0, AttachReply::Attached { .. }));
+    harness.apply(Command::take_over(Settings { hash_key: HashKey([8; 16]), ..harness.ledger.settings().clone() }));
+    assert_eq!(harness.attach_with(Attach { issued_at: 99, ..harness.hello("phone") }).0, AttachReply::SignedOut);
+    assert!(!is_in_snapshot(&harness));
+    assert!(matches!(harness.attach_with(Attach { issued_at: 100, ..harness.hello("phone") }).0, AttachReply::Attached { .. }));
 }
 
 #[test]
 fn merged_id_with_responses_is_remembered_beyond_90_days() {
-    let mut person = Person::new();
+    let mut harness = Harness::new();
     for (visitor, last_step) in [("silent", MergeStep::End), ("kept", MergeStep::EndAndKeep), ("erased", MergeStep::EndAndKeep)] {
-        step(&mut person, ("ann", visitor), MergeStep::Begin);
-        step(&mut person, (visitor, "ann"), MergeStep::Give { taken: 0 });
-        step(&mut person, (visitor, "ann"), MergeStep::Given);
-        step(&mut person, ("ann", visitor), last_step);
+        step(&mut harness, ("ann", visitor), MergeStep::Begin);
+        step(&mut harness, (visitor, "ann"), MergeStep::Give { taken: 0 });
+        step(&mut harness, (visitor, "ann"), MergeStep::Given);
+        step(&mut harness, ("ann", visitor), last_step);
     }
-    let merged_ids = |person: &Person| person.ledger.user_state(&user("ann")).unwrap().merged_ids;
-    assert_eq!(merged_ids(&person).len(), 3);
+    let merged_ids = |harness: &Harness| harness.ledger.user_state(&user("ann")).unwrap().merged_ids;
+    assert_eq!(merged_ids(&harness).len(), 3);
 
-    step(&mut person, ("ann", "erased"), MergeStep::Unlink);
-    person.pass(400 * DAY);
-    reload(&mut person);
-    assert_eq!(merged_ids(&person), [user("kept")]);
+    step(&mut harness, ("ann", "erased"), MergeStep::Unlink);
+    harness.advance(400 * DAY);
+    reload(&mut harness);
+    assert_eq!(merged_ids(&harness), [user("kept")]);
 
-    person.apply(Command::Forget { user: user("ann") });
-    let to_erase: Vec<_> = person.ledger.merges().into_iter().map(|merge| (merge.from, merge.is_forgotten)).collect();
+    harness.apply(Command::Forget { user: user("ann") });
+    let to_erase: Vec<_> = harness.ledger.merges().into_iter().map(|merge| (merge.from, merge.is_forgotten)).collect();
     assert_eq!(to_erase, [(user("kept"), true)]);
 }
 
 #[test]
 fn upgrade_imports_every_round_once() {
-    let mut person = respondent(Version::SIXTH);
-    answer(&mut person, 1, "8");
-    answer(&mut person, 3, "9");
-    put(&mut person, Wanted { again: true, ..nps() });
-    person.pass(1_000);
-    answer(&mut person, 1, "4");
-    assert!(stored(&person).is_empty());
+    let mut harness = respondent(Version::SIXTH);
+    answer(&mut harness, 1, "8");
+    answer(&mut harness, 3, "9");
+    put(&mut harness, Wanted { again: true, ..nps() });
+    harness.advance(1_000);
+    answer(&mut harness, 1, "4");
+    assert!(stored(&harness).is_empty());
 
     let upgrade = Command::Upgrade { settings: Settings { version: Version::NEWEST, ..Settings::default() } };
-    person.apply(upgrade.clone());
-    assert_eq!(stored(&person), ["u1 Completed 9", "u1 InProgress 4"]);
+    harness.apply(upgrade.clone());
+    assert_eq!(stored(&harness), ["u1 Completed 9", "u1 InProgress 4"]);
 
-    answer(&mut person, 3, "5");
-    person.apply(upgrade);
-    assert_eq!(stored(&person), ["u1 Completed 9", "u1 Completed 5"]);
-    assert_eq!(person.response_changes.iter().filter(|change| matches!(change, ResponseChange::Import(_))).count(), 1);
+    answer(&mut harness, 3, "5");
+    harness.apply(upgrade);
+    assert_eq!(stored(&harness), ["u1 Completed 9", "u1 Completed 5"]);
+    assert_eq!(harness.response_changes.iter().filter(|change| matches!(change, ResponseChange::Import(_))).count(), 1);
 }
 
 #[test]
 fn upgrade_imports_a_merged_response_once() {
-    let mut person = Person::under(Version::SIXTH, Settings::default());
-    person.user = user("anon");
-    person.attach("phone");
-    put(&mut person, nps());
-    answer(&mut person, 1, "8");
-    merge(&mut person);
-    person.attach("phone");
-    answer(&mut person, 3, "9");
-    person.apply(Command::Upgrade { settings: Settings { version: Version::NEWEST, ..Settings::default() } });
-    assert_eq!(stored(&person), ["ann Completed 9"]);
+    let mut harness = Harness::with_version(Version::SIXTH, Settings::default());
+    harness.user = user("anon");
+    harness.attach("phone");
+    put(&mut harness, nps());
+    answer(&mut harness, 1, "8");
+    merge(&mut harness);
+    harness.attach("phone");
+    answer(&mut harness, 3, "9");
+    harness.apply(Command::Upgrade { settings: Settings { version: Version::NEWEST, ..Settings::default() } });
+    assert_eq!(stored(&harness), ["ann Completed 9"]);
 }
 
 #[test]
 fn upgrade_keeps_the_time_of_unfinished_answers() {
     for version in [Version::SEVENTH, Version::NEWEST] {
-        let mut person = respondent(Version::SIXTH);
-        person.pass(HOUR);
-        let answered_at = person.now;
-        answer(&mut person, 1, "4");
-        person.pass(HOUR);
+        let mut harness = respondent(Version::SIXTH);
+        harness.advance(HOUR);
+        let answered_at = harness.now;
+        answer(&mut harness, 1, "4");
+        harness.advance(HOUR);
         // The outcomes of a merged answer stay under the old ID, so the import does not find them.
-        let published_at = person.now;
-        person.user = user("anon");
-        person.attach("phone");
-        answer(&mut person, 1, "8");
-        merge(&mut person);
-        person.pass(HOUR);
+        let published_at = harness.now;
+        harness.user = user("anon");
+        harness.attach("phone");
+        answer(&mut harness, 1, "8");
+        merge(&mut harness);
+        harness.advance(HOUR);
 
-        person.apply(Command::Upgrade { settings: Settings { version, ..Settings::default() } });
-        let times: Vec<_> = store_of(&person).values().map(|record| (record.started_at.0, record.at.0)).collect();
-        let merged_at = if version == Version::SEVENTH { person.now } else { published_at };
+        harness.apply(Command::Upgrade { settings: Settings { version, ..Settings::default() } });
+        let times: Vec<_> = store_of(&harness).values().map(|record| (record.started_at.0, record.at.0)).collect();
+        let merged_at = if version == Version::SEVENTH { harness.now } else { published_at };
         assert_eq!(times, [(merged_at, merged_at), (answered_at, answered_at)], "{version:?}");
     }
 }
 
 #[test]
 fn merge_keeps_both_responses_if_two_shards_issued_the_same_window() {
-    let [mut here, mut there] = [("ann", 3, "9"), ("anon", 1, "2")].map(|(name, step, data)| {
-        let mut person = Person::new();
-        person.user = user(name);
-        person.attach("phone");
-        put(&mut person, nps());
-        answer(&mut person, step, data);
-        person.skip_checks();
-        person
+    let [mut target, mut source] = [("ann", 3, "9"), ("anon", 1, "2")].map(|(name, step, data)| {
+        let mut harness = Harness::new();
+        harness.user = user(name);
+        harness.attach("phone");
+        put(&mut harness, nps());
+        answer(&mut harness, step, data);
+        harness.skip_checks();
+        harness
     });
-    assert_eq!(here.key("nps"), there.key("nps"));
-    merge_between(&mut here, &mut there);
-    assert_eq!(stored(&here), ["ann Completed 9", "ann Withdrawn 2"]);
-    assert!(stored(&there).is_empty());
+    assert_eq!(target.key("nps"), source.key("nps"));
+    merge_between(&mut target, &mut source);
+    assert_eq!(stored(&target), ["ann Completed 9", "ann Withdrawn 2"]);
+    assert!(stored(&source).is_empty());
 }

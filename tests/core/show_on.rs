@@ -15,7 +15,7 @@ use serde_json::json;
 
 use crate::campaigns::{id, nps, put};
 use crate::merges::{merge, user, visitor};
-use crate::person::*;
+use crate::harness::*;
 use crate::responses::reload;
 use crate::targeting::explain;
 
@@ -32,74 +32,74 @@ fn mobile_campaign() -> CampaignSpec {
 }
 
 /// Connects a device that is named after its platform.
-fn connect(person: &mut Person, platform: &str) -> Vec<String> {
-    person.attach_with(Attach { context: context(platform), ..person.hello(platform) }).1
+fn connect(harness: &mut Harness, platform: &str) -> Vec<String> {
+    harness.attach_with(Attach { context: context(platform), ..harness.hello(platform) }).1
 }
 
 #[test]
 fn active_device_is_chosen_per_delivery() {
-    let mut person = Person::new();
-    connect(&mut person, "ios");
-    person.attach("laptop");
-    reload(&mut person);
-    assert_eq!(person.publish_told(mobile_only(tour("rate", 2))).1, ["ios: offer rate #1 step 1/2"]);
-    assert_eq!(person.publish_told(tour("any", 2)).1, ["laptop: offer any #1 step 1/2"]);
-    assert_eq!(person.hide("ios"), [""; 0], "the laptop cannot take it");
-    reload(&mut person);
-    assert_eq!(connect(&mut person, "android"), ["ios: withdraw rate Moved", "android: offer rate #2 step 1/2", "android: caught up"]);
+    let mut harness = Harness::new();
+    connect(&mut harness, "ios");
+    harness.attach("laptop");
+    reload(&mut harness);
+    assert_eq!(harness.publish_with_effects(mobile_only(tour("rate", 2))).1, ["ios: offer rate #1 step 1/2"]);
+    assert_eq!(harness.publish_with_effects(tour("any", 2)).1, ["laptop: offer any #1 step 1/2"]);
+    assert_eq!(harness.hide("ios"), [""; 0], "the laptop cannot take it");
+    reload(&mut harness);
+    assert_eq!(connect(&mut harness, "android"), ["ios: withdraw rate Moved", "android: offer rate #2 step 1/2", "android: caught up"]);
 }
 
 #[test]
 fn other_devices_get_no_copy_and_cannot_claim_one() {
     for engagement in [Engagement { targets: Targets::All, ..tour("rate", 2) }, Engagement { scope: Scope::Device, ..tour("rate", 2) }] {
-        let mut person = Person::new();
-        person.attach("laptop");
-        connect(&mut person, "ios");
-        assert_eq!(person.publish_told(mobile_only(engagement)).1, ["ios: offer rate #1 step 1/2"]);
-        assert_eq!(person.ledger.deliveries(&person.user, 0, 10).len(), 1);
-        let effects = person.attach_with(Attach { open: vec![person.key("rate")], ..person.hello("tablet") }).1;
+        let mut harness = Harness::new();
+        harness.attach("laptop");
+        connect(&mut harness, "ios");
+        assert_eq!(harness.publish_with_effects(mobile_only(engagement)).1, ["ios: offer rate #1 step 1/2"]);
+        assert_eq!(harness.ledger.deliveries(&harness.user, 0, 10).len(), 1);
+        let effects = harness.attach_with(Attach { open: vec![harness.key("rate")], ..harness.hello("tablet") }).1;
         assert!(effects[0].starts_with("tablet: withdraw rate"), "{effects:?}");
     }
 }
 
 #[test]
 fn campaign_waits_for_a_matching_device() {
-    let mut person = Person::new();
-    person.attach("laptop");
-    assert_eq!(put(&mut person, mobile_campaign()), [""; 0]);
-    let (cause, detail) = explain(&person);
+    let mut harness = Harness::new();
+    harness.attach("laptop");
+    assert_eq!(put(&mut harness, mobile_campaign()), [""; 0]);
+    let (cause, detail) = explain(&harness);
     assert!(cause == Cause::Device && detail.contains("On device laptop, platform is"), "{cause:?}: {detail}");
-    let is_quiet = |person: &Person, context| {
-        let hello = Command::Attach { user: person.user.clone(), attach: Attach { context, ..person.hello("laptop") } };
-        person.ledger.quiet_window(&hello, LedgerTime(person.now)).is_some()
+    let is_quiet = |harness: &Harness, context| {
+        let hello = Command::Attach { user: harness.user.clone(), attach: Attach { context, ..harness.hello("laptop") } };
+        harness.ledger.quiet_window(&hello, LedgerTime(harness.now)).is_some()
     };
-    assert!(is_quiet(&person, DeviceContext::default()) && !is_quiet(&person, context("ios")));
-    assert_eq!(connect(&mut person, "ios"), ["ios: offer nps #1 step 1/3", "ios: caught up"]);
-    assert_eq!(person.close("ios"), [""; 0]);
-    assert_eq!(explain(&person).0, Cause::Device);
-    assert_eq!(put(&mut person, nps()), ["laptop: offer nps #2 step 1/3 of 2"], "an edit removes the condition");
+    assert!(is_quiet(&harness, DeviceContext::default()) && !is_quiet(&harness, context("ios")));
+    assert_eq!(connect(&mut harness, "ios"), ["ios: offer nps #1 step 1/3", "ios: caught up"]);
+    assert_eq!(harness.close("ios"), [""; 0]);
+    assert_eq!(explain(&harness).0, Cause::Device);
+    assert_eq!(put(&mut harness, nps()), ["laptop: offer nps #2 step 1/3 of 2"], "an edit removes the condition");
 }
 
 #[test]
 fn listed_delivery_keeps_its_condition_through_a_merge() {
-    let mut person = visitor();
-    put(&mut person, CampaignSpec { audience: Audience::Listed, ..mobile_campaign() });
-    person.apply(Command::List { user: user("anon"), campaign: id() });
-    person.publish(mobile_only(tour("rate", 2)));
-    merge(&mut person);
-    assert_eq!(person.attach("laptop"), ["laptop: caught up"]);
-    assert_eq!(connect(&mut person, "ios"), ["ios: offer nps #1 step 1/3", "ios: offer rate #1 step 1/2", "ios: caught up"]);
+    let mut harness = visitor();
+    put(&mut harness, CampaignSpec { audience: Audience::Listed, ..mobile_campaign() });
+    harness.apply(Command::List { user: user("anon"), campaign: id() });
+    harness.publish(mobile_only(tour("rate", 2)));
+    merge(&mut harness);
+    assert_eq!(harness.attach("laptop"), ["laptop: caught up"]);
+    assert_eq!(connect(&mut harness, "ios"), ["ios: offer nps #1 step 1/3", "ios: offer rate #1 step 1/2", "ios: caught up"]);
 }
 
 #[test]
 fn tour_campaign_defaults_to_the_web() {
     let tour = Engagement { payload: Payload(Bytes::from_static(br#"{"kind":"tour"}"#)), ..nps().engagement };
-    let mut person = Person::under(Version::SEVENTH, Settings::default());
-    put(&mut person, CampaignSpec { engagement: tour.clone(), ..nps() });
-    person.apply(Command::Upgrade { settings: Settings { version: Version::NEWEST, ..Settings::default() } });
-    assert_eq!(connect(&mut person, "ios"), ["ios: caught up"]);
-    let tested = person.apply(Command::Test { user: person.user.clone(), campaign: id() });
+    let mut harness = Harness::with_version(Version::SEVENTH, Settings::default());
+    put(&mut harness, CampaignSpec { engagement: tour.clone(), ..nps() });
+    harness.apply(Command::Upgrade { settings: Settings { version: Version::NEWEST, ..Settings::default() } });
+    assert_eq!(connect(&mut harness, "ios"), ["ios: caught up"]);
+    let tested = harness.apply(Command::Test { user: harness.user.clone(), campaign: id() });
     assert_eq!(tested.effects, []);
     let anywhere = Engagement { show_on: Condition::parse("{}").ok(), fingerprint: 2, ..tour };
-    assert_eq!(put(&mut person, CampaignSpec { engagement: anywhere, ..nps() }), ["ios: offer nps #1 step 1/3 of 2"]);
+    assert_eq!(put(&mut harness, CampaignSpec { engagement: anywhere, ..nps() }), ["ios: offer nps #1 step 1/3 of 2"]);
 }

@@ -1,6 +1,6 @@
-//! What nodes say to each other of the ledger comes through the encoding of the links as it was.
+//! Ledger types and the messages between edges and owners survive a round trip through the wire encoding.
 
-use crate::person::*;
+use crate::harness::*;
 use bytes::Bytes;
 use engage::ledger::command::{Ack, Attach, By, Departure, Greeting, Key, Visibility};
 use engage::ledger::effect::{Action, CloseReason, Effect, WithdrawReason};
@@ -19,11 +19,11 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fmt::Debug;
 
-fn travels<T: Serialize + DeserializeOwned + PartialEq + Debug>(thing: &T) {
-    let bytes = postcard::to_allocvec(thing).unwrap();
-    let (back, rest): (T, _) = postcard::take_from_bytes(&bytes).unwrap();
-    assert_eq!((&back, rest.len()), (thing, 0));
-    assert!(postcard::from_bytes::<T>(&bytes[..bytes.len() - 1]).is_err(), "{thing:?} ends with nothing");
+fn assert_round_trip<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
+    let bytes = postcard::to_allocvec(value).unwrap();
+    let (decoded, rest): (T, _) = postcard::take_from_bytes(&bytes).unwrap();
+    assert_eq!((&decoded, rest.len()), (value, 0));
+    assert!(postcard::from_bytes::<T>(&bytes[..bytes.len() - 1]).is_err(), "{value:?} still decodes without its last byte");
 }
 
 fn id() -> EngagementId {
@@ -60,12 +60,12 @@ fn ack_replies() -> Vec<AckReply> {
 
 fn actions() -> Vec<Action> {
     // A real offer, with a payload and data.
-    let mut person = Person::new();
-    person.publish(tour("a", 3));
-    let ack = person.ack_of("a", 1, Some("[1]"));
-    person.ack_with("laptop", ack);
-    let attach = Command::Attach { user: person.user.clone(), attach: person.hello("phone") };
-    let offer = person.apply(attach).effects.remove(0).action;
+    let mut harness = Harness::new();
+    harness.publish(tour("a", 3));
+    let ack = harness.build_ack("a", 1, Some("[1]"));
+    harness.ack_with("laptop", ack);
+    let attach = Command::Attach { user: harness.user.clone(), attach: harness.hello("phone") };
+    let offer = harness.apply(attach).effects.remove(0).action;
     assert!(matches!(&offer, Action::Offer(offer) if offer.data.is_some()));
     let mut actions = vec![
         offer,
@@ -83,7 +83,7 @@ fn actions() -> Vec<Action> {
 }
 
 #[test]
-fn every_reply_and_effect_travels() {
+fn replies_and_effects_round_trip() {
     let (window, at, closes_at) = (window(), LedgerTime(5), LedgerTime(9));
     let mut replies = vec![
         Reply::Publish(PublishReply::Queued { window, state: State::Offered, closes_at }),
@@ -102,11 +102,11 @@ fn every_reply_and_effect_travels() {
         [Bound::BufferDeliveries, Bound::BufferBytes, Bound::Records, Bound::Ledger].map(|bound| Reply::Publish(PublishReply::Full(bound))),
     );
     replies.extend(ack_replies().into_iter().map(Reply::Ack));
-    let person = Person::new();
-    let connection = person.hello("phone").connection;
-    let effects: Vec<Effect> = actions().into_iter().map(|action| Effect { user: person.user.clone(), connection, action }).collect();
+    let harness = Harness::new();
+    let connection = harness.hello("phone").connection;
+    let effects: Vec<Effect> = actions().into_iter().map(|action| Effect { user: harness.user.clone(), connection, action }).collect();
     for reply in replies {
-        travels(&Applied { at, reply, effects: effects.clone() });
+        assert_round_trip(&Applied { at, reply, effects: effects.clone() });
     }
 }
 
@@ -115,7 +115,7 @@ fn new_token() -> NewToken {
 }
 
 #[test]
-fn everything_that_an_owner_says_to_an_edge_travels() {
+fn owner_to_edge_messages_round_trip() {
     let mut items = vec![
         Item::Welcome { window: open_window(), at: LedgerTime(3), acks: ack_replies() },
         Item::Resumed,
@@ -130,17 +130,17 @@ fn everything_that_an_owner_says_to_an_edge_travels() {
     }
     items.extend(ack_replies().into_iter().map(|reply| Item::Answer { number: 3, reply }));
     items.extend(actions().into_iter().map(Item::Do));
-    let attempt = Attempt { connection: Person::new().hello("phone").connection, number: 2 };
+    let attempt = Attempt { connection: Harness::new().hello("phone").connection, number: 2 };
     for item in &items {
-        travels(&ToEdge { attempt, shard: ShardId(3), term: 4, items: vec![item.clone()] });
+        assert_round_trip(&ToEdge { attempt, shard: ShardId(3), term: 4, items: vec![item.clone()] });
     }
-    travels(&ToEdge { attempt, shard: ShardId(3), term: 4, items });
+    assert_round_trip(&ToEdge { attempt, shard: ShardId(3), term: 4, items });
 }
 
 #[test]
-fn everything_that_an_edge_says_to_an_owner_travels() {
-    let person = Person::new();
-    let (user, device) = (person.user.clone(), DeviceId::parse("phone").unwrap());
+fn edge_to_owner_messages_round_trip() {
+    let harness = Harness::new();
+    let (user, device) = (harness.user.clone(), DeviceId::parse("phone").unwrap());
     let key = Key { id: id(), window: window() };
     let ack = Ack::new(id(), window(), 2, data());
     let said = vec![
@@ -149,26 +149,26 @@ fn everything_that_an_edge_says_to_an_owner_travels() {
         Said::Visible(Visibility::Hidden),
         Said::Seen(id()),
     ];
-    let attempt = Attempt { connection: person.hello("phone").connection, number: 2 };
+    let attempt = Attempt { connection: harness.hello("phone").connection, number: 2 };
     for greeting in [Greeting::Hello, Greeting::Again { window: Some(window()), steps: vec![0, 100], is_caught_up: false }] {
-        let attach = Attach { greeting, acks: vec![ack.clone()], open: vec![key.clone()], ..person.hello("phone") };
-        travels(&ToOwner::Attach { user: user.clone(), attempt, attach: Box::new(attach), said: said.clone() });
+        let attach = Attach { greeting, acks: vec![ack.clone()], open: vec![key.clone()], ..harness.hello("phone") };
+        assert_round_trip(&ToOwner::Attach { user: user.clone(), attempt, attach: Box::new(attach), said: said.clone() });
     }
-    travels(&ToOwner::Said { user: user.clone(), attempt, said: said.clone() });
-    travels(&ToOwner::Gone { user: user.clone(), device: DeviceId::parse("phone").unwrap(), attempt, departure: Departure::Lost });
-    travels(&ToOwner::Posted { user: user.clone(), device: device.clone(), said });
-    travels(&ToOwner::Renew { user: user.clone(), device: device.clone(), expires_at_ms: 8 });
+    assert_round_trip(&ToOwner::Said { user: user.clone(), attempt, said: said.clone() });
+    assert_round_trip(&ToOwner::Gone { user: user.clone(), device: DeviceId::parse("phone").unwrap(), attempt, departure: Departure::Lost });
+    assert_round_trip(&ToOwner::Posted { user: user.clone(), device: device.clone(), said });
+    assert_round_trip(&ToOwner::Renew { user: user.clone(), device: device.clone(), expires_at_ms: 8 });
     let with_token = ToOwner::NewToken { user: user.clone(), device: device.clone(), token: new_token() };
-    travels(&with_token);
+    assert_round_trip(&with_token);
     assert_eq!(with_token.clone().for_version(Version::FOURTH), with_token);
     assert_eq!(with_token.for_version(Version::THIRD), ToOwner::Renew { user, device, expires_at_ms: 4 });
 }
 
 #[test]
-fn every_call_travels() {
-    let person = Person::new();
-    let (user, device, connection) = (person.user.clone(), DeviceId::parse("phone").unwrap(), person.hello("phone").connection);
-    let whole = Engagement {
+fn commands_round_trip() {
+    let harness = Harness::new();
+    let (user, device, connection) = (harness.user.clone(), DeviceId::parse("phone").unwrap(), harness.hello("phone").connection);
+    let with_all_options = Engagement {
         window: Some(ms(1)),
         ttl: Some(ms(2)),
         not_before: Some(LedgerTime(3)),
@@ -176,49 +176,49 @@ fn every_call_travels() {
         priority: -100,
         ..tour("a", 3)
     };
-    travels(&Command::Publish { user: user.clone(), engagement: whole.into() });
-    travels(&Command::Attach { user: user.clone(), attach: person.hello("phone") });
+    assert_round_trip(&Command::Publish { user: user.clone(), engagement: with_all_options.into() });
+    assert_round_trip(&Command::Attach { user: user.clone(), attach: harness.hello("phone") });
     let departure = Departure::Closed;
-    travels(&Command::Detach { user: user.clone(), device: device.clone(), connection, departure });
-    travels(&Command::Visible { user: user.clone(), device: device.clone(), connection, visibility: Visibility::Visible });
-    travels(&Command::Ack { user: user.clone(), by: By::posted(device.clone()), ack: Ack::new(id(), window(), 0, None) });
-    travels(&Command::Dismiss { user: user.clone(), by: By::posted(device.clone()), id: id(), window: window() });
-    travels(&Command::Withdraw { user: user.clone(), id: id() });
-    travels(&Command::Forget { user: user.clone() });
-    travels(&Command::Notice { user, id: id(), device: Some(device), outcome: NoticeOutcome::Seen });
-    travels(&Command::Advance);
-    travels(&Command::RenewLeases);
-    travels(&Command::take_over(person.ledger.settings().clone()));
+    assert_round_trip(&Command::Detach { user: user.clone(), device: device.clone(), connection, departure });
+    assert_round_trip(&Command::Visible { user: user.clone(), device: device.clone(), connection, visibility: Visibility::Visible });
+    assert_round_trip(&Command::Ack { user: user.clone(), by: By::posted(device.clone()), ack: Ack::new(id(), window(), 0, None) });
+    assert_round_trip(&Command::Dismiss { user: user.clone(), by: By::posted(device.clone()), id: id(), window: window() });
+    assert_round_trip(&Command::Withdraw { user: user.clone(), id: id() });
+    assert_round_trip(&Command::Forget { user: user.clone() });
+    assert_round_trip(&Command::Notice { user, id: id(), device: Some(device), outcome: NoticeOutcome::Seen });
+    assert_round_trip(&Command::Advance);
+    assert_round_trip(&Command::RenewLeases);
+    assert_round_trip(&Command::take_over(harness.ledger.settings().clone()));
 }
 
 #[test]
-fn what_readers_are_answered_travels() {
-    let mut person = Person::new();
-    person.attach("phone");
-    person.publish(tour("a", 3));
-    person.publish(Engagement { scope: Scope::Device, ..engagement("b") });
-    person.publish(Engagement { not_before: Some(LedgerTime(person.now + 5)), ..engagement("c") });
-    let ack = person.ack_of("a", 1, Some("[1]"));
-    person.ack_with("phone", ack);
-    person.ack("phone", "b", 0);
-    person.attach("laptop");
-    person.lose("laptop");
-    let user: UserView = person.ledger.user(&person.user).unwrap();
+fn read_results_round_trip() {
+    let mut harness = Harness::new();
+    harness.attach("phone");
+    harness.publish(tour("a", 3));
+    harness.publish(Engagement { scope: Scope::Device, ..engagement("b") });
+    harness.publish(Engagement { not_before: Some(LedgerTime(harness.now + 5)), ..engagement("c") });
+    let ack = harness.build_ack("a", 1, Some("[1]"));
+    harness.ack_with("phone", ack);
+    harness.ack("phone", "b", 0);
+    harness.attach("laptop");
+    harness.lose("laptop");
+    let user: UserView = harness.ledger.user(&harness.user).unwrap();
     assert!(user.devices.iter().any(|device| device.lease_until.is_some()));
-    travels(&user);
-    let deliveries: Vec<DeliveryView> = person.ledger.deliveries(&person.user, 0, 100);
+    assert_round_trip(&user);
+    let deliveries: Vec<DeliveryView> = harness.ledger.deliveries(&harness.user, 0, 100);
     assert!(deliveries.iter().any(|view| view.settled_at.is_some()) && deliveries.iter().any(|view| view.open.is_some()));
-    travels(&deliveries);
-    let (parts, outcomes) = person.ledger.engagement_parts(&person.user, &engagement("a").id).unwrap();
-    travels(&EngagementView::new(parts, &outcomes, &person.user, &engagement("a").id));
-    let (past, outcomes) = person.ledger.past(&person.user);
-    travels(&past.with_timeline(&outcomes, &person.user, &engagement("a").id));
-    let read: Vec<(u64, Outcome)> = person.ledger.outcomes().after(0, 100).unwrap();
-    travels(&Ok::<_, CursorExpired>(read));
-    travels(&Err::<Vec<(u64, Outcome)>, _>(CursorExpired { oldest: 7 }));
-    let counts: Counts = person.ledger.counts();
-    travels(&counts);
+    assert_round_trip(&deliveries);
+    let (parts, outcomes) = harness.ledger.engagement_parts(&harness.user, &engagement("a").id).unwrap();
+    assert_round_trip(&EngagementView::new(parts, &outcomes, &harness.user, &engagement("a").id));
+    let (past, outcomes) = harness.ledger.past(&harness.user);
+    assert_round_trip(&past.with_timeline(&outcomes, &harness.user, &engagement("a").id));
+    let read: Vec<(u64, Outcome)> = harness.ledger.outcomes().after(0, 100).unwrap();
+    assert_round_trip(&Ok::<_, CursorExpired>(read));
+    assert_round_trip(&Err::<Vec<(u64, Outcome)>, _>(CursorExpired { oldest: 7 }));
+    let counts: Counts = harness.ledger.counts();
+    assert_round_trip(&counts);
     for what in What::ALL {
-        travels(&what);
+        assert_round_trip(&what);
     }
 }

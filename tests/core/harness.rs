@@ -1,4 +1,5 @@
-//! A ledger with one person, driven in the words of the contract: each call gives what the connections were told, as short lines.
+//! A test harness that drives a ledger as one user. Most methods return the effects of their command as short strings,
+//! such as `phone: offer a #1 step 1/3`.
 
 use bytes::Bytes;
 use engage::ledger::command::{Ack, Attach, By, Defer, Departure, Greeting, Key, Visibility};
@@ -16,7 +17,7 @@ use std::sync::Arc;
 
 pub const EDGE: EdgeId = EdgeId(7);
 
-/// An engagement with the defaults of a publish.
+/// Returns an engagement with default settings.
 pub fn engagement(id: &str) -> Engagement {
     Engagement {
         fingerprint: 1,
@@ -24,12 +25,12 @@ pub fn engagement(id: &str) -> Engagement {
     }
 }
 
-/// An engagement of several steps, settled by the last.
+/// Returns a multi-step engagement that settles on its last step.
 pub fn tour(id: &str, steps: u8) -> Engagement {
     Engagement { steps, settle_on: SettleOn::Completed, ..engagement(id) }
 }
 
-pub struct Person {
+pub struct Harness {
     pub ledger: Ledger,
     pub user: UserId,
     pub now: u64,
@@ -39,25 +40,25 @@ pub struct Person {
     command_count: u64,
     /// The invariants are checked once per this many commands.
     check_interval: u64,
-    /// Which device a connection belongs to, and whether it is the newest.
+    /// The device of each connection.
     devices: BTreeMap<ConnectionId, String>,
     current: BTreeMap<String, ConnectionId>,
     /// The window of the last publish of each id.
     windows: BTreeMap<String, WindowId>,
 }
 
-impl Person {
-    pub fn new() -> Person {
-        Person::with(Settings::default())
+impl Harness {
+    pub fn new() -> Harness {
+        Harness::with_settings(Settings::default())
     }
 
-    /// By the rules of today.
-    pub fn with(settings: Settings) -> Person {
-        Person::under(Version::NEWEST, settings)
+    /// Creates a ledger that uses the newest rule version.
+    pub fn with_settings(settings: Settings) -> Harness {
+        Harness::with_version(Version::NEWEST, settings)
     }
 
-    pub fn under(version: Version, settings: Settings) -> Person {
-        let mut person = Person {
+    pub fn with_version(version: Version, settings: Settings) -> Harness {
+        let mut harness = Harness {
             ledger: Ledger::default(),
             user: UserId::parse("u1").unwrap(),
             now: 1_000_000,
@@ -69,15 +70,15 @@ impl Person {
             current: BTreeMap::new(),
             windows: BTreeMap::new(),
         };
-        person.apply(Command::take_over(Settings { version, ..settings }));
-        person
+        harness.apply(Command::take_over(Settings { version, ..settings }));
+        harness
     }
 
     /// Checks the invariants only after every 37th command and at the end of `fill`.
     ///
     /// A check costs far more than a command, so use this for loops that repeat the same commands to reach a limit. The
     /// interval is prime so that the checks cover every position in a loop.
-    pub fn bulk(&mut self, fill: impl FnOnce(&mut Person)) {
+    pub fn bulk(&mut self, fill: impl FnOnce(&mut Harness)) {
         self.check_interval = 37;
         fill(self);
         self.check_interval = 1;
@@ -89,7 +90,7 @@ impl Person {
         self.check_interval = u64::MAX;
     }
 
-    /// Applies a command now, and checks that everything holds afterwards.
+    /// Applies a command at the current time, then checks the ledger's invariants.
     pub fn apply(&mut self, command: Command) -> Applied {
         let applied = self.ledger.apply(command, LedgerTime(self.now));
         self.response_changes.extend(self.ledger.take_storage_effects().responses);
@@ -97,39 +98,39 @@ impl Person {
         if self.command_count.is_multiple_of(self.check_interval) {
             self.ledger.check().unwrap();
         }
-        self.note_windows(&applied.effects);
+        self.record_windows(&applied.effects);
         applied
     }
 
-    /// Lets time pass, doing what is due on the way, when it is due.
-    pub fn pass(&mut self, span_ms: u64) -> Vec<String> {
+    /// Advances the clock, running each timer at its due time.
+    pub fn advance(&mut self, span_ms: u64) -> Vec<String> {
         let end = self.now + span_ms;
-        let mut said = Vec::new();
+        let mut effects = Vec::new();
         let mut rounds = 0;
         while let Some(due) = self.ledger.next_due().filter(|due| due.0 <= end) {
             rounds += 1;
-            assert!(rounds < 10_000, "something is due at {due:?} and never done");
+            assert!(rounds < 10_000, "the timer due at {due:?} never clears");
             self.now = self.now.max(due.0);
             let applied = self.apply(Command::Advance);
-            said.extend(self.lines(&applied.effects));
+            effects.extend(self.lines(&applied.effects));
         }
         self.now = end;
-        said
+        effects
     }
 
     pub fn publish(&mut self, engagement: Engagement) -> PublishReply {
-        self.publish_told(engagement).0
+        self.publish_with_effects(engagement).0
     }
 
-    pub fn publish_told(&mut self, engagement: Engagement) -> (PublishReply, Vec<String>) {
+    pub fn publish_with_effects(&mut self, engagement: Engagement) -> (PublishReply, Vec<String>) {
         let id = engagement.id.to_string();
         let applied = self.apply(Command::Publish { user: self.user.clone(), engagement: Arc::new(engagement) });
-        let Reply::Publish(reply) = applied.reply else { panic!("a publish was answered with {:?}", applied.reply) };
+        let Reply::Publish(reply) = applied.reply else { panic!("unexpected reply to publish: {:?}", applied.reply) };
         if let PublishReply::Queued { window, .. } = reply {
             self.windows.insert(id, window);
         }
-        let said = self.lines(&applied.effects);
-        (reply, said)
+        let effects = self.lines(&applied.effects);
+        (reply, effects)
     }
 
     pub fn hello(&self, device: &str) -> Attach {
@@ -149,35 +150,35 @@ impl Person {
         self.devices.insert(attach.connection, attach.device.to_string());
         self.current.insert(attach.device.to_string(), attach.connection);
         let applied = self.apply(Command::Attach { user: self.user.clone(), attach });
-        let Reply::Attach(reply) = applied.reply else { panic!("an attach was answered with {:?}", applied.reply) };
-        let said = self.lines(&applied.effects);
-        (reply, said)
+        let Reply::Attach(reply) = applied.reply else { panic!("unexpected reply to attach: {:?}", applied.reply) };
+        let effects = self.lines(&applied.effects);
+        (reply, effects)
     }
 
-    /// What the edge of the device's connection would report: nothing on the screen, all told.
-    pub fn again(&self, device: &str) -> Attach {
+    /// Returns a reattach for the device's connection, which is caught up and has nothing on screen.
+    pub fn reattach(&self, device: &str) -> Attach {
         let window = self.ledger.user(&self.user).and_then(|user| user.window).map(|window| window.id);
         let greeting = Greeting::Again { window, steps: Vec::new(), is_caught_up: true };
         Attach { connection: self.current[device], greeting, ..self.hello(device) }
     }
 
-    /// The same, with these keys on the screen, and the highest step told of each.
-    pub fn again_with(&self, device: &str, open: &[(&str, u32)]) -> Attach {
-        let again = self.again(device);
-        let Greeting::Again { window, .. } = again.greeting else { unreachable!("an edge reports it") };
+    /// Like `reattach`, with the given keys on screen and the highest step sent for each.
+    pub fn reattach_with(&self, device: &str, open: &[(&str, u32)]) -> Attach {
+        let reattach = self.reattach(device);
+        let Greeting::Again { window, .. } = reattach.greeting else { unreachable!("a reattach has no hello greeting") };
         let steps = open.iter().map(|(_, step)| *step).collect();
         let greeting = Greeting::Again { window, steps, is_caught_up: true };
-        Attach { open: open.iter().map(|(id, _)| self.key(id)).collect(), greeting, ..again }
+        Attach { open: open.iter().map(|(id, _)| self.key(id)).collect(), greeting, ..reattach }
     }
 
-    /// Another leader, which knows of no edge.
+    /// Simulates a new leader, to which no edge is attached yet.
     pub fn take_over(&mut self) -> Vec<String> {
         let settings = self.ledger.settings().clone();
         let applied = self.apply(Command::take_over(settings));
         self.lines(&applied.effects)
     }
 
-    /// The attached devices and those on a lease, each with its connection's number.
+    /// Returns the attached and leased devices as `device/connection [until remaining_ms]`.
     pub fn devices(&self) -> Vec<String> {
         let user = self.ledger.user(&self.user);
         let devices = user.iter().flat_map(|user| &user.devices);
@@ -189,12 +190,12 @@ impl Person {
             .collect()
     }
 
-    /// The device closes its connection.
+    /// Closes the device's connection cleanly.
     pub fn close(&mut self, device: &str) -> Vec<String> {
         self.detach(device, Departure::Closed)
     }
 
-    /// The device's connection breaks.
+    /// Breaks the device's connection, which starts a lease.
     pub fn lose(&mut self, device: &str) -> Vec<String> {
         self.detach(device, Departure::Lost)
     }
@@ -237,17 +238,17 @@ impl Person {
         Key { id: EngagementId::parse(id).unwrap(), window: self.windows[id] }
     }
 
-    pub fn ack_of(&self, id: &str, step: u32, data: Option<&str>) -> Ack {
+    pub fn build_ack(&self, id: &str, step: u32, data: Option<&str>) -> Ack {
         let Key { id, window } = self.key(id);
         Ack::new(id, window, step, data.map(|text| Payload(Bytes::from(text.to_string()))))
     }
 
     pub fn ack(&mut self, device: &str, id: &str, step: u32) -> (AckReply, Vec<String>) {
-        let ack = self.ack_of(id, step, None);
+        let ack = self.build_ack(id, step, None);
         self.ack_with(device, ack)
     }
 
-    /// Whoever says something on the last connection of this device.
+    /// Returns the sender of a request on the device's latest connection.
     pub fn by(&self, device: &str) -> By {
         By { connection: self.current.get(device).copied(), ..By::posted(DeviceId::parse(device).unwrap()) }
     }
@@ -259,7 +260,7 @@ impl Person {
 
     pub fn ack_by(&mut self, by: By, ack: Ack) -> (AckReply, Vec<String>) {
         let applied = self.apply(Command::Ack { user: self.user.clone(), by, ack });
-        self.answered(applied)
+        self.ack_result(applied)
     }
 
     pub fn dismiss(&mut self, device: &str, id: &str) -> (AckReply, Vec<String>) {
@@ -270,36 +271,36 @@ impl Person {
     pub fn dismiss_by(&mut self, by: By, id: &str) -> (AckReply, Vec<String>) {
         let Key { id, window } = self.key(id);
         let applied = self.apply(Command::Dismiss { user: self.user.clone(), by, id, window });
-        self.answered(applied)
+        self.ack_result(applied)
     }
 
-    fn answered(&mut self, applied: Applied) -> (AckReply, Vec<String>) {
-        let Reply::Ack(reply) = applied.reply else { panic!("an ack was answered with {:?}", applied.reply) };
-        let said = self.lines(&applied.effects);
-        (reply, said)
+    fn ack_result(&mut self, applied: Applied) -> (AckReply, Vec<String>) {
+        let Reply::Ack(reply) = applied.reply else { panic!("unexpected reply to ack: {:?}", applied.reply) };
+        let effects = self.lines(&applied.effects);
+        (reply, effects)
     }
 
     pub fn withdraw(&mut self, id: &str) -> (Option<EndState>, Vec<String>) {
         let applied = self.apply(Command::Withdraw { user: self.user.clone(), id: EngagementId::parse(id).unwrap() });
-        let Reply::Withdraw(reply) = applied.reply else { panic!("a withdraw was answered with {:?}", applied.reply) };
-        let said = self.lines(&applied.effects);
-        (reply, said)
+        let Reply::Withdraw(reply) = applied.reply else { panic!("unexpected reply to withdraw: {:?}", applied.reply) };
+        let effects = self.lines(&applied.effects);
+        (reply, effects)
     }
 
-    /// What became of deliveries, as `what id [device] [reason]`, without the published and offered ones.
+    /// Returns the outcomes as `kind id [on device] [reason]`, except for `published` and `offered`.
     pub fn outcomes(&self) -> Vec<String> {
         let outcomes = self.ledger.outcomes();
         let all = outcomes.after(outcomes.before_oldest(), usize::MAX).unwrap();
-        let told = all.iter().map(|(_, outcome)| {
+        let lines = all.iter().map(|(_, outcome)| {
             let device = outcome.device.as_ref().map(|device| format!(" on {device}")).unwrap_or_default();
             let reason = outcome.reason.map(|reason| format!(" {reason:?}")).unwrap_or_default();
             format!("{} {}{device}{reason}", outcome.what.as_str(), outcome.id)
         });
-        told.filter(|line| !line.starts_with("published") && !line.starts_with("offered")).collect()
+        lines.filter(|line| !line.starts_with("published") && !line.starts_with("offered")).collect()
     }
 
-    /// Remembers the windows of what campaigns bring.
-    fn note_windows(&mut self, effects: &[Effect]) {
+    /// Records the window of each offer. Campaign deliveries have no publish reply to take it from.
+    fn record_windows(&mut self, effects: &[Effect]) {
         for effect in effects {
             if let Action::Offer(offer) = &effect.action {
                 self.windows.insert(offer.id.to_string(), offer.window);
@@ -311,7 +312,7 @@ impl Person {
         effects.iter().map(|effect| format!("{}: {}", self.name(effect.connection), line(&effect.action))).collect()
     }
 
-    /// A connection that is not its device's newest bears its number.
+    /// Returns the device name, followed by the connection number if the connection was replaced.
     fn name(&self, connection: ConnectionId) -> String {
         let device = &self.devices[&connection];
         if self.current[device] == connection { device.clone() } else { format!("{device}/{}", connection.number) }
@@ -341,7 +342,7 @@ fn line(action: &Action) -> String {
     }
 }
 
-/// `State step yours`, of a confirm.
+/// Formats a confirm as `State step/steps [yours]`.
 pub fn confirmed(reply: &AckReply) -> String {
     match reply {
         AckReply::Confirm(confirm) => {
