@@ -41,10 +41,10 @@ async fn main() -> ExitCode {
     for node in (0..3).cycle().take(3 * ROUNDS) {
         stops.extend(outages::stop_leader(&mut cluster, node).await);
         cluster.restart(node).await;
-        cluster.whole().await;
+        cluster.until_healthy().await;
         kills.extend(outages::kill_leader(&mut cluster, node).await);
         cluster.restart(node).await;
-        cluster.whole().await;
+        cluster.until_healthy().await;
     }
     let rejection = reject_without_quorum(cluster).await;
     let rolling = outages::rolling_restart(&mut Cluster::start(plan()).await).await;
@@ -84,7 +84,7 @@ fn plan() -> Plan {
 async fn lose_zone_then_node() -> (Duration, Duration, Verdict) {
     let mut cluster = outages::nine_nodes_in_three_zones(Plan::of(9).with_default_election_timeouts().with("cluster.shards", "16")).await;
     let load = Load::start("zones", &cluster, Size::STEADY);
-    load.in_full_swing().await;
+    load.until_warmed_up().await;
     let mut times = Vec::new();
     for nodes in [&[0, 3, 6][..], &[4]] {
         times.push(outages::kill_nodes(&mut cluster, &load, nodes).await);
@@ -93,7 +93,7 @@ async fn lose_zone_then_node() -> (Duration, Duration, Verdict) {
             cluster.restart(node).await;
             load.fault(&cluster.name(node), Fault::Start);
         }
-        cluster.whole().await;
+        cluster.until_healthy().await;
     }
     (times[0], times[1], load.finish(&cluster).await)
 }

@@ -1,30 +1,30 @@
-//! The disk of each node, made slow, or broken, while the node runs: a small library stands before its syncs (`slow_disk.c`, compiled here).
+//! Makes a running node's disk slow or broken. A preloaded library, compiled from `slow_disk.c`, intercepts its syncs.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::support::seat::Seat;
 
-/// How a disk is.
+/// The state of a disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Disk {
     Good,
-    /// A sync takes so much longer.
+    /// Each sync is delayed.
     Slow {
         ms: u32,
     },
-    /// No sync succeeds.
+    /// Every sync fails.
     Broken,
 }
 
-/// The disks of nodes, one file for each.
+/// The nodes' disks, each controlled by a file.
 pub struct Disks {
     library: PathBuf,
     folder: PathBuf,
 }
 
 impl Disks {
-    /// Compiles the library into a folder; the error says what the machine lacks.
+    /// Compiles the library into `folder`. The error names what is missing.
     pub fn prepare(folder: &Path) -> Result<Disks, String> {
         let library = folder.join("slow_disk.so");
         let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/chaos/slow_disk.c");
@@ -36,14 +36,14 @@ impl Disks {
         Ok(Disks { library, folder: folder.to_owned() })
     }
 
-    /// A seat whose processes write to the disk of this number.
+    /// Makes a host use the disk with this number.
     pub fn on(&self, seat: Seat, number: usize) -> Seat {
         self.set(number, Disk::Good);
         let file = self.file(number);
-        seat.preload(self.library.to_str().expect("a path of UTF-8")).with("ENGAGE_TEST_DISK", file.to_str().expect("a path of UTF-8"))
+        seat.preload(self.library.to_str().expect("a UTF-8 path")).with("ENGAGE_TEST_DISK", file.to_str().expect("a UTF-8 path"))
     }
 
-    /// Changes a disk, also of a node that runs.
+    /// Sets a disk's state, even while its node is running.
     pub fn set(&self, number: usize, disk: Disk) {
         let text = match disk {
             Disk::Good => "0".to_owned(),

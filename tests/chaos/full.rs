@@ -1,84 +1,85 @@
-//! The full set, one scenario after another, each as long as `ENGAGE_CHAOS_SECONDS` says. Runs where that is set, as `tests/chaos/run` does; elsewhere each says that it did not.
+//! The long scenarios. Each runs for `ENGAGE_CHAOS_SECONDS`, which `tests/chaos/run` sets. Without that variable, each
+//! reports that it was skipped.
 
 use std::time::Duration;
 
-use crate::blow::Blow;
-use crate::changes;
-use crate::lines;
-use crate::said::aloud;
-use crate::scenario::{CROWD, storm};
+use crate::fault_kind::FaultKind;
+use crate::membership;
+use crate::links;
+use crate::output::print_uncaptured;
+use crate::scenario::{HEAVY_LOAD, run_scenario};
 
-/// How long each scenario is to last, in seconds.
+/// The variable with each scenario's duration in seconds.
 const SECONDS: &str = "ENGAGE_CHAOS_SECONDS";
 
-/// How long, if the full set was asked for.
-fn asked_for(name: &str) -> Option<Duration> {
+/// Returns the scenario's duration, or reports a skip if the long scenarios were not requested.
+fn requested_duration(name: &str) -> Option<Duration> {
     if std::env::var_os(SECONDS).is_none() {
-        aloud(&format!("SKIPPED {name}: {SECONDS} is not set (bash tests/chaos/run does)"));
+        print_uncaptured(&format!("SKIPPED {name}: {SECONDS} is not set (run bash tests/chaos/run)"));
         return None;
     }
     Some(Duration::from_secs(crate::support::whole_number_from(SECONDS, 60)))
 }
 
-async fn storm_if_asked_for(name: &'static str, menu: &[Blow]) {
-    if let Some(span) = asked_for(name) {
-        storm(name, menu, CROWD, span).await;
+async fn run_if_requested(name: &'static str, kinds: &[FaultKind]) {
+    if let Some(span) = requested_duration(name) {
+        run_scenario(name, kinds, HEAVY_LOAD, span).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn kills_and_pauses() {
-    storm_if_asked_for("kills-and-pauses", &[Blow::Kill, Blow::Pause, Blow::Stutter]).await;
+    run_if_requested("kills-and-pauses", &[FaultKind::Kill, FaultKind::Pause, FaultKind::Stutter]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cuts() {
-    let menu = [Blow::Cut, Blow::CutIn, Blow::CutOut, Blow::PartialCut, Blow::CutClients];
-    storm_if_asked_for("cuts", &menu).await;
+    let kinds = [FaultKind::Cut, FaultKind::CutIn, FaultKind::CutOut, FaultKind::PartialCut, FaultKind::CutClients];
+    run_if_requested("cuts", &kinds).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn loss_and_delay() {
-    storm_if_asked_for("loss-and-delay", &[Blow::Loss, Blow::Narrow]).await;
+    run_if_requested("loss-and-delay", &[FaultKind::Loss, FaultKind::Throttle]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn all_killed_at_once() {
-    storm_if_asked_for("all-killed-at-once", &[Blow::KillAll]).await;
+    run_if_requested("all-killed-at-once", &[FaultKind::KillAll]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lost_disks() {
-    storm_if_asked_for("lost-disks", &[Blow::Wipe, Blow::Kill]).await;
+    run_if_requested("lost-disks", &[FaultKind::Wipe, FaultKind::Kill]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn wrong_clocks() {
-    storm_if_asked_for("wrong-clocks", &[Blow::ClockJump, Blow::Kill, Blow::Cut]).await;
+    run_if_requested("wrong-clocks", &[FaultKind::ClockJump, FaultKind::Kill, FaultKind::Cut]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn bad_disks() {
-    storm_if_asked_for("bad-disks", &[Blow::SlowDisk, Blow::BrokenDisk]).await;
+    run_if_requested("bad-disks", &[FaultKind::SlowDisk, FaultKind::BrokenDisk]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn slow_and_broken_lines() {
-    if let Some(span) = asked_for("slow-and-broken-lines") {
-        lines::slow_and_broken("slow-and-broken-lines", span).await;
+async fn slow_and_broken_links() {
+    if let Some(span) = requested_duration("slow-and-broken-links") {
+        links::slow_and_broken("slow-and-broken-links", span).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn changes_of_the_cluster_amid_faults() {
-    if let Some(span) = asked_for("changes-amid-faults") {
-        changes::amid_faults("changes-amid-faults", span).await;
+async fn membership_changes_during_faults() {
+    if let Some(span) = requested_duration("changes-amid-faults") {
+        membership::run_during_faults("changes-amid-faults", span).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn everything() {
-    use Blow::{ClockJump, Cut, CutClients, CutIn, CutOut, Kill, KillAll, Loss, Narrow, PartialCut, Pause, SlowDisk, Stutter, Wipe};
-    let menu = [Kill, KillAll, Pause, Stutter, Cut, CutIn, CutOut, PartialCut, CutClients, Loss, Narrow, Wipe, ClockJump, SlowDisk];
-    storm_if_asked_for("everything", &menu).await;
+    use FaultKind::{ClockJump, Cut, CutClients, CutIn, CutOut, Kill, KillAll, Loss, Throttle, PartialCut, Pause, SlowDisk, Stutter, Wipe};
+    let kinds = [Kill, KillAll, Pause, Stutter, Cut, CutIn, CutOut, PartialCut, CutClients, Loss, Throttle, Wipe, ClockJump, SlowDisk];
+    run_if_requested("everything", &kinds).await;
 }

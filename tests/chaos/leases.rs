@@ -1,4 +1,4 @@
-//! Leases are spans of real time, whatever the clock that ledger time is stamped from does.
+//! A lease lasts its real duration, even if the wall clock that ledger time comes from jumps.
 
 use std::time::Duration;
 
@@ -6,27 +6,27 @@ use engage::clock;
 use serde_json::json;
 
 use crate::clocks::Clock;
-use crate::said::skipped;
-use crate::scenario::{CLOCKS_OFF_S, Needs, Stage};
+use crate::output::report_skip;
+use crate::scenario::{CLOCKS_OFF_S, Needs, Testbed};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::device::Device;
 use crate::support::fresh;
 use crate::support::hello::Hello;
 use crate::support::wait::pass;
 
-/// What `Plan` sets.
+/// The lease that `Plan` sets.
 const LEASE: Duration = Duration::from_secs(3);
-/// Ledger time is in whole ms, and the loss of a connection is seen a moment after it.
+/// Ledger time has millisecond resolution, and the node notices a lost connection slightly late.
 const ROUNDING: Duration = Duration::from_millis(50);
 const BETWEEN_READS: Duration = Duration::from_millis(50);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lease_ended_at_once_when_the_owners_clock_jumped_ahead() {
-    let stage = match Stage::build(Needs { clocks: true, ..Needs::default() }) {
-        Ok(stage) => stage,
-        Err(why) => return skipped("a_lease_ended_at_once_when_the_owners_clock_jumped_ahead", &why),
+async fn lease_survives_a_forward_clock_jump() {
+    let testbed = match Testbed::build(Needs { clocks: true, ..Needs::default() }) {
+        Ok(testbed) => testbed,
+        Err(reason) => return report_skip("lease_survives_a_forward_clock_jump", &reason),
     };
-    let cluster = Cluster::start(Plan::of(1).seated(stage.seats())).await;
+    let cluster = Cluster::start(Plan::of(1).seated(testbed.seats())).await;
     let (api, address, user) = (cluster.admin(), cluster.member(0).address(), fresh("user"));
     let mut laptop = Hello::new(&user, "laptop").say_to(&address).await;
     laptop.expect("caught_up").await;
@@ -37,8 +37,8 @@ async fn a_lease_ended_at_once_when_the_owners_clock_jumped_ahead() {
 
     let lost = clock::monotonic();
     lose(phone);
-    stage.clocks().set(0, Clock::Off(CLOCKS_OFF_S));
-    // Whoever reads makes time pass.
+    testbed.clocks().set(0, Clock::Off(CLOCKS_OFF_S));
+    // Each read advances ledger time.
     let path = format!("/v1/users/{user}");
     let read = async {
         loop {
@@ -48,14 +48,14 @@ async fn a_lease_ended_at_once_when_the_owners_clock_jumped_ahead() {
     };
     let offer = tokio::select! {
         offer = laptop.expect("offer") => offer,
-        () = read => unreachable!("reading goes on"),
+        () = read => unreachable!("the read loop never ends"),
     };
     let waited = clock::monotonic() - lost;
 
     let hour_ms = CLOCKS_OFF_S.unsigned_abs() * 1_000;
     let at = offer["at"].as_u64().expect("a time");
-    assert!(at + 60_000 > clock::wall_ms() + hour_ms, "the node's clock did not jump: the test shows nothing");
-    assert!(waited + ROUNDING >= LEASE, "the phone was to keep it for {LEASE:?}, and the laptop had it after {waited:?}");
+    assert!(at + 60_000 > clock::wall_ms() + hour_ms, "the node's clock did not jump");
+    assert!(waited + ROUNDING >= LEASE, "the lease is {LEASE:?}, but the delivery moved after {waited:?}");
 }
 
 /// Ends a connection without a Close frame.

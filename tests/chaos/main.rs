@@ -1,31 +1,34 @@
-//! Real faults: real processes on a network of their own, clients and publishers on real sockets, and a storm of kills, cuts, pauses, loss, wrong clocks, slow and lost disks
-//! over them. Every scenario ends with all faults healed and everything accepted settled, and its history judged by [`engage::history`]. `tests/chaos/run` runs all of
-//! it for long; `cargo test` a smoke of it. What the machine can't do is skipped, and says so on stderr, past what hides the output of tests.
+//! Chaos tests: real processes in their own network, with clients and publishers on real sockets. Faults include kills,
+//! partitions, pauses, packet loss, wrong clocks, and slow or lost disks. Each scenario ends with all faults healed,
+//! all accepted deliveries settled and its history checked by [`engage::history`].
+//!
+//! `cargo test` runs a short set and `tests/chaos/run` runs everything. A test that cannot run on this machine is
+//! skipped, and prints the reason to stderr even when output is captured.
 
 #[path = "../support/mod.rs"]
-#[allow(dead_code, reason = "each test binary uses its part of the harness")]
+#[allow(dead_code, reason = "each test binary uses only part of the harness")]
 mod support;
 
 #[path = "../cluster/load/mod.rs"]
-#[allow(dead_code, reason = "each test binary uses its part of the load")]
+#[allow(dead_code, reason = "each test binary uses only part of the load")]
 mod load;
 
-mod said;
-mod ground;
+mod output;
+mod namespaces;
 mod clocks;
 mod disks;
-mod blow;
-mod wounds;
-mod storm;
+mod fault_kind;
+mod active_faults;
+mod injector;
 mod report;
 mod scenario;
-mod lines;
-mod changes;
+mod links;
+mod membership;
 
 mod damage;
 mod smoke;
-mod forming;
-mod guests;
+mod formation;
+mod js_clients;
 mod leases;
-mod times;
+mod ledger_time;
 mod full;

@@ -1,4 +1,4 @@
-//! The end of a scenario: its verdict, and a line of the table that `tests/chaos/run` prints. Judges nothing itself.
+//! Ends a scenario, and reports its result as a row of the table that `tests/chaos/run` prints.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -6,48 +6,49 @@ use std::io::Write;
 use engage::history;
 use engage::history::record::{Entry, What};
 
-use crate::blow::Blow;
-use crate::load::{Ended, Load, shows_enough};
-use crate::said::aloud;
-use crate::scenario::Stage;
+use crate::fault_kind::FaultKind;
+use crate::load::{LoadResult, Load, assert_enough_samples};
+use crate::output::print_uncaptured;
+use crate::scenario::Testbed;
 use crate::support::cluster::Cluster;
 
-/// The file to which the lines of the table are added; none is written where it isn't set.
+/// The variable that names the file to append rows to. If it is not set, no row is written.
 const TABLE: &str = "ENGAGE_CHAOS_TABLE";
 
-/// What a scenario did.
+/// The faults that a scenario injected.
 pub struct Report {
     name: &'static str,
     faults: String,
 }
 
 impl Report {
-    pub fn of(name: &'static str, dealt: &BTreeMap<Blow, usize>) -> Report {
-        let faults: Vec<String> = dealt.iter().map(|(blow, count)| format!("{} {count}", blow.name())).collect();
+    pub fn of(name: &'static str, injected: &BTreeMap<FaultKind, usize>) -> Report {
+        let faults: Vec<String> = injected.iter().map(|(kind, count)| format!("{} {count}", kind.name())).collect();
         Report { name, faults: faults.join(", ") }
     }
 
-    /// The same with something that is no blow.
+    /// Adds the count of an event that is not a [`FaultKind`].
     pub fn and(mut self, what: &str, count: usize) -> Report {
         let comma = if self.faults.is_empty() { "" } else { ", " };
         self.faults.push_str(&format!("{comma}{what} {count}"));
         self
     }
 
-    /// Ends the load on a cluster that is healed, and says how it went; fails where a promise was broken, or nothing was shown.
-    pub async fn finish(self, load: Load, (cluster, stage): (&Cluster, &Stage)) {
+    /// Ends the load on a healed cluster and prints the result. Panics if a guarantee was violated or there were too
+    /// few samples.
+    pub async fn finish(self, load: Load, (cluster, testbed): (&Cluster, &Testbed)) {
         let ended = load.end(cluster).await;
-        let ended = if stage.has_wrong_clocks() { ended.with_clocks_apart() } else { ended };
-        self.tell(&ended);
-        shows_enough(&ended.judge());
+        let ended = if testbed.has_wrong_clocks() { ended.with_clocks_apart() } else { ended };
+        self.print_summary(&ended);
+        assert_enough_samples(&ended.check());
     }
 
-    fn tell(&self, ended: &Ended) {
+    fn print_summary(&self, ended: &LoadResult) {
         let verdict = history::judge(&ended.entries);
         let count = |kind| verdict.count(kind);
         let broken = verdict.violations.len() + ended.unsettled.len();
         let outage = longest_outage_ms(&ended.entries);
-        aloud(&format!(
+        print_uncaptured(&format!(
             "{}: {} | {} publishes, {} offers, {} confirms checked | {broken} violations | longest outage {outage} ms",
             self.name,
             self.faults,
@@ -70,7 +71,7 @@ impl Report {
     }
 }
 
-/// The longest time in which no publish was accepted, at any node, while publishers tried.
+/// Returns the longest gap between two accepted publishes.
 fn longest_outage_ms(entries: &[Entry]) -> u64 {
     let accepted = entries.iter().filter_map(|Entry { t, what, .. }| match what {
         What::Published { status: 200 | 201, .. } => Some(*t),

@@ -31,8 +31,8 @@ fn made_at_ms(name: &str) -> u64 {
 /// Waits until exactly two backups remain, both started after this call. Returns their names.
 async fn until_replaced(directory: &Path) -> Vec<String> {
     let now_ms = engage::clock::wall_ms();
-    let look = || ready(Some(backups(directory)).filter(|names| names.len() == 2 && made_at_ms(&names[0]) > now_ms));
-    wait::until_or_tell(CHANGE_DEADLINE, look, || format!("two new backups replace the others; found {:?}", backups(directory))).await
+    let poll = || ready(Some(backups(directory)).filter(|names| names.len() == 2 && made_at_ms(&names[0]) > now_ms));
+    wait::until_or_tell(CHANGE_DEADLINE, poll, || format!("two new backups replace the others; found {:?}", backups(directory))).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -43,7 +43,7 @@ async fn scheduled_backups_are_pruned_and_survive_a_leader_change() {
     let plan = Plan::of(3).with("cluster.shards", "3").with("backup.url", &url).with("backup.every", "1s").with("backup.keep", "2");
     let mut cluster = Cluster::start(plan).await;
     // Each node now owns one shard, so a backup needs the links.
-    let view = cluster.spread().await;
+    let view = cluster.until_balanced().await;
     let leftover = format!("engage-2020-01-01T00-00-00.000Z-{}.backup.unfinished", view.0["cluster_id"].as_str().expect("an ID"));
     for name in [FOREIGN, "notes.txt", leftover.as_str()] {
         std::fs::write(directory.join(name), "planted").expect("the file can be written");
@@ -54,13 +54,13 @@ async fn scheduled_backups_are_pruned_and_survive_a_leader_change() {
     let names = until_replaced(directory).await;
     assert!(directory.join(FOREIGN).exists() && directory.join("notes.txt").exists() && !directory.join(leftover).exists());
 
-    let is_creator = |place: &usize| cluster.member(*place).log().contains(names[1].as_str());
+    let is_creator = |index: &usize| cluster.member(*index).log().contains(names[1].as_str());
     let leader = wait::until("a node logs the newest backup", || ready((0..3).find(is_creator))).await;
     cluster.member_mut(leader).kill();
     until_replaced(directory).await;
     assert_eq!(cluster.admin().metric("engage_backup_interval_seconds").await, 1.0);
-    for place in cluster.running() {
-        cluster.member_mut(place).kill();
+    for index in cluster.running() {
+        cluster.member_mut(index).kill();
     }
 
     let newest = directory.join(backups(directory).pop().expect("a backup remains"));

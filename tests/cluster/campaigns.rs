@@ -1,4 +1,5 @@
-//! Campaigns while nodes die: what a dead node left half done, the next one finishes, and each person is reached once.
+//! Campaigns in a cluster. If an owner dies while a campaign starts, the next owner finishes the start, and each user
+//! is reached once.
 
 use std::time::Duration;
 
@@ -11,50 +12,50 @@ use crate::support::cluster::{Cluster, Plan};
 use crate::support::hello::Hello;
 use crate::support::{DEADLINE, fresh, wait};
 
-const PEOPLE: usize = 24;
+const USER_COUNT: usize = 24;
 
-/// Begins it, as a publisher does that tries again until it is told that it runs.
-async fn begin(nodes: Vec<Api>, id: String) {
+/// Creates a campaign, retrying at each node in turn until the request succeeds.
+async fn create_campaign(nodes: Vec<Api>, id: String) {
     let body = json!({"engagement": {"payload": {"q": id}}, "audience": "everyone"});
     let start = clock::monotonic();
     for node in nodes.iter().cycle() {
         let request = node.request(Method::PUT, &format!("/v1/campaigns/{id}")).json(&body).timeout(Duration::from_secs(5));
         match node.try_send(request).await {
-            Ok(answer) if [200, 201].contains(&answer.status) => return,
-            Ok(answer) => assert!([429, 502, 503, 504].contains(&answer.status), "{answer:?}"),
+            Ok(response) if [200, 201].contains(&response.status) => return,
+            Ok(response) => assert!([429, 502, 503, 504].contains(&response.status), "{response:?}"),
             Err(error) => assert!(error.is_timeout() || error.is_request(), "{error}"),
         }
-        assert!(clock::monotonic() - start < DEADLINE, "{id} does not begin");
+        assert!(clock::monotonic() - start < DEADLINE, "campaign {id} did not start");
         wait::pass(Duration::from_millis(50)).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_dies_while_a_campaign_begins_leaves_nothing_half_done() {
+async fn campaign_start_survives_a_leader_kill() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     for round in 0..4 {
-        // Shard 0 decides for all of them. Its leader dies in the middle, a little later each time.
-        let leader = cluster.place_of(cluster.view().await.shards()[0]["leader"].as_str().expect("a leader"));
-        let nodes = (0..3).filter(|place| *place != leader).map(|place| cluster.member(place).publisher()).collect();
+        // Shard 0 coordinates campaigns. Kill its leader during the request, slightly later in each round.
+        let leader = cluster.index_of(cluster.view().await.shards()[0]["leader"].as_str().expect("a leader"));
+        let nodes = (0..3).filter(|index| *index != leader).map(|index| cluster.member(index).publisher()).collect();
         let id = fresh("campaign");
-        let begun = tokio::spawn(begin(nodes, id.clone()));
+        let creation = tokio::spawn(create_campaign(nodes, id.clone()));
         wait::pass(Duration::from_millis(1 + 4 * round)).await;
         cluster.member_mut(leader).kill();
-        begun.await.expect("it begins, whoever dies");
+        creation.await.expect("the campaign starts despite the kill");
 
-        for number in 0..PEOPLE {
-            let (person, place) = (fresh("person"), (leader + 1 + number % 2) % 3);
-            let mut phone = Hello::new(&person, "phone").say_to(&cluster.member(place).address()).await;
+        for number in 0..USER_COUNT {
+            let (user, index) = (fresh("person"), (leader + 1 + number % 2) % 3);
+            let mut phone = Hello::new(&user, "phone").say_to(&cluster.member(index).address()).await;
             let offers = phone.offers_until_caught_up().await;
-            let offer = offers.iter().find(|offer| offer["id"] == id).unwrap_or_else(|| panic!("{person} is not asked: {offers:?}"));
+            let offer = offers.iter().find(|offer| offer["id"] == id).unwrap_or_else(|| panic!("{user} got no offer: {offers:?}"));
             phone.ack(offer, 1).await;
-            let mut laptop = Hello::new(&person, "laptop").say_to(&cluster.member(place).address()).await;
-            assert!(laptop.offers_until_caught_up().await.iter().all(|offer| offer["id"] != id), "{person} is asked twice");
+            let mut laptop = Hello::new(&user, "laptop").say_to(&cluster.member(index).address()).await;
+            assert!(laptop.offers_until_caught_up().await.iter().all(|offer| offer["id"] != id), "{user} got the offer twice");
         }
         cluster.restart(leader).await;
-        cluster.whole().await;
+        cluster.until_healthy().await;
         let totals = cluster.admin().get(&format!("/v1/campaigns/{id}")).await.ok(200)["totals"].clone();
-        assert_eq!(totals["completed"], PEOPLE, "{totals}");
+        assert_eq!(totals["completed"], USER_COUNT, "{totals}");
     }
 }
 
@@ -62,10 +63,10 @@ async fn a_node_that_dies_while_a_campaign_begins_leaves_nothing_half_done() {
 async fn payload_crosses_a_link_once() {
     const PAYLOAD_BYTES: usize = 16_000;
     let cluster = Cluster::start(Plan::of(3).with("cluster.shards", "1")).await;
-    let owner = cluster.place_of(cluster.spread().await.leader(0).expect("the shard has a leader"));
+    let owner = cluster.index_of(cluster.until_balanced().await.leader(0).expect("the shard has a leader"));
     let (address, api) = (cluster.member((owner + 1) % 3).address(), cluster.member((owner + 1) % 3).admin());
     let mut devices = Vec::new();
-    for number in 0..PEOPLE {
+    for number in 0..USER_COUNT {
         let mut device = Hello::new(&format!("user-{number}"), "laptop").say_to(&address).await;
         device.expect("caught_up").await;
         devices.push(device);
@@ -83,6 +84,6 @@ async fn payload_crosses_a_link_once() {
     }
     let bytes = session_bytes().await - before;
     // The owner sends the payload again after each second, so a stalled run may take more copies.
-    let copies_max = PEOPLE / 2 + (engage::clock::monotonic() - started).as_secs() as usize;
-    assert!((PAYLOAD_BYTES..copies_max * PAYLOAD_BYTES).contains(&bytes), "{bytes} bytes for {PEOPLE} offers");
+    let copies_max = USER_COUNT / 2 + (engage::clock::monotonic() - started).as_secs() as usize;
+    assert!((PAYLOAD_BYTES..copies_max * PAYLOAD_BYTES).contains(&bytes), "{bytes} bytes for {USER_COUNT} offers");
 }

@@ -10,12 +10,12 @@ const TRANSFERRED: &str = "leadership transferred";
 async fn stopping_node_transfers_leadership_without_an_election_timeout() {
     let mut cluster = Cluster::start(Plan::of(3).without_election_timeouts()).await;
     for node in 0..3 {
-        cluster.spread().await;
+        cluster.until_balanced().await;
         let log_length = cluster.member(node).log().len();
         let shards = stop_leader(&mut cluster, node).await.len();
         let log = cluster.member(node).log().split_off(log_length);
         assert!(log.matches(TRANSFERRED).count() >= shards, "expected a transfer for each of {shards} shards: {log}");
         cluster.restart(node).await;
-        cluster.whole().await;
+        cluster.until_healthy().await;
     }
 }

@@ -1,11 +1,12 @@
-//! The contract's chapters on several nodes (§2, §5, §9), tested from outside: real processes on loopback, real HTTP, real WebSockets, faults by signals and by a network that
-//! can be cut. Every scenario under load ends with everything settled, and its history judged by [`engage::history`].
+//! Black-box cluster tests with real processes on loopback, real HTTP and real WebSockets. Faults are injected with
+//! signals and a network proxy. Each load scenario ends with all deliveries settled and its history checked by
+//! [`engage::history`].
 
 #[path = "../support/mod.rs"]
-#[allow(dead_code, reason = "each test binary uses its part of the harness")]
+#[allow(dead_code, reason = "each test binary uses only part of the harness")]
 mod support;
 
-#[allow(dead_code, reason = "each test binary uses its part of the load")]
+#[allow(dead_code, reason = "each test binary uses only part of the load")]
 mod load;
 #[path = "../chaos/disks.rs"]
 #[allow(dead_code, reason = "only the chaos tests break disks")]
@@ -13,34 +14,34 @@ mod disks;
 mod probe;
 mod outages;
 
-mod harness;
-mod one;
+mod network_proxy;
+mod single_node;
 mod campaigns;
 mod responses;
-mod healing;
+mod repair;
 mod triggers;
 mod formation;
 mod kills;
 mod pauses;
 mod rolling;
-mod growth;
+mod scaling;
 mod drains;
 mod rebalance;
 mod handover;
-mod majority;
-mod amnesia;
-mod copies;
-mod healthy;
-mod ended;
+mod quorum_loss;
+mod data_loss;
+mod disk_copies;
+mod surviving_nodes;
+mod exit_detection;
 mod failover;
 mod interrupted;
-mod moves;
+mod address_changes;
 mod secrets;
 mod released;
-mod returns;
+mod rejoin;
 mod partitions;
-mod figures;
+mod metrics;
 mod traces;
 mod backups;
 mod zones;
-mod verdict;
+mod health;

@@ -1,16 +1,17 @@
-//! The network between the nodes is cut, both ways and one way. An edge without its owner gives back what its clients hold; an old leader on the wrong side offers nothing.
+//! Two-way and one-way network partitions. An edge that loses the owner withdraws its clients' offers, and an isolated
+//! old leader sends no offers.
 
 use std::time::{Duration, Instant};
 
 use engage::clock;
 use serde_json::{Value, json};
 
-use crate::load::{Load, Size, shows_enough};
+use crate::load::{Load, Size, assert_enough_samples};
 use crate::probe::Probe;
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::device::{Device, Event};
 use crate::support::hello::Hello;
-use crate::support::network::{Place, Way};
+use crate::support::network::{NodeIndex, LinkState};
 use crate::support::wait::{self, pass};
 use engage::history::record::Fault;
 
@@ -21,53 +22,53 @@ const LEASE: Duration = Duration::from_secs(3);
 const LONG_LEASE: Duration = Duration::from_secs(8);
 
 fn plan_with_long_lease() -> Plan {
-    Plan::of(3).with_network().with("cluster.lease", &format!("{}s", LONG_LEASE.as_secs()))
+    Plan::same_user(3).with_network().with("cluster.lease", &format!("{}s", LONG_LEASE.as_secs()))
 }
 
-/// A way of cutting three nodes apart.
+/// A partition of three nodes.
 struct Cut {
     what: &'static str,
-    /// Those whose clients may notice.
-    blamed: &'static [Place],
-    ways: &'static [(Place, Place)],
+    /// The nodes whose clients may be affected.
+    affected: &'static [NodeIndex],
+    links: &'static [(NodeIndex, NodeIndex)],
 }
 
 const CUTS: [Cut; 4] = [
-    Cut { what: "n1 off", blamed: &[0], ways: &[(0, 1), (1, 0), (0, 2), (2, 0)] },
-    Cut { what: "n2 hears nothing", blamed: &[1], ways: &[(0, 1), (2, 1)] },
-    Cut { what: "n3 is not heard", blamed: &[2], ways: &[(2, 0), (2, 1)] },
-    Cut { what: "n1 and n2 apart, n3 sees both", blamed: &[0, 1], ways: &[(0, 1), (1, 0)] },
+    Cut { what: "n1 is isolated", affected: &[0], links: &[(0, 1), (1, 0), (0, 2), (2, 0)] },
+    Cut { what: "n2 cannot receive", affected: &[1], links: &[(0, 1), (2, 1)] },
+    Cut { what: "n3 cannot send", affected: &[2], links: &[(2, 0), (2, 1)] },
+    Cut { what: "n1 and n2 are partitioned, n3 reaches both", affected: &[0, 1], links: &[(0, 1), (1, 0)] },
 ];
 
-/// The next message of a type, when it came, and what came before it.
-async fn awaited(device: &mut Device, kind: &str) -> (Instant, Value, Vec<Value>) {
+/// Waits for a message of one type. Returns its arrival time, the message and the messages before it.
+async fn next_of_type(device: &mut Device, kind: &str) -> (Instant, Value, Vec<Value>) {
     let mut before = Vec::new();
     loop {
         match device.next().await {
             Event::Message(message) if message["type"] == kind => return (clock::monotonic(), message, before),
             Event::Message(message) => before.push(message),
-            other => panic!("expected {kind}, but {other:?} came, after {before:?}"),
+            other => panic!("expected {kind}, got {other:?} after {before:?}"),
         }
     }
 }
 
-/// A user whose shard is led by one of these, and its device on a node.
-async fn user_owned_by(cluster: &Cluster, owners: &[Place]) -> String {
+/// Returns a user with one pending delivery, on a shard that one of `owners` leads.
+async fn user_owned_by(cluster: &Cluster, owners: &[NodeIndex]) -> String {
     let probes = Probe::for_each_shard(cluster).await;
-    let view = cluster.spread().await;
-    let names: Vec<String> = owners.iter().map(|place| cluster.name(*place)).collect();
+    let view = cluster.until_balanced().await;
+    let names: Vec<String> = owners.iter().map(|index| cluster.name(*index)).collect();
     let is_owned = |probe: &&Probe| names.iter().any(|name| view.leader(probe.shard) == Some(name.as_str()));
-    probes.iter().find(is_owned).expect("each node leads something").user.clone()
+    probes.iter().find(is_owned).expect("each node leads a shard").user.clone()
 }
 
-fn isolate(cluster: &Cluster, place: Place, way: Way) {
-    for other in (0..3).filter(|other| *other != place) {
-        cluster.network().set_both(place, other, way);
+fn isolate(cluster: &Cluster, index: NodeIndex, state: LinkState) {
+    for other in (0..3).filter(|other| *other != index) {
+        cluster.network().set_both(index, other, state);
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_edge_that_is_cut_off_from_the_owner_withdraws_before_another_device_is_offered_it() {
+async fn isolated_edge_withdraws_before_the_delivery_moves() {
     let cluster = Cluster::start(plan_with_long_lease()).await;
     let user = user_owned_by(&cluster, &[1, 2]).await;
     let mut phone = Hello::new(&user, "phone").say_to(&cluster.member(0).address()).await;
@@ -76,81 +77,81 @@ async fn an_edge_that_is_cut_off_from_the_owner_withdraws_before_another_device_
     laptop.expect("caught_up").await;
 
     let cut_at = clock::monotonic();
-    isolate(&cluster, 0, Way::Cut);
+    isolate(&cluster, 0, LinkState::Cut);
     // Biased: if both messages are already there when this task runs, their order is unknown.
-    let (taken, moved) = tokio::join!(biased; awaited(&mut phone, "withdraw"), awaited(&mut laptop, "offer"));
-    assert_eq!((&taken.1["id"], &taken.1["reason"]), (&offer["id"], &json!("moved")), "{}", taken.1);
+    let (withdrawn, moved) = tokio::join!(biased; next_of_type(&mut phone, "withdraw"), next_of_type(&mut laptop, "offer"));
+    assert_eq!((&withdrawn.1["id"], &withdrawn.1["reason"]), (&offer["id"], &json!("moved")), "{}", withdrawn.1);
     assert_eq!(moved.1["id"], offer["id"]);
-    println!("partition: withdrawn {:?} after the cut, offered to the other {:?} after it", taken.0 - cut_at, moved.0 - cut_at);
-    assert!(taken.0 <= moved.0, "the other device was offered it {:?} before the first was told", taken.0 - moved.0);
-    assert!(moved.0 - cut_at >= LONG_LEASE - Duration::from_millis(100), "the lease was not waited for: {:?}", moved.0 - cut_at);
+    println!("partition: withdrawn {:?} after the cut, offered to the other {:?} after it", withdrawn.0 - cut_at, moved.0 - cut_at);
+    assert!(withdrawn.0 <= moved.0, "the laptop got the offer {:?} before the phone got the withdrawal", withdrawn.0 - moved.0);
+    assert!(moved.0 - cut_at >= LONG_LEASE - Duration::from_millis(100), "the delivery moved before the lease expired: {:?}", moved.0 - cut_at);
 
     cluster.network().heal();
     assert_eq!(laptop.ack(&moved.1, 100).await["yours"], true);
     let mut again = Hello::new(&user, "phone").open(&[&offer]).say_to(&cluster.member(0).address()).await;
-    assert_eq!(again.expect("withdraw").await["id"], offer["id"], "it is settled elsewhere");
+    assert_eq!(again.expect("withdraw").await["id"], offer["id"], "the delivery was settled on the laptop");
     again.expect("caught_up").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_isolated_old_leader_offers_nothing() {
+async fn isolated_old_leader_offers_nothing() {
     let mut cluster = Cluster::start(plan_with_long_lease()).await;
     let user = user_owned_by(&cluster, &[0]).await;
     let mut phone = Hello::new(&user, "phone").say_to(&cluster.member(0).address()).await;
     let held = phone.offers_until_caught_up().await.remove(0);
 
-    isolate(&cluster, 0, Way::Cut);
-    let (old, of) = (cluster.member(0).admin(), user.clone());
-    let refused = tokio::spawn(async move { old.publish(&of, &json!({"id": "at the old", "payload": 1})).await });
+    isolate(&cluster, 0, LinkState::Cut);
+    let (old, same_user) = (cluster.member(0).admin(), user.clone());
+    let rejected = tokio::spawn(async move { old.publish(&same_user, &json!({"id": "at the old", "payload": 1})).await });
     let new = cluster.member(1).admin();
     // Returns when the laptop was offered the phone's delivery.
     let on_the_majority_side = async {
         let publish =
-            || async { Some(new.publish(&user, &json!({"id": "at the new", "payload": 1})).await).filter(|answer| answer.status != 503) };
+            || async { Some(new.publish(&user, &json!({"id": "at the new", "payload": 1})).await).filter(|response| response.status != 503) };
         let published = wait::until("the others elect a new owner", publish).await;
         assert!(matches!(published.status, 200 | 201), "{published:?}");
         let mut laptop = Hello::new(&user, "laptop").say_to(&cluster.member(1).address()).await;
-        let offers = [awaited(&mut laptop, "offer").await, awaited(&mut laptop, "offer").await];
+        let offers = [next_of_type(&mut laptop, "offer").await, next_of_type(&mut laptop, "offer").await];
         assert!(offers.iter().any(|(_, offer, _)| offer["id"] == "at the new"), "{offers:?}");
         offers.iter().find(|(_, offer, _)| offer["id"] == held["id"]).unwrap_or_else(|| panic!("the held delivery must move: {offers:?}")).0
     };
-    let ((withdrawn_at, withdraw, before), moved_at) = tokio::join!(biased; awaited(&mut phone, "withdraw"), on_the_majority_side);
+    let ((withdrawn_at, withdraw, before), moved_at) = tokio::join!(biased; next_of_type(&mut phone, "withdraw"), on_the_majority_side);
     assert!(withdrawn_at <= moved_at, "the laptop was offered the delivery while the phone still held it");
     assert_eq!(withdraw["id"], held["id"]);
     assert!(before.iter().all(|message| message["type"] != "offer"), "the old leader offered: {before:?}");
-    let silent = tokio::time::timeout(LEASE, phone.next_without_deadline()).await;
-    assert!(!matches!(&silent, Ok(Event::Message(message)) if message["type"] == "offer"), "the old leader offered: {silent:?}");
-    refused.await.expect("the publisher does not panic").problem(503, "unavailable");
+    let next_event = tokio::time::timeout(LEASE, phone.next_without_deadline()).await;
+    assert!(!matches!(&next_event, Ok(Event::Message(message)) if message["type"] == "offer"), "the old leader offered: {next_event:?}");
+    rejected.await.expect("the publisher does not panic").problem(503, "unavailable");
 
     cluster.network().heal();
-    cluster.whole().await;
+    cluster.until_healthy().await;
     assert_eq!(new.publish(&user, &json!({"id": "at the new", "payload": 1})).await.ok(200)["status"], "duplicate");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn cuts_both_ways_and_one_way_under_load_break_no_promise() {
-    let mut cluster = Cluster::start(Plan::of(3).with_network().with_default_election_timeouts()).await;
-    let load = Load::start("cuts", &cluster, Size::CROWD);
-    load.in_full_swing().await;
-    for Cut { what, blamed, ways } in CUTS {
+async fn partitions_under_load_keep_all_guarantees() {
+    let mut cluster = Cluster::start(Plan::same_user(3).with_network().with_default_election_timeouts()).await;
+    let load = Load::start("cuts", &cluster, Size::ERRATIC);
+    load.until_warmed_up().await;
+    for Cut { what, affected, links } in CUTS {
         // After a cut, leadership first moves back to the healed node.
-        cluster.spread().await;
+        cluster.until_balanced().await;
         println!("cuts: {what}");
-        blamed.iter().for_each(|place| load.fault(&cluster.name(*place), Fault::Cut));
-        ways.iter().for_each(|(from, to)| cluster.network().set(*from, *to, Way::Cut));
+        affected.iter().for_each(|index| load.fault(&cluster.name(*index), Fault::Cut));
+        links.iter().for_each(|(from, to)| cluster.network().set(*from, *to, LinkState::Cut));
         pass(LEASE * 2).await;
         cluster.network().heal();
-        cluster.whole().await;
-        blamed.iter().for_each(|place| load.fault(&cluster.name(*place), Fault::Heal));
+        cluster.until_healthy().await;
+        affected.iter().for_each(|index| load.fault(&cluster.name(*index), Fault::Heal));
     }
-    // A slow line is no fault.
+    // A small delay is not recorded as a fault, so clients must see no errors.
     for (from, to) in [(0, 1), (1, 0), (0, 2), (2, 0)] {
-        cluster.network().set(from, to, Way::Slow(Duration::from_millis(20)));
+        cluster.network().set(from, to, LinkState::Slow(Duration::from_millis(20)));
     }
     load.until_more_publishes(40).await;
     cluster.network().break_links(0, 1);
     load.until_more_publishes(30).await;
     cluster.network().heal();
-    cluster.whole().await;
-    shows_enough(&load.finish(&cluster).await);
+    cluster.until_healthy().await;
+    assert_enough_samples(&load.finish(&cluster).await);
 }

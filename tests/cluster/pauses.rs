@@ -1,25 +1,25 @@
-//! Nodes stand still under load, long enough for elections and leases, and go on as if nothing had been.
+//! Nodes are paused under load for long enough that elections happen and leases expire.
 
 use std::time::Duration;
 
-use crate::load::{Load, Size, shows_enough};
+use crate::load::{Load, Size, assert_enough_samples};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::wait::pass;
 use engage::history::record::Fault;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_node_is_paused_in_turn_under_load_and_says_nothing_of_its_past_when_it_goes_on() {
+async fn pausing_each_node_under_load_keeps_all_guarantees() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
-    let load = Load::start("pauses", &cluster, Size::CROWD);
-    load.in_full_swing().await;
-    for place in 0..3 {
-        let name = cluster.name(place);
+    let load = Load::start("pauses", &cluster, Size::ERRATIC);
+    load.until_warmed_up().await;
+    for index in 0..3 {
+        let name = cluster.name(index);
         load.fault(&name, Fault::Pause);
-        cluster.member_mut(place).pause();
+        cluster.member_mut(index).pause();
         pass(Duration::from_secs(10)).await;
-        cluster.member_mut(place).resume();
+        cluster.member_mut(index).resume();
         load.fault(&name, Fault::Resume);
-        cluster.whole().await;
+        cluster.until_healthy().await;
     }
-    shows_enough(&load.finish(&cluster).await);
+    assert_enough_samples(&load.finish(&cluster).await);
 }

@@ -1,4 +1,5 @@
-//! Probes: one user for each shard with one device on a node of choice, that acks step after step and takes the time. What comes unasked fails the test.
+//! Probes: one user per shard, whose device acks step after step and measures the latency. An unexpected message fails
+//! the test.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,19 +13,19 @@ use crate::support::cluster::Cluster;
 use crate::support::device::Device;
 use crate::support::fresh;
 use crate::support::hello::Hello;
-use crate::support::network::Place;
+use crate::support::network::NodeIndex;
 use crate::support::wait::pass;
 
-/// Steps of an engagement, the most there can be.
+/// The maximum number of steps in an engagement.
 const STEPS: u32 = 100;
 
-/// So many names are tried at most for a user on each shard.
+/// The number of user IDs to try in order to find one on each shard.
 const NAMES_MAX: usize = 500;
 
-/// Between two acks of a probe that goes on by itself.
+/// The pause between acks in [`Probe::ack_until`].
 const PAUSE: Duration = Duration::from_millis(5);
 
-/// A user of a shard, with one device.
+/// A user on a known shard, with one device.
 pub struct Probe {
     pub user: String,
     pub shard: usize,
@@ -35,7 +36,7 @@ pub struct Probe {
 }
 
 impl Probe {
-    /// One for each shard, not yet connected.
+    /// Returns one unconnected probe per shard.
     pub async fn for_each_shard(cluster: &Cluster) -> Vec<Probe> {
         let (api, shards) = (cluster.admin(), cluster.view().await.shards().len());
         let mut probes: Vec<Option<Probe>> = (0..shards).map(|_| None).collect();
@@ -46,30 +47,30 @@ impl Probe {
             let user = fresh("probe");
             let offer = publish(&api, &user).await;
             let shard = api.get(&format!("/v1/users/{user}")).await.ok(200)["shard"].as_u64().expect("a shard");
-            let shard = usize::try_from(shard).expect("there are few");
+            let shard = usize::try_from(shard).expect("the shard fits in usize");
             probes[shard].get_or_insert(Probe { user, shard, api: api.clone(), device: None, offer, step: 0 });
         }
         probes.into_iter().map(|probe| probe.expect("a user on each shard")).collect()
     }
 
-    /// Connects its device to a node, and takes what waits for it. A connection that it had is closed.
-    pub async fn connect(&mut self, cluster: &Cluster, place: Place) {
+    /// Closes any previous connection, connects to a node and reads the pending offer.
+    pub async fn connect(&mut self, cluster: &Cluster, index: NodeIndex) {
         if let Some(device) = self.device.take() {
             device.close().await;
         }
-        let member = cluster.member(place);
+        let member = cluster.member(index);
         self.api = member.admin();
         let mut device = Hello::new(&self.user, "probe").say_to(&member.address()).await;
         let offers = device.offers_until_caught_up().await;
-        assert_eq!(offers.len(), 1, "one engagement waits for a probe: {offers:?}");
-        self.step = u32::try_from(offers[0]["step"].as_u64().expect("a step")).expect("steps are few") - 1;
+        assert_eq!(offers.len(), 1, "a probe must have exactly one offer: {offers:?}");
+        self.step = u32::try_from(offers[0]["step"].as_u64().expect("a step")).expect("the step fits in u32") - 1;
         self.offer = offers[0].clone();
         self.device = Some(device);
     }
 
     /// Acks the next step and returns how long its confirm took. Any other message fails the test.
     pub async fn ack(&mut self) -> Duration {
-        let device = self.device.as_mut().expect("it was connected");
+        let device = self.device.as_mut().expect("the probe is connected");
         self.step += 1;
         let sent = clock::monotonic();
         let confirm = device.ack(&self.offer, self.step).await;
@@ -83,10 +84,10 @@ impl Probe {
         took
     }
 
-    /// Keeps acking until `enough` is set. Returns the probe and its slowest ack.
-    pub async fn go_on(mut self, enough: Arc<AtomicBool>) -> (Probe, Duration) {
+    /// Keeps acking until `should_stop` is set. Returns the probe and its slowest ack.
+    pub async fn ack_until(mut self, should_stop: Arc<AtomicBool>) -> (Probe, Duration) {
         let mut slowest = Duration::ZERO;
-        while !enough.load(Ordering::Relaxed) {
+        while !should_stop.load(Ordering::Relaxed) {
             slowest = slowest.max(self.ack().await);
             pass(PAUSE).await;
         }
@@ -94,7 +95,7 @@ impl Probe {
     }
 }
 
-/// Publishes an engagement of many steps; its key, as an offer names it.
+/// Publishes an engagement with many steps. Returns the response, which has the same key fields as an offer.
 async fn publish(api: &Api, user: &str) -> Value {
     api.queue(user, &json!({"id": fresh("steps"), "payload": 1, "steps": STEPS})).await
 }

@@ -83,7 +83,7 @@ async fn open_stream(address: &Address) -> Stream {
 
 /// Runs the command against n2. Returns its exit code, its report and its messages.
 async fn rebalance(cluster: &Cluster, options: &[&str]) -> (i32, Value, String) {
-    let ran = cluster.operate(0, &[&["rebalance", "--json"][..], options].concat()).await;
+    let ran = cluster.run_cli(0, &[&["rebalance", "--json"][..], options].concat()).await;
     let report = serde_json::from_str(&ran.stdout).unwrap_or_else(|error| panic!("{error}: {}", ran.stderr));
     (ran.code, report, ran.stderr)
 }
@@ -97,7 +97,7 @@ async fn shed_total(cluster: &Cluster) -> usize {
 async fn rebalance_moves_clients_once_the_balancer_includes_the_new_node() {
     let cluster = Cluster::start(Plan::of(2).in_memory().without_election_timeouts()).await;
     // A leader transfer during the rebalance could make a node briefly not ready.
-    cluster.spread().await;
+    cluster.until_balanced().await;
     let nodes = vec![cluster.member(0).address(), cluster.member(1).address()];
     let balancer = Arc::new(Balancer { nodes, enabled: AtomicUsize::new(1), reconnects: AtomicUsize::new(0) });
     let (stop, stopped) = watch::channel(());

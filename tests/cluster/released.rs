@@ -13,7 +13,7 @@ mod targeting;
 
 use std::path::{Path, PathBuf};
 
-/// Where what is kept of it lies.
-fn kept(name: &str) -> PathBuf {
+/// Returns the path of a fixture in `tests/released`.
+fn fixture_path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(name)
 }

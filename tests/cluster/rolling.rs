@@ -1,11 +1,11 @@
 //! A rolling restart, as for an upgrade: one node at a time, each after the cluster is healthy again.
 
-use crate::load::shows_enough;
+use crate::load::assert_enough_samples;
 use crate::outages::rolling_restart;
 use crate::support::cluster::{Cluster, Plan};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_rolling_restart_under_continuous_acks_shows_nothing_again_and_loses_nothing() {
+async fn rolling_restart_under_load_keeps_all_guarantees() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
-    shows_enough(&rolling_restart(&mut cluster).await);
+    assert_enough_samples(&rolling_restart(&mut cluster).await);
 }

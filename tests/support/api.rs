@@ -1,4 +1,4 @@
-//! A caller of the HTTP API, with one key. Answers are kept whole, so that tests can look at status, headers and body.
+//! A client for the HTTP API. Responses keep their status, headers and body for tests to inspect.
 
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::node::{ADMIN_KEY, Address, Node, PUBLISH_KEY, READ_KEY};
 
-/// A caller of a node's API.
+/// An HTTP client for one node, with at most one API key.
 #[derive(Clone)]
 pub struct Api {
     base: String,
@@ -17,7 +17,7 @@ pub struct Api {
     http: reqwest::Client,
 }
 
-/// What came back.
+/// A fully read HTTP response.
 #[derive(Debug)]
 pub struct Answer {
     pub status: u16,
@@ -26,67 +26,66 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// The body, of an answer that must have this status.
+    /// Asserts the status and returns the JSON body.
     #[track_caller]
     pub fn ok(&self, status: u16) -> Value {
         assert_eq!(self.status, status, "{self:?}");
         self.json()
     }
 
-    /// The body as JSON.
+    /// Parses the body as JSON.
     #[track_caller]
     pub fn json(&self) -> Value {
         serde_json::from_str(&self.text).unwrap_or_else(|error| panic!("the body is not JSON ({error}): {self:?}"))
     }
 
-    /// A problem document with this status and code, in the contract's form.
+    /// Asserts that this is a problem document with the given status and code, and returns it.
     #[track_caller]
     pub fn problem(&self, status: u16, code: &str) -> Value {
         assert_eq!(self.status, status, "{code}: {self:?}");
         assert_eq!(self.header("content-type"), "application/problem+json", "{self:?}");
         let problem = self.json();
         assert_eq!(problem["code"], code, "{problem}");
-        assert_eq!(problem["status"], status, "RFC 9457: the status stands in the body too: {problem}");
+        assert_eq!(problem["status"], status, "RFC 9457: the body must repeat the status: {problem}");
         assert!(problem["title"].is_string(), "RFC 9457: {problem}");
         problem
     }
 
-    /// A header's text, empty where there is none.
+    /// Returns a header's value, or an empty string if it is missing.
     pub fn header(&self, name: &str) -> &str {
-        self.headers.get(name).map_or("", |value| value.to_str().expect("a header of text"))
+        self.headers.get(name).map_or("", |value| value.to_str().expect("the header is text"))
     }
 
-    /// The lines of an NDJSON body.
+    /// Asserts status 200 and parses the body as NDJSON.
     #[track_caller]
     pub fn lines(&self) -> Vec<Value> {
         assert_eq!(self.status, 200, "{self:?}");
         let lines = self.text.lines().filter(|line| !line.is_empty());
-        lines.map(|line| serde_json::from_str(line).unwrap_or_else(|error| panic!("not a line of JSON ({error}): {line}"))).collect()
+        lines.map(|line| serde_json::from_str(line).unwrap_or_else(|error| panic!("invalid JSON line ({error}): {line}"))).collect()
     }
 }
 
 impl Api {
-    /// A caller with a key of role `publish`.
+    /// Creates a client with the `publish` role.
     pub fn publisher(node: &Node) -> Api {
         Api::with_key(node, Some(PUBLISH_KEY))
     }
 
-    /// A caller with a key of role `read`.
+    /// Creates a client with the `read` role.
     pub fn reader(node: &Node) -> Api {
         Api::with_key(node, Some(READ_KEY))
     }
 
-    /// A caller with a key of role `admin`.
+    /// Creates a client with the `admin` role.
     pub fn admin(node: &Node) -> Api {
         Api::with_key(node, Some(ADMIN_KEY))
     }
 
-    /// A caller with any key, or none.
     pub fn with_key(node: &Node, key: Option<&str>) -> Api {
         Api::at(&node.address_of(), key)
     }
 
-    /// The same, for a node that may be gone.
+    /// Creates a client for an address. The node does not have to be running.
     pub fn at(address: &Address, key: Option<&str>) -> Api {
         static PROVIDER: OnceLock<()> = OnceLock::new();
         PROVIDER.get_or_init(|| {
@@ -98,7 +97,7 @@ impl Api {
         Api { base: format!("http://{}", address.0), key: key.map(str::to_owned), http }
     }
 
-    /// A request with the caller's key, to be completed and handed to [`Api::send`].
+    /// Starts an authenticated request, to be passed to [`Api::send`].
     pub fn request(&self, method: Method, path: &str) -> RequestBuilder {
         let request = self.http.request(method, format!("{}{path}", self.base));
         match &self.key {
@@ -107,12 +106,12 @@ impl Api {
         }
     }
 
-    /// Sends it; an error of the transport is a failure of the test.
+    /// Sends a request. Panics on a transport error.
     pub async fn send(&self, request: RequestBuilder) -> Answer {
-        self.try_send(request).await.expect("the node answers")
+        self.try_send(request).await.expect("the node responds")
     }
 
-    /// Sends it to a node that may be gone.
+    /// Sends a request to a node that may be down.
     pub async fn try_send(&self, request: RequestBuilder) -> Result<Answer, reqwest::Error> {
         let response = request.send().await?;
         Ok(Answer { status: response.status().as_u16(), headers: response.headers().clone(), text: response.text().await? })
@@ -136,22 +135,22 @@ impl Api {
         self.send(request).await
     }
 
-    /// Publishes to a user, whatever comes of it.
+    /// Publishes to a user without checking the response.
     pub async fn publish(&self, user: &str, engagement: &Value) -> Answer {
         self.post(&engagements(user), engagement).await
     }
 
-    /// Publishes to a user, which must be answered 201.
+    /// Publishes to a user and asserts status 201.
     pub async fn queue(&self, user: &str, engagement: &Value) -> Value {
         self.publish(user, engagement).await.ok(201)
     }
 
-    /// Publishes an engagement of one step with nothing but an id, and a payload that bears its name.
+    /// Publishes a one-step engagement whose payload contains only its ID.
     pub async fn queue_plain(&self, user: &str, id: &str) -> Value {
         self.queue(user, &json!({"id": id, "payload": {"name": id}})).await
     }
 
-    /// What the list of a user's deliveries says of one id.
+    /// Returns one entry of the user's delivery list.
     pub async fn delivery(&self, user: &str, id: &str) -> Value {
         let list = self.get(&engagements(user)).await.ok(200);
         let found = list["deliveries"].as_array().expect("a list").iter().find(|delivery| delivery["id"] == id).cloned();
@@ -165,7 +164,7 @@ impl Api {
         super::wait::until("the user has no connected device", is_disconnected).await;
     }
 
-    /// The whole feed of outcomes from the oldest kept, of one user.
+    /// Reads the entire outcome feed and returns the outcomes of one user.
     pub async fn outcomes_of(&self, user: &str) -> Vec<Value> {
         let mut found = Vec::new();
         let mut after = String::new();
@@ -177,11 +176,11 @@ impl Api {
         }
     }
 
-    /// The value of a metric that has no labels, or the sum over all of its labels.
+    /// Returns a metric's value, summed over all labels.
     pub async fn metric(&self, name: &str) -> f64 {
-        let answer = self.get("/metrics").await;
-        assert_eq!(answer.status, 200, "{answer:?}");
-        let samples = answer.text.lines().filter_map(|line| line.strip_prefix(name));
+        let response = self.get("/metrics").await;
+        assert_eq!(response.status, 200, "{response:?}");
+        let samples = response.text.lines().filter_map(|line| line.strip_prefix(name));
         let samples = samples.filter(|rest| rest.starts_with('{') || rest.starts_with(' '));
         samples
             .map(|rest| rest.rsplit(' ').next().and_then(|number| number.parse::<f64>().ok()).expect("a sample ends with a number"))
@@ -199,7 +198,7 @@ pub fn engagement(user: &str, id: &str) -> String {
     format!("{}/{}", engagements(user), encode(id))
 }
 
-/// Percent-encodes all that is not a letter, a digit, or one of `-_~`.
+/// Percent-encodes everything except letters, digits and `-_~`.
 pub fn encode(text: &str) -> String {
     let encode = |byte: u8| match byte {
         b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'~' => char::from(byte).to_string(),

@@ -10,33 +10,33 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::api::Api;
 use super::member::{Member, Run};
-use super::network::{Network, Place};
+use super::network::{Network, NodeIndex};
 use super::node::{ADMIN_KEY, Address, Settings};
 use super::runner::{self, Ran, Running};
 use super::seat::Seat;
 use super::view::View;
 use super::wait;
 
-/// What every node of a cluster proves to the others.
+/// The `cluster.secret` of all nodes.
 const SECRET: &str = "the-secret-of-the-nodes-of-the-tests-0123456789";
 
 /// How long a test waits for a membership or leadership change before it reports a hang.
 pub const CHANGE_DEADLINE: Duration = Duration::from_secs(90);
 
-/// So much of each log is shown when a test fails.
+/// The number of lines printed from each log when a test fails.
 const LOG_LINES: usize = 40;
 
 /// Clusters mostly wait, so several run concurrently. Too many would starve each other into elections.
 static SLOTS: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(1 + std::thread::available_parallelism().map_or(1, usize::from)));
 
-/// Where replicas are kept.
+/// Where replicas are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Storage {
     Disk,
     Memory,
 }
 
-/// What a cluster is to be like.
+/// The configuration of a test cluster.
 #[derive(Clone)]
 pub struct Plan {
     nodes: usize,
@@ -44,13 +44,13 @@ pub struct Plan {
     storage: Storage,
     replication: usize,
     has_network: bool,
-    /// Where the first nodes live; the others do on loopback.
+    /// The hosts of the first nodes. Any further nodes run on loopback.
     seats: Vec<Seat>,
     zones: &'static [&'static str],
 }
 
 impl Plan {
-    /// So many nodes with their replicas on disk, few shards, a lease that can be waited for, and drains that don't take long.
+    /// Plans a cluster with disk storage, few shards, a short lease and fast drains.
     pub fn of(nodes: usize) -> Plan {
         let settings = Settings::new()
             .with("cluster.secret", SECRET)
@@ -83,19 +83,19 @@ impl Plan {
             .with("http.request_timeout", "60s")
     }
 
-    /// Their replicas are in memory.
+    /// Stores replicas in memory.
     pub fn in_memory(mut self) -> Plan {
         self.storage = Storage::Memory;
         self
     }
 
-    /// There is a network between them that can be cut.
+    /// Routes links through a [`Network`], which can inject faults.
     pub fn with_network(mut self) -> Plan {
         self.has_network = true;
         self
     }
 
-    /// Its nodes take these seats, in this order.
+    /// Runs the nodes on these hosts, in order.
     pub fn seated(mut self, seats: Vec<Seat>) -> Plan {
         self.seats = seats;
         self
@@ -106,7 +106,7 @@ impl Plan {
         Plan { zones, ..self }
     }
 
-    /// They read their secret from a file.
+    /// Reads the cluster secret from a file.
     pub fn secret_in(mut self, file: &Path) -> Plan {
         self.settings = self.settings.without("cluster.secret").with("cluster.secret_file", &file.display().to_string());
         self
@@ -119,32 +119,30 @@ impl Plan {
     }
 }
 
-/// The nodes that clients and publishers are told of, shared with them.
+/// The shared list of nodes that clients and publishers may connect to.
 #[derive(Clone, Default)]
 pub struct Roster(Arc<RwLock<Vec<(String, Address)>>>);
 
 impl Roster {
-    /// All of them, by name.
+    /// Returns each node's name and address.
     pub fn all(&self) -> Vec<(String, Address)> {
-        self.0.read().expect("no writer panics").clone()
+        self.0.read().expect("the lock is not poisoned").clone()
     }
 
-    /// Clients may go there.
     pub fn add(&self, name: &str, address: Address) {
-        self.0.write().expect("no writer panics").push((name.to_owned(), address));
+        self.0.write().expect("the lock is not poisoned").push((name.to_owned(), address));
     }
 
-    /// Clients don't go there any more.
     pub fn remove(&self, name: &str) {
-        self.0.write().expect("no writer panics").retain(|(known, _)| known != name);
+        self.0.write().expect("the lock is not poisoned").retain(|(known, _)| known != name);
     }
 }
 
-/// A running cluster. Nodes are named by their place, from 0.
+/// A running cluster. Nodes are identified by their index, starting at 0.
 pub struct Cluster {
     members: Vec<Member>,
-    /// The places that are to be members now.
-    belonging: BTreeSet<Place>,
+    /// The nodes that are currently expected to be members.
+    expected_members: BTreeSet<NodeIndex>,
     plan: Plan,
     roster: Roster,
     network: Option<Network>,
@@ -158,298 +156,295 @@ impl Cluster {
         let network = plan.has_network.then(Network::new);
         let mut cluster = Cluster {
             members: Vec::new(),
-            belonging: BTreeSet::new(),
+            expected_members: BTreeSet::new(),
             roster: Roster::default(),
             network,
             _slot: slot,
             plan: plan.clone(),
         };
-        let founder = cluster.add();
-        cluster.found(founder).await;
+        let first = cluster.add();
+        cluster.bootstrap(first).await;
         for _ in 1..plan.nodes {
             let joiner = cluster.add();
             cluster.join(joiner);
         }
-        cluster.whole().await;
+        cluster.until_healthy().await;
         cluster
     }
 
-    /// A new node, which is not started.
-    pub fn add(&mut self) -> Place {
-        let place = self.members.len();
+    /// Adds a node without starting it.
+    pub fn add(&mut self) -> NodeIndex {
+        let index = self.members.len();
         let storage = if self.plan.storage == Storage::Memory { "memory" } else { "disk" };
-        let seat = self.plan.seats.get(place).cloned().unwrap_or_else(Seat::on_loopback);
+        let seat = self.plan.seats.get(index).cloned().unwrap_or_else(Seat::on_loopback);
         let settings = self.plan.settings.clone().with("node.storage", storage);
-        let mut member = Member::new(&format!("n{}", place + 1), settings, seat);
-        if let Some(zone) = self.plan.zones.iter().cycle().nth(place) {
+        let mut member = Member::new(&format!("n{}", index + 1), settings, seat);
+        if let Some(zone) = self.plan.zones.iter().cycle().nth(index) {
             member.set("node.zone", zone);
         }
         if let Some(network) = &self.network {
             let listen = member.listen();
-            member.advertise(network.stand_before(place, listen));
+            member.advertise(network.add_proxy(index, listen));
         }
         self.members.push(member);
-        place
+        index
     }
 
-    /// A node with the name and the settings of a member, in a seat of its own. Not started, and none of the cluster's.
-    pub fn twin_of(&self, place: Place) -> Member {
-        Member::new(&self.name(place), self.plan.settings.clone().with("node.storage", "disk"), Seat::on_loopback())
+    /// Returns a node with the same name as a member but its own ports. It is not started or tracked by the cluster.
+    pub fn duplicate_of(&self, index: NodeIndex) -> Member {
+        Member::new(&self.name(index), self.plan.settings.clone().with("node.storage", "disk"), Seat::on_loopback())
     }
 
-    async fn found(&mut self, place: Place) {
-        self.run(place, &["serve"]);
-        self.belongs(place);
-        self.ready(place).await;
+    async fn bootstrap(&mut self, index: NodeIndex) {
+        self.run(index, &["serve"]);
+        self.expect_member(index);
+        self.until_ready(index).await;
     }
 
-    /// Starts a node that joins by way of one that belongs, without waiting.
-    pub fn join(&mut self, place: Place) {
-        let peer = self.peer_for(place);
-        self.run(place, &["join", &peer]);
-        self.belongs(place);
+    /// Starts a node that joins through a running member. Does not wait.
+    pub fn join(&mut self, index: NodeIndex) {
+        let peer = self.peer_for(index);
+        self.run(index, &["join", &peer]);
+        self.expect_member(index);
     }
 
-    /// Starts a node by `engage join`, with these nodes as its peers and whatever else, without waiting.
-    pub fn join_by(&mut self, place: Place, peers: &[Place], options: &[&str]) {
+    /// Runs `engage join` with the given peers and options. Does not wait.
+    pub fn join_via(&mut self, index: NodeIndex, peers: &[NodeIndex], options: &[&str]) {
         let peers: Vec<String> = peers.iter().map(|peer| self.members[*peer].cluster_address()).collect();
         let arguments: Vec<&str> = ["join"].into_iter().chain(peers.iter().map(String::as_str)).chain(options.iter().copied()).collect();
-        self.run(place, &arguments);
-        self.belongs(place);
+        self.run(index, &arguments);
+        self.expect_member(index);
     }
 
-    /// A running member other than this one: where the others reach it.
-    fn peer_for(&self, place: Place) -> String {
-        let peer = self.running().into_iter().find(|peer| *peer != place && self.belonging.contains(peer)).expect("somebody to join");
+    /// Returns the cluster address of another running member.
+    fn peer_for(&self, index: NodeIndex) -> String {
+        let peer = self.running().into_iter().find(|peer| *peer != index && self.expected_members.contains(peer)).expect("another member is running");
         self.members[peer].cluster_address()
     }
 
-    fn run(&mut self, place: Place, arguments: &[&str]) {
-        self.members[place].start(arguments);
-        if let (Some(network), Some(process)) = (&self.network, self.members[place].process_id()) {
-            network.is_run_by(place, process);
+    fn run(&mut self, index: NodeIndex, arguments: &[&str]) {
+        self.members[index].start(arguments);
+        if let (Some(network), Some(process)) = (&self.network, self.members[index].process_id()) {
+            network.set_process(index, process);
         }
     }
 
-    /// From now on it counts as a member, and clients may go there.
-    fn belongs(&mut self, place: Place) {
-        if self.belonging.insert(place) {
-            self.roster.add(&self.members[place].name, self.members[place].address());
+    /// Expects the node to be a member from now on, and adds it to the roster.
+    fn expect_member(&mut self, index: NodeIndex) {
+        if self.expected_members.insert(index) {
+            self.roster.add(&self.members[index].name, self.members[index].address());
         }
     }
 
-    /// Clients are not sent to a node any more; it may still be a member.
-    pub fn hide_from_clients(&self, place: Place) {
-        self.roster.remove(&self.members[place].name);
+    /// Removes a node from the roster. It may remain a member.
+    pub fn hide_from_clients(&self, index: NodeIndex) {
+        self.roster.remove(&self.members[index].name);
     }
 
-    /// From now on it does not count as a member.
-    pub fn leaves(&mut self, place: Place) {
-        self.belonging.remove(&place);
-        self.hide_from_clients(place);
+    /// Stops expecting the node to be a member, and removes it from the roster.
+    pub fn expect_removal(&mut self, index: NodeIndex) {
+        self.expected_members.remove(&index);
+        self.hide_from_clients(index);
     }
 
-    pub fn member(&self, place: Place) -> &Member {
-        &self.members[place]
+    pub fn member(&self, index: NodeIndex) -> &Member {
+        &self.members[index]
     }
 
-    pub fn member_mut(&mut self, place: Place) -> &mut Member {
-        &mut self.members[place]
+    pub fn member_mut(&mut self, index: NodeIndex) -> &mut Member {
+        &mut self.members[index]
     }
 
-    pub fn name(&self, place: Place) -> String {
-        self.members[place].name.clone()
+    pub fn name(&self, index: NodeIndex) -> String {
+        self.members[index].name.clone()
     }
 
-    /// The place of a node that bears this name.
-    pub fn place_of(&self, name: &str) -> Place {
+    pub fn index_of(&self, name: &str) -> NodeIndex {
         self.members.iter().position(|member| member.name == name).unwrap_or_else(|| panic!("no node {name}"))
     }
 
-    /// The nodes that clients and publishers are told of.
     pub fn roster(&self) -> Roster {
         self.roster.clone()
     }
 
-    /// The network between the nodes, of a cluster that has one.
+    /// Returns the network. Requires [`Plan::with_network`].
     pub fn network(&self) -> &Network {
         self.network.as_ref().expect("a plan with a network")
     }
 
-    /// The places that are to be members now.
-    pub fn belonging(&self) -> Vec<Place> {
-        self.belonging.iter().copied().collect()
+    /// Returns the nodes that are currently expected to be members.
+    pub fn expected_members(&self) -> Vec<NodeIndex> {
+        self.expected_members.iter().copied().collect()
     }
 
-    /// The nodes that run and are not paused.
-    pub fn running(&self) -> Vec<Place> {
-        (0..self.members.len()).filter(|place| self.members[*place].run() == Run::Up).collect()
+    /// Returns the nodes that are running and not paused.
+    pub fn running(&self) -> Vec<NodeIndex> {
+        (0..self.members.len()).filter(|index| self.members[*index].run() == Run::Up).collect()
     }
 
-    /// A caller with all rights, at any running member.
+    /// Returns an admin client for a running member.
     pub fn admin(&self) -> Api {
-        let place = self.running().into_iter().find(|place| self.belonging.contains(place)).expect("a running member");
-        self.members[place].admin()
+        let index = self.running().into_iter().find(|index| self.expected_members.contains(index)).expect("a running member");
+        self.members[index].admin()
     }
 
-    /// Starts a node again on its data, and waits until it is ready.
-    pub async fn restart(&mut self, place: Place) {
-        self.run(place, &["serve"]);
-        self.ready(place).await;
+    /// Restarts a node with its data and waits until it is ready.
+    pub async fn restart(&mut self, index: NodeIndex) {
+        self.run(index, &["serve"]);
+        self.until_ready(index).await;
     }
 
-    /// Starts a node again on its data, without waiting.
-    pub fn restart_without_waiting(&mut self, place: Place) {
-        self.run(place, &["serve"]);
+    /// Restarts a node with its data.
+    pub fn restart_without_waiting(&mut self, index: NodeIndex) {
+        self.run(index, &["serve"]);
     }
 
-    /// Stops a node in good order; how long that took.
-    pub async fn stop(&mut self, place: Place) -> Duration {
+    /// Stops a node gracefully and returns how long that took.
+    pub async fn stop(&mut self, index: NodeIndex) -> Duration {
         let start = engage::clock::monotonic();
-        self.members[place].ask_to_stop();
-        let member = &mut self.members[place];
-        let status = wait::until("the node ends", || std::future::ready(member.has_stopped())).await;
-        assert!(status.success(), "a stopped node exits with 0, not {status}");
+        self.members[index].ask_to_stop();
+        let member = &mut self.members[index];
+        let status = wait::until("the node exits", || std::future::ready(member.has_stopped())).await;
+        assert!(status.success(), "expected exit code 0 after a stop, got {status}");
         engage::clock::monotonic() - start
     }
 
-    /// Waits until a node says of itself that it is ready.
-    pub async fn ready(&mut self, place: Place) {
-        let member = &mut self.members[place];
+    /// Waits until a node reports that it is ready.
+    pub async fn until_ready(&mut self, index: NodeIndex) {
+        let member = &mut self.members[index];
         let name = member.name.clone();
         wait::until_or_tell(CHANGE_DEADLINE, || std::future::ready(member.is_ready_now().then_some(())), || format!("{name} is ready"))
             .await;
     }
 
-    /// What one node says of the cluster, if it answers.
-    pub async fn view_of(&self, place: Place) -> Option<View> {
-        let api = self.members[place].admin();
+    /// Returns the cluster status from one node, or `None` if the request fails.
+    pub async fn view_of(&self, index: NodeIndex) -> Option<View> {
+        let api = self.members[index].admin();
         let request = api.request(reqwest::Method::GET, "/v1/cluster").timeout(Duration::from_secs(2));
-        let answer = api.try_send(request).await.ok()?;
-        (answer.status == 200).then(|| View(answer.json()))
+        let response = api.try_send(request).await.ok()?;
+        (response.status == 200).then(|| View(response.json()))
     }
 
-    /// What a running member says of the cluster.
+    /// Returns the cluster status from a running member.
     pub async fn view(&self) -> View {
-        let place = self.running().into_iter().find(|place| self.belonging.contains(place)).expect("a running member");
-        wait::until(&format!("{} returns the cluster status", self.name(place)), || self.view_of(place)).await
+        let index = self.running().into_iter().find(|index| self.expected_members.contains(index)).expect("a running member");
+        wait::until(&format!("{} returns the cluster status", self.name(index)), || self.view_of(index)).await
     }
 
-    /// Waits until the cluster consists of those that belong to it and no others: all of them ready, every shard led and held by as many voters as it is to
-    /// have, nobody behind; in the eyes of each of them.
-    pub async fn whole(&mut self) -> View {
-        let names: Vec<String> = self.belonging.iter().map(|place| self.name(*place)).collect();
+    /// Waits until every expected member reports a healthy cluster: exactly the expected nodes, all ready, and every
+    /// shard with a leader, a full set of voters and no lagging replica.
+    pub async fn until_healthy(&mut self) -> View {
+        let names: Vec<String> = self.expected_members.iter().map(|index| self.name(*index)).collect();
         let voters = names.len().min(self.plan.replication);
         let start = engage::clock::monotonic();
         loop {
-            let missing = match self.what_is_missing(&names, voters).await {
+            let problem = match self.check_health(&names, voters).await {
                 Ok(view) => return view,
-                Err(missing) => missing,
+                Err(problem) => problem,
             };
-            assert!(engage::clock::monotonic() - start < CHANGE_DEADLINE, "the cluster is not whole after {CHANGE_DEADLINE:?}: {missing}");
+            assert!(engage::clock::monotonic() - start < CHANGE_DEADLINE, "the cluster is not healthy after {CHANGE_DEADLINE:?}: {problem}");
             wait::pass(Duration::from_millis(100)).await;
         }
     }
 
-    async fn what_is_missing(&mut self, names: &[String], voters: usize) -> Result<View, String> {
-        let places = self.belonging.clone();
-        // All of them, before any view: one that has ended by itself is told of at once.
-        let unready: Vec<Place> = places.iter().copied().filter(|place| !self.members[*place].is_ready_now()).collect();
-        if let Some(place) = unready.first() {
-            return Err(format!("{} is not ready", self.name(*place)));
+    async fn check_health(&mut self, names: &[String], voters: usize) -> Result<View, String> {
+        let indexes = self.expected_members.clone();
+        // Check every process before fetching any status, so that an unexpected exit is reported immediately.
+        let unready: Vec<NodeIndex> = indexes.iter().copied().filter(|index| !self.members[*index].is_ready_now()).collect();
+        if let Some(index) = unready.first() {
+            return Err(format!("{} is not ready", self.name(*index)));
         }
-        let mut seen = None;
-        for place in places {
-            let view = self.view_of(place).await.ok_or_else(|| format!("{} does not tell of the cluster", self.name(place)))?;
-            if let Some(missing) = view.missing(names, voters) {
-                return Err(format!("in the eyes of {}: {missing}", self.name(place)));
+        let mut last_view = None;
+        for index in indexes {
+            let view = self.view_of(index).await.ok_or_else(|| format!("{} does not return the cluster status", self.name(index)))?;
+            if let Some(problem) = view.health_problem(names, voters) {
+                return Err(format!("according to {}: {problem}", self.name(index)));
             }
-            seen = Some(view);
+            last_view = Some(view);
         }
-        Ok(seen.expect("a cluster has nodes"))
+        Ok(last_view.expect("a cluster has nodes"))
     }
 
-    /// Waits until every shard is led by a running member, in the eyes of each of them.
-    pub async fn led(&self) {
-        let running: Vec<Place> = self.running().into_iter().filter(|place| self.belonging.contains(place)).collect();
-        let names: Vec<String> = running.iter().map(|place| self.name(*place)).collect();
-        for place in running {
+    /// Waits until every running member reports a running leader for every shard.
+    pub async fn until_all_led(&self) {
+        let running: Vec<NodeIndex> = self.running().into_iter().filter(|index| self.expected_members.contains(index)).collect();
+        let names: Vec<String> = running.iter().map(|index| self.name(*index)).collect();
+        for index in running {
             let is_led = |view: View| view.shards().iter().all(|shard| names.iter().any(|name| shard["leader"] == name.as_str()));
-            let look = || async { self.view_of(place).await.filter(|view| is_led(view.clone())) };
-            wait::until_or_tell(CHANGE_DEADLINE, look, || format!("every shard is led, in the eyes of {}", self.name(place))).await;
+            let poll = || async { self.view_of(index).await.filter(|view| is_led(view.clone())) };
+            wait::until_or_tell(CHANGE_DEADLINE, poll, || format!("{} reports a leader for every shard", self.name(index))).await;
         }
     }
 
-    /// Waits until the leaders are spread over these nodes to within one.
-    pub async fn spread(&self) -> View {
-        let names: Vec<String> = self.belonging.iter().map(|place| self.name(*place)).collect();
+    /// Waits until the members' leader counts differ by at most one.
+    pub async fn until_balanced(&self) -> View {
+        let names: Vec<String> = self.expected_members.iter().map(|index| self.name(*index)).collect();
         let is_even = |view: &View| {
             let counts = view.leaders(&names);
             let (most, least) = (counts.values().max().copied().unwrap_or(0), counts.values().min().copied().unwrap_or(0));
             counts.values().sum::<usize>() == view.shards().len() && most - least <= 1
         };
-        let look = || async { Some(self.view().await).filter(is_even) };
-        wait::until_or_tell(CHANGE_DEADLINE, look, || "the leaders are spread to within one per node".to_owned()).await
+        let poll = || async { Some(self.view().await).filter(is_even) };
+        wait::until_or_tell(CHANGE_DEADLINE, poll, || "the nodes' leader counts differ by at most one".to_owned()).await
     }
 
     /// Waits until the cluster has this many zones and reports that it survives the loss of any one.
-    pub async fn survives_any_zone(&self, zone_count: usize) {
+    pub async fn until_zone_safe(&self, zone_count: usize) {
         let is_safe = |zone: &serde_json::Value| zone["shards_at_risk"] == serde_json::json!([]) && zone["metadata_at_risk"] == false;
-        let look = || async {
+        let poll = || async {
             self.view().await.0["zones"].as_array().filter(|zones| zones.len() == zone_count && zones.iter().all(is_safe)).map(drop)
         };
-        wait::until_or_tell(CHANGE_DEADLINE, look, || "the cluster survives the loss of any zone".to_owned()).await;
+        wait::until_or_tell(CHANGE_DEADLINE, poll, || "the cluster survives the loss of any zone".to_owned()).await;
     }
 
-    /// Waits until a node leads nothing and holds no connections, in the eyes of another.
-    pub async fn holds_nothing(&self, place: Place) {
-        let (name, other) = (self.name(place), self.another_than(place));
+    /// Waits until another member reports that the node has no leaders and no connections.
+    pub async fn until_drained(&self, index: NodeIndex) {
+        let (name, other) = (self.name(index), self.other_member(index));
         let count = |view: &View, field: &str| view.node(&name).map_or(0, |node| node[field].as_u64().unwrap_or(u64::MAX));
-        let look = || async {
+        let poll = || async {
             let view = self.view_of(other).await?;
             (count(&view, "leaders") == 0 && count(&view, "connections") == 0).then_some(())
         };
-        wait::until_or_tell(CHANGE_DEADLINE, look, || format!("{name} holds nothing")).await;
+        wait::until_or_tell(CHANGE_DEADLINE, poll, || format!("{name} is drained")).await;
     }
 
-    /// Waits until no node of this name is a member.
-    pub async fn gone(&self, name: &str) {
-        let look = || async { self.view().await.node(name).is_none().then_some(()) };
-        wait::until_or_tell(CHANGE_DEADLINE, look, || format!("{name} is gone")).await;
+    /// Waits until no member has this name.
+    pub async fn until_removed(&self, name: &str) {
+        let poll = || async { self.view().await.node(name).is_none().then_some(()) };
+        wait::until_or_tell(CHANGE_DEADLINE, poll, || format!("{name} is removed")).await;
     }
 
-    /// Ends the process of a node that is no member any more; it may have ended by itself.
-    pub async fn retire(&mut self, place: Place) {
-        let member = &mut self.members[place];
+    /// Stops a removed node, unless it has already exited.
+    pub async fn stop_if_running(&mut self, index: NodeIndex) {
+        let member = &mut self.members[index];
         if member.has_stopped().is_none() {
             member.ask_to_stop();
-            wait::until("the node ends", || std::future::ready(member.has_stopped())).await;
+            wait::until("the node exits", || std::future::ready(member.has_stopped())).await;
         }
     }
 
-    /// A running member that is not this one.
-    fn another_than(&self, place: Place) -> Place {
-        let mut others = self.running().into_iter().filter(|other| *other != place && self.belonging.contains(other));
+    fn other_member(&self, index: NodeIndex) -> NodeIndex {
+        let mut others = self.running().into_iter().filter(|other| *other != index && self.expected_members.contains(other));
         others.next().expect("another running member")
     }
 
-    /// Runs an operator's command about a node to its end, by way of another node.
-    pub async fn operate(&self, about: Place, arguments: &[&str]) -> Ran {
-        let arguments = self.by_way_of(self.another_than(about), arguments);
+    /// Runs a CLI command to completion. The command connects to a running member other than `target`.
+    pub async fn run_cli(&self, target: NodeIndex, arguments: &[&str]) -> Ran {
+        let arguments = self.with_connection_options(self.other_member(target), arguments);
         let run = move || runner::run_for(&arguments.iter().map(String::as_str).collect::<Vec<_>>(), &[], CHANGE_DEADLINE);
         tokio::task::spawn_blocking(run).await.expect("the command runs")
     }
 
-    /// Begins one, and kills it after a while.
-    pub async fn begin(&self, about: Place, arguments: &[&str], cut_after: Duration) {
-        let arguments = self.by_way_of(self.another_than(about), arguments);
+    /// Starts a CLI command in the same way, and kills it after `cut_after`.
+    pub async fn interrupt_cli(&self, target: NodeIndex, arguments: &[&str], cut_after: Duration) {
+        let arguments = self.with_connection_options(self.other_member(target), arguments);
         let running = Running::start(&arguments.iter().map(String::as_str).collect::<Vec<_>>(), &[]);
         wait::pass(cut_after).await;
         drop(running);
     }
 
-    fn by_way_of(&self, place: Place, arguments: &[&str]) -> Vec<String> {
-        let url = format!("http://{}", self.members[place].address().0);
+    fn with_connection_options(&self, index: NodeIndex, arguments: &[&str]) -> Vec<String> {
+        let url = format!("http://{}", self.members[index].address().0);
         [arguments, &["--url", &url, "--key", ADMIN_KEY]].concat().into_iter().map(str::to_owned).collect()
     }
 }
@@ -460,7 +455,7 @@ impl Drop for Cluster {
             return;
         }
         for member in &self.members {
-            eprintln!("--- the log of {} ({:?}) ends:\n{}", member.name, member.run(), member.log_tail(LOG_LINES));
+            eprintln!("--- end of the log of {} ({:?}):\n{}", member.name, member.run(), member.log_tail(LOG_LINES));
         }
     }
 }

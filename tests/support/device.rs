@@ -1,4 +1,5 @@
-//! A device on a real WebSocket. It takes messages one by one, also those that came as an array, and never skips one: what a test does not expect fails it.
+//! A device on a real WebSocket. It returns messages one at a time, even batched ones, and never skips any: an
+//! unexpected message fails the test.
 
 use std::collections::VecDeque;
 
@@ -18,72 +19,70 @@ use super::hello::Hello;
 use super::node::{Address, Node};
 use super::wait::{pass, within};
 
-/// The subprotocol of the contract.
 pub const SUBPROTOCOL: &str = "engage.v1.json";
 
-/// Where clients connect.
 const CONNECT: &str = "/v1/connect";
 
-/// What a connection can bring.
+/// An event on a connection.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Event {
     Message(Value),
     /// A Close frame with its code.
     Closed(u16),
-    /// The end without a Close frame.
+    /// The connection ended without a Close frame.
     Broken,
 }
 
-/// A connected device, or one that has not said hello yet.
+/// A device with an open WebSocket. It may not have sent its hello yet.
 pub struct Device {
     socket: WebSocketStream<TcpStream>,
     inbox: VecDeque<Value>,
     next_ref: i64,
-    /// What the hello was answered with; null before.
+    /// The welcome message, or null before it arrives.
     pub welcome: Value,
-    /// The subprotocol that the server chose; empty where it chose none.
+    /// The subprotocol that the server selected, or an empty string.
     pub subprotocol: String,
 }
 
 impl Device {
     fn new(socket: WebSocketStream<TcpStream>, response: &Response) -> Device {
         let chosen = response.headers().get("sec-websocket-protocol");
-        let subprotocol = chosen.map_or(String::new(), |value| value.to_str().expect("a header of text").to_owned());
+        let subprotocol = chosen.map_or(String::new(), |value| value.to_str().expect("the header is text").to_owned());
         Device { socket, inbox: VecDeque::new(), next_ref: 1, welcome: Value::Null, subprotocol }
     }
 
-    /// Connects a visible device, and takes the welcome.
+    /// Connects a visible device and reads the welcome.
     pub async fn connect(node: &Node, user: &str, device: &str) -> Device {
         Hello::new(user, device).connect(node).await
     }
 
-    /// Connects a visible device for which nothing waits.
+    /// Connects a visible device and asserts that it has no offers.
     pub async fn connect_idle(node: &Node, user: &str, device: &str) -> Device {
         let mut device = Device::connect(node, user, device).await;
         device.expect("caught_up").await;
         device
     }
 
-    /// A connection without a hello.
+    /// Opens a connection without sending a hello.
     pub async fn open(node: &Node) -> Device {
         Device::open_with(node, &[("Sec-WebSocket-Protocol", SUBPROTOCOL)]).await.expect("the upgrade is accepted")
     }
 
-    /// The same with other headers; the error is the HTTP status that refused it.
+    /// Like [`Device::open`], with custom headers. Returns the HTTP status if the upgrade is rejected.
     pub async fn open_with(node: &Node, headers: &[(&'static str, &str)]) -> Result<Device, u16> {
         Device::open_on(TcpSocket::new_v4().expect("a socket"), node, headers).await
     }
 
-    /// The same on a socket that the test has prepared.
+    /// Like [`Device::open_with`], on a socket that the test has configured.
     pub async fn open_on(socket: TcpSocket, node: &Node, headers: &[(&'static str, &str)]) -> Result<Device, u16> {
         let address = node.address().parse().expect("an address");
         let stream = within("a connection", socket.connect(address)).await.expect("the node accepts");
-        stream.set_nodelay(true).expect("a socket option");
+        stream.set_nodelay(true).expect("set a socket option");
         let request = upgrade_request(&node.address(), CONNECT, headers);
         Device::upgrade(stream, request).await
     }
 
-    /// The same at another path or with a query.
+    /// Like [`Device::open`], with a custom path or query.
     pub async fn open_at(node: &Node, path: &str) -> Result<Device, u16> {
         let stream = within("a connection", TcpStream::connect(node.address())).await.expect("the node accepts");
         Device::upgrade(stream, upgrade_request(&node.address(), path, &[("Sec-WebSocket-Protocol", SUBPROTOCOL)])).await
@@ -97,7 +96,7 @@ impl Device {
         }
     }
 
-    /// A connection to a node that may be gone, without a hello.
+    /// Opens a connection to a node that may be down, without sending a hello.
     pub async fn try_open(address: &Address, headers: &[(&'static str, &str)]) -> Option<Device> {
         let stream = TcpStream::connect(&address.0).await.ok()?;
         stream.set_nodelay(true).ok()?;
@@ -107,12 +106,11 @@ impl Device {
         Some(Device::new(socket, &response))
     }
 
-    /// Sends one message on a connection that may be gone.
+    /// Sends a message on a connection that may be closed.
     pub async fn try_send(&mut self, message: &Value) -> Result<(), Error> {
         self.try_send_raw(Message::text(message.to_string())).await
     }
 
-    /// Sends one message.
     pub async fn send(&mut self, message: &Value) {
         self.send_raw(Message::text(message.to_string())).await;
     }
@@ -121,26 +119,26 @@ impl Device {
     pub async fn send_and_close(&mut self, message: &Value) {
         let text = message.to_string();
         let length = u16::try_from(text.len()).expect("a short message");
-        // Masked with zeros, so as it stands; a hello with its token is longer than 125 bytes.
+        // A zero mask leaves the payload unchanged. A hello with a token exceeds 125 bytes, so use a 16-bit length.
         let mut bytes = vec![0x81, 0x80 | 126];
         bytes.extend_from_slice(&length.to_be_bytes());
         bytes.extend_from_slice(&[0; 4]);
         bytes.extend_from_slice(text.as_bytes());
         bytes.extend_from_slice(&[0x88, 0x80, 0, 0, 0, 0]);
-        within("room to send", self.socket.get_mut().write_all(&bytes)).await.expect("the connection takes it");
+        within("the write completes", self.socket.get_mut().write_all(&bytes)).await.expect("the write succeeds");
     }
 
     /// Sends any WebSocket message.
     pub async fn send_raw(&mut self, message: Message) {
-        self.try_send_raw(message).await.expect("the connection takes it");
+        self.try_send_raw(message).await.expect("the write succeeds");
     }
 
-    /// Sends any WebSocket message on a connection that may be gone.
+    /// Sends any WebSocket message on a connection that may be closed.
     pub async fn try_send_raw(&mut self, message: Message) -> Result<(), Error> {
-        within("room to send", self.socket.send(message)).await
+        within("the write completes", self.socket.send(message)).await
     }
 
-    /// Sends a text in fragments, as given: each a frame, and nothing checked.
+    /// Sends a text message as one frame per fragment, without validating it.
     pub async fn send_fragments(&mut self, fragments: &[&[u8]]) {
         for (index, fragment) in fragments.iter().enumerate() {
             let kind = if index == 0 { Data::Text } else { Data::Continue };
@@ -149,12 +147,11 @@ impl Device {
         }
     }
 
-    /// What comes next, within the deadline.
+    /// Returns the next event. Panics at the deadline.
     pub async fn next(&mut self) -> Event {
-        within("something on the connection", self.next_without_deadline()).await
+        within("an event on the connection", self.next_without_deadline()).await
     }
 
-    /// What comes next, however long that takes.
     pub async fn next_without_deadline(&mut self) -> Event {
         loop {
             if let Some(message) = self.inbox.pop_front() {
@@ -173,23 +170,23 @@ impl Device {
         }
     }
 
-    /// The next message, which must be of this type.
+    /// Returns the next message and asserts its type.
     pub async fn expect(&mut self, kind: &str) -> Value {
         match self.next().await {
             Event::Message(message) if message["type"] == kind => message,
-            other => panic!("expected {kind}, but {other:?} came"),
+            other => panic!("expected {kind}, got {other:?}"),
         }
     }
 
-    /// The next message, which must be of one of these types.
+    /// Returns the next message and asserts that it has one of these types.
     pub async fn expect_any_of(&mut self, kinds: &[&str]) -> Value {
         match self.next().await {
             Event::Message(message) if kinds.iter().any(|kind| message["type"] == *kind) => message,
-            other => panic!("expected one of {kinds:?}, but {other:?} came"),
+            other => panic!("expected one of {kinds:?}, got {other:?}"),
         }
     }
 
-    /// The next message, which must be an error with this code.
+    /// Returns the next message and asserts that it is an error with this code.
     pub async fn expect_error(&mut self, code: &str) -> Value {
         let error = self.expect("error").await;
         assert_eq!(error["code"], code, "{error}");
@@ -197,61 +194,61 @@ impl Device {
         error
     }
 
-    /// The connection must now be closed with this code.
+    /// Asserts that the next event is a Close frame with this code.
     pub async fn expect_closed(&mut self, code: u16) {
         assert_eq!(self.next().await, Event::Closed(code));
     }
 
-    /// The offers up to `caught_up`, after a welcome.
+    /// Collects the offers between the welcome and `caught_up`.
     pub async fn offers_until_caught_up(&mut self) -> Vec<Value> {
         let mut offers = Vec::new();
         loop {
             match self.next().await {
                 Event::Message(message) if message["type"] == "offer" => offers.push(message),
                 Event::Message(message) if message["type"] == "caught_up" => return offers,
-                other => panic!("expected offers and caught_up, but {other:?} came"),
+                other => panic!("expected offers and caught_up, got {other:?}"),
             }
         }
     }
 
-    /// Sends an ack of what was offered; the next message must be its confirm.
+    /// Acks a step of an offer. The next message must be its confirm.
     pub async fn ack(&mut self, offer: &Value, step: u32) -> Value {
         self.ask(json!({"type": "ack", "id": offer["id"], "window": offer["window"], "step": step}), "confirm").await
     }
 
-    /// The same with data.
+    /// Like [`Device::ack`], with data.
     pub async fn ack_with_data(&mut self, offer: &Value, step: u32, data: &Value) -> Value {
         self.ask(json!({"type": "ack", "id": offer["id"], "window": offer["window"], "step": step, "data": data}), "confirm").await
     }
 
-    /// Dismisses what was offered; the next message must be its confirm.
+    /// Dismisses an offer. The next message must be its confirm.
     pub async fn dismiss(&mut self, offer: &Value) -> Value {
         self.ask(json!({"type": "dismiss", "id": offer["id"], "window": offer["window"]}), "confirm").await
     }
 
-    /// Sends a message with a ref of its own; the next message must be of `kind` and echo the ref.
+    /// Sends a message with a new `ref`. The next message must have type `kind` and echo the `ref`.
     pub async fn ask(&mut self, mut message: Value, kind: &str) -> Value {
         let reference = self.next_ref;
         self.next_ref += 1;
         message["ref"] = json!(reference);
         self.send(&message).await;
-        let answer = self.expect(kind).await;
-        assert_eq!(answer["ref"], reference, "the ref is echoed: {answer}");
-        answer
+        let reply = self.expect(kind).await;
+        assert_eq!(reply["ref"], reference, "the ref is echoed: {reply}");
+        reply
     }
 
-    /// Says that a person looks at it now.
+    /// Reports that the device is visible.
     pub async fn show(&mut self) {
         self.send(&json!({"type": "visible", "visible": true})).await;
     }
 
-    /// Says that nobody looks at it now.
+    /// Reports that the device is hidden.
     pub async fn hide(&mut self) {
         self.send(&json!({"type": "visible", "visible": false})).await;
     }
 
-    /// Nothing was on its way to this device: an ack of a key that nobody published goes through the ledger and back, behind all that the ledger did
-    /// before, and no other message comes ahead of its error.
+    /// Asserts that no message is in flight to this device. An ack for an unknown delivery passes through the ledger,
+    /// so its error arrives after the effects of all earlier commands.
     pub async fn assert_silent(&mut self) {
         let window = self.welcome["window"]["id"].clone();
         let error = self.ask(json!({"type": "ack", "id": "never published", "window": window, "step": 0}), "error").await;
@@ -259,13 +256,13 @@ impl Device {
         self.ask(json!({"type": "ping"}), "pong").await;
     }
 
-    /// The server's time, asked for by a ping; nothing else may be waiting.
+    /// Gets the server's time with a ping. No other message may be pending.
     pub async fn server_time(&mut self) -> u64 {
         let pong = self.ask(json!({"type": "ping"}), "pong").await;
         pong["server_time"].as_u64().expect("server_time in ms")
     }
 
-    /// Waits until the server's time has come to `at`, while nothing else comes.
+    /// Waits until the server's time reaches `at`. No other message may arrive.
     pub async fn wait_for_server_time(&mut self, at: u64) {
         loop {
             let now = self.server_time().await;
@@ -276,28 +273,28 @@ impl Device {
         }
     }
 
-    /// Closes the connection with a Close frame, and waits until the server has closed it too. What was under way until then.
+    /// Sends a Close frame and waits for the server to close. Returns the messages that were still in flight.
     pub async fn close(mut self) -> Vec<Value> {
-        let mut under_way: Vec<Value> = self.inbox.drain(..).collect();
+        let mut in_flight: Vec<Value> = self.inbox.drain(..).collect();
         let _ = self.socket.close(None).await;
         while let Event::Message(message) = self.next().await {
-            under_way.push(message);
+            in_flight.push(message);
         }
-        under_way
+        in_flight
     }
 
-    /// Sends a Close frame, on a connection that may be gone, and does not wait for the answer.
+    /// Sends a Close frame without waiting for the reply. Ignores errors.
     pub async fn start_close(&mut self) {
         let _ = self.socket.send(Message::Close(None)).await;
     }
 
-    /// Loses the connection: no Close frame.
+    /// Drops the connection without a Close frame.
     pub fn vanish(self) {
         drop(self);
     }
 }
 
-/// Buffers that ten thousand devices of one test can afford.
+/// Returns buffer sizes that are small enough for 10,000 devices in one test.
 fn small_buffers() -> WebSocketConfig {
     WebSocketConfig::default().read_buffer_size(4 * 1024).write_buffer_size(0)
 }
@@ -310,11 +307,11 @@ fn upgrade_request(address: &str, path: &str, headers: &[(&'static str, &str)]) 
     request
 }
 
-/// The messages of one text frame: one, or an array of them.
+/// Parses a text frame, which contains one message or an array of messages.
 pub fn unbatch(text: &str) -> Vec<Value> {
     match serde_json::from_str(text) {
         Ok(Value::Array(messages)) => messages,
         Ok(message) => vec![message],
-        Err(error) => panic!("the server sent what is not JSON ({error}): {text}"),
+        Err(error) => panic!("the server sent invalid JSON ({error}): {text}"),
     }
 }

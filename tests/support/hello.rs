@@ -1,4 +1,4 @@
-//! A hello, put together field by field.
+//! A builder for hello messages.
 
 use serde_json::{Value, json};
 
@@ -6,54 +6,52 @@ use super::device::{Device, SUBPROTOCOL};
 use super::node::{Address, Node};
 use super::token;
 
-/// What a device says first.
+/// The first message that a device sends.
 #[derive(Clone)]
 pub struct Hello(Value);
 
 impl Hello {
-    /// A visible device of a user, with a good token.
+    /// Creates the hello of a visible device with a valid token.
     pub fn new(user: &str, device: &str) -> Hello {
         Hello(json!({"type": "hello", "token": token::token(user), "device": device}))
     }
 
-    /// Nobody looks at it.
     pub fn hidden(self) -> Hello {
         self.with("visible", json!(false))
     }
 
-    /// Most unsettled offers at once.
+    /// Limits the number of unsettled offers.
     pub fn max_in_flight(self, count: u32) -> Hello {
         self.with("max_in_flight", json!(count))
     }
 
-    /// Acks without a confirm, to be taken before anything is offered.
+    /// Adds unconfirmed acks, which the server applies before it sends any offer.
     pub fn acks(self, acks: &[Value]) -> Hello {
         self.with("acks", json!(acks))
     }
 
-    /// What stands on its screen: the keys of these offers.
+    /// Lists the offers that are already on screen.
     pub fn open(self, offers: &[&Value]) -> Hello {
         let keys: Vec<Value> = offers.iter().map(|offer| json!({"id": offer["id"], "window": offer["window"]})).collect();
         self.with("open", json!(keys))
     }
 
-    /// Any field.
+    /// Sets any field.
     pub fn with(mut self, field: &str, value: Value) -> Hello {
         self.0[field] = value;
         self
     }
 
-    /// The message.
     pub fn message(&self) -> &Value {
         &self.0
     }
 
-    /// Says it on a new connection, and takes the welcome.
+    /// Opens a connection, sends the hello and reads the welcome.
     pub async fn connect(&self, node: &Node) -> Device {
         self.say_to(&node.address_of()).await
     }
 
-    /// The same, by address.
+    /// Like [`Hello::connect`], for an address.
     pub async fn say_to(&self, address: &Address) -> Device {
         let opened = Device::try_open(address, &[("Sec-WebSocket-Protocol", SUBPROTOCOL)]).await;
         let mut device = opened.expect("the upgrade is accepted");

@@ -1,4 +1,4 @@
-//! One node of a cluster of the tests: its ports, its data, and the process that runs it now.
+//! One node of a test cluster: its ports, its data and its current process.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -13,7 +13,7 @@ use super::ports::reserve_port;
 use super::process::{Process, Start, log_path, tail};
 use super::seat::Seat;
 
-/// Whether a node runs.
+/// The state of a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Run {
     Down,
@@ -30,21 +30,21 @@ pub struct Member {
     settings: Settings,
     http: Address,
     listen: SocketAddr,
-    /// Where the others reach it.
+    /// The address that other nodes connect to.
     advertised: SocketAddr,
     process: Option<Process>,
     is_paused: bool,
 }
 
 impl Member {
-    /// A node that was never started, in its seat.
+    /// Creates a node on a host, without starting it.
     pub fn new(name: &str, settings: Settings, seat: Seat) -> Member {
         let home = tempfile::Builder::new().prefix("engage-test-").tempdir().expect("a temporary directory").keep();
         let (http, listen) = seat.addresses();
         let http = Address(http.to_string());
         let settings = settings
             .with("node.name", name)
-            .with("node.data_dir", home.join("data").to_str().expect("a path of UTF-8"))
+            .with("node.data_dir", home.join("data").to_str().expect("a UTF-8 path"))
             .with("http.listen", &http.0)
             .with("cluster.listen", &listen.to_string());
         Member { name: name.to_owned(), home, seat, settings, http, listen, advertised: listen, process: None, is_paused: false }
@@ -55,46 +55,46 @@ impl Member {
         self.settings = self.settings.clone().with(key, value);
     }
 
-    /// The others are to reach it elsewhere than where it listens.
+    /// Advertises a cluster address that differs from the listen address.
     pub fn advertise(&mut self, address: SocketAddr) {
         self.advertised = address;
         self.settings = self.settings.clone().with("cluster.advertise", &address.to_string());
     }
 
-    /// From its next start on, the others reach it elsewhere, and nowhere where it was.
-    pub fn move_away(&mut self) {
-        assert!(self.process.is_none(), "{} runs", self.name);
+    /// Gives the node a new cluster port for its next start.
+    pub fn change_cluster_port(&mut self) {
+        assert!(self.process.is_none(), "{} is still running", self.name);
         self.listen.set_port(reserve_port());
         self.advertised = self.listen;
         self.settings = self.settings.clone().with("cluster.listen", &self.listen.to_string());
     }
 
-    /// Where it listens for the others.
+    /// Returns the address of the cluster listener.
     pub fn listen(&self) -> SocketAddr {
         self.listen
     }
 
-    /// Where the others reach it.
+    /// Returns the address that other nodes connect to.
     pub fn cluster_address(&self) -> String {
         self.advertised.to_string()
     }
 
-    /// Where publishers and clients reach it.
+    /// Returns the HTTP address.
     pub fn address(&self) -> Address {
         self.http.clone()
     }
 
-    /// A caller with all rights.
+    /// Returns a client with the `admin` role.
     pub fn admin(&self) -> Api {
         Api::at(&self.http, Some(ADMIN_KEY))
     }
 
-    /// A caller that may publish.
+    /// Returns a client with the `publish` role.
     pub fn publisher(&self) -> Api {
         Api::at(&self.http, Some(PUBLISH_KEY))
     }
 
-    /// Whether it runs.
+    /// Returns the state of the node's process.
     pub fn run(&self) -> Run {
         match (&self.process, self.is_paused) {
             (None, _) => Run::Down,
@@ -105,77 +105,75 @@ impl Member {
 
     /// Runs `engage` with these arguments as this node.
     pub fn start(&mut self, arguments: &[&str]) {
-        assert!(self.process.is_none(), "{} runs", self.name);
+        assert!(self.process.is_none(), "{} is still running", self.name);
         let environment = self.settings.environment();
         let start = Start { arguments, environment, home: &self.home, open_files: None, seat: Some(&self.seat) };
         self.process = Some(Process::spawn(&start));
     }
 
-    /// Its process, while it runs.
     pub fn process_id(&self) -> Option<u32> {
         self.process.as_ref().map(Process::id)
     }
 
-    /// Whether it says of itself that it is ready. A node that has ended is a failure.
+    /// Returns whether the node reports that it is ready. Panics if it has exited.
     pub fn is_ready_now(&mut self) -> bool {
-        if let Some(status) = self.process.as_mut().and_then(Process::ended) {
-            panic!("{} ended by itself: {status}", self.name);
+        if let Some(status) = self.process.as_mut().and_then(Process::exit_status) {
+            panic!("{} exited unexpectedly: {status}", self.name);
         }
         self.run() == Run::Up && is_ready(&self.http.0)
     }
 
-    /// Ends it at once (SIGKILL).
+    /// Kills the process with SIGKILL.
     pub fn kill(&mut self) {
         self.is_paused = false;
-        self.process.take().expect("the node runs").kill();
+        self.process.take().expect("the node is running").kill();
     }
 
-    /// Stops its process in its tracks (SIGSTOP).
+    /// Pauses the process with SIGSTOP.
     pub fn pause(&mut self) {
-        self.process.as_ref().expect("the node runs").signal(Signal::STOP);
+        self.process.as_ref().expect("the node is running").signal(Signal::STOP);
         self.is_paused = true;
     }
 
-    /// Lets it go on (SIGCONT).
+    /// Resumes the process with SIGCONT.
     pub fn resume(&mut self) {
-        self.process.as_ref().expect("the node runs").signal(Signal::CONT);
+        self.process.as_ref().expect("the node is running").signal(Signal::CONT);
         self.is_paused = false;
     }
 
-    /// Tells it to stop (SIGTERM), without waiting.
+    /// Sends SIGTERM without waiting.
     pub fn ask_to_stop(&self) {
-        self.process.as_ref().expect("the node runs").signal(Signal::TERM);
+        self.process.as_ref().expect("the node is running").signal(Signal::TERM);
     }
 
-    /// How it ended, if it has since it was told to stop.
+    /// Returns the exit status if the process has exited.
     pub fn has_stopped(&mut self) -> Option<ExitStatus> {
-        let status = self.process.as_mut().expect("the node was started").ended()?;
-        self.process.take().expect("it was there").kill();
+        let status = self.process.as_mut().expect("the node was started").exit_status()?;
+        self.process.take().expect("the node was started").kill();
         Some(status)
     }
 
-    /// Waits until it has ended by itself; how it ended, and how long that took.
+    /// Waits for the process to exit. Returns its status and the time waited.
     pub fn wait_for_exit(&mut self) -> (ExitStatus, Duration) {
-        self.process.take().expect("the node runs").wait_for_exit()
+        self.process.take().expect("the node is running").wait_for_exit()
     }
 
-    /// Where it keeps its data.
     pub fn data_dir(&self) -> PathBuf {
         self.home.join("data")
     }
 
-    /// Takes its disk away.
+    /// Deletes the data directory.
     pub fn wipe(&self) {
-        assert!(self.process.is_none(), "{} runs", self.name);
+        assert!(self.process.is_none(), "{} is still running", self.name);
         let data = self.data_dir();
         match std::fs::remove_dir_all(&data) {
-            // With everything configured and kept in memory, there is none.
+            // A fully configured in-memory node creates no data directory.
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
             wiped => wiped.unwrap_or_else(|error| panic!("{} can't be wiped: {error}", data.display())),
         }
     }
 
-    /// Puts a copy of its disk there, as the snapshot of a volume is: of one moment.
+    /// Copies the data directory at a single point in time, like a volume snapshot.
     pub fn snapshot_disk(&mut self, into: &Path) {
         let is_up = self.run() == Run::Up;
         if is_up {
@@ -187,23 +185,22 @@ impl Member {
         }
     }
 
-    /// Gives it a disk that holds what that folder holds.
-    pub fn put_disk(&self, from: &Path) {
+    /// Replaces the data directory with a copy of `from`.
+    pub fn replace_disk(&self, from: &Path) {
         self.wipe();
         copy_folder(from, &self.home.join("data"));
     }
 
-    /// CPU time of its process, user and system together, in seconds.
+    /// Returns the process's user plus system CPU time.
     pub fn cpu_seconds(&self) -> f64 {
-        cpu_seconds(self.process_id().expect("the node runs"))
+        cpu_seconds(self.process_id().expect("the node is running"))
     }
 
-    /// The last lines of all that its runs have written.
     pub fn log_tail(&self, lines_max: usize) -> String {
         tail(&self.log(), lines_max)
     }
 
-    /// All that its runs have written.
+    /// Returns the output of all of the node's runs.
     pub fn log(&self) -> String {
         std::fs::read_to_string(log_path(&self.home)).unwrap_or_default()
     }
@@ -219,13 +216,13 @@ impl Drop for Member {
 }
 
 fn copy_folder(from: &Path, to: &Path) {
-    let copied = Command::new("cp").arg("-a").args([from, to]).status().expect("there is a cp");
+    let copied = Command::new("cp").arg("-a").args([from, to]).status().expect("run cp");
     assert!(copied.success(), "{} can't be copied to {}", from.display(), to.display());
 }
 
-/// CPU time of a process, as the system counts it: 100 ticks a second.
+/// Reads a process's CPU time from `/proc`, which counts 100 ticks per second.
 fn cpu_seconds(process: u32) -> f64 {
-    let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).expect("the process lives");
+    let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).expect("the process is running");
     let after_name = stat.rsplit(") ").next().expect("a name in brackets");
     let ticks: u32 = after_name.split(' ').skip(11).take(2).filter_map(|ticks| ticks.parse::<u32>().ok()).sum();
     f64::from(ticks) / 100.0

@@ -1,7 +1,9 @@
-//! The network between the nodes of a cluster, as a proxy in front of each node's cluster address: it can be cut, both ways or one way, slowed down, and have its
-//! connections broken, for each pair of nodes. Needs no privileges: who dials is found out from the process that owns the other end of the connection.
+//! A proxy in front of each node's cluster address. For each pair of nodes, it can cut or delay traffic in either
+//! direction, or break the connections. It needs no privileges: it identifies the dialing node by the process that owns
+//! the socket.
 //!
-//! A cut is silent, as a firewall that drops packets is: connections stay open and nothing comes through; what was under way comes through when it is healed.
+//! A cut is silent, like a firewall that drops packets. Connections stay open, and data in flight arrives after the cut
+//! is healed.
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
@@ -19,102 +21,102 @@ use engage::clock;
 
 use super::wait;
 
-/// What is read at once.
+/// The size of one read.
 const CHUNK_BYTES: usize = 64 * 1024;
-/// So many chunks may be under way on a slow line; then it stops reading, as a full TCP window does.
-const UNDER_WAY_MAX: usize = 256;
+/// The number of chunks in flight at which the proxy stops reading, like a full TCP window.
+const IN_FLIGHT_MAX: usize = 256;
 
-/// A node, by its place in the cluster.
-pub type Place = usize;
+/// A node's index in the cluster, starting at 0.
+pub type NodeIndex = usize;
 
-/// How the way from one node to another is.
+/// The state of the link from one node to another, in one direction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Way {
+pub enum LinkState {
     #[default]
     Open,
-    /// Nothing comes through.
+    /// No data is delivered.
     Cut,
-    /// All of it comes through, so much later.
+    /// All data is delivered after this delay.
     Slow(Duration),
 }
 
-/// How all ways are. Counts up where connections are to break.
+/// The state of all links. Incrementing a pair's counter in `breaks` closes its connections.
 #[derive(Clone, Debug, Default)]
-struct Ways {
-    ways: HashMap<(Place, Place), Way>,
-    breaks: HashMap<(Place, Place), u64>,
+struct Links {
+    links: HashMap<(NodeIndex, NodeIndex), LinkState>,
+    breaks: HashMap<(NodeIndex, NodeIndex), u64>,
 }
 
-impl Ways {
-    fn way(&self, from: Place, to: Place) -> Way {
-        self.ways.get(&(from, to)).copied().unwrap_or_default()
+impl Links {
+    fn state(&self, from: NodeIndex, to: NodeIndex) -> LinkState {
+        self.links.get(&(from, to)).copied().unwrap_or_default()
     }
 
-    fn breaks(&self, one: Place, other: Place) -> u64 {
+    fn breaks(&self, one: NodeIndex, other: NodeIndex) -> u64 {
         self.breaks.get(&(one.min(other), one.max(other))).copied().unwrap_or_default()
     }
 }
 
-/// The network between nodes. It ends with this value.
+/// The network between nodes. Dropping it stops the proxies.
 pub struct Network {
     runtime: Option<Runtime>,
-    ways: Arc<watch::Sender<Ways>>,
-    /// The process of each node that runs.
-    processes: Arc<Mutex<HashMap<Place, u32>>>,
+    links: Arc<watch::Sender<Links>>,
+    /// The process ID of each running node.
+    processes: Arc<Mutex<HashMap<NodeIndex, u32>>>,
 }
 
 impl Network {
     pub fn new() -> Network {
-        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().expect("a runtime can be made");
-        Network { runtime: Some(runtime), ways: Arc::new(watch::Sender::default()), processes: Arc::default() }
+        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().expect("create a runtime");
+        Network { runtime: Some(runtime), links: Arc::new(watch::Sender::default()), processes: Arc::default() }
     }
 
-    /// Listens in front of a node; where the others reach it from now on.
-    pub fn stand_before(&self, place: Place, node: SocketAddr) -> SocketAddr {
+    /// Starts a proxy for a node, and returns the address that other nodes should connect to.
+    pub fn add_proxy(&self, index: NodeIndex, node: SocketAddr) -> SocketAddr {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
-        listener.set_nonblocking(true).expect("a socket option");
+        listener.set_nonblocking(true).expect("set a socket option");
         let address = listener.local_addr().expect("an address");
-        let (ways, processes) = (Arc::clone(&self.ways), Arc::clone(&self.processes));
-        let runtime = self.runtime.as_ref().expect("it runs until it is dropped");
+        let (links, processes) = (Arc::clone(&self.links), Arc::clone(&self.processes));
+        let runtime = self.runtime.as_ref().expect("the runtime exists until drop");
         runtime.spawn(async move {
-            let listener = TcpListener::from_std(listener).expect("the runtime takes it");
+            let listener = TcpListener::from_std(listener).expect("register the listener");
             while let Ok((dialer, from)) = listener.accept().await {
-                let (ways, processes) = (Arc::clone(&ways), Arc::clone(&processes));
+                let (links, processes) = (Arc::clone(&links), Arc::clone(&processes));
                 tokio::spawn(async move {
                     let Some(dialing) = owner_of(from, address, &processes) else { return };
-                    connect(dialer, node, Pair { dialing, dialed: place }, ways).await;
+                    connect(dialer, node, Pair { dialing, dialed: index }, links).await;
                 });
             }
         });
         address
     }
 
-    /// Tells which process a node is now.
-    pub fn is_run_by(&self, place: Place, process: u32) {
-        self.processes.lock().expect("no holder panics").insert(place, process);
+    /// Records the ID of a node's current process.
+    pub fn set_process(&self, index: NodeIndex, process: u32) {
+        self.processes.lock().expect("the lock is not poisoned").insert(index, process);
     }
 
-    /// Changes the way from one node to another, and leaves the way back as it is.
-    pub fn set(&self, from: Place, to: Place, way: Way) {
-        self.ways.send_modify(|ways| {
-            ways.ways.insert((from, to), way);
+    /// Sets the state of a link in one direction only.
+    pub fn set(&self, from: NodeIndex, to: NodeIndex, state: LinkState) {
+        self.links.send_modify(|links| {
+            links.links.insert((from, to), state);
         });
     }
 
-    /// Changes both ways between two nodes.
-    pub fn set_both(&self, one: Place, other: Place, way: Way) {
-        self.set(one, other, way);
-        self.set(other, one, way);
+    /// Sets the state of a link in both directions.
+    pub fn set_both(&self, one: NodeIndex, other: NodeIndex, state: LinkState) {
+        self.set(one, other, state);
+        self.set(other, one, state);
     }
 
     /// Breaks the connections between two nodes.
-    pub fn break_links(&self, one: Place, other: Place) {
-        self.ways.send_modify(|ways| *ways.breaks.entry((one.min(other), one.max(other))).or_default() += 1);
+    pub fn break_links(&self, one: NodeIndex, other: NodeIndex) {
+        self.links.send_modify(|links| *links.breaks.entry((one.min(other), one.max(other))).or_default() += 1);
     }
 
-    /// Opens all ways.
+    /// Removes all cuts and delays.
     pub fn heal(&self) {
-        self.ways.send_modify(|ways| ways.ways.clear());
+        self.links.send_modify(|links| links.links.clear());
     }
 }
 
@@ -129,18 +131,18 @@ impl Drop for Network {
 /// The two ends of a connection.
 #[derive(Clone, Copy)]
 struct Pair {
-    dialing: Place,
-    dialed: Place,
+    dialing: NodeIndex,
+    dialed: NodeIndex,
 }
 
-/// The node whose process holds the end of a connection that has this address, if one does.
-fn owner_of(end: SocketAddr, to: SocketAddr, processes: &Mutex<HashMap<Place, u32>>) -> Option<Place> {
+/// Returns the node whose process owns the socket that connects `end` to `to`.
+fn owner_of(end: SocketAddr, to: SocketAddr, processes: &Mutex<HashMap<NodeIndex, u32>>) -> Option<NodeIndex> {
     let inode = inode_of(end, to)?;
-    let processes: Vec<(Place, u32)> = processes.lock().expect("no holder panics").iter().map(|(place, id)| (*place, *id)).collect();
-    processes.into_iter().find(|(_, id)| holds(*id, inode)).map(|(place, _)| place)
+    let processes: Vec<(NodeIndex, u32)> = processes.lock().expect("the lock is not poisoned").iter().map(|(index, id)| (*index, *id)).collect();
+    processes.into_iter().find(|(_, id)| has_socket(*id, inode)).map(|(index, _)| index)
 }
 
-/// The number that the system gives a socket, found by its two addresses.
+/// Finds a socket's inode by its two addresses.
 fn inode_of(local: SocketAddr, remote: SocketAddr) -> Option<u64> {
     let table = std::fs::read_to_string("/proc/net/tcp").ok()?;
     let ends_with = |text: &str, port: u16| text.ends_with(&format!(":{port:04X}"));
@@ -152,35 +154,35 @@ fn inode_of(local: SocketAddr, remote: SocketAddr) -> Option<u64> {
     })
 }
 
-fn holds(process: u32, inode: u64) -> bool {
+fn has_socket(process: u32, inode: u64) -> bool {
     let Ok(files) = std::fs::read_dir(format!("/proc/{process}/fd")) else { return false };
     files.flatten().any(|file| std::fs::metadata(file.path()).is_ok_and(|metadata| metadata.ino() == inode))
 }
 
-async fn connect(dialer: TcpStream, node: SocketAddr, pair: Pair, ways: Arc<watch::Sender<Ways>>) {
-    let mut changes = ways.subscribe();
+async fn connect(dialer: TcpStream, node: SocketAddr, pair: Pair, links: Arc<watch::Sender<Links>>) {
+    let mut changes = links.subscribe();
     let breaks = changes.borrow_and_update().breaks(pair.dialing, pair.dialed);
-    // While the way there is cut, nobody answers.
-    if changes.wait_for(|ways| ways.way(pair.dialing, pair.dialed) != Way::Cut).await.is_err() {
+    // Do not connect while the link is cut.
+    if changes.wait_for(|links| links.state(pair.dialing, pair.dialed) != LinkState::Cut).await.is_err() {
         return;
     }
     let Ok(dialed) = TcpStream::connect(node).await else { return };
     let _ = (dialer.set_nodelay(true), dialed.set_nodelay(true));
     let ((from_dialer, to_dialer), (from_dialed, to_dialed)) = (dialer.into_split(), dialed.into_split());
-    let there = carry(from_dialer, to_dialed, (pair.dialing, pair.dialed), ways.subscribe());
-    let back = carry(from_dialed, to_dialer, (pair.dialed, pair.dialing), ways.subscribe());
-    let broken = changes.wait_for(|ways| ways.breaks(pair.dialing, pair.dialed) != breaks);
+    let outbound = forward(from_dialer, to_dialed, (pair.dialing, pair.dialed), links.subscribe());
+    let inbound = forward(from_dialed, to_dialer, (pair.dialed, pair.dialing), links.subscribe());
+    let broken = changes.wait_for(|links| links.breaks(pair.dialing, pair.dialed) != breaks);
     tokio::select! {
-        () = there => {}
-        () = back => {}
+        () = outbound => {}
+        () = inbound => {}
         _ = broken => {}
     }
 }
 
-/// Carries bytes one way until either end is gone.
-async fn carry(mut from: OwnedReadHalf, to: OwnedWriteHalf, (start, end): (Place, Place), ways: watch::Receiver<Ways>) {
-    let (sender, chunks) = mpsc::channel(UNDER_WAY_MAX);
-    let delays = ways.clone();
+/// Forwards bytes in one direction until either end closes.
+async fn forward(mut from: OwnedReadHalf, to: OwnedWriteHalf, (start, end): (NodeIndex, NodeIndex), links: watch::Receiver<Links>) {
+    let (sender, chunks) = mpsc::channel(IN_FLIGHT_MAX);
+    let delays = links.clone();
     let read = async move {
         loop {
             let mut chunk = vec![0; CHUNK_BYTES];
@@ -188,24 +190,24 @@ async fn carry(mut from: OwnedReadHalf, to: OwnedWriteHalf, (start, end): (Place
                 Ok(count) if count > 0 => chunk.truncate(count),
                 _ => return,
             }
-            let delay = if let Way::Slow(delay) = delays.borrow().way(start, end) { delay } else { Duration::ZERO };
+            let delay = if let LinkState::Slow(delay) = delays.borrow().state(start, end) { delay } else { Duration::ZERO };
             if sender.send((clock::monotonic() + delay, chunk)).await.is_err() {
                 return;
             }
         }
     };
-    tokio::join!(read, deliver(to, chunks, (start, end), ways));
+    tokio::join!(read, deliver(to, chunks, (start, end), links));
 }
 
 async fn deliver(
     mut to: OwnedWriteHalf,
     mut chunks: mpsc::Receiver<(std::time::Instant, Vec<u8>)>,
-    (start, end): (Place, Place),
-    mut ways: watch::Receiver<Ways>,
+    (start, end): (NodeIndex, NodeIndex),
+    mut links: watch::Receiver<Links>,
 ) {
     while let Some((due, chunk)) = chunks.recv().await {
-        wait::until_due(due).await;
-        if ways.wait_for(|ways| ways.way(start, end) != Way::Cut).await.is_err() || to.write_all(&chunk).await.is_err() {
+        wait::sleep_until(due).await;
+        if links.wait_for(|links| links.state(start, end) != LinkState::Cut).await.is_err() || to.write_all(&chunk).await.is_err() {
             return;
         }
     }

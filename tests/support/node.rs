@@ -1,5 +1,5 @@
-//! A node as a real process on free loopback ports, with a data directory and a configuration by environment. It can be killed, stopped and started again
-//! on the same data. Nothing of it outlives the test process, however that one ends.
+//! A single node as a real process on free loopback ports, configured through the environment. It can be killed,
+//! stopped and restarted with the same data. The process and its data are removed however the test process exits.
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -15,20 +15,20 @@ use super::process::{Process, Start, log_path, tail};
 use super::token::SECRET;
 use super::wait::{self, until_blocking};
 
-/// The API keys of every node of the tests, one for each role.
+/// The API keys of every test node, one per role.
 pub const PUBLISH_KEY: &str = "key-of-the-publisher-0123456789abcdef";
 pub const READ_KEY: &str = "key-of-the-reader-0123456789abcdef012";
 pub const ADMIN_KEY: &str = "key-of-the-admin-0123456789abcdef0123";
 
-/// So much of a log is shown when a test fails.
+/// The number of log lines printed when a test fails.
 const LOG_LINES: usize = 40;
 
-/// The configuration of a node, by the keys of the contract: `section.key`.
+/// A node's configuration, with keys of the form `section.key`.
 #[derive(Clone)]
 pub struct Settings(BTreeMap<String, String>);
 
 impl Settings {
-    /// The defaults of the contract, with the secrets of the tests, and few shards so that a node starts fast.
+    /// Returns the default configuration with the test secrets, and few shards for a fast start.
     pub fn new() -> Settings {
         Settings(BTreeMap::new())
             .with("auth.jwt_secret", SECRET)
@@ -42,28 +42,28 @@ impl Settings {
         self
     }
 
-    /// As a process gets it.
+    /// Returns the settings as environment variables.
     pub fn environment(&self) -> &BTreeMap<String, String> {
         &self.0
     }
 
-    /// Leaves one key to its default.
+    /// Resets one key to its default.
     pub fn without(mut self, key: &str) -> Settings {
         self.0.remove(&format!("ENGAGE_{}", key.replace('.', "__").to_uppercase()));
         self
     }
 }
 
-/// Where a node listens, also while it is down.
+/// A node's HTTP address. It stays the same across restarts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Address(pub String);
 
-/// A node of the tests.
+/// A standalone test node.
 pub struct Node {
     home: PathBuf,
     settings: Settings,
     http_port: u16,
-    /// The limit of open files that its processes get, if not the one of the tests.
+    /// Overrides the inherited limit on open files.
     open_files: Option<u32>,
     run: Option<Process>,
 }
@@ -74,7 +74,7 @@ impl Node {
         Node::start_with(settings, None)
     }
 
-    /// Starts a node that may open so many files, and waits until it is ready.
+    /// Starts a node with a limit on open files, and waits until it is ready.
     pub fn start_with_open_files(settings: Settings, open_files: u32) -> Node {
         Node::start_with(settings, Some(open_files))
     }
@@ -83,7 +83,7 @@ impl Node {
         let home = tempfile::Builder::new().prefix("engage-test-").tempdir().expect("a temporary directory").keep();
         let http_port = reserve_port();
         let settings = settings
-            .with("node.data_dir", home.join("data").to_str().expect("a path of UTF-8"))
+            .with("node.data_dir", home.join("data").to_str().expect("a UTF-8 path"))
             .with("http.listen", &format!("127.0.0.1:{http_port}"))
             .with("cluster.listen", &format!("127.0.0.1:{}", reserve_port()));
         let mut node = Node { home, settings, http_port, open_files, run: None };
@@ -91,13 +91,13 @@ impl Node {
         node
     }
 
-    /// Starts it again, on the data that its last run left, and waits until it is ready.
+    /// Restarts the node with its data and waits until it is ready.
     pub fn start_again(&mut self) {
         self.spawn();
         self.wait_until_ready();
     }
 
-    /// The same, while other tasks of the test go on.
+    /// Like [`Node::start_again`], without blocking the test's other tasks.
     pub async fn start_again_async(&mut self) {
         self.spawn();
         wait::until("the node is ready", || std::future::ready(self.is_ready_now().then_some(()))).await;
@@ -110,7 +110,7 @@ impl Node {
     }
 
     fn spawn(&mut self) {
-        assert!(self.run.is_none(), "the node runs");
+        assert!(self.run.is_none(), "the node is already running");
         let environment = self.settings.environment();
         let start = Start { arguments: &["serve"], environment, home: &self.home, open_files: self.open_files, seat: None };
         self.run = Some(Process::spawn(&start));
@@ -126,7 +126,7 @@ impl Node {
         format!("127.0.0.1:{}", self.http_port)
     }
 
-    /// The same, for those that go on while the node is down.
+    /// Returns an owned address, for tasks that keep running while the node is down.
     pub fn address_of(&self) -> Address {
         Address(self.address())
     }
@@ -136,36 +136,36 @@ impl Node {
         self.home.join("data")
     }
 
-    /// All that its runs have written to stdout and stderr.
+    /// Returns the stdout and stderr of all of the node's runs.
     pub fn log(&self) -> String {
         std::fs::read_to_string(log_path(&self.home)).unwrap_or_default()
     }
 
-    /// Ends it at once, as a crash does.
+    /// Kills the process with SIGKILL.
     pub fn kill(&mut self) {
-        self.run.take().expect("the node runs").kill();
+        self.run.take().expect("the node is running").kill();
     }
 
-    /// Tells it to stop (SIGTERM), without waiting.
+    /// Sends SIGTERM without waiting.
     pub fn ask_to_stop(&self) {
-        self.run.as_ref().expect("the node runs").signal(Signal::TERM);
+        self.run.as_ref().expect("the node is running").signal(Signal::TERM);
     }
 
-    /// Tells it to read its files again (SIGHUP).
+    /// Sends SIGHUP, which makes the node reload its files.
     pub fn hang_up(&self) {
-        self.run.as_ref().expect("the node runs").signal(Signal::HUP);
+        self.run.as_ref().expect("the node is running").signal(Signal::HUP);
     }
 
-    /// Waits until it has ended by itself; how it ended, and how long that took from the call.
+    /// Waits for the process to exit. Returns its status and the time waited.
     pub fn wait_for_exit(&mut self) -> (ExitStatus, Duration) {
-        self.run.take().expect("the node runs").wait_for_exit()
+        self.run.take().expect("the node is running").wait_for_exit()
     }
 
-    /// Stops it in good order, and starts it again.
+    /// Stops the node gracefully and restarts it.
     pub fn stop_and_start_again(&mut self) {
         self.ask_to_stop();
         let (status, _) = self.wait_for_exit();
-        assert!(status.success(), "a stopped node exits with 0, not {status}; its log ends: {}", tail(&self.log(), LOG_LINES));
+        assert!(status.success(), "expected exit code 0 after a stop, got {status}; end of the log: {}", tail(&self.log(), LOG_LINES));
         self.start_again();
     }
 
@@ -174,8 +174,8 @@ impl Node {
     }
 
     fn is_ready_now(&mut self) -> bool {
-        if let Some(status) = self.run.as_mut().expect("it was started").ended() {
-            panic!("the node ended ({status}) before it was ready: {}", tail(&self.log(), LOG_LINES));
+        if let Some(status) = self.run.as_mut().expect("the node was started").exit_status() {
+            panic!("the node exited ({status}) before it was ready: {}", tail(&self.log(), LOG_LINES));
         }
         is_ready(&self.address())
     }
@@ -187,17 +187,17 @@ impl Drop for Node {
             self.kill();
         }
         if std::thread::panicking() {
-            eprintln!("the node's log ends: {}", tail(&self.log(), LOG_LINES));
+            eprintln!("end of the node's log: {}", tail(&self.log(), LOG_LINES));
         }
         let _ = std::fs::remove_dir_all(&self.home);
     }
 }
 
-/// Whether a node says of itself that it is ready.
+/// Returns whether `/readyz` responds with 200.
 pub fn is_ready(address: &str) -> bool {
     let Ok(mut socket) = TcpStream::connect(address) else { return false };
     let request = format!("GET /readyz HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
-    let mut answer = String::new();
+    let mut response = String::new();
     socket.set_read_timeout(Some(Duration::from_secs(2))).expect("a timeout can be set");
-    socket.write_all(request.as_bytes()).is_ok() && socket.read_to_string(&mut answer).is_ok() && answer.starts_with("HTTP/1.1 200")
+    socket.write_all(request.as_bytes()).is_ok() && socket.read_to_string(&mut response).is_ok() && response.starts_with("HTTP/1.1 200")
 }

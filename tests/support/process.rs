@@ -1,4 +1,4 @@
-//! One run of the binary as a node: a real process that can be killed, paused and told to stop. Nothing of it outlives the test process, however that one ends.
+//! A node process that can be killed, paused and stopped. It is cleaned up however the test process exits.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -13,28 +13,28 @@ use super::runner;
 use super::seat::Seat;
 use super::wait::until_blocking;
 
-/// What a run is started with.
+/// The options for starting a process.
 pub struct Start<'a> {
     /// `serve`, or `join` and the peer.
     pub arguments: &'a [&'a str],
-    /// All of its environment.
+    /// The complete environment. Nothing is inherited.
     pub environment: &'a BTreeMap<String, String>,
-    /// Its working directory, which holds its log, and which goes when the test process ends without taking it away.
+    /// The working directory, which contains the log. It is deleted if the test process exits without cleaning up.
     pub home: &'a Path,
-    /// The limit of open files that it gets, if not the one of the tests.
+    /// Overrides the inherited limit on open files.
     pub open_files: Option<u32>,
-    /// Where it runs, if not among all others.
+    /// The host to run on. Defaults to plain loopback.
     pub seat: Option<&'a Seat>,
 }
 
-/// A running process, and the shell that ends it should the tests end without doing so.
+/// A running process, and a watcher shell that kills it if the test process exits first.
 pub struct Process {
     process: Child,
     watcher: Child,
 }
 
 impl Process {
-    /// Starts it, with its output appended to the log.
+    /// Starts the process and appends its output to the log.
     pub fn spawn(start: &Start) -> Process {
         let log = File::options().create(true).append(true).open(log_path(start.home)).expect("the log can be opened");
         let process = command(start)
@@ -53,39 +53,37 @@ impl Process {
         Process { process, watcher }
     }
 
-    /// Its process id.
     pub fn id(&self) -> u32 {
         self.process.id()
     }
 
-    /// How it ended, if it has.
-    pub fn ended(&mut self) -> Option<ExitStatus> {
-        self.process.try_wait().expect("its status can be read")
+    /// Returns the exit status if the process has exited.
+    pub fn exit_status(&mut self) -> Option<ExitStatus> {
+        self.process.try_wait().expect("read the exit status")
     }
 
-    /// Ends it at once, as a crash does.
+    /// Kills the process with SIGKILL.
     pub fn kill(mut self) {
-        end(&mut self.watcher);
-        end(&mut self.process);
+        kill_and_wait(&mut self.watcher);
+        kill_and_wait(&mut self.process);
     }
 
-    /// Sends it a signal.
     pub fn signal(&self, signal: Signal) {
         let id = i32::try_from(self.process.id()).expect("a process id fits");
         kill_process(Pid::from_raw(id).expect("a process id is not 0"), signal).expect("the process can be signalled");
     }
 
-    /// Waits until it has ended by itself; how it ended, and how long that took from the call.
+    /// Waits for the process to exit. Returns its status and the time waited.
     pub fn wait_for_exit(mut self) -> (ExitStatus, Duration) {
         let start = clock::monotonic();
-        let status = until_blocking("the node ends", || self.ended());
+        let status = until_blocking("the node exits", || self.exit_status());
         let took = clock::monotonic() - start;
-        end(&mut self.watcher);
+        kill_and_wait(&mut self.watcher);
         (status, took)
     }
 }
 
-/// Where the runs in a home write what they have to say.
+/// Returns the log file that all runs in `home` append to.
 pub fn log_path(home: &Path) -> PathBuf {
     home.join("log")
 }
@@ -111,7 +109,8 @@ fn command(start: &Start) -> Command {
     command
 }
 
-/// A shell that waits for the end of the test process (then its stdin closes), and ends the node and its data after it.
+/// Starts a shell that kills the node and deletes its data once stdin closes, which happens when the test process
+/// exits.
 fn watch(process: u32, home: &Path) -> Child {
     Command::new("sh")
         .args(["-c", "cat >/dev/null; kill -9 \"$1\"; rm -rf -- \"$2\"", "sh", &process.to_string()])
@@ -123,7 +122,7 @@ fn watch(process: u32, home: &Path) -> Child {
         .expect("a shell starts")
 }
 
-fn end(process: &mut Child) {
+fn kill_and_wait(process: &mut Child) {
     let _ = process.kill();
     let _ = process.wait();
 }

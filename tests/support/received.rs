@@ -1,9 +1,9 @@
-//! What a node sends to others over HTTP, as a program that takes it sees it.
+//! The receiving side of a node's outbound HTTP requests, for mock servers.
 
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 
-/// A request whose sender waits for the answer.
+/// A request whose sender is waiting for the response.
 pub struct Received<S = TcpStream> {
     /// The request line and the headers.
     pub head: String,
@@ -12,13 +12,13 @@ pub struct Received<S = TcpStream> {
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Received<S> {
-    /// Reads the request of a connection that was taken.
+    /// Reads a request from an accepted connection.
     pub async fn read(socket: S) -> Received<S> {
         let mut socket = BufReader::new(socket);
         let (mut head, mut line, mut length) = (String::new(), String::new(), 0);
         while line != "\r\n" {
             line.clear();
-            socket.read_line(&mut line).await.expect("a line of the head");
+            socket.read_line(&mut line).await.expect("read a header line");
             head.push_str(&line);
             if let Some(bytes) = line.to_lowercase().strip_prefix("content-length:") {
                 length = bytes.trim().parse().expect("a number");
@@ -29,7 +29,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Received<S> {
         Received { head, body, socket }
     }
 
-    /// Answers with this status and nothing else, and closes the connection.
+    /// Responds with a status and an empty body, and closes the connection.
     pub async fn answer(&mut self, status: u16) {
         self.answer_with(status, "", &[]).await;
     }
@@ -37,7 +37,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Received<S> {
     /// Like [`Received::answer`], with a body and with header lines that each end in CRLF.
     pub async fn answer_with(&mut self, status: u16, headers: &str, body: &[u8]) {
         let head = format!("HTTP/1.1 {status} Any\r\nconnection: close\r\n{headers}content-length: {}\r\n\r\n", body.len());
-        self.socket.write_all(&[head.as_bytes(), body].concat()).await.expect("the sender waits for it");
-        self.socket.flush().await.expect("the sender waits for it");
+        self.socket.write_all(&[head.as_bytes(), body].concat()).await.expect("write the response");
+        self.socket.flush().await.expect("write the response");
     }
 }

@@ -7,18 +7,18 @@ use std::time::Duration;
 
 use super::DEADLINE;
 
-/// The binary that cargo built for this test, or another one named by `ENGAGE_BIN` (a release build, say).
+/// Returns the binary that Cargo built for this test, unless `ENGAGE_BIN` names another, such as a release build.
 pub fn binary() -> String {
     std::env::var("ENGAGE_BIN").unwrap_or_else(|_| env!("CARGO_BIN_EXE_engage").to_owned())
 }
 
-/// The variable that says which deliberate bug is at work in a build for the mutants (docs/internals/testing.md); passed on to every process.
+/// Returns the variable that selects a mutant (see docs/internals/testing.md). Every child process receives it.
 pub fn mutant() -> Option<(&'static str, String)> {
     const VARIABLE: &str = "ENGAGE_MUTANT";
     std::env::var(VARIABLE).ok().map(|name| (VARIABLE, name))
 }
 
-/// What a command left behind.
+/// The exit code and output of a finished command.
 pub struct Ran {
     pub code: i32,
     pub stdout: String,
@@ -26,31 +26,31 @@ pub struct Ran {
 }
 
 impl Ran {
-    /// It must have done what it was to do.
+    /// Asserts exit code 0.
     #[track_caller]
     pub fn succeeds(&self) {
-        assert_eq!(self.code, 0, "it said: {}{}", self.stdout, self.stderr);
+        assert_eq!(self.code, 0, "the command failed: {}{}", self.stdout, self.stderr);
     }
 }
 
-/// Runs `engage` with these arguments and this environment alone, to its end.
+/// Runs `engage` to completion with only the given environment.
 pub fn run(arguments: &[&str], environment: &[(&str, &str)]) -> Ran {
     run_for(arguments, environment, DEADLINE)
 }
 
-/// The same, of a command that may take longer than most.
+/// Like [`run`], with a custom deadline.
 pub fn run_for(arguments: &[&str], environment: &[(&str, &str)], deadline: Duration) -> Ran {
     Running::start(arguments, environment).finish(arguments, deadline)
 }
 
-/// The same, where nobody reads what it prints on stdout any more, as behind `| head`.
+/// Like [`run`], with a closed pipe as stdout, as after `| head`.
 pub fn run_unread(arguments: &[&str], environment: &[(&str, &str)]) -> Ran {
     let (reader, stdout) = std::io::pipe().expect("a pipe");
     drop(reader);
     Running::start_into(stdout.into(), arguments, environment).finish(arguments, DEADLINE)
 }
 
-/// A command that goes on until it is ended; it ends with this value.
+/// A running command. Dropping it kills the process.
 pub struct Running {
     process: Child,
     stdout: Receiver<String>,
@@ -58,7 +58,7 @@ pub struct Running {
 }
 
 impl Running {
-    /// Starts `engage` with these arguments and this environment alone.
+    /// Starts `engage` with only the given environment.
     pub fn start(arguments: &[&str], environment: &[(&str, &str)]) -> Running {
         Running::start_into(Stdio::piped(), arguments, environment)
     }
@@ -75,35 +75,34 @@ impl Running {
             .stderr(Stdio::piped())
             .spawn()
             .expect("the binary runs");
-        // None, where it goes elsewhere.
+        // There is no pipe to read if stdout was redirected.
         let stdout = process.stdout.take().map_or_else(|| channel().1, lines_of);
         let stderr = lines_of(process.stderr.take().expect("a pipe"));
         Running { process, stdout, stderr }
     }
 
     fn finish(mut self, arguments: &[&str], deadline: Duration) -> Ran {
-        let ended = || self.process.try_wait().expect("its status can be read");
-        let code = super::wait::until_blocking_for(deadline, &format!("{arguments:?} ends"), ended);
+        let ended = || self.process.try_wait().expect("read the exit status");
+        let code = super::wait::until_blocking_for(deadline, &format!("{arguments:?} exits"), ended);
         let collect = |lines: &Receiver<String>| lines.iter().map(|line| line + "\n").collect();
-        Ran { code: code.code().expect("it was not ended by a signal"), stdout: collect(&self.stdout), stderr: collect(&self.stderr) }
+        Ran { code: code.code().expect("the process was not killed by a signal"), stdout: collect(&self.stdout), stderr: collect(&self.stderr) }
     }
 
-    /// Its process id.
     pub fn id(&self) -> u32 {
         self.process.id()
     }
 
-    /// Waits until it has ended by itself, and says with which code.
+    /// Waits for the command to exit and returns its exit code.
     pub fn wait_for_exit(&mut self) -> i32 {
-        let ended = || self.process.try_wait().expect("its status can be read");
-        super::wait::until_blocking("the command ends", ended).code().expect("it was not ended by a signal")
+        let ended = || self.process.try_wait().expect("read the exit status");
+        super::wait::until_blocking("the command exits", ended).code().expect("the process was not killed by a signal")
     }
 
-    /// The next line that it prints on stdout.
+    /// Returns the next line of stdout.
     pub fn line(&mut self) -> String {
         self.stdout.recv_timeout(DEADLINE).unwrap_or_else(|_| {
             let _ = self.process.kill();
-            panic!("no line came; it said: {}", self.stderr.iter().collect::<Vec<_>>().join("\n"))
+            panic!("no line on stdout; stderr: {}", self.stderr.iter().collect::<Vec<_>>().join("\n"))
         })
     }
 }
@@ -115,7 +114,7 @@ impl Drop for Running {
     }
 }
 
-/// The lines of a pipe, read by a thread of their own so that no full pipe holds the command up.
+/// Reads lines on a separate thread, so that a full pipe never blocks the command.
 fn lines_of(pipe: impl std::io::Read + Send + 'static) -> Receiver<String> {
     let (sender, receiver) = channel();
     std::thread::spawn(move || {

@@ -1,48 +1,47 @@
-//! Where a node lives: its address, and what its processes are started by and with. On loopback, unless a test has prepared other ground. Knows nothing of what a node does.
+//! The environment that a node runs in: its IP address, launcher command and extra variables. The default is loopback.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use super::ports::reserve_port;
 
-/// Where nodes listen that have an address of their own.
+/// The ports of nodes that have their own IP address.
 const HTTP_PORT: u16 = 7400;
 const CLUSTER_PORT: u16 = 7401;
 
-/// The place of one node on this machine.
+/// A simulated machine for one node.
 #[derive(Clone, Debug)]
 pub struct Seat {
     ip: IpAddr,
-    /// A command that runs the one that stands behind it, in its own process; empty where none is needed.
+    /// A command prefix that executes the binary in the same process. May be empty.
     pub launcher: Vec<String>,
-    /// What its processes find in their environment besides their configuration.
+    /// Environment variables in addition to the node's configuration.
     pub environment: BTreeMap<String, String>,
 }
 
 impl Seat {
-    /// On loopback, among others.
+    /// Returns a host that shares the loopback address.
     pub fn on_loopback() -> Seat {
         Seat { ip: Ipv4Addr::LOCALHOST.into(), launcher: Vec::new(), environment: BTreeMap::new() }
     }
 
-    /// At an address that is its own, by way of a launcher.
+    /// Returns a host with its own IP address, which the launcher gives access to.
     pub fn at(ip: IpAddr, launcher: Vec<String>) -> Seat {
         Seat { ip, launcher, environment: BTreeMap::new() }
     }
 
-    /// The same with a launcher.
     pub fn launched_by(mut self, launcher: Vec<String>) -> Seat {
         self.launcher = launcher;
         self
     }
 
-    /// The same with a variable in the environment of its processes.
+    /// Adds an environment variable.
     pub fn with(mut self, variable: &str, value: &str) -> Seat {
         self.environment.insert(variable.to_owned(), value.to_owned());
         self
     }
 
-    /// The same with a library that stands before all others in its processes.
+    /// Adds a library to `LD_PRELOAD`.
     pub fn preload(mut self, library: &str) -> Seat {
         let libraries = self.environment.entry("LD_PRELOAD".to_owned()).or_default();
         if !libraries.is_empty() {
@@ -52,7 +51,7 @@ impl Seat {
         self
     }
 
-    /// Where a node listens here: for publishers and clients, and for the other nodes.
+    /// Returns the HTTP and cluster addresses for a node on this host.
     pub fn addresses(&self) -> (SocketAddr, SocketAddr) {
         let ports = if self.ip.is_loopback() { (reserve_port(), reserve_port()) } else { (HTTP_PORT, CLUSTER_PORT) };
         (SocketAddr::new(self.ip, ports.0), SocketAddr::new(self.ip, ports.1))

@@ -1,8 +1,9 @@
-//! Property tests draw the same cases in every run: a change fails for what it has changed, and not by chance.
+//! A fixed seed for property tests, so that a failure comes from a code change and not from chance.
 
 use proptest::test_runner::{Config, RngSeed};
 
-/// What every property test begins with. `PROPTEST_RNG_SEED` draws other cases: `proptest!` reads it after this.
+/// Returns the configuration for every property test. `PROPTEST_RNG_SEED` still overrides the seed, because `proptest!`
+/// reads it later.
 pub fn seeded() -> Config {
     Config { rng_seed: RngSeed::Fixed(1), ..Config::default() }
 }

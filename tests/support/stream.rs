@@ -1,4 +1,5 @@
-//! A device that cannot hold a WebSocket: server messages by `text/event-stream`, client messages by `POST /v1/messages`. Also reads any other event stream.
+//! A reader for event streams. A device without a WebSocket receives `text/event-stream` and sends with `POST
+//! /v1/messages`.
 
 use std::collections::VecDeque;
 
@@ -19,11 +20,11 @@ pub struct Stream {
 }
 
 impl Stream {
-    /// Says hello by `POST /v1/stream`.
+    /// Sends a hello with `POST /v1/stream`.
     pub async fn connect(node: &Node, hello: &Hello) -> Stream {
         let api = Api::with_key(node, None);
         let request = api.request(Method::POST, "/v1/stream").header("content-type", "application/json").body(hello.message().to_string());
-        Stream::of(within("the stream opens", request.send()).await.expect("the node answers"))
+        Stream::of(within("the stream opens", request.send()).await.expect("the node responds"))
     }
 
     /// Reads an event stream.
@@ -34,7 +35,7 @@ impl Stream {
         Stream { response, text: String::new(), inbox: VecDeque::new() }
     }
 
-    /// The next message; `None` at the end of the stream.
+    /// Returns the next message, or `None` at the end of the stream.
     pub async fn next(&mut self) -> Option<Value> {
         loop {
             if let Some(message) = self.inbox.pop_front() {
@@ -54,11 +55,11 @@ impl Stream {
         }
     }
 
-    /// The next message, which must be of this type.
+    /// Returns the next message and asserts its type.
     pub async fn expect(&mut self, kind: &str) -> Value {
         match self.next().await {
             Some(message) if message["type"] == kind => message,
-            other => panic!("expected {kind}, but {other:?} came"),
+            other => panic!("expected {kind}, got {other:?}"),
         }
     }
 }

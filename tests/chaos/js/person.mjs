@@ -1,5 +1,5 @@
 // People with the JS client among the others of a load: connect, look at what they are offered, lose their line, kill their tab, come back. What they see goes into a
-// history that the same checker judges. Started by tests/cluster/load/guests.rs, which says what they do by lines on stdin: "attentive", "over".
+// history that the same checker judges. Started by tests/cluster/load/js_clients.rs, which says what they do by lines on stdin: "attentive", "over".
 //
 //   node person.mjs '{"client": path, "history": path, "run": {…}, "nodes": [{name, url}], "people": [{user, device, token, transport}], "seed": n, "fault": "forgets" | null}'
 //

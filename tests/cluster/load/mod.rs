@@ -1,11 +1,11 @@
 //! Test load: devices and publishers on all nodes that keep working through faults. Everything they observe is recorded
 //! in a history.
 
-mod person;
+mod client;
 mod connection;
 mod publisher;
-mod closing;
-pub mod guests;
+mod finish;
+pub mod js_clients;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::task::JoinSet;
 
-use self::guests::{Guests, Invitation};
+use self::js_clients::{JsClients, JsClientOptions};
 use crate::support::cluster::{CHANGE_DEADLINE, Cluster, Roster};
 use crate::support::wait::until_or_tell;
 use crate::support::whole_number_from;
@@ -25,54 +25,54 @@ use engage::history::recorder::Recorder;
 use engage::history::{self, Verdict};
 use serde_json::Value;
 
-/// What `Plan` sets, or leaves to its default.
+/// The lease and request timeout of a cluster with the default `Plan`.
 const LEASE_MS: u64 = 3_000;
 const REQUEST_TIMEOUT_MS: u64 = 5_000;
 
-/// How people behave.
+/// How clients behave.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Manners {
-    /// They come and go, look away, lose their line, and leave things lying.
-    Lively,
-    /// They stay where they are, and do at once what they are offered.
+pub enum Behaviour {
+    /// Clients reconnect, become hidden, drop connections and ignore some offers.
+    Erratic,
+    /// Clients stay connected and ack every offer immediately.
     Steady,
 }
 
-/// How much of it there is to be.
+/// The size and kind of a load.
 #[derive(Clone, Copy, Debug)]
 pub struct Size {
     pub users: usize,
     pub devices_each: usize,
     pub publishers: usize,
-    /// Of each publisher.
+    /// Each publisher's pause between calls.
     pub pause_ms: u64,
-    pub manners: Manners,
+    pub behaviour: Behaviour,
 }
 
 impl Size {
-    /// 60 devices that come and go, and about 15 publishes per second.
-    pub const CROWD: Size = Size { users: 20, devices_each: 3, publishers: 3, pause_ms: 180, manners: Manners::Lively };
+    /// 60 devices that keep reconnecting, and about 15 publishes per second.
+    pub const ERRATIC: Size = Size { users: 20, devices_each: 3, publishers: 3, pause_ms: 180, behaviour: Behaviour::Erratic };
 
     /// 100 devices that stay connected, and about 15 publishes per second.
-    pub const STEADY: Size = Size { users: 50, devices_each: 2, publishers: 3, pause_ms: 180, manners: Manners::Steady };
+    pub const STEADY: Size = Size { users: 50, devices_each: 2, publishers: 3, pause_ms: 180, behaviour: Behaviour::Steady };
 }
 
-/// When people are to do what.
+/// Flags that move the load through its final phases.
 #[derive(Clone, Default)]
 struct Signals {
-    /// No new publishes.
-    enough: Arc<AtomicBool>,
-    /// Everybody does at once what he is offered, and looks at it.
-    attentive: Arc<AtomicBool>,
-    /// Everybody goes home.
-    over: Arc<AtomicBool>,
+    /// Publishers stop.
+    stop_publishing: Arc<AtomicBool>,
+    /// All clients stay visible and ack every offer immediately.
+    ack_everything: Arc<AtomicBool>,
+    /// Clients disconnect.
+    disconnect: Arc<AtomicBool>,
 }
 
 fn is_set(signal: &AtomicBool) -> bool {
     signal.load(Ordering::Relaxed)
 }
 
-/// What everybody of the load has.
+/// State shared by all clients and publishers.
 #[derive(Clone)]
 struct Shared {
     roster: Roster,
@@ -81,14 +81,14 @@ struct Shared {
     size: Size,
 }
 
-/// A load that runs.
+/// A running load.
 pub struct Load {
     name: String,
     seed: u64,
     shared: Shared,
     publishers: JoinSet<()>,
-    people: JoinSet<()>,
-    guests: Option<Guests>,
+    clients: JoinSet<()>,
+    js_clients: Option<JsClients>,
 }
 
 impl Load {
@@ -96,40 +96,39 @@ impl Load {
     pub fn start(name: &str, cluster: &Cluster, size: Size) -> Load {
         let seed = whole_number_from("ENGAGE_TEST_SEED", 1);
         println!("{name}: ENGAGE_TEST_SEED={seed}");
-        let mut random = StdRng::seed_from_u64(seed);
+        let mut rng = StdRng::seed_from_u64(seed);
         let history = Recorder::begin(LEASE_MS, REQUEST_TIMEOUT_MS, seed);
         let shared = Shared { roster: cluster.roster(), history, signals: Signals::default(), size };
-        let (mut publishers, mut people) = (JoinSet::new(), JoinSet::new());
+        let (mut publishers, mut clients) = (JoinSet::new(), JoinSet::new());
         for number in 0..size.publishers {
-            publishers.spawn(publisher::Publisher::new(number, shared.clone(), random.random()).live());
+            publishers.spawn(publisher::Publisher::new(number, shared.clone(), rng.random()).run());
         }
         for number in 0..size.users {
             for device in 0..size.devices_each {
                 let name = (format!("user-{number}"), format!("device-{device}"));
-                people.spawn(person::Person::new(name, shared.clone(), random.random()).live());
+                clients.spawn(client::Client::new(name, shared.clone(), rng.random()).run());
             }
         }
-        Load { name: name.to_owned(), seed, shared, publishers, people, guests: None }
+        Load { name: name.to_owned(), seed, shared, publishers, clients, js_clients: None }
     }
 
-    /// People with another client come too. That they can, the caller has asked.
-    pub fn invite(mut self, invitation: Invitation) -> Load {
-        self.guests = Some(Guests::invite(invitation, &self.shared, self.seed));
+    /// Adds JS clients. Call [`JsClients::check_available`] first.
+    pub fn with_js_clients(mut self, options: JsClientOptions) -> Load {
+        self.js_clients = Some(JsClients::start(options, &self.shared, self.seed));
         self
     }
 
-    /// What its choices come from.
     pub fn seed(&self) -> u64 {
         self.seed
     }
 
-    /// Notes what is done to a node.
+    /// Records a fault in the history.
     pub fn fault(&self, node: &str, kind: Fault) {
         self.shared.history.fault(node, kind);
     }
 
     /// Waits until there were as many welcomes as there are devices, and some confirms.
-    pub async fn in_full_swing(&self) {
+    pub async fn until_warmed_up(&self) {
         let devices = self.shared.size.users * self.shared.size.devices_each;
         self.until_recorded(0, devices, "welcomes", |what| matches!(what, What::Welcome { .. })).await;
         self.until_recorded(0, devices / 4, "confirms", |what| matches!(what, What::Confirm { .. })).await;
@@ -147,51 +146,52 @@ impl Load {
         self.until_recorded(now, count, "welcomes", |what| matches!(what, What::Welcome { .. }))
     }
 
-    /// Waits until the history has `wanted` matching entries at or after index `from`.
-    async fn until_recorded(&self, from: usize, wanted: usize, name: &str, matches: fn(&What) -> bool) {
+    /// Waits until the history has `expected` matching entries at or after index `from`.
+    async fn until_recorded(&self, from: usize, expected: usize, name: &str, matches: fn(&What) -> bool) {
         let (mut next, mut count) = (from, 0);
-        let look = || {
+        let poll = || {
             next = self.shared.history.since(next, |entry| count += usize::from(matches(&entry.what)));
-            std::future::ready((count >= wanted).then_some(()))
+            std::future::ready((count >= expected).then_some(()))
         };
-        until_or_tell(CHANGE_DEADLINE, look, || format!("the load records {wanted} {name}")).await;
+        until_or_tell(CHANGE_DEADLINE, poll, || format!("the load records {expected} {name}")).await;
     }
 
-    /// Ends the load, and judges its history.
+    /// Ends the load and checks its history.
     pub async fn finish(self, cluster: &Cluster) -> Verdict {
-        self.end(cluster).await.judge()
+        self.end(cluster).await.check()
     }
 
-    /// Ends the load: nothing new is published, everything accepted settles, people go home, and the feed is read. The cluster must be able to do all that.
-    pub async fn end(mut self, cluster: &Cluster) -> Ended {
+    /// Stops publishing, waits for all accepted deliveries to settle, disconnects the clients and reads the feed. The
+    /// cluster must be available.
+    pub async fn end(mut self, cluster: &Cluster) -> LoadResult {
         self.until_enough_samples().await;
-        self.shared.signals.enough.store(true, Ordering::Relaxed);
+        self.shared.signals.stop_publishing.store(true, Ordering::Relaxed);
         while let Some(ended) = self.publishers.join_next().await {
             ended.expect("no publisher panics");
         }
-        self.shared.signals.attentive.store(true, Ordering::Relaxed);
-        self.guests.iter_mut().for_each(|guests| guests.say("attentive"));
-        let unsettled = closing::all_settle(&self.shared, cluster).await;
-        self.shared.signals.over.store(true, Ordering::Relaxed);
-        self.guests.iter_mut().for_each(|guests| guests.say("over"));
-        while let Some(ended) = self.people.join_next().await {
-            ended.expect("nobody in the crowd panics");
+        self.shared.signals.ack_everything.store(true, Ordering::Relaxed);
+        self.js_clients.iter_mut().for_each(|js_clients| js_clients.send_command("attentive"));
+        let unsettled = finish::until_settled(&self.shared, cluster).await;
+        self.shared.signals.disconnect.store(true, Ordering::Relaxed);
+        self.js_clients.iter_mut().for_each(|js_clients| js_clients.send_command("over"));
+        while let Some(ended) = self.clients.join_next().await {
+            ended.expect("no client panics");
         }
-        closing::read_feed(&self.shared, cluster).await;
-        closing::replicas_agree(&self.shared, cluster).await;
+        finish::read_feed(&self.shared, cluster).await;
+        finish::record_replicas(&self.shared, cluster).await;
         let entries = self.shared.history.entries();
-        let entries = match self.guests {
-            Some(guests) => guests.merged_with(&entries).await,
+        let entries = match self.js_clients {
+            Some(js_clients) => js_clients.merged_with(&entries).await,
             None => entries,
         };
-        Ended { name: self.name, seed: self.seed, entries, unsettled }
+        LoadResult { name: self.name, seed: self.seed, entries, unsettled }
     }
 
-    /// Keeps the load running until it has the samples that [`shows_enough`] requires.
+    /// Keeps the load running until it has the samples that [`assert_enough_samples`] requires.
     async fn until_enough_samples(&self) {
         // Each new delivery gives at least two outcomes.
         self.until_recorded(0, 100, "new deliveries", |what| matches!(what, What::Published { status: 201, .. })).await;
-        if self.guests.is_none() {
+        if self.js_clients.is_none() {
             self.until_recorded(0, 100, "hellos", |what| matches!(what, What::Hello { .. })).await;
         }
         self.until_recorded(0, 100, "offers", |what| matches!(what, What::Offer { .. })).await;
@@ -199,36 +199,36 @@ impl Load {
     }
 }
 
-/// What a load leaves behind.
-pub struct Ended {
+/// The result of a finished load.
+pub struct LoadResult {
     name: String,
     seed: u64,
-    /// All that was seen.
+    /// The history.
     pub entries: Vec<Entry>,
     /// The accepted keys that did not settle in time.
     pub unsettled: Vec<String>,
 }
 
-impl Ended {
-    /// The same, of nodes whose clocks do not agree with each other, nor with the one that the history was taken down by.
-    pub fn with_clocks_apart(mut self) -> Ended {
+impl LoadResult {
+    /// Records that the nodes' clocks differ from each other and from the history's clock.
+    pub fn with_clocks_apart(mut self) -> LoadResult {
         if let Some(Entry { what: What::Run(run), .. }) = self.entries.first_mut() {
             run.clocks = Clocks::Apart;
         }
         self
     }
 
-    /// Judges the history: every promise must have been kept.
-    pub fn judge(&self) -> Verdict {
+    /// Checks the history. Panics if a guarantee was violated or a delivery did not settle.
+    pub fn check(&self) -> Verdict {
         let verdict = history::judge(&self.entries);
-        self.tell(&verdict);
+        self.print_summary(&verdict);
         if !verdict.violations.is_empty() || !self.unsettled.is_empty() {
             self.fail(&verdict);
         }
         verdict
     }
 
-    fn tell(&self, verdict: &Verdict) {
+    fn print_summary(&self, verdict: &Verdict) {
         let count = |kind| verdict.count(kind);
         println!(
             "{}: {} published, {} tries unanswered, {} hellos, {} offers, {} confirms, {} errors, {} moves; longest publish {} ms, longest ack {} ms",
@@ -255,13 +255,13 @@ impl Ended {
         }
         if let Some(first) = verdict.violations.first() {
             let about = history::about(&self.entries, first);
-            eprintln!("what was seen of the first:\n{}", about.iter().map(|entry| format!("  {entry:?}\n")).collect::<String>());
+            eprintln!("history entries for the first violation:\n{}", about.iter().map(|entry| format!("  {entry:?}\n")).collect::<String>());
         }
         for open in self.unsettled.iter().take(SHOWN_MAX) {
             eprintln!("not settled: {open}");
         }
         panic!(
-            "{}, seed {}: {} promises broken, {} accepted keys not settled; the history stands in {}",
+            "{}, seed {}: {} guarantees violated, {} accepted keys not settled; the history is in {}",
             self.name,
             self.seed,
             verdict.violations.len(),
@@ -271,14 +271,14 @@ impl Ended {
     }
 }
 
-/// A run in which too little happened has shown nothing.
-pub fn shows_enough(verdict: &Verdict) {
+/// Asserts that the run had enough activity to be meaningful.
+pub fn assert_enough_samples(verdict: &Verdict) {
     for (kind, least) in [("published", 100), ("hello", 100), ("offer", 100), ("confirm", 100), ("outcome", 200), ("replica", 1)] {
-        assert!(verdict.count(kind) >= least, "too little happened, {kind} only {} times: {:?}", verdict.count(kind), verdict.counts);
+        assert!(verdict.count(kind) >= least, "too few samples: {kind} occurred only {} times: {:?}", verdict.count(kind), verdict.counts);
     }
 }
 
-/// The key that a message to or from a user, or an answer, names.
+/// Returns the delivery key in a message or an HTTP response.
 fn key_of(user: &str, message: &Value) -> Key {
     Key::of(user, message).unwrap_or_else(|| panic!("no key in {message}"))
 }

@@ -15,51 +15,49 @@ use crate::support::node::PUBLISH_KEY;
 use crate::support::wait::pass;
 use engage::history::record::{Publish, Targets, What};
 
-/// A try that has no answer by then is made at another node.
+/// An attempt that takes longer is retried at another node.
 const TRY_TIMEOUT: Duration = Duration::from_secs(2);
 const BETWEEN_TRIES: Duration = Duration::from_millis(50);
 
-/// So many of its own publishes does a publisher remember, to make some of them again.
+/// The number of earlier publishes that a publisher remembers in order to repeat or withdraw them.
 const REMEMBERED_MAX: usize = 64;
 
-/// Most steps of an engagement.
 const STEPS_MAX: u64 = 5;
 
-/// A publish that may be made again.
+/// A publish that can be repeated.
 #[derive(Clone)]
-struct Made {
+struct PastPublish {
     user: String,
     id: String,
     body: Value,
     targets: Targets,
 }
 
-/// One publisher.
 pub(super) struct Publisher {
     number: usize,
     count: u64,
     shared: Shared,
-    random: StdRng,
-    /// One caller for each node, made as it is needed.
-    callers: BTreeMap<String, Api>,
-    made: Vec<Made>,
+    rng: StdRng,
+    /// One HTTP client per node, created on first use.
+    apis: BTreeMap<String, Api>,
+    past: Vec<PastPublish>,
 }
 
 impl Publisher {
     pub(super) fn new(number: usize, shared: Shared, seed: u64) -> Publisher {
-        Publisher { number, count: 0, shared, random: StdRng::seed_from_u64(seed), callers: BTreeMap::new(), made: Vec::new() }
+        Publisher { number, count: 0, shared, rng: StdRng::seed_from_u64(seed), apis: BTreeMap::new(), past: Vec::new() }
     }
 
-    /// Publishes until it is enough.
-    pub(super) async fn live(mut self) {
-        while !is_set(&self.shared.signals.enough) {
-            let earlier = (!self.made.is_empty()).then(|| self.random.random_range(0..self.made.len()));
-            match (self.random.random_range(0..100), earlier) {
-                (0..5, Some(earlier)) => self.publish(self.made[earlier].clone()).await,
-                (5..8, Some(earlier)) => self.publish_otherwise(self.made[earlier].clone()).await,
+    /// Publishes until the load tells publishers to stop.
+    pub(super) async fn run(mut self) {
+        while !is_set(&self.shared.signals.stop_publishing) {
+            let earlier = (!self.past.is_empty()).then(|| self.rng.random_range(0..self.past.len()));
+            match (self.rng.random_range(0..100), earlier) {
+                (0..5, Some(earlier)) => self.publish(self.past[earlier].clone()).await,
+                (5..8, Some(earlier)) => self.publish_conflicting(self.past[earlier].clone()).await,
                 (8..10, Some(earlier)) => {
-                    let made = self.made.swap_remove(earlier);
-                    self.take_back(made).await;
+                    let past = self.past.swap_remove(earlier);
+                    self.withdraw(past).await;
                 }
                 _ => self.publish_new().await,
             }
@@ -69,55 +67,55 @@ impl Publisher {
 
     async fn publish_new(&mut self) {
         self.count += 1;
-        let user = format!("user-{}", self.random.random_range(0..self.shared.size.users));
+        let user = format!("user-{}", self.rng.random_range(0..self.shared.size.users));
         let id = format!("p{}-{}", self.number, self.count);
-        let targets = if self.random.random_bool(0.3) { Targets::All } else { Targets::Active };
+        let targets = if self.rng.random_bool(0.3) { Targets::All } else { Targets::Active };
         let body = json!({
             "id": id,
             "payload": {"for": user, "named": id},
-            "steps": self.random.random_range(1..=STEPS_MAX),
-            "priority": self.random.random_range(-1..=1),
+            "steps": self.rng.random_range(1..=STEPS_MAX),
+            "priority": self.rng.random_range(-1..=1),
             "targets": targets,
         });
-        let made = Made { user, id, body, targets };
-        if self.made.len() == REMEMBERED_MAX {
-            self.made.remove(0);
+        let past = PastPublish { user, id, body, targets };
+        if self.past.len() == REMEMBERED_MAX {
+            self.past.remove(0);
         }
-        self.made.push(made.clone());
-        self.publish(made).await;
+        self.past.push(past.clone());
+        self.publish(past).await;
     }
 
-    /// The same key with other content, which must not win.
-    async fn publish_otherwise(&mut self, mut made: Made) {
-        made.body["payload"]["named"] = json!("something else");
-        self.publish(made).await;
+    /// Publishes different content under the same key. It must not replace the original.
+    async fn publish_conflicting(&mut self, mut past: PastPublish) {
+        past.body["payload"]["named"] = json!("something else");
+        self.publish(past).await;
     }
 
-    async fn publish(&mut self, made: Made) {
+    async fn publish(&mut self, past: PastPublish) {
         let call = self.shared.history.next_call();
-        let Made { user, id, body, targets } = made;
+        let PastPublish { user, id, body, targets } = past;
         let payload = body["payload"].clone();
         let user_of_call = user.clone();
         self.shared.history.note(What::Publish(Publish { call, user: user_of_call, id, targets, payload, ..Publish::default() }));
         let path = engagements(&user);
-        let answer = self.call(call, |api| api.request(Method::POST, &path).json(&body)).await;
-        let Some(answer) = answer else { return };
-        let (status, body) = (answer.status, answer.json());
-        assert!(matches!(status, 200 | 201 | 409), "a publish was answered {answer:?}");
+        let response = self.call(call, |api| api.request(Method::POST, &path).json(&body)).await;
+        let Some(response) = response else { return };
+        let (status, body) = (response.status, response.json());
+        assert!(matches!(status, 200 | 201 | 409), "unexpected response to a publish: {response:?}");
         let key = (status != 409).then(|| key_of(&user, &body));
         let state = body["state"].as_str().map(str::to_owned);
         let (step, closes_at) = (body["step"].as_u64(), body["closes_at"].as_u64());
         self.shared.history.note(What::Published { call, status, key, state, step, closes_at });
     }
 
-    async fn take_back(&mut self, made: Made) {
+    async fn withdraw(&mut self, past: PastPublish) {
         let call = self.shared.history.next_call();
-        let Made { user, id, .. } = made;
+        let PastPublish { user, id, .. } = past;
         self.shared.history.note(What::TakeBack { call, user: user.clone(), id: id.clone() });
         let path = engagement(&user, &id);
-        let answer = self.call(call, |api| api.request(Method::DELETE, &path)).await;
-        if let Some(answer) = answer.filter(|answer| answer.status == 200) {
-            let state = answer.json()["state"].as_str().expect("a state").to_owned();
+        let response = self.call(call, |api| api.request(Method::DELETE, &path)).await;
+        if let Some(response) = response.filter(|response| response.status == 200) {
+            let state = response.json()["state"].as_str().expect("a state").to_owned();
             self.shared.history.note(What::TakenBack { call, user, id, state });
         }
     }
@@ -127,14 +125,14 @@ impl Publisher {
     async fn call(&mut self, call: u64, request: impl Fn(&Api) -> RequestBuilder) -> Option<Answer> {
         let deadline = clock::monotonic() + Duration::from_millis(REQUEST_TIMEOUT_MS);
         let mut failed_late = BTreeSet::new();
-        let mut turn = self.random.random_range(0..1_000);
+        let mut turn = self.rng.random_range(0..1_000);
         loop {
             let nodes = self.shared.roster.all();
             let (node, address) = &nodes[turn % nodes.len()];
-            let api = self.callers.entry(node.clone()).or_insert_with(|| Api::at(address, Some(PUBLISH_KEY)));
+            let api = self.apis.entry(node.clone()).or_insert_with(|| Api::at(address, Some(PUBLISH_KEY)));
             let why = match api.try_send(request(api).timeout(TRY_TIMEOUT)).await {
-                Ok(answer) if matches!(answer.status, 408 | 429 | 503 | 507) => format!("{node}: {} {}", answer.status, answer.text),
-                Ok(answer) => return Some(answer),
+                Ok(response) if matches!(response.status, 408 | 429 | 503 | 507) => format!("{node}: {} {}", response.status, response.text),
+                Ok(response) => return Some(response),
                 Err(error) => format!("{node}: {error}"),
             };
             if clock::monotonic() > deadline {

@@ -44,7 +44,7 @@ pub fn released(commit: &str) -> Option<PathBuf> {
             let thread = std::thread::current();
             let test = thread.name().unwrap_or("an upgrade test");
             // Bypasses the test runner's output capture, so that a skipped test does not look like a pass.
-            let _ = writeln!(std::io::stderr(), "LEFT OUT: {test}: {ARCHIVES}/{name}.xz does not exist; hint: set {VARIABLE}=build");
+            let _ = writeln!(std::io::stderr(), "SKIPPED {test}: {ARCHIVES}/{name}.xz does not exist; hint: set {VARIABLE}=build");
             None
         }
     }
@@ -114,19 +114,20 @@ impl Drop for UpgradableNode {
 fn unpack(packed: &Path, name: &str) -> PathBuf {
     let binary = folder().join(name);
     if !binary.exists() {
-        // It appears whole, and no process of the tests has ever had it open for writing: it could not be started then.
+        // Rename, so that the binary appears atomically. Write it in a child process, because a file that this process
+        // has open for writing could not be executed.
         let script = "xz -dc \"$1\" >\"$2.new\" && chmod +x \"$2.new\" && mv \"$2.new\" \"$2\"";
         succeeds(Command::new("sh").args(["-c", script, "sh"]).arg(packed).arg(&binary));
     }
     binary
 }
 
-/// Builds it as `tests/released/README.md` says, in a worktree below the target folder, where it stays for the next time.
+/// Builds a commit as `tests/released/README.md` describes. The worktree is cached in the target folder.
 fn build(commit: &str) -> PathBuf {
     let worktree = folder().join(format!("worktree-{commit}"));
     if !worktree.exists() {
         let root = env!("CARGO_MANIFEST_DIR");
-        // By force, since git still knows of one that went with the target folder.
+        // `--force` is needed if Git still lists a worktree that was deleted with the target folder.
         succeeds(Command::new("git").args(["-C", root, "worktree", "add", "--detach", "--force"]).arg(&worktree).arg(commit));
     }
     let target = worktree.join("target");
@@ -136,7 +137,7 @@ fn build(commit: &str) -> PathBuf {
     target.join("release/engage")
 }
 
-/// What cargo gives to tests for their files.
+/// Returns Cargo's temporary folder for tests.
 fn folder() -> &'static Path {
     Path::new(env!("CARGO_TARGET_TMPDIR"))
 }

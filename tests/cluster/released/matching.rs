@@ -1,56 +1,57 @@
-//! Compares what is found with what was kept: all that was there must be there, with the same values. There may be more fields.
+//! Compares an actual value with a recorded one. Every recorded field must have the same value. Extra fields are
+//! allowed.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-/// What answers gave, by the names that it has in the lines of a recording: `<window 1>`.
+/// The values captured for a recording's placeholders, such as `<window 1>`.
 #[derive(Default)]
-pub struct Names(BTreeMap<String, Value>);
+pub struct Placeholders(BTreeMap<String, Value>);
 
-impl Names {
-    /// A line with what its names stand for, as far as that is known.
-    pub fn put_into(&self, line: &str) -> String {
+impl Placeholders {
+    /// Replaces the known placeholders in a line with their values.
+    pub fn substitute(&self, line: &str) -> String {
         let known = self.0.iter().filter_map(|(name, value)| Some((name, value.as_str()?)));
         known.fold(line.to_owned(), |line, (name, value)| line.replace(name, value))
     }
 
-    /// What is not as it was, with its place; nothing where all is. A name that is new stands for what is found there, from now on.
-    pub fn difference(&mut self, found: &Value, kept: &Value) -> Option<String> {
-        let is_same = match kept {
-            Value::Object(fields) => return fields.iter().find_map(|(name, kept)| self.difference_in(found, name, kept)),
+    /// Returns the first difference and its path, if any. A new placeholder captures the actual value.
+    pub fn difference(&mut self, actual: &Value, recorded: &Value) -> Option<String> {
+        let is_same = match recorded {
+            Value::Object(fields) => return fields.iter().find_map(|(name, recorded)| self.difference_in(actual, name, recorded)),
             Value::Array(items) => {
-                let found_items = found.as_array().filter(|found| found.len() == items.len());
-                let Some(found_items) = found_items else { return Some(format!(": {found} is not the {} of {kept}", items.len())) };
+                let found_items = actual.as_array().filter(|actual| actual.len() == items.len());
+                let Some(found_items) = found_items else { return Some(format!(": {actual} does not have the {} items of {recorded}", items.len())) };
                 let mut pairs = found_items.iter().zip(items).enumerate();
-                return pairs.find_map(|(place, (found, kept))| Some(format!("[{place}]{}", self.difference(found, kept)?)));
+                return pairs.find_map(|(index, (actual, recorded))| Some(format!("[{index}]{}", self.difference(actual, recorded)?)));
             }
             Value::String(text) => match text.as_str() {
-                "<any text>" => found.is_string(),
-                "<any number>" => found.is_number(),
-                "<any list>" => found.is_array(),
+                "<any text>" => actual.is_string(),
+                "<any number>" => actual.is_number(),
+                "<any list>" => actual.is_array(),
                 name if name.starts_with("<window ") || name.starts_with("<cursor ") => {
-                    found.is_string() && self.0.entry(name.to_owned()).or_insert_with(|| found.clone()) == found
+                    actual.is_string() && self.0.entry(name.to_owned()).or_insert_with(|| actual.clone()) == actual
                 }
-                _ => found == kept,
+                _ => actual == recorded,
             },
-            _ => found == kept,
+            _ => actual == recorded,
         };
-        (!is_same).then(|| format!(": {found} is not {kept}"))
+        (!is_same).then(|| format!(": {actual} is not {recorded}"))
     }
 
-    fn difference_in(&mut self, found: &Value, name: &str, kept: &Value) -> Option<String> {
-        match found.get(name) {
-            Some(found) => Some(format!(".{name}{}", self.difference(found, kept)?)),
-            None => Some(format!(".{name} is missing in {found}")),
+    fn difference_in(&mut self, actual: &Value, name: &str, recorded: &Value) -> Option<String> {
+        match actual.get(name) {
+            Some(actual) => Some(format!(".{name}{}", self.difference(actual, recorded)?)),
+            None => Some(format!(".{name} is missing in {actual}")),
         }
     }
 }
 
 #[test]
-fn what_is_missing_or_other_is_found_and_what_is_new_is_not() {
-    let found = json!({"a": [{"b": 1, "new": 2}], "window": "w7", "again": "w7"});
-    let difference = |kept: Value| Names::default().difference(&found, &kept);
+fn missing_and_changed_fields_differ_but_new_fields_do_not() {
+    let actual = json!({"a": [{"b": 1, "new": 2}], "window": "w7", "again": "w7"});
+    let difference = |recorded: Value| Placeholders::default().difference(&actual, &recorded);
     assert_eq!(difference(json!({"a": [{"b": "<any number>"}], "window": "<window 1>", "again": "<window 1>"})), None);
     for other in [
         json!({"a": [{"b": 2}]}),
@@ -62,7 +63,7 @@ fn what_is_missing_or_other_is_found_and_what_is_new_is_not() {
     ] {
         assert!(difference(other.clone()).is_some(), "{other}");
     }
-    let mut names = Names::default();
-    assert_eq!(names.difference(&found, &json!({"window": "<window 1>"})), None);
-    assert_eq!(names.put_into("\"<window 1>\" \"<window 10>\""), "\"w7\" \"<window 10>\"");
+    let mut names = Placeholders::default();
+    assert_eq!(names.difference(&actual, &json!({"window": "<window 1>"})), None);
+    assert_eq!(names.substitute("\"<window 1>\" \"<window 10>\""), "\"w7\" \"<window 10>\"");
 }

@@ -1,5 +1,6 @@
-//! What a program of publishers and clients said to the released version, said again to this build: every answer has at least what it had then. A line is a call with its
-//! answer, or something on a connection, as `tests/released/record.py` writes them.
+//! Replays traffic that was recorded against released versions. Every response must contain at least the recorded
+//! fields. Each line of a recording is an HTTP exchange or a connection event, as written by
+//! `tests/released/record.py`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,8 +8,8 @@ use engage::clock;
 use reqwest::RequestBuilder;
 use serde_json::{Value, json};
 
-use super::kept;
-use super::matching::Names;
+use super::fixture_path;
+use super::matching::Placeholders;
 use crate::support::api::{Answer, Api};
 use crate::support::device::{Device, Event, SUBPROTOCOL};
 use crate::support::node::{ADMIN_KEY, Address, Node, PUBLISH_KEY, READ_KEY, Settings};
@@ -16,12 +17,12 @@ use crate::support::stream::Stream;
 use crate::support::wait::within;
 
 #[tokio::test]
-async fn what_a_released_program_says_is_answered_as_it_was() {
+async fn requests_recorded_from_1f145af_get_the_same_responses() {
     replay("recording/program.jsonl").await;
 }
 
 #[tokio::test]
-async fn a_released_client_is_told_of_a_new_window_as_it_was() {
+async fn rollover_recorded_from_1f145af_gets_the_same_messages() {
     replay("recording/rollover.jsonl").await;
 }
 
@@ -46,17 +47,17 @@ async fn rollover_recorded_from_3bbb3be_gets_the_same_messages() {
 }
 
 async fn replay(name: &str) {
-    let lines = std::fs::read_to_string(kept(name)).expect("it was recorded");
+    let lines = std::fs::read_to_string(fixture_path(name)).expect("read the recording");
     let (first, lines) = lines.split_once('\n').expect("a recording has lines");
     let settings: Value = serde_json::from_str(first).expect("a line is JSON");
-    let settings = settings["settings"].as_object().expect("the first one has settings").iter();
-    let node = Node::start(settings.fold(Settings::new(), |all, (key, value)| all.with(key, value.as_str().expect("a text"))));
-    let mut program = Program::new(node.address_of());
+    let settings = settings["settings"].as_object().expect("the first line has settings").iter();
+    let node = Node::start(settings.fold(Settings::new(), |all, (key, value)| all.with(key, value.as_str().expect("a string"))));
+    let mut replay = Replay::new(node.address_of());
     let start = clock::monotonic();
-    for (place, line) in lines.lines().enumerate() {
-        let line: Value = serde_json::from_str(&program.names.put_into(line)).expect("a line is JSON");
-        if let Some(difference) = program.say(&line).await {
-            panic!("{name}, line {}, differs at {difference}\n{line}", place + 2);
+    for (line_index, line) in lines.lines().enumerate() {
+        let line: Value = serde_json::from_str(&replay.placeholders.substitute(line)).expect("a line is JSON");
+        if let Some(difference) = replay.replay_line(&line).await {
+            panic!("{name}, line {}, differs at {difference}\n{line}", line_index + 2);
         }
     }
     println!("{name}: {} lines in {:?}", lines.lines().count(), clock::monotonic() - start);
@@ -72,37 +73,37 @@ fn in_order_of(recorded: &Value, mut lines: Vec<Value>) -> Vec<Value> {
     [ordered, lines].concat()
 }
 
-/// The program, with its connections.
-struct Program {
+/// The state of a replay.
+struct Replay {
     address: Address,
-    names: Names,
-    /// One for each key that it has.
-    callers: BTreeMap<String, Api>,
+    placeholders: Placeholders,
+    /// One HTTP client per API key.
+    apis: BTreeMap<String, Api>,
     devices: BTreeMap<String, Device>,
     streams: BTreeMap<String, Stream>,
-    /// Users that it had forgotten.
-    forgotten: BTreeSet<String>,
+    /// The users that the replay has erased.
+    erased: BTreeSet<String>,
 }
 
-impl Program {
-    fn new(address: Address) -> Program {
-        let (names, callers) = (Names::default(), BTreeMap::new());
-        Program { address, names, callers, devices: BTreeMap::new(), streams: BTreeMap::new(), forgotten: BTreeSet::new() }
+impl Replay {
+    fn new(address: Address) -> Replay {
+        let (placeholders, apis) = (Placeholders::default(), BTreeMap::new());
+        Replay { address, placeholders, apis, devices: BTreeMap::new(), streams: BTreeMap::new(), erased: BTreeSet::new() }
     }
 
-    /// Does what a line says; how the answer differs from the one that was recorded, if it does.
-    async fn say(&mut self, line: &Value) -> Option<String> {
+    /// Replays one line. Returns how the response differs from the recorded one, if it does.
+    async fn replay_line(&mut self, line: &Value) -> Option<String> {
         match (line["call"].as_str(), line["open"].as_str()) {
             (Some(call), None) => {
                 let request = self.request(call, line);
-                let answer = self.caller(line).send(request).await;
-                if let Some(user) = call.strip_prefix("DELETE /v1/users/").filter(|rest| answer.status == 204 && !rest.contains('/')) {
-                    self.forgotten.insert(user.to_owned());
+                let response = self.api(line).send(request).await;
+                if let Some(user) = call.strip_prefix("DELETE /v1/users/").filter(|rest| response.status == 204 && !rest.contains('/')) {
+                    self.erased.insert(user.to_owned());
                 }
-                return self.difference(&answer, &line["answer"]);
+                return self.difference(&response, &line["answer"]);
             }
             (Some(call), Some(name)) => {
-                let opened = within("the stream opens", self.request(call, line).send()).await.expect("the node answers");
+                let opened = within("the stream opens", self.request(call, line).send()).await.expect("the node responds");
                 self.streams.insert(name.to_owned(), Stream::of(opened));
             }
             (None, Some(name)) => {
@@ -111,13 +112,13 @@ impl Program {
                 let device = Device::try_open(&self.address, &headers).await.expect("the upgrade is accepted");
                 self.devices.insert(name.to_owned(), device);
             }
-            (None, None) => return self.go_on(line).await,
+            (None, None) => return self.replay_on_connection(line).await,
         }
         None
     }
 
-    /// Does what a line says on a connection that is open.
-    async fn go_on(&mut self, line: &Value) -> Option<String> {
+    /// Replays a line that belongs to an open connection.
+    async fn replay_on_connection(&mut self, line: &Value) -> Option<String> {
         if let Some(name) = line["close"].as_str() {
             self.streams.remove(name);
             if let Some(device) = self.devices.remove(name) {
@@ -127,80 +128,81 @@ impl Program {
         }
         let name = line["on"].as_str().expect("a connection");
         if !line["say"].is_null() {
-            let device = self.devices.get_mut(name).expect("it is open");
+            let device = self.devices.get_mut(name).expect("the connection is open");
             device.send(&line["say"]).await;
-            // Nothing answers it, and only one connection keeps an order: the pong comes behind it, so what another device does next is later.
+            // `seen` has no reply, and connections are not ordered relative to each other. Wait for a pong, so that the
+            // server handles it before another device's next message.
             if line["say"]["type"] == "seen" {
                 device.server_time().await;
             }
             return None;
         }
-        let heard = match self.devices.get_mut(name) {
+        let received = match self.devices.get_mut(name) {
             Some(device) => match device.next().await {
                 Event::Message(message) => json!({"hear": message}),
                 Event::Closed(code) => json!({"closed": code}),
                 Event::Broken => json!("the end without a Close frame"),
             },
             None => {
-                let message = self.streams.get_mut(name).expect("it is open").next().await;
+                let message = self.streams.get_mut(name).expect("the connection is open").next().await;
                 json!({"hear": message})
             }
         };
-        let mut kept = line.clone();
-        kept.as_object_mut().expect("a line is an object").remove("on");
-        self.names.difference(&heard, &kept)
+        let mut recorded = line.clone();
+        recorded.as_object_mut().expect("a line is an object").remove("on");
+        self.placeholders.difference(&received, &recorded)
     }
 
-    /// The caller with the key that a line names.
-    fn caller(&mut self, line: &Value) -> &Api {
+    /// Returns the HTTP client for the line's API key.
+    fn api(&mut self, line: &Value) -> &Api {
         let name = line["key"].as_str().unwrap_or_default();
         let key = match name {
             "" => None,
             "publisher" => Some(PUBLISH_KEY),
             "reader" => Some(READ_KEY),
             "admin" => Some(ADMIN_KEY),
-            // One that no node has.
+            // A deliberately invalid key.
             other => Some(other),
         };
-        self.callers.entry(name.to_owned()).or_insert_with(|| Api::at(&self.address, key))
+        self.apis.entry(name.to_owned()).or_insert_with(|| Api::at(&self.address, key))
     }
 
     fn request(&mut self, call: &str, line: &Value) -> RequestBuilder {
         let (method, path) = call.split_once(' ').expect("a method and a path");
-        let mut request = self.caller(line).request(method.parse().expect("a method"), path);
+        let mut request = self.api(line).request(method.parse().expect("a method"), path);
         for (name, value) in line["headers"].as_object().into_iter().flatten() {
-            request = request.header(name.as_str(), value.as_str().expect("a text"));
+            request = request.header(name.as_str(), value.as_str().expect("a string"));
         }
         match &line["body"] {
             Value::Null => request,
-            // What is no JSON, and is to be refused.
+            // Deliberately invalid JSON.
             Value::String(text) => request.body(text.clone()),
             body => request.body(body.to_string()),
         }
     }
 
-    fn difference(&mut self, answer: &Answer, kept: &Value) -> Option<String> {
-        let missing = kept["has"].as_array().into_iter().flatten().find(|part| !answer.text.contains(part.as_str().expect("a text")));
+    fn difference(&mut self, response: &Answer, recorded: &Value) -> Option<String> {
+        let missing = recorded["has"].as_array().into_iter().flatten().find(|part| !response.text.contains(part.as_str().expect("a string")));
         if let Some(missing) = missing {
-            return Some(format!(": there is no {missing} in {}", answer.text));
+            return Some(format!(": there is no {missing} in {}", response.text));
         }
-        let mut kept = kept.clone();
-        kept.as_object_mut().expect("an answer is an object").remove("has");
-        // The released version went on naming whom it had forgotten.
-        for outcome in kept.get_mut("lines").and_then(Value::as_array_mut).into_iter().flatten() {
-            if outcome["user"].as_str().is_some_and(|user| self.forgotten.contains(user)) {
+        let mut recorded = recorded.clone();
+        recorded.as_object_mut().expect("a response is an object").remove("has");
+        // The released version kept erased users' IDs in their outcomes.
+        for outcome in recorded.get_mut("lines").and_then(Value::as_array_mut).into_iter().flatten() {
+            if outcome["user"].as_str().is_some_and(|user| self.erased.contains(user)) {
                 (outcome["user"], outcome["device"]) = (Value::Null, Value::Null);
             }
         }
-        let lines = in_order_of(&kept["lines"], answer.text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect());
-        let found = json!({
-            "status": answer.status,
-            "type": answer.header("content-type"),
-            "cursor": answer.header("engage-cursor"),
-            "text": answer.text,
-            "body": serde_json::from_str::<Value>(&answer.text).ok(),
+        let lines = in_order_of(&recorded["lines"], response.text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect());
+        let actual = json!({
+            "status": response.status,
+            "type": response.header("content-type"),
+            "cursor": response.header("engage-cursor"),
+            "text": response.text,
+            "body": serde_json::from_str::<Value>(&response.text).ok(),
             "lines": lines,
         });
-        self.names.difference(&found, &kept)
+        self.placeholders.difference(&actual, &recorded)
     }
 }

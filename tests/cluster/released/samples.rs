@@ -1,4 +1,4 @@
-//! Data directories and a backup that released versions made: this build opens them, and finds what that one found. Says nothing of how they were made.
+//! This build opens data directories and backups from released versions, and returns the same results as they did.
 
 use std::cell::RefCell;
 use std::future::ready;
@@ -10,8 +10,8 @@ use jsonwebtoken::Algorithm;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::kept;
-use super::matching::Names;
+use super::fixture_path;
+use super::matching::Placeholders;
 use crate::support::api::{Api, engagements};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::hello::Hello;
@@ -21,68 +21,68 @@ use crate::support::runner::run;
 use crate::support::seat::Seat;
 use crate::support::{DEADLINE, token, wait};
 
-/// So much of a log is shown when a test fails.
+/// The number of log lines printed when a test fails.
 const LOG_LINES: usize = 40;
 
-/// Outcomes older than this are given up. A sample stands for a year, and so do its outcomes.
-const OUTCOMES_KEPT: (&str, &str) = ("outcomes.keep", "366d");
+/// A sample is valid for a year, so its outcomes must be retained that long.
+const OUTCOME_RETENTION: (&str, &str) = ("outcomes.keep", "366d");
 
 #[tokio::test]
-async fn a_released_log_opens_whole() {
-    Sample::of("log-only").opens().await;
+async fn log_of_1f145af_opens() {
+    Sample::of("log-only").assert_opens().await;
 }
 
 #[tokio::test]
-async fn a_released_snapshot_with_the_log_behind_it_opens_whole() {
-    Sample::of("log-and-snapshot").opens().await;
+async fn snapshot_and_log_of_1f145af_open() {
+    Sample::of("log-and-snapshot").assert_opens().await;
 }
 
 #[tokio::test]
-async fn every_released_state_opens_as_it_was() {
-    Sample::of("states").opens().await;
+async fn delivery_states_of_1f145af_are_preserved() {
+    Sample::of("states").assert_opens().await;
 }
 
 #[tokio::test]
-async fn released_campaigns_go_on_with_their_totals() {
-    Sample::of("campaigns").opens().await;
+async fn campaign_totals_are_preserved() {
+    Sample::of("campaigns").assert_opens().await;
 }
 
 #[tokio::test]
-async fn what_a_merge_brought_beyond_the_bounds_of_a_buffer_is_still_there() {
-    Sample::of("merges").opens().await;
+async fn merged_buffers_over_the_limit_are_preserved() {
+    Sample::of("merges").assert_opens().await;
 }
 
 #[tokio::test]
-async fn what_was_corrected_before_anybody_saw_it_stays_so() {
-    Sample::of("corrected").opens().await;
+async fn campaign_edits_are_preserved() {
+    Sample::of("corrected").assert_opens().await;
 }
 
 #[tokio::test]
-async fn whom_a_campaign_has_asked_and_whom_not_is_known_still() {
-    Sample::of("rounds").opens().await;
+async fn campaign_rounds_are_preserved() {
+    Sample::of("rounds").assert_opens().await;
 }
 
 #[tokio::test]
-async fn what_each_device_has_done_under_either_id_is_known_still() {
-    Sample::of("devices").opens().await;
+async fn device_progress_of_merged_users_is_preserved() {
+    Sample::of("devices").assert_opens().await;
 }
 
 #[tokio::test]
 async fn data_directories_of_f9d87e2_open() {
     for name in ["log-only", "log-and-snapshot", "states", "campaigns"] {
-        Sample::of(&format!("f9d87e2/{name}")).opens().await;
+        Sample::of(&format!("f9d87e2/{name}")).assert_opens().await;
     }
 }
 
 #[tokio::test]
 async fn data_directories_of_3bbb3be_open() {
     for name in ["log-only", "log-and-snapshot", "states", "campaigns", "targeting"] {
-        Sample::of(&format!("3bbb3be/{name}")).opens().await;
+        Sample::of(&format!("3bbb3be/{name}")).assert_opens().await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn three_released_nodes_go_on_as_one_cluster() {
+async fn cluster_of_1f145af_resumes() {
     resume_cluster(Sample::of("three-nodes")).await;
 }
 
@@ -98,25 +98,25 @@ async fn cluster_of_3bbb3be_resumes() {
 
 async fn resume_cluster(sample: Sample) {
     let plan = sample.settings().fold(Plan::of(1), |plan, (key, value)| plan.with(key, value));
-    // The first one is made to give way to the released one.
+    // The first node's data is replaced with the sample below.
     let mut cluster = Cluster::start(plan).await;
     cluster.stop(0).await;
     cluster.add();
     cluster.add();
-    for place in 0..3 {
-        cluster.member(place).put_disk(sample.unpack(&cluster.name(place)).path());
+    for index in 0..3 {
+        cluster.member(index).replace_disk(sample.unpack(&cluster.name(index)).path());
     }
-    // None is where it was: two find the first, and by way of it each other.
-    cluster.join_by(1, &[0], &[]);
-    cluster.join_by(2, &[0], &[]);
-    cluster.join_by(0, &[1], &[]);
-    cluster.whole().await;
-    // The first lacked the most.
-    sample.is_whole_at(&cluster.member(0).address()).await;
+    // All addresses have changed. Two nodes join through the first, and find each other through it.
+    cluster.join_via(1, &[0], &[]);
+    cluster.join_via(2, &[0], &[]);
+    cluster.join_via(0, &[1], &[]);
+    cluster.until_healthy().await;
+    // The first node was furthest behind.
+    sample.assert_content_at(&cluster.member(0).address()).await;
 }
 
 #[tokio::test]
-async fn a_released_backup_is_restored_whole() {
+async fn backup_of_1f145af_is_restored() {
     restore_backup(Sample::of("backup")).await;
 }
 
@@ -131,16 +131,16 @@ async fn backup_of_3bbb3be_is_restored() {
 }
 
 async fn restore_backup(sample: Sample) {
-    let mut node = Opened::new(sample.settings().fold(Settings::new(), |settings, (key, value)| settings.with(key, value)));
+    let mut node = SampleNode::new(sample.settings().fold(Settings::new(), |settings, (key, value)| settings.with(key, value)));
     let (file, data_dir) = (sample.folder.join("backup.engage"), node.0.data_dir());
     let shards = text(&sample.expected["settings"], "cluster.shards");
-    let environment = [("ENGAGE_CLUSTER__SHARDS", shards), ("ENGAGE_NODE__DATA_DIR", data_dir.to_str().expect("a path of UTF-8"))];
-    run(&["restore", file.to_str().expect("a path of UTF-8")], &environment).succeeds();
+    let environment = [("ENGAGE_CLUSTER__SHARDS", shards), ("ENGAGE_NODE__DATA_DIR", data_dir.to_str().expect("a UTF-8 path"))];
+    run(&["restore", file.to_str().expect("a UTF-8 path")], &environment).succeeds();
     node.start().await;
-    sample.is_whole_at(&node.0.address()).await;
+    sample.assert_content_at(&node.0.address()).await;
 }
 
-/// What was kept, and what must be found in it.
+/// A folder of released data, and the results expected from it.
 struct Sample {
     folder: PathBuf,
     expected: Value,
@@ -148,109 +148,109 @@ struct Sample {
 
 impl Sample {
     fn of(name: &str) -> Sample {
-        let folder = kept(name);
-        let expected = std::fs::read_to_string(folder.join("expected.json")).expect("a sample says what is in it");
-        Sample { folder, expected: serde_json::from_str(&expected).expect("it is JSON") }
+        let folder = fixture_path(name);
+        let expected = std::fs::read_to_string(folder.join("expected.json")).expect("read expected.json");
+        Sample { folder, expected: serde_json::from_str(&expected).expect("expected.json is valid JSON") }
     }
 
-    /// What its nodes were configured with, and how long they keep its outcomes.
+    /// Returns the sample's original settings plus the outcome retention.
     fn settings(&self) -> impl Iterator<Item = (&str, &str)> {
         let settings = self.expected["settings"].as_object().expect("a sample has settings");
-        settings.iter().map(|(key, value)| (key.as_str(), value.as_str().expect("a setting is a text"))).chain([OUTCOMES_KEPT])
+        settings.iter().map(|(key, value)| (key.as_str(), value.as_str().expect("a setting is a string"))).chain([OUTCOME_RETENTION])
     }
 
-    /// The data of one of its nodes.
+    /// Unpacks one node's data directory.
     fn unpack(&self, node: &str) -> TempDir {
         let folder = tempfile::tempdir().expect("a temporary directory");
         let archive = self.folder.join(format!("{node}.tar.xz"));
-        let unpacked = Command::new("tar").arg("-xJf").arg(&archive).arg("-C").arg(folder.path()).status().expect("there is a tar");
+        let unpacked = Command::new("tar").arg("-xJf").arg(&archive).arg("-C").arg(folder.path()).status().expect("run tar");
         assert!(unpacked.success(), "{} can't be unpacked; hint: tar needs xz for it", archive.display());
         folder
     }
 
-    /// A node starts on the data of one, with the secrets in it, and has all of it.
-    async fn opens(&self) {
+    /// Starts a node with the sample's data and stored secrets, and checks its content.
+    async fn assert_opens(&self) {
         let bare = Settings::new().without("auth.jwt_secret").without("auth.api_keys").without("cluster.shards");
-        let mut node = Opened::new(self.settings().fold(bare, |settings, (key, value)| settings.with(key, value)));
-        node.0.put_disk(self.unpack("n1").path());
+        let mut node = SampleNode::new(self.settings().fold(bare, |settings, (key, value)| settings.with(key, value)));
+        node.0.replace_disk(self.unpack("n1").path());
         node.start().await;
-        self.is_whole_at(&node.0.address()).await;
+        self.assert_content_at(&node.0.address()).await;
     }
 
-    /// Publishers and devices find all that there was.
-    async fn is_whole_at(&self, address: &Address) {
+    /// Asserts that the API and devices see all of the sample's content.
+    async fn assert_content_at(&self, address: &Address) {
         let api = Api::at(address, Some(text(&self.expected, "admin_key")));
-        let stands = self.expected["stands_until"].as_u64().is_some_and(|until| clock::wall_ms() < until);
-        for (path, lines) in self.expected["reads"].as_object().filter(|_| stands).into_iter().flatten() {
-            assert_eq!(Names::default().difference(&json!(api.get(path).await.lines()), lines), None, "{path}");
+        let is_current = self.expected["stands_until"].as_u64().is_some_and(|until| clock::wall_ms() < until);
+        for (path, lines) in self.expected["reads"].as_object().filter(|_| is_current).into_iter().flatten() {
+            assert_eq!(Placeholders::default().difference(&json!(api.get(path).await.lines()), lines), None, "{path}");
         }
         for user in list(&self.expected, "users") {
-            if stands {
-                is_as_it_was(&api, user).await;
-                self.is_offered_the_rest(address, user).await;
+            if is_current {
+                assert_user_unchanged(&api, user).await;
+                self.assert_open_offers(address, user).await;
             } else {
-                has_expired(&api, user).await;
+                assert_expired(&api, user).await;
             }
         }
-        // Last: the devices above count in them.
+        // Check these last, because the devices above affect them.
         for (path, name) in [("/v1/campaigns", "campaigns"), ("/v1/outcomes/readers", "readers")] {
-            if let Some(kept) = self.expected.get(name).filter(|_| stands) {
-                let found = api.get(path).await.ok(200);
-                assert_eq!(Names::default().difference(&found[name], kept), None, "{name} are as they were");
+            if let Some(recorded) = self.expected.get(name).filter(|_| is_current) {
+                let actual = api.get(path).await.ok(200);
+                assert_eq!(Placeholders::default().difference(&actual[name], recorded), None, "{name} must be unchanged");
             }
         }
     }
 
-    /// A new device gets what is open, from where it stopped.
-    async fn is_offered_the_rest(&self, address: &Address, user: &Value) {
+    /// Asserts that a new device is offered the open deliveries, each at its next step.
+    async fn assert_open_offers(&self, address: &Address, user: &Value) {
         let name = text(user, "user");
         let claims = json!({"sub": name, "exp": token::seconds_from_now(3_600)});
         let token = token::signed(&claims, Algorithm::HS256, text(&self.expected, "token_secret"));
         let mut device = Hello::new(name, "tablet").with("token", json!(token)).max_in_flight(256).say_to(address).await;
         let offers = json!(device.offers_until_caught_up().await);
-        assert_eq!(Names::default().difference(&offers, &user["offers"]), None, "what {name} is offered is what was open");
+        assert_eq!(Placeholders::default().difference(&offers, &user["offers"]), None, "{name} must be offered the open deliveries");
         device.close().await;
     }
 }
 
-/// The deliveries and outcomes of a user are those that there were, and a publish of the same is a duplicate.
-async fn is_as_it_was(api: &Api, user: &Value) {
+/// Asserts that a user's deliveries and outcomes are unchanged, and that a repeated publish is a duplicate.
+async fn assert_user_unchanged(api: &Api, user: &Value) {
     let name = text(user, "user");
     let difference = RefCell::new(None);
-    // What became due while no node ran may take a moment.
-    let look = || async {
+    // Timers that became due while no node was running may take a moment to fire.
+    let poll = || async {
         let list = api.get(&format!("{}?limit=1000", engagements(name))).await.ok(200);
-        // The time in which somebody should have been shown it may be over since.
+        // An `unseen` outcome may have become due since the sample was written.
         let outcomes: Vec<Value> = api.outcomes_of(name).await.into_iter().filter(|outcome| outcome["outcome"] != "unseen").collect();
-        let found = json!({"deliveries": list["deliveries"], "outcomes": outcomes});
-        let kept = json!({"deliveries": user["deliveries"], "outcomes": user["outcomes"]});
-        difference.replace(Names::default().difference(&found, &kept));
+        let actual = json!({"deliveries": list["deliveries"], "outcomes": outcomes});
+        let recorded = json!({"deliveries": user["deliveries"], "outcomes": user["outcomes"]});
+        difference.replace(Placeholders::default().difference(&actual, &recorded));
         difference.borrow().is_none().then_some(())
     };
-    wait::until_or_tell(DEADLINE, look, || format!("{name} is as before{}", difference.borrow().as_deref().unwrap_or_default())).await;
+    wait::until_or_tell(DEADLINE, poll, || format!("{name} matches the sample{}", difference.borrow().as_deref().unwrap_or_default())).await;
     for again in list(user, "again") {
-        let answer = api.publish(name, &again["engagement"]).await.ok(200);
-        assert_eq!(Names::default().difference(&answer, &again["answer"]), None, "a publish of the same for {name} is a duplicate");
+        let response = api.publish(name, &again["engagement"]).await.ok(200);
+        assert_eq!(Placeholders::default().difference(&response, &again["answer"]), None, "a repeated publish for {name} must be a duplicate");
     }
 }
 
-/// So long after a sample was made, all that was open has ended by itself, and publishers are told so.
-async fn has_expired(api: &Api, user: &Value) {
+/// Asserts that the open deliveries of an outdated sample have `expired` outcomes.
+async fn assert_expired(api: &Api, user: &Value) {
     let name = text(user, "user");
     for open in list(user, "deliveries").iter().filter(|delivery| delivery["expires_at"].is_number()) {
         let is_end = |line: &Value| line["outcome"] == "expired" && line["id"] == open["id"] && line["window"] == open["window"];
-        let look = || async { api.outcomes_of(name).await.iter().any(is_end).then_some(()) };
-        wait::until_or_tell(DEADLINE, look, || format!("{} of {name} is reported as expired", open["id"])).await;
+        let poll = || async { api.outcomes_of(name).await.iter().any(is_end).then_some(()) };
+        wait::until_or_tell(DEADLINE, poll, || format!("{} of {name} is reported as expired", open["id"])).await;
     }
 }
 
-/// A node on data that was there before it.
-struct Opened(Member);
+/// A node that runs on a sample's data.
+struct SampleNode(Member);
 
-impl Opened {
-    /// One that was not started.
-    fn new(settings: Settings) -> Opened {
-        Opened(Member::new("n1", settings, Seat::on_loopback()))
+impl SampleNode {
+    /// Creates the node without starting it.
+    fn new(settings: Settings) -> SampleNode {
+        SampleNode(Member::new("n1", settings, Seat::on_loopback()))
     }
 
     async fn start(&mut self) {
@@ -259,10 +259,10 @@ impl Opened {
     }
 }
 
-impl Drop for Opened {
+impl Drop for SampleNode {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!("the node's log ends:\n{}", self.0.log_tail(LOG_LINES));
+            eprintln!("end of the node's log:\n{}", self.0.log_tail(LOG_LINES));
         }
     }
 }

@@ -28,14 +28,14 @@ async fn targeting_is_rejected_until_the_upgrade_is_finished() {
     let Some(released) = binary::released("f9d87e2") else { return };
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
     let mut cluster = Cluster::start(Plan::of(NODES).seated(installations.iter().map(Installation::seat).collect())).await;
-    let upgrade = async |cluster: &mut Cluster, place: usize| {
-        cluster.stop(place).await;
-        installations[place].replace(&binary::current());
-        cluster.restart(place).await;
-        cluster.whole().await;
+    let upgrade = async |cluster: &mut Cluster, index: usize| {
+        cluster.stop(index).await;
+        installations[index].replace(&binary::current());
+        cluster.restart(index).await;
+        cluster.until_healthy().await;
     };
-    for place in 1..NODES {
-        upgrade(&mut cluster, place).await;
+    for index in 1..NODES {
+        upgrade(&mut cluster, index).await;
     }
     let api = cluster.member(1).admin();
     let campaign = json!({"engagement": {"payload": 1}, "audience": {"match": {"plan": "pro"}}, "trigger": {"event": "checkout"}});
@@ -48,7 +48,7 @@ async fn targeting_is_rejected_until_the_upgrade_is_finished() {
     // The released node can still apply the log, and the rejected campaign was not stored.
     let plain = json!({"engagement": {"payload": 1}, "audience": "listed"});
     assert!(send(&api, Method::PUT, "/v1/campaigns/plain", &plain).await.status < 300);
-    cluster.whole().await;
+    cluster.until_healthy().await;
     send(&cluster.member(0).admin(), Method::GET, "/v1/campaigns/csat", &Value::Null).await.problem(404, "not_found");
 
     upgrade(&mut cluster, 0).await;

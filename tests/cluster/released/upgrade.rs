@@ -1,7 +1,7 @@
 //! A rolling upgrade from each released commit under load, followed by a rollback and a second upgrade.
 
 use super::binary::{self, Installation};
-use crate::load::{Load, Size, shows_enough};
+use crate::load::{Load, Size, assert_enough_samples};
 use crate::support::cluster::{Cluster, Plan};
 use engage::history::record::Fault;
 
@@ -28,20 +28,20 @@ async fn upgrade_and_roll_back(commit: &str) {
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
     let mut cluster = Cluster::start(Plan::of(NODES).seated(installations.iter().map(Installation::seat).collect())).await;
     let load = Load::start(&format!("upgrade-from-{commit}"), &cluster, Size::STEADY);
-    load.in_full_swing().await;
+    load.until_warmed_up().await;
     // The rollback is possible because the load uses no feature that the release lacks.
     for (step, binary) in [("upgrade", &current), ("rollback", &released), ("second upgrade", &current)] {
-        for (place, installation) in installations.iter().enumerate() {
-            let name = cluster.name(place);
+        for (index, installation) in installations.iter().enumerate() {
+            let name = cluster.name(index);
             println!("{commit}: {step} of {name}");
             load.fault(&name, Fault::Stop);
-            cluster.stop(place).await;
+            cluster.stop(index).await;
             installation.replace(binary);
-            cluster.restart(place).await;
+            cluster.restart(index).await;
             load.fault(&name, Fault::Start);
-            cluster.whole().await;
+            cluster.until_healthy().await;
         }
     }
-    cluster.spread().await;
-    shows_enough(&load.finish(&cluster).await);
+    cluster.until_balanced().await;
+    assert_enough_samples(&load.finish(&cluster).await);
 }

@@ -14,9 +14,9 @@ use crate::support::{fresh, runner};
 
 /// Waits until the status of every running node meets a condition.
 async fn until_all(cluster: &Cluster, what: &str, is_met: impl Fn(&View) -> bool) {
-    for place in cluster.running() {
-        let check = || async { cluster.view_of(place).await.filter(&is_met) };
-        until_or_tell(CHANGE_DEADLINE, check, || format!("{} reports: {what}", cluster.name(place))).await;
+    for index in cluster.running() {
+        let check = || async { cluster.view_of(index).await.filter(&is_met) };
+        until_or_tell(CHANGE_DEADLINE, check, || format!("{} reports: {what}", cluster.name(index))).await;
     }
 }
 
@@ -47,8 +47,8 @@ async fn status_check_follows_the_loss_of_nodes() {
     assert_eq!(cluster.admin().metric("engage_health").await, 1.0);
     assert_eq!(cluster.admin().metric(r#"engage_health_problem{code="too_few_replicas"}"#).await, 1.0);
 
-    cluster.leaves(2);
-    cluster.operate(2, &["remove", "n3"]).await.succeeds();
+    cluster.expect_removal(2);
+    cluster.run_cli(2, &["remove", "n3"]).await.succeeds();
     until_health(&cluster, "degraded", &["too_few_replicas"]).await;
     let (code, text) = status(&cluster, &["--check"]);
     assert!(code == 1 && text.contains("fewer than 3 working replicas in 6 of 6 shards"), "{code}: {text}");
@@ -67,7 +67,7 @@ async fn stalled_node_steps_down_and_counts_towards_no_quorum() {
     let disks = Disks::prepare(folder.path()).expect("a C compiler is installed");
     let plan = Plan::of(3).seated(vec![disks.on(Seat::on_loopback(), 0)]).with("node.disk_stall", "1s").with("cluster.quorum_wait", "1m");
     let mut cluster = Cluster::start(plan).await;
-    assert!(!cluster.spread().await.led_by("n1").is_empty());
+    assert!(!cluster.until_balanced().await.led_by("n1").is_empty());
 
     disks.set(0, Disk::Slow { ms: u32::MAX });
     let api = cluster.member(2).admin();
@@ -116,9 +116,9 @@ async fn nearly_full_ledger_degrades_the_cluster() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn replaced_nodes_lose_their_metadata_vote() {
     let mut cluster = Cluster::start(Plan::of(5).with("cluster.replace_after", "1s")).await;
-    for place in [4, 3] {
-        cluster.member_mut(place).kill();
-        let name = cluster.name(place);
+    for index in [4, 3] {
+        cluster.member_mut(index).kill();
+        let name = cluster.name(index);
         let is_replaced = |view: &View| view.node(&name).is_some_and(|node| node["replaced"] == true && node["replicas"] == 0);
         until_all(&cluster, &format!("{name} is replaced"), is_replaced).await;
     }

@@ -4,7 +4,7 @@ use crate::outages::kill_leader;
 use crate::support::cluster::{Cluster, Plan};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_a_dead_process_led_is_led_by_another_long_before_its_silence_would_tell() {
+async fn process_exit_triggers_failover_before_the_election_timeout() {
     let mut cluster = Cluster::start(Plan::of(3).without_election_timeouts()).await;
     kill_leader(&mut cluster, 2).await;
 }

@@ -1,4 +1,4 @@
-//! The end of a load: everything that was accepted settles, the feed of outcomes is read whole, and all replicas have applied the same.
+//! The final phase of a load: waits for deliveries to settle, reads the outcome feed and records the replicas' hashes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,17 +13,17 @@ use crate::support::cluster::{CHANGE_DEADLINE, Cluster};
 use crate::support::wait::{pass, until, until_or_tell};
 use engage::history::record::{Key, What, is_settled};
 
-/// Lines of the feed at once.
+/// The number of feed lines per request.
 const PAGE: usize = 1_000;
 
-/// Waits until all accepted keys are settled, as clients were told or the API says. Those that don't settle.
-pub(super) async fn all_settle(shared: &Shared, cluster: &Cluster) -> Vec<String> {
+/// Waits until a confirm or the API shows every accepted delivery as settled. On timeout, returns the unsettled ones.
+pub(super) async fn until_settled(shared: &Shared, cluster: &Cluster) -> Vec<String> {
     let (api, start) = (cluster.admin(), clock::monotonic());
     let mut open: BTreeSet<Key> = BTreeSet::new();
     let mut settled: BTreeSet<Key> = BTreeSet::new();
-    let mut place = 0;
+    let mut next_entry = 0;
     loop {
-        place = shared.history.since(place, |entry| match &entry.what {
+        next_entry = shared.history.since(next_entry, |entry| match &entry.what {
             What::Published { status: 200 | 201, key: Some(key), .. } => {
                 open.insert(key.clone());
             }
@@ -37,7 +37,7 @@ pub(super) async fn all_settle(shared: &Shared, cluster: &Cluster) -> Vec<String
             return Vec::new();
         }
         let mut shown = Vec::new();
-        // A few at a time: most settle by themselves while these are asked for.
+        // Query only a few at a time, because clients settle most of the rest in the meantime.
         for key in open.iter().take(16) {
             let state = state_of(&api, key).await;
             if state.as_deref().is_ok_and(is_settled) {
@@ -54,30 +54,30 @@ pub(super) async fn all_settle(shared: &Shared, cluster: &Cluster) -> Vec<String
 }
 
 async fn state_of(api: &Api, key: &Key) -> Result<String, String> {
-    let answer = api.get(&engagement(&key.user, &key.id)).await;
-    if answer.status != 200 {
-        return Err(format!("{} {}", answer.status, answer.text));
+    let response = api.get(&engagement(&key.user, &key.id)).await;
+    if response.status != 200 {
+        return Err(format!("{} {}", response.status, response.text));
     }
-    let body = answer.json();
+    let body = response.json();
     body["state"].as_str().map(str::to_owned).ok_or_else(|| format!("no state in {body}"))
 }
 
-/// Notes the whole feed, as any node tells it.
+/// Records the entire outcome feed in the history.
 pub(super) async fn read_feed(shared: &Shared, cluster: &Cluster) {
     let api = cluster.admin();
     let mut after = String::new();
     loop {
         let path = format!("/v1/outcomes?limit={PAGE}{after}");
-        // While a shard's leader moves, it can't be read.
-        let read = || async { Some(api.get(&path).await).filter(|answer| answer.status != 503) };
+        // The feed is unavailable while a shard's leadership moves.
+        let read = || async { Some(api.get(&path).await).filter(|response| response.status != 503) };
         let lines = until("the feed can be read", read).await.lines();
         let Some(last) = lines.last() else { return };
         after = format!("&after={}", encode(text(last, "cursor")));
-        lines.iter().filter(|line| line["id"].is_string()).for_each(|line| note(shared, line));
+        lines.iter().filter(|line| line["id"].is_string()).for_each(|line| record_outcome(shared, line));
     }
 }
 
-fn note(shared: &Shared, line: &Value) {
+fn record_outcome(shared: &Shared, line: &Value) {
     let outcome = text(line, "outcome").to_owned();
     let state = is_settled(&outcome).then(|| outcome.clone());
     let reason = line["reason"].as_str().map(str::to_owned);
@@ -89,16 +89,17 @@ fn text<'a>(line: &'a Value, field: &str) -> &'a str {
     line[field].as_str().unwrap_or_else(|| panic!("no {field} in {line}"))
 }
 
-/// Notes what all replicas hold, until those of each shard have applied the same; whether they hold the same then, and did at any index on the way, the checker says.
-pub(super) async fn replicas_agree(shared: &Shared, cluster: &Cluster) {
-    let look = || async {
+/// Records the state hash of every replica until each shard's replicas reach the same index. The history checker then
+/// compares the hashes at every recorded index.
+pub(super) async fn record_replicas(shared: &Shared, cluster: &Cluster) {
+    let poll = || async {
         let mut applied: BTreeMap<u64, BTreeSet<u64>> = BTreeMap::new();
-        for place in cluster.running() {
-            let api = cluster.member(place).admin();
-            let answer =
-                api.try_send(api.request(Method::GET, "/v1/cluster/replicas")).await.ok().filter(|answer| answer.status == 200)?.json();
-            let node = text(&answer, "node").to_owned();
-            for replica in answer["replicas"].as_array().unwrap_or_else(|| panic!("no replicas in {answer}")) {
+        for next_entry in cluster.running() {
+            let api = cluster.member(next_entry).admin();
+            let response =
+                api.try_send(api.request(Method::GET, "/v1/cluster/replicas")).await.ok().filter(|response| response.status == 200)?.json();
+            let node = text(&response, "node").to_owned();
+            for replica in response["replicas"].as_array().unwrap_or_else(|| panic!("no replicas in {response}")) {
                 let number = |field: &str| replica[field].as_u64().unwrap_or_else(|| panic!("no {field} in {replica}"));
                 let (shard, applied_index) = (number("shard"), number("applied_index"));
                 applied.entry(shard).or_default().insert(applied_index);
@@ -109,5 +110,5 @@ pub(super) async fn replicas_agree(shared: &Shared, cluster: &Cluster) {
         let is_even = !applied.is_empty() && applied.values().all(|indexes| indexes.len() == 1);
         is_even.then_some(())
     };
-    until_or_tell(CHANGE_DEADLINE, look, || "all replicas of each shard have applied the same".to_owned()).await;
+    until_or_tell(CHANGE_DEADLINE, poll, || "each shard's replicas have applied the same entries".to_owned()).await;
 }

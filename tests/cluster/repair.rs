@@ -28,24 +28,24 @@ async fn cluster_with_responses(plan: Plan) -> (Cluster, Survey, Vec<Value>) {
     let erased = marker("id");
     survey.respond(&survey.user(&erased), 2, &json!({"nps": 1})).await;
     assert_eq!(cluster.admin().delete(&format!("/v1/users/{erased}")).await.status, 204);
-    for place in 0..3 {
-        let is_rewritten = || ready(cluster.member(place).log().contains("erased users removed").then_some(()));
+    for index in 0..3 {
+        let is_rewritten = || ready(cluster.member(index).log().contains("erased users removed").then_some(()));
         until_or_tell(CHANGE_DEADLINE, is_rewritten, || "the files are rewritten".to_owned()).await;
     }
     (cluster, survey, responses)
 }
 
 /// Waits until a node has found `count` damaged files and the cluster is healthy again.
-async fn until_healed(cluster: &mut Cluster, place: usize, count: f64) {
-    let is_found = || async { (cluster.member(place).admin().metric(DAMAGE_TOTAL).await >= count).then_some(()) };
-    until_or_tell(CHANGE_DEADLINE, is_found, || format!("{count} findings: {}", cluster.member(place).log_tail(20))).await;
+async fn until_healed(cluster: &mut Cluster, index: usize, count: f64) {
+    let is_found = || async { (cluster.member(index).admin().metric(DAMAGE_TOTAL).await >= count).then_some(()) };
+    until_or_tell(CHANGE_DEADLINE, is_found, || format!("{count} findings: {}", cluster.member(index).log_tail(20))).await;
     let is_repaired = || async {
-        let (log, view) = (cluster.member(place).log(), cluster.view_of(place).await?);
+        let (log, view) = (cluster.member(index).log(), cluster.view_of(index).await?);
         let is_idle = log.matches("replica is damaged").count() == log.matches("replica repaired").count();
         (is_idle && view.0["health"]["state"] == "healthy").then_some(())
     };
-    until_or_tell(CHANGE_DEADLINE, is_repaired, || format!("a repair: {}", cluster.member(place).log_tail(20))).await;
-    cluster.whole().await;
+    until_or_tell(CHANGE_DEADLINE, is_repaired, || format!("a repair: {}", cluster.member(index).log_tail(20))).await;
+    cluster.until_healthy().await;
 }
 
 fn manifest(store: &Path) -> PathBuf {
@@ -74,7 +74,7 @@ async fn flipped_bits_in_every_kind_of_file_heal() {
     flip(folder.join("meta/snapshot"));
     until_healed(&mut cluster, 1, 5.0).await;
     assert!(!cluster.member(1).data_dir().join("set-aside").exists());
-    cluster.spread().await;
+    cluster.until_balanced().await;
     assert_eq!(survey.responses().await, responses);
     assert_replicas_are_equal(&cluster, 4).await;
 
@@ -83,10 +83,10 @@ async fn flipped_bits_in_every_kind_of_file_heal() {
         cluster.stop(1).await;
         let path = cluster.member(1).data_dir().join(file);
         flip(if path.is_dir() { largest_file(&path) } else { path });
-        cluster.join_by(1, &[0], &["--set-aside"]);
-        cluster.whole().await;
+        cluster.join_via(1, &[0], &["--set-aside"]);
+        cluster.until_healthy().await;
     }
-    cluster.spread().await;
+    cluster.until_balanced().await;
     assert_eq!(survey.responses().await, responses);
     assert_replicas_are_equal(&cluster, 4).await;
 }
@@ -95,7 +95,7 @@ async fn flipped_bits_in_every_kind_of_file_heal() {
 async fn damage_found_during_a_replacement_heals() {
     let (mut cluster, survey, responses) =
         cluster_with_responses(Plan::of(3).with("cluster.shards", "1").with("node.scrub_every", "0s")).await;
-    let leader = cluster.place_of(cluster.view().await.leader(0).expect("a leader"));
+    let leader = cluster.index_of(cluster.view().await.leader(0).expect("a leader"));
     let (replaced, follower) = ((leader + 1) % 3, (leader + 2) % 3);
     let folder = cluster.member(leader).data_dir().join("snapshots/0");
     flip_bit(&largest_file(&folder.join("responses/tables")), |_| 100, 0);
@@ -109,7 +109,7 @@ async fn damage_found_during_a_replacement_heals() {
     assert_replicas_are_equal(&cluster, 1).await;
 
     // An erasure reads a follower's damaged block, and must still reach that node's files.
-    let leader = cluster.place_of(cluster.view().await.leader(0).expect("a leader"));
+    let leader = cluster.index_of(cluster.view().await.leader(0).expect("a leader"));
     let damaged = if leader == replaced { follower } else { replaced };
     let data_dir = cluster.member(damaged).data_dir();
     cluster.stop(damaged).await;
