@@ -1,14 +1,14 @@
-//! The contract, tested from outside: one node as a real process, real HTTP, real WebSockets. Each module is a chapter of the contract.
+//! Black-box tests of a single node, which runs as a real process and is reached over HTTP and WebSockets.
 
 #[path = "../support/mod.rs"]
-#[allow(dead_code, reason = "each test binary uses its part of the harness")]
+#[allow(dead_code, reason = "each test binary uses only part of the harness")]
 mod support;
 
 mod nodes;
 mod publish;
 mod deliver;
 mod devices;
-mod once;
+mod durability;
 mod api;
 mod protocol;
 mod cli;

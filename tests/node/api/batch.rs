@@ -125,8 +125,8 @@ async fn batch_resent_after_a_crash_counts_once() {
 #[tokio::test]
 async fn rate_limit_rejects_whole_batches_and_skips_unnamed_events() {
     let node = dedicated(&[("limits.publishes_per_second", "1")]);
-    let many: Vec<Value> = (0..200).map(|number| identify(&format!("user-{number}"), &json!({"plan": "pro"}))).collect();
-    assert_eq!(send(&node, &many).await.ok(200)["accepted"], 200);
+    let messages: Vec<Value> = (0..200).map(|number| identify(&format!("user-{number}"), &json!({"plan": "pro"}))).collect();
+    assert_eq!(send(&node, &messages).await.ok(200)["accepted"], 200);
     let limited = send(&node, &[identify("ann", &json!({"plan": "pro"}))]).await;
     limited.problem(429, "rate_limited");
     assert_ne!(limited.header("retry-after"), "");

@@ -1,4 +1,4 @@
-//! Campaigns over HTTP: for whom, how often, edited, counted, taken back; and what is refused.
+//! Campaigns over HTTP: audiences, repeats, edits, totals, deletion and validation. Also covers sign-out.
 
 use jsonwebtoken::Algorithm;
 use reqwest::Method;
@@ -19,20 +19,20 @@ async fn put(api: &Api, id: &str, body: &Value) -> Answer {
     call(api, Method::PUT, &format!("/v1/campaigns/{id}"), body).await
 }
 
-/// For people with a tag that no other test has.
+/// Returns a campaign for the users whose `test` tag is `id`, so that tests can share a node.
 fn for_tag(id: &str, engagement: &Value) -> Value {
     json!({"engagement": engagement, "audience": {"tags": {"test": [id]}}})
 }
 
-/// A device whose token has this tag.
-async fn tagged(user: &str, device: &str, tag: &str) -> Device {
+/// Connects a device whose token has this `test` tag.
+async fn connect_tagged(user: &str, device: &str, tag: &str) -> Device {
     with_claims(user, device, &json!({"tags": {"test": tag}})).connect(common()).await
 }
 
-/// A hello whose token says this too.
-fn with_claims(user: &str, device: &str, more: &Value) -> Hello {
+/// Returns a hello whose token has these extra claims.
+fn with_claims(user: &str, device: &str, extra: &Value) -> Hello {
     let mut claims = json!({"sub": user, "exp": seconds_from_now(3_600)});
-    claims.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+    claims.as_object_mut().unwrap().extend(extra.as_object().unwrap().clone());
     Hello::new(user, device).with("token", json!(signed(&claims, Algorithm::HS256, SECRET)))
 }
 
@@ -41,15 +41,15 @@ async fn totals(api: &Api, id: &str) -> Value {
 }
 
 #[tokio::test]
-async fn it_reaches_who_is_there_and_who_comes_is_edited_counted_and_taken_back() {
+async fn campaign_is_delivered_edited_counted_and_deleted() {
     let (api, id, ann, bob) = (Api::publisher(common()), fresh("campaign"), fresh("ann"), fresh("bob"));
-    let mut first = tagged(&ann, "phone", &id).await;
+    let mut first = connect_tagged(&ann, "phone", &id).await;
     first.expect("caught_up").await;
-    let begun = put(&api, &id, &for_tag(&id, &json!({"payload": {"q": 1}, "steps": 2}))).await.ok(201);
+    let created = put(&api, &id, &for_tag(&id, &json!({"payload": {"q": 1}, "steps": 2}))).await.ok(201);
     let fields = "id state revision audience engagement starts_at ends_at stop_after ended_by created_at deleted_at blocked_by responses totals \
         name kind draft percent trigger record";
-    assert_eq!(keys(&begun), words(fields));
-    assert_eq!((&begun["state"], &begun["revision"], &begun["engagement"]["window"]), (&json!("running"), &json!(1), &json!("forever")));
+    assert_eq!(keys(&created), words(fields));
+    assert_eq!((&created["state"], &created["revision"], &created["engagement"]["window"]), (&json!("running"), &json!(1), &json!("forever")));
     let offer = first.expect("offer").await;
     assert_eq!((&offer["id"], &offer["revision"]), (&json!(id), &json!(1)));
     first.ack(&offer, 1).await;
@@ -58,50 +58,50 @@ async fn it_reaches_who_is_there_and_who_comes_is_edited_counted_and_taken_back(
     assert_eq!(edited["revision"], 2);
     let update = first.expect("update").await;
     assert_eq!((&update["payload"], &update["revision"], &update["window"]), (&json!({"q": 2}), &json!(2), &offer["window"]));
-    // What GET shows can be PUT as it is, and changes nothing.
-    let shown = api.get(&format!("/v1/campaigns/{id}")).await.ok(200);
+    // Sending the result of a GET back in a PUT changes nothing.
+    let stored = api.get(&format!("/v1/campaigns/{id}")).await.ok(200);
     let same =
-        json!({"engagement": shown["engagement"], "audience": shown["audience"], "starts_at": null, "stop_after": shown["stop_after"]});
+        json!({"engagement": stored["engagement"], "audience": stored["audience"], "starts_at": null, "stop_after": stored["stop_after"]});
     assert_eq!(put(&api, &id, &same).await.ok(200)["revision"], 2);
 
-    let mut second = tagged(&bob, "laptop", &id).await;
+    let mut second = connect_tagged(&bob, "laptop", &id).await;
     let offer = second.expect("offer").await;
     second.expect("caught_up").await;
     second.ack(&offer, 2).await;
-    let now = totals(&api, &id).await;
-    assert_eq!((&now["offered"], &now["open"], &now["completed"], &now["steps"]), (&json!(2), &json!(1), &json!(1), &json!([2, 1])));
+    let counts = totals(&api, &id).await;
+    assert_eq!((&counts["offered"], &counts["open"], &counts["completed"], &counts["steps"]), (&json!(2), &json!(1), &json!(1), &json!([2, 1])));
 
-    let gone = call(&api, Method::DELETE, &format!("/v1/campaigns/{id}"), &json!({})).await.ok(200);
-    assert_eq!((&gone["state"], &gone["ended_by"]), (&json!("ended"), &json!("publisher")));
-    assert_eq!((&gone["totals"]["withdrawn"], &gone["totals"]["completed"]), (&json!(1), &json!(1)));
+    let deleted = call(&api, Method::DELETE, &format!("/v1/campaigns/{id}"), &json!({})).await.ok(200);
+    assert_eq!((&deleted["state"], &deleted["ended_by"]), (&json!("ended"), &json!("publisher")));
+    assert_eq!((&deleted["totals"]["withdrawn"], &deleted["totals"]["completed"]), (&json!(1), &json!(1)));
     assert_eq!(first.expect("withdraw").await["reason"], "withdrawn");
-    let mut third = tagged(&fresh("cid"), "phone", &id).await;
+    let mut third = connect_tagged(&fresh("cid"), "phone", &id).await;
     third.expect("caught_up").await;
 
-    // The next one of its id asks everybody.
+    // A new campaign with the same ID is also offered to users who completed the old one.
     put(&api, &id, &for_tag(&id, &json!({"payload": 3}))).await.ok(201);
     assert_eq!(second.expect("offer").await["payload"], 3);
 }
 
 #[tokio::test]
-async fn people_are_named_again_and_again_and_their_answers_come_out() {
+async fn listed_users_are_deduplicated_and_their_answers_exported() {
     let (api, id, ann) = (Api::publisher(common()), fresh("campaign"), fresh("ann"));
-    let listed = json!({"engagement": {"payload": 1, "steps": 2}, "audience": "listed"});
-    put(&api, &id, &listed).await.ok(201);
+    let spec = json!({"engagement": {"payload": 1, "steps": 2}, "audience": "listed"});
+    put(&api, &id, &spec).await.ok(201);
     let path = format!("/v1/campaigns/{id}/users");
-    let people = json!({"users": [ann, ann, 7, "never-there"]});
-    let named = call(&api, Method::POST, &path, &people).await.ok(200);
-    let status: Vec<&str> = named["results"].as_array().unwrap().iter().map(|result| result["status"].as_str().unwrap()).collect();
+    let body = json!({"users": [ann, ann, 7, "never-there"]});
+    let added = call(&api, Method::POST, &path, &body).await.ok(200);
+    let status: Vec<&str> = added["results"].as_array().unwrap().iter().map(|result| result["status"].as_str().unwrap()).collect();
     assert_eq!(status, ["listed", "duplicate", "error", "listed"]);
     let mut device = Device::connect(common(), &ann, "phone").await;
     let offer = device.expect("offer").await;
     device.expect("caught_up").await;
     device.ack_with_data(&offer, 1, &json!({"why": "=cmd()"})).await;
-    let now = totals(&api, &id).await;
-    assert_eq!((&now["listed"], &now["waiting"], &now["open"]), (&json!(2), &json!(1), &json!(1)));
+    let counts = totals(&api, &id).await;
+    assert_eq!((&counts["listed"], &counts["waiting"], &counts["open"]), (&json!(2), &json!(1), &json!(1)));
     let reader = Api::reader(common());
     let answers = format!("/v1/campaigns/{id}/answers");
-    let [answer] = &reader.get(&answers).await.lines()[..] else { panic!("one person has answered") };
+    let [answer] = &reader.get(&answers).await.lines()[..] else { panic!("expected exactly one answer") };
     assert_eq!(keys(answer), words("user step state data at"));
     assert_eq!((&answer["user"], &answer["step"], &answer["state"]), (&json!(ann), &json!(1), &json!("in_progress")));
     let table = reader.send(reader.request(Method::GET, &answers).header("Accept", "text/csv")).await.text;
@@ -109,7 +109,7 @@ async fn people_are_named_again_and_again_and_their_answers_come_out() {
 }
 
 #[tokio::test]
-async fn answers_to_a_survey_have_a_column_for_each_question_where_people_open_the_table() {
+async fn answers_csv_can_have_a_column_per_question() {
     let (api, id, ann) = (Api::publisher(common()), fresh("campaign"), fresh("ann"));
     let questions = json!([
         {"id": "nps", "type": "rating", "score": "nps", "title": "Would you recommend us?"},
@@ -117,8 +117,8 @@ async fn answers_to_a_survey_have_a_column_for_each_question_where_people_open_t
         {"id": "thanks", "type": "info", "title": "Good to know"},
         {"id": "user", "type": "text", "title": "Who are you?"},
     ]);
-    let listed = json!({"engagement": {"payload": {"kind": "survey", "questions": questions}}, "audience": "listed"});
-    put(&api, &id, &listed).await.ok(201);
+    let spec = json!({"engagement": {"payload": {"kind": "survey", "questions": questions}}, "audience": "listed"});
+    put(&api, &id, &spec).await.ok(201);
     call(&api, Method::POST, &format!("/v1/campaigns/{id}/users"), &json!({"users": [ann]})).await.ok(200);
     let mut device = Device::connect(common(), &ann, "phone").await;
     let offer = device.expect("offer").await;
@@ -131,17 +131,17 @@ async fn answers_to_a_survey_have_a_column_for_each_question_where_people_open_t
         reader.send(request).await
     };
     let text = table("?columns=questions").await.text;
-    let [head, row, ""] = text.split("\r\n").collect::<Vec<_>>()[..] else { panic!("a head and one person: {text}") };
-    assert_eq!(head, "user,step,state,at,nps,missing,missing.other,thanks,data.user,$lang,data");
-    let (person, answers) = row.split_at(row.find(",9,").expect("the rating is a number"));
-    assert!(person.starts_with(&format!("{ann},4,completed,")), "{row}");
+    let [header, row, ""] = text.split("\r\n").collect::<Vec<_>>()[..] else { panic!("expected a header and one row: {text}") };
+    assert_eq!(header, "user,step,state,at,nps,missing,missing.other,thanks,data.user,$lang,data");
+    let (user_cells, answers) = row.split_at(row.find(",9,").expect("the rating is a number"));
+    assert!(user_cells.starts_with(&format!("{ann},4,completed,")), "{row}");
     assert!(answers.starts_with(r#",9,"speed, other",'=Ads,clicked,,de,"{""#), "{row}");
     assert!(table("?columns=fields").await.text.starts_with("user,step,state,data,at\r\n"));
     assert_eq!(table("?columns=all").await.status, 400);
 }
 
 #[tokio::test]
-async fn what_a_person_has_answered_stays_when_a_visitor_who_had_begun_turns_out_to_be_them() {
+async fn completed_answer_survives_a_merge_with_a_partial_one() {
     let (api, id, ann, visitor) = (Api::publisher(common()), fresh("campaign"), fresh("ann"), fresh("visitor"));
     put(&api, &id, &json!({"engagement": {"payload": 1, "steps": 2}, "audience": "listed"})).await.ok(201);
     call(&api, Method::POST, &format!("/v1/campaigns/{id}/users"), &json!({"users": [ann, visitor]})).await.ok(200);
@@ -158,37 +158,37 @@ async fn what_a_person_has_answered_stays_when_a_visitor_who_had_begun_turns_out
     assert_eq!((&answer["state"], &answer["data"]), (&json!("completed"), &json!({"nps": 10})));
 }
 
-/// The line had no data then, and the state of the last time.
+/// A later round without data must not overwrite the earlier answer or its state.
 #[tokio::test]
-async fn what_a_person_has_answered_stays_when_they_are_asked_again_and_say_nothing() {
+async fn answer_survives_dismissal_of_a_later_round() {
     let (api, id, ann) = (Api::publisher(common()), fresh("campaign"), fresh("ann"));
-    let ask = async |round: u32| {
-        let mut wanted = for_tag(&id, &json!({"payload": round, "steps": 2}));
-        wanted["again"] = json!(round > 1);
-        put(&api, &id, &wanted).await
+    let start_round = async |round: u32| {
+        let mut spec = for_tag(&id, &json!({"payload": round, "steps": 2}));
+        spec["again"] = json!(round > 1);
+        put(&api, &id, &spec).await
     };
     let answer = async || {
         let lines = Api::reader(common()).get(&format!("/v1/campaigns/{id}/answers")).await.lines();
-        let [line] = &lines[..] else { panic!("one line a person: {lines:?}") };
+        let [line] = &lines[..] else { panic!("expected one line per user: {lines:?}") };
         (line["state"].clone(), line["step"].clone(), line["data"].clone())
     };
-    let mut device = tagged(&ann, "phone", &id).await;
+    let mut device = connect_tagged(&ann, "phone", &id).await;
     device.expect("caught_up").await;
-    ask(1).await.ok(201);
+    start_round(1).await.ok(201);
     let offer = device.expect("offer").await;
     device.ack_with_data(&offer, 2, &json!({"nps": 9})).await;
-    ask(2).await.ok(200);
+    start_round(2).await.ok(200);
     let offer = device.expect("offer").await;
     device.dismiss(&offer).await;
     assert_eq!(answer().await, (json!("completed"), json!(2), json!({"nps": 9})));
-    ask(3).await.ok(200);
+    start_round(3).await.ok(200);
     let offer = device.expect("offer").await;
     device.ack_with_data(&offer, 1, &json!({"nps": 3})).await;
     assert_eq!(answer().await, (json!("in_progress"), json!(1), json!({"nps": 3})));
 }
 
 #[tokio::test]
-async fn an_edit_is_told_what_it_loses() {
+async fn lossy_edit_returns_warnings() {
     let (api, id, ann) = (Api::publisher(common()), fresh("campaign"), fresh("ann"));
     let banner =
         |buttons: Value| for_tag(&id, &json!({"payload": {"kind": "banner", "title": "New", "buttons": buttons}, "settle_on": "shown"}));
@@ -202,8 +202,8 @@ async fn an_edit_is_told_what_it_loses() {
         for_tag(&id, &json!({"payload": {"kind": "survey", "questions": questions}}))
     };
     put(&api, &id, &survey(["a", "b"])).await.ok(201);
-    assert!(put(&api, &id, &survey(["b", "a"])).await.ok(200).get("warnings").is_none(), "nobody has begun");
-    let mut device = tagged(&ann, "phone", &id).await;
+    assert!(put(&api, &id, &survey(["b", "a"])).await.ok(200).get("warnings").is_none(), "no user has started the survey");
+    let mut device = connect_tagged(&ann, "phone", &id).await;
     let offer = device.expect("offer").await;
     device.expect("caught_up").await;
     device.ack(&offer, 1).await;
@@ -213,44 +213,44 @@ async fn an_edit_is_told_what_it_loses() {
     assert!(warnings.contains("`engagement.payload.questions[0]` replaces `a`"), "{warnings}");
 }
 
-/// People had a copy at once, which expired before it could be offered, or waited on when the campaign no longer did.
+/// A copy made before the start could expire unoffered, or keep waiting after `not_before` is removed.
 #[tokio::test]
-async fn a_not_before_is_when_the_campaign_starts_and_can_be_taken_out_again() {
+async fn not_before_schedules_the_campaign_and_can_be_removed() {
     let (api, id) = (Api::publisher(common()), fresh("campaign"));
-    let mut device = tagged(&fresh("ann"), "phone", &id).await;
+    let mut device = connect_tagged(&fresh("ann"), "phone", &id).await;
     device.expect("caught_up").await;
     let not_before = engage::clock::wall_ms() + 2 * 86_400_000;
     let later = for_tag(&id, &json!({"payload": 1, "not_before": not_before, "ttl": "1d"}));
-    let begun = put(&api, &id, &later).await.ok(201);
-    assert_eq!((&begun["state"], &begun["starts_at"]), (&json!("scheduled"), &json!(not_before)));
+    let created = put(&api, &id, &later).await.ok(201);
+    assert_eq!((&created["state"], &created["starts_at"]), (&json!("scheduled"), &json!(not_before)));
     device.assert_silent().await;
     assert_eq!(totals(&api, &id).await["waiting"], 0);
-    assert_eq!(put(&api, &id, &later).await.ok(200)["revision"], 1, "the same again changes nothing");
-    let shown = api.get(&format!("/v1/campaigns/{id}")).await.ok(200);
-    let same = json!({"engagement": shown["engagement"], "audience": shown["audience"], "starts_at": shown["starts_at"]});
-    assert_eq!(put(&api, &id, &same).await.ok(200)["revision"], 1, "nor does what GET shows");
+    assert_eq!(put(&api, &id, &later).await.ok(200)["revision"], 1, "an identical PUT changes nothing");
+    let stored = api.get(&format!("/v1/campaigns/{id}")).await.ok(200);
+    let same = json!({"engagement": stored["engagement"], "audience": stored["audience"], "starts_at": stored["starts_at"]});
+    assert_eq!(put(&api, &id, &same).await.ok(200)["revision"], 1, "a PUT of the GET result changes nothing");
 
     assert_eq!(put(&api, &id, &for_tag(&id, &json!({"payload": 1, "ttl": "1d"}))).await.ok(200)["state"], "running");
     assert_eq!(device.expect("offer").await["id"], id);
 }
 
 #[tokio::test]
-async fn once_enough_have_completed_it_nobody_new_is_asked() {
+async fn stop_after_ends_the_campaign() {
     let (api, id) = (Api::publisher(common()), fresh("campaign"));
-    let mut wanted = for_tag(&id, &json!({"payload": 1}));
-    wanted["stop_after"] = json!({"completed": 1});
-    put(&api, &id, &wanted).await.ok(201);
-    let mut device = tagged(&fresh("ann"), "phone", &id).await;
+    let mut spec = for_tag(&id, &json!({"payload": 1}));
+    spec["stop_after"] = json!({"completed": 1});
+    put(&api, &id, &spec).await.ok(201);
+    let mut device = connect_tagged(&fresh("ann"), "phone", &id).await;
     let offer = device.expect("offer").await;
     device.expect("caught_up").await;
     device.ack(&offer, 0).await;
     let has_ended = || async { (api.get(&format!("/v1/campaigns/{id}")).await.ok(200)["ended_by"] == "stop_after").then_some(()) };
     wait::until("the campaign ends", has_ended).await;
-    tagged(&fresh("bob"), "phone", &id).await.expect("caught_up").await;
+    connect_tagged(&fresh("bob"), "phone", &id).await.expect("caught_up").await;
 }
 
 #[tokio::test]
-async fn what_can_not_be_is_refused_by_the_name_of_its_field_and_changes_nothing() {
+async fn invalid_campaign_is_rejected_by_field_and_changes_nothing() {
     let (api, id) = (Api::publisher(common()), fresh("campaign"));
     let engagement = json!({"payload": 1, "steps": 2});
     let with = |field: &str, value: Value| {
@@ -259,7 +259,7 @@ async fn what_can_not_be_is_refused_by_the_name_of_its_field_and_changes_nothing
         body
     };
     let long = "x".repeat(3_000);
-    let bad = [
+    let invalid = [
         (json!({"audience": "everyone"}), "engagement"),
         (json!({"engagement": engagement}), "audience"),
         (with("audience", json!("all")), "audience"),
@@ -273,7 +273,7 @@ async fn what_can_not_be_is_refused_by_the_name_of_its_field_and_changes_nothing
         (with("starts_at", json!(1_790_000_000)), "starts_at"),
         (with("ends_at", json!(1_600_000_000_000_u64)), "ends_at"),
     ];
-    for (body, field) in &bad {
+    for (body, field) in &invalid {
         assert_eq!(put(&api, &id, body).await.problem(400, "bad_request")["field"], *field, "{body}");
     }
     let mut backwards = with("starts_at", json!(4_000_000_000_000_u64));
@@ -283,11 +283,11 @@ async fn what_can_not_be_is_refused_by_the_name_of_its_field_and_changes_nothing
     put(&api, &id, &with("engagement", json!({"payload": 1, "id": "x"}))).await.problem(400, "unknown_field");
     api.get(&format!("/v1/campaigns/{id}")).await.problem(404, "not_found");
 
-    let mut listed = with("audience", json!({"tags": {"test": [id]}}));
-    put(&api, &id, &listed).await.ok(201);
-    tagged(&fresh("ann"), "phone", &id).await.expect("offer").await;
-    listed["engagement"]["steps"] = json!(3);
-    assert_eq!(put(&api, &id, &listed).await.problem(409, "different_engagement")["field"], "engagement.steps");
+    let mut spec = with("audience", json!({"tags": {"test": [id]}}));
+    put(&api, &id, &spec).await.ok(201);
+    connect_tagged(&fresh("ann"), "phone", &id).await.expect("offer").await;
+    spec["engagement"]["steps"] = json!(3);
+    assert_eq!(put(&api, &id, &spec).await.problem(409, "different_engagement")["field"], "engagement.steps");
     let users = format!("/v1/campaigns/{id}/users");
     call(&api, Method::POST, &users, &json!({"users": ["ann"]})).await.problem(400, "bad_request");
     call(&api, Method::POST, &users, &json!({"users": vec!["u"; 10_001]})).await.problem(413, "too_large");
@@ -297,14 +297,14 @@ async fn what_can_not_be_is_refused_by_the_name_of_its_field_and_changes_nothing
 }
 
 #[tokio::test]
-async fn every_recipe_of_the_manual_is_taken_as_it_stands() {
+async fn recipes_in_the_manual_are_accepted() {
     let manual = include_str!("../../../docs/guides/campaigns.md");
     let recipes: Vec<(&str, &str)> =
         manual.split("```json ").skip(1).filter_map(|rest| rest.split("```").next()?.split_once('\n')).collect();
     assert!(recipes.len() >= 5, "{recipes:?}");
     for (id, body) in recipes {
         let mut body: Value = serde_json::from_str(body).expect("a recipe is JSON");
-        // Other tests have devices too.
+        // Start in the future, so that the campaign does not reach the devices of other tests.
         body["starts_at"] = json!(4_000_000_000_000_u64);
         let id = fresh(id);
         put(&Api::publisher(common()), &id, &body).await.ok(201);
@@ -312,7 +312,7 @@ async fn every_recipe_of_the_manual_is_taken_as_it_stands() {
 }
 
 #[tokio::test]
-async fn who_signed_out_is_refused_with_tokens_of_before_everywhere() {
+async fn sign_out_rejects_older_tokens() {
     let (api, ann) = (Api::publisher(common()), fresh("ann"));
     let with = |issued_at: u64| json!({"iat": issued_at});
     let now = engage::clock::wall_ms() / 1_000;
@@ -321,17 +321,17 @@ async fn who_signed_out_is_refused_with_tokens_of_before_everywhere() {
     let path = format!("/v1/users/{ann}/sign-out");
     assert_eq!(api.send(api.request(Method::POST, &path)).await.ok(200)["status"], "signed_out");
     assert_eq!(device.expect("bye").await["code"], "unauthorized");
-    let mut refused = Device::open(common()).await;
-    refused.send(with_claims(&ann, "phone", &with(now)).message()).await;
-    refused.expect_error("unauthorized").await;
-    refused.expect_closed(4401).await;
+    let mut rejected = Device::open(common()).await;
+    rejected.send(with_claims(&ann, "phone", &with(now)).message()).await;
+    rejected.expect_error("unauthorized").await;
+    rejected.expect_closed(4401).await;
     let after_sign_out = engage::clock::wall_ms() / 1_000 + 2;
     with_claims(&ann, "phone", &with(after_sign_out)).connect(common()).await.expect("caught_up").await;
     call(&api, Method::POST, &path, &json!({"before": (now + 1_000) * 1_000})).await.problem(400, "bad_request");
 }
 
 #[tokio::test]
-async fn a_renewed_token_counts_as_one_of_a_hello() {
+async fn renewed_token_updates_tags_and_obeys_sign_out() {
     let (api, ann, id) = (Api::publisher(common()), fresh("ann"), fresh("offer"));
     let now = engage::clock::wall_ms() / 1_000;
     let with = |plan: &str, issued_at: u64| with_claims(&ann, "phone", &json!({"iat": issued_at, "tags": {"plan": plan}}));
@@ -350,16 +350,16 @@ async fn a_renewed_token_counts_as_one_of_a_hello() {
     device.send(&renewal(&id, now - 60)).await;
     device.expect_error("unauthorized").await;
     device.expect_closed(4401).await;
-    wait::until("its device is gone", || async {
-        let known = api.get(&format!("/v1/users/{ann}")).await.ok(200);
-        known["devices"].as_array().expect("a list").is_empty().then_some(())
+    wait::until("the device is detached", || async {
+        let status = api.get(&format!("/v1/users/{ann}")).await.ok(200);
+        status["devices"].as_array().expect("a list").is_empty().then_some(())
     })
     .await;
 }
 
-/// What came right behind the hello counted, though the hello was refused.
+/// An ack in the same frame as a rejected hello must not be applied.
 #[tokio::test]
-async fn who_signed_out_can_not_ack_right_behind_a_hello() {
+async fn signed_out_user_cannot_ack_together_with_a_hello() {
     let (api, ann) = (Api::publisher(common()), fresh("ann"));
     let queued = api.queue_plain(&ann, "x").await;
     let before = with_claims(&ann, "phone", &json!({"iat": engage::clock::wall_ms() / 1_000}));

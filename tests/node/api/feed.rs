@@ -1,21 +1,21 @@
-//! The feed of outcomes: NDJSON and SSE, cursors, waiting, and what it says when it no longer keeps what is asked for.
+//! The outcome feed: NDJSON and SSE, cursors, long polling and retention.
 
 use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::nodes::{common, dedicated, forgetful, small};
+use crate::nodes::{common, dedicated, short_feed, small_buffer};
 use crate::support::api::{Answer, Api, encode};
 use crate::support::device::Device;
 use crate::support::stream::Stream;
 use crate::support::{fresh, keys, wait, words};
 
-fn told(lines: &[Value]) -> Vec<&str> {
+fn outcome_kinds(lines: &[Value]) -> Vec<&str> {
     lines.iter().filter_map(|line| line["outcome"].as_str()).collect()
 }
 
-/// The cursor behind all that there is now.
+/// Publishes a marker and returns its cursor, which comes after all existing outcomes.
 async fn newest_cursor(api: &Api) -> String {
     let user = fresh("marker");
     api.queue_plain(&user, "marker").await;
@@ -24,7 +24,7 @@ async fn newest_cursor(api: &Api) -> String {
 }
 
 #[tokio::test]
-async fn everything_that_becomes_of_a_delivery_is_told_in_order() {
+async fn delivery_outcomes_are_reported_in_order() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     let queued = api.queue(&user, &json!({"id": "tour", "payload": 1, "steps": 3})).await;
     let mut device = Device::connect(common(), &user, "d1").await;
@@ -34,7 +34,7 @@ async fn everything_that_becomes_of_a_delivery_is_told_in_order() {
         device.ack(&offer, step).await;
     }
     let lines = api.outcomes_of(&user).await;
-    assert_eq!(told(&lines), ["published", "offered", "shown", "step", "step", "step", "completed"]);
+    assert_eq!(outcome_kinds(&lines), ["published", "offered", "shown", "step", "step", "step", "completed"]);
     for line in &lines {
         assert_eq!(keys(line), words("cursor at outcome user device id window step reason data"));
         assert_eq!((&line["user"], &line["id"], &line["window"]), (&json!(user), &json!("tour"), &queued["window"]));
@@ -47,7 +47,7 @@ async fn everything_that_becomes_of_a_delivery_is_told_in_order() {
 }
 
 #[tokio::test]
-async fn every_end_is_told_with_its_reason() {
+async fn final_outcome_has_its_reason() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     for id in ["withdrawn", "dismissed"] {
         api.queue_plain(&user, id).await;
@@ -71,7 +71,7 @@ async fn every_end_is_told_with_its_reason() {
 }
 
 #[tokio::test]
-async fn reading_goes_on_after_a_cursor() {
+async fn read_resumes_after_a_cursor() {
     let node = dedicated(&[("cluster.shards", "4")]);
     let api = Api::admin(&node);
     let cursor = newest_cursor(&api).await;
@@ -79,10 +79,10 @@ async fn reading_goes_on_after_a_cursor() {
     api.post("/v1/engagements", &json!({"users": users, "engagement": {"id": "x", "payload": 1}})).await.ok(200);
     let mut after = cursor;
     let mut found = Vec::new();
-    wait::within("all twelve", async {
+    wait::within("all twelve outcomes", async {
         while found.len() < 12 {
             let lines = api.get(&format!("/v1/outcomes?limit=5&after={}", encode(&after))).await.lines();
-            assert!(lines.len() <= 5, "limit is kept");
+            assert!(lines.len() <= 5, "the page respects `limit`");
             let Some(last) = lines.last() else { continue };
             after = last["cursor"].as_str().expect("a cursor").to_owned();
             found.extend(lines.into_iter().filter(|line| users.iter().any(|user| line["user"] == **user)));
@@ -92,23 +92,23 @@ async fn reading_goes_on_after_a_cursor() {
     let mut seen: Vec<&str> = found.iter().filter_map(|line| line["cursor"].as_str()).collect();
     seen.sort_unstable();
     seen.dedup();
-    assert_eq!((seen.len(), found.len()), (12, 12), "each once, each with a cursor of its own");
+    assert_eq!((seen.len(), found.len()), (12, 12), "each outcome appears once, with a distinct cursor");
     let again = api.get(&format!("/v1/outcomes?after={}", encode(found[3]["cursor"].as_str().expect("a cursor")))).await.lines();
-    assert!(found[4..].iter().all(|line| again.contains(line)), "a cursor read again tells the same");
+    assert!(found[4..].iter().all(|line| again.contains(line)), "reading from a cursor again returns the same outcomes");
 }
 
-/// It took up to a minute, in which it could lose something unnoticed.
+/// A reader can lose outcomes unnoticed for as long as its metric is missing.
 #[tokio::test]
-async fn what_is_kept_for_a_reader_is_in_the_metrics_within_seconds() {
+async fn new_reader_appears_in_the_metrics_promptly() {
     let (api, name) = (Api::admin(common()), fresh("reader"));
     let cursor = newest_cursor(&api).await;
     api.post(&format!("/v1/outcomes/readers/{name}"), &json!({"cursor": cursor})).await.ok(200);
     let label = format!("engage_outcome_reader_held_percent{{reader=\"{name}\"}}");
-    wait::until("its metric is there", || async { api.get("/metrics").await.text.contains(&label).then_some(()) }).await;
+    wait::until("the reader's metric appears", || async { api.get("/metrics").await.text.contains(&label).then_some(()) }).await;
 }
 
 #[tokio::test]
-async fn a_reader_may_wait_for_what_comes_next() {
+async fn long_poll_returns_the_next_outcome() {
     let node = dedicated(&[("cluster.shards", "4")]);
     let api = Api::admin(&node);
     // The wait is longer than the deadline below, so only the publish can end it in time.
@@ -124,27 +124,27 @@ async fn a_reader_may_wait_for_what_comes_next() {
 }
 
 #[tokio::test]
-async fn waiting_in_vain_ends_with_nothing() {
+async fn long_poll_times_out_empty() {
     let node = dedicated(&[]);
     let api = Api::admin(&node);
     let path = format!("/v1/outcomes?wait=1s&after={}", encode(&newest_cursor(&api).await));
     let start = engage::clock::monotonic();
     let lines = wait::within("the wait ends", api.get(&path)).await.lines();
-    let took = engage::clock::monotonic() - start;
-    assert!(lines.is_empty() && took >= Duration::from_secs(1), "{lines:?} after {took:?}");
+    let elapsed = engage::clock::monotonic() - start;
+    assert!(lines.is_empty() && elapsed >= Duration::from_secs(1), "{lines:?} after {elapsed:?}");
 }
 
 #[tokio::test]
-async fn the_feed_also_comes_as_an_event_stream() {
+async fn feed_is_available_as_an_event_stream() {
     let api = Api::admin(common());
     let cursor = newest_cursor(&api).await;
     let path = format!("/v1/outcomes?after={}", encode(&cursor));
     let request = api.request(Method::GET, &path).header("accept", "text/event-stream");
-    let mut stream = Stream::of(request.send().await.expect("the node answers"));
+    let mut stream = Stream::of(request.send().await.expect("the node responds"));
     let user = fresh("user");
     api.queue_plain(&user, "x").await;
     loop {
-        let line = stream.next().await.expect("the stream goes on");
+        let line = stream.next().await.expect("the stream stays open");
         if line["user"] == *user {
             assert_eq!(keys(&line), words("cursor at outcome user device id window step reason data"));
             assert_eq!(line["outcome"], "published");
@@ -154,15 +154,15 @@ async fn the_feed_also_comes_as_an_event_stream() {
 }
 
 #[tokio::test]
-async fn ndjson_says_what_it_is() {
-    let answer: Answer = Api::reader(common()).get("/v1/outcomes?limit=1").await;
-    assert!(answer.header("content-type").starts_with("application/x-ndjson"), "{answer:?}");
+async fn feed_has_the_ndjson_content_type() {
+    let response: Answer = Api::reader(common()).get("/v1/outcomes?limit=1").await;
+    assert!(response.header("content-type").starts_with("application/x-ndjson"), "{response:?}");
 }
 
 #[tokio::test]
-async fn a_cursor_of_another_cluster_is_refused_and_never_silence() {
-    let same_shards = newest_cursor(&Api::admin(small())).await;
-    let one_shard = Api::admin(forgetful()).get("/v1/outcomes?limit=1").await.header("engage-cursor").to_owned();
+async fn cursor_of_another_cluster_is_rejected() {
+    let same_shards = newest_cursor(&Api::admin(small_buffer())).await;
+    let one_shard = Api::admin(short_feed()).get("/v1/outcomes?limit=1").await.header("engage-cursor").to_owned();
     for cursor in [same_shards, one_shard] {
         let problem = Api::admin(common()).get(&format!("/v1/outcomes?after={}", encode(&cursor))).await.problem(410, "cursor_expired");
         assert!(problem["gone"].is_null() && problem["oldest"].is_string(), "{problem}");
@@ -170,25 +170,25 @@ async fn a_cursor_of_another_cluster_is_refused_and_never_silence() {
 }
 
 #[tokio::test]
-async fn a_cursor_that_is_no_longer_kept_is_gone() {
-    let api = Api::admin(forgetful());
+async fn cursor_beyond_retention_is_expired() {
+    let api = Api::admin(short_feed());
     let cursor = newest_cursor(&api).await;
-    let stem = fresh("many");
+    let prefix = fresh("many");
     for round in 0..4 {
-        let users: Vec<String> = (0..1_000).map(|number| format!("{stem}-{round}-{number}")).collect();
+        let users: Vec<String> = (0..1_000).map(|number| format!("{prefix}-{round}-{number}")).collect();
         api.post("/v1/engagements", &json!({"users": users, "engagement": {"id": "x", "payload": 1}})).await.ok(200);
     }
     api.get(&format!("/v1/outcomes?after={}", encode(&cursor))).await.problem(410, "cursor_expired");
     let oldest = api.get("/v1/outcomes?limit=1").await.lines();
-    assert_eq!(oldest.len(), 1, "without a cursor it starts at the oldest kept");
+    assert_eq!(oldest.len(), 1, "a read without a cursor starts at the oldest retained outcome");
 }
 
 #[tokio::test]
-async fn nonsense_in_the_query_is_refused() {
+async fn invalid_query_is_rejected() {
     let api = Api::reader(common());
     for query in ["after=nonsense!", "limit=0", "limit=-1", "limit=many", "wait=soon", "wait=-1s", "wait=5"] {
-        let answer = api.get(&format!("/v1/outcomes?{query}")).await;
-        assert_eq!(answer.status, 400, "{query}: {answer:?}");
-        answer.problem(400, "bad_request");
+        let response = api.get(&format!("/v1/outcomes?{query}")).await;
+        assert_eq!(response.status, 400, "{query}: {response:?}");
+        response.problem(400, "bad_request");
     }
 }

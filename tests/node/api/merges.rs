@@ -1,4 +1,4 @@
-//! An anonymous visitor signs in: over HTTP and on connections, with two ids that mostly lie on different shards.
+//! Merging an anonymous visitor into a signed-in user. The two IDs are usually on different shards.
 
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -23,14 +23,14 @@ fn ack(delivery: &Value, step: u32) -> Value {
     json!({"type": "ack", "id": delivery["id"], "window": delivery["window"], "step": step})
 }
 
-/// Says something as a page does that has no connection.
+/// Posts a client message without a connection, and returns its response.
 async fn post(user: &str, message: &Value) -> Value {
     let (api, body) = (Api::with_key(common(), None), json!({"token": token(user), "device": "browser", "messages": [message]}));
     api.send(api.request(Method::POST, "/v1/messages").json(&body)).await.ok(200)[0].clone()
 }
 
 #[tokio::test]
-async fn what_was_open_goes_on_after_signing_in_and_nothing_is_asked_twice() {
+async fn merge_resumes_open_deliveries_and_keeps_settled_ones() {
     let (api, ann, anon) = (Api::publisher(common()), fresh("ann"), fresh("anon"));
     let mut visitor = Device::connect_idle(common(), &anon, "browser").await;
     api.queue(&anon, &tour("done")).await;
@@ -47,21 +47,21 @@ async fn what_was_open_goes_on_after_signing_in_and_nothing_is_asked_twice() {
     visitor.expect_closed(4409).await;
 
     let mut device = Device::connect(common(), &ann, "browser").await;
-    let goes_on = device.expect("offer").await;
-    assert_eq!((&goes_on["id"], &goes_on["step"], &goes_on["data"]), (&json!("open"), &json!(2), &json!({"name": "Ann"})));
+    let resumed = device.expect("offer").await;
+    assert_eq!((&resumed["id"], &resumed["step"], &resumed["data"]), (&json!("open"), &json!(2), &json!({"name": "Ann"})));
     device.expect("caught_up").await;
     assert_eq!(api.publish(&ann, &tour("done")).await.ok(200)["state"], "completed");
-    assert_eq!(merge(&api, &ann, &anon).await.ok(200), merged, "it is safe to repeat");
+    assert_eq!(merge(&api, &ann, &anon).await.ok(200), merged, "a merge is idempotent");
 }
 
 #[tokio::test]
-async fn what_is_still_said_to_the_old_id_counts() {
+async fn requests_for_the_old_id_apply_to_the_merged_user() {
     let (api, ann, anon) = (Api::publisher(common()), fresh("ann"), fresh("anon"));
     let (first, second) = (api.queue(&anon, &tour("first")).await, api.queue(&anon, &tour("second")).await);
     merge(&api, &ann, &anon).await.ok(200);
     let confirm = post(&anon, &ack(&first, 3)).await;
     assert_eq!((&confirm["type"], &confirm["state"], &confirm["yours"]), (&json!("confirm"), &json!("completed"), &json!(true)));
-    // A client that was away brings its acks in a hello, and is sent to the new id.
+    // A client that was offline sends its acks in a hello, and then learns that its ID was merged.
     let mut late = Device::open(common()).await;
     late.send(Hello::new(&anon, "phone").acks(&[ack(&second, 2)]).message()).await;
     assert_eq!(late.expect("confirm").await["step"], 2);
@@ -77,9 +77,8 @@ async fn what_is_still_said_to_the_old_id_counts() {
     assert_eq!(api.get(&format!("/v1/users/{anon}")).await.ok(200)["merged_into"], json!(ann));
 }
 
-/// Some were lost without a word.
 #[tokio::test]
-async fn acks_on_their_way_while_two_ids_become_one_count() {
+async fn acks_in_flight_during_a_merge_are_applied() {
     let (api, ann, anon) = (Api::publisher(common()), fresh("ann"), fresh("anon"));
     let mut visitor = Device::connect_idle(common(), &anon, "browser").await;
     let mut offers = Vec::new();
@@ -92,7 +91,7 @@ async fn acks_on_their_way_while_two_ids_become_one_count() {
         visitor.send(&ack(offer, 3)).await;
     }
     merge(&api, &ann, &anon).await.ok(200);
-    // The client has not read yet that its connection is over.
+    // The client has not read the `bye` yet.
     for offer in after {
         visitor.send(&ack(offer, 3)).await;
     }
@@ -104,9 +103,9 @@ async fn acks_on_their_way_while_two_ids_become_one_count() {
     }
 }
 
-/// Its outcomes stand under the old id, and so the answer was missing.
+/// The outcomes are stored under the old ID, so the lookup must follow the merge.
 #[tokio::test]
-async fn what_a_visitor_has_answered_is_shown_of_the_person() {
+async fn visitors_answer_is_readable_under_both_ids() {
     let (api, ann, anon) = (Api::admin(common()), fresh("ann"), fresh("anon"));
     let mut visitor = Device::connect_idle(common(), &anon, "browser").await;
     api.queue(&anon, &tour("done")).await;
@@ -115,9 +114,9 @@ async fn what_a_visitor_has_answered_is_shown_of_the_person() {
     let before = api.get(&engagement(&anon, "done")).await.ok(200);
     merge(&api, &ann, &anon).await.ok(200);
     for user in [&ann, &anon] {
-        let shown = api.get(&engagement(user, "done")).await.ok(200);
-        assert_eq!((&shown["data"], &shown["state"]), (&json!({"name": "Ann"}), &json!("completed")), "{user}");
-        assert_eq!(shown["timeline"], before["timeline"], "{user}");
+        let delivery = api.get(&engagement(user, "done")).await.ok(200);
+        assert_eq!((&delivery["data"], &delivery["state"]), (&json!({"name": "Ann"}), &json!("completed")), "{user}");
+        assert_eq!(delivery["timeline"], before["timeline"], "{user}");
     }
     api.post(&format!("{}/reset", engagement(&ann, "done")), &json!({})).await.ok(200);
     for user in [&ann, &anon] {
@@ -125,24 +124,23 @@ async fn what_a_visitor_has_answered_is_shown_of_the_person() {
     }
 }
 
-/// It was sent to nobody, and nobody was told.
 #[tokio::test]
-async fn a_notice_to_the_old_id_reaches_the_person() {
+async fn notice_to_the_old_id_reaches_the_merged_user() {
     let (api, ann, anon) = (Api::publisher(common()), fresh("ann"), fresh("anon"));
     api.queue(&anon, &tour("a")).await;
     merge(&api, &ann, &anon).await.ok(200);
     let mut device = Device::connect(common(), &ann, "browser").await;
     device.expect("offer").await;
     device.expect("caught_up").await;
-    let flash = json!({"id": "flash", "payload": 1, "mode": "fire_and_forget"});
-    let tried = api.post(&format!("{}?dry_run=true", engagements(&anon)), &flash).await.ok(202);
-    assert_eq!(tried["devices"], 1, "{tried}");
-    assert_eq!(api.publish(&anon, &flash).await.ok(202), json!({"status": "sent", "devices": 1}));
+    let notice = json!({"id": "flash", "payload": 1, "mode": "fire_and_forget"});
+    let dry_run = api.post(&format!("{}?dry_run=true", engagements(&anon)), &notice).await.ok(202);
+    assert_eq!(dry_run["devices"], 1, "{dry_run}");
+    assert_eq!(api.publish(&anon, &notice).await.ok(202), json!({"status": "sent", "devices": 1}));
     assert_eq!(device.expect("notice").await["id"], "flash");
 }
 
 #[tokio::test]
-async fn who_is_forgotten_is_forgotten_under_every_id() {
+async fn erasure_covers_every_merged_id() {
     let (api, ann, anon) = (Api::admin(common()), fresh("ann"), fresh("anon"));
     api.queue(&anon, &tour("a")).await;
     merge(&api, &ann, &anon).await.ok(200);
@@ -154,7 +152,7 @@ async fn who_is_forgotten_is_forgotten_under_every_id() {
 }
 
 #[tokio::test]
-async fn a_merge_that_makes_no_sense_is_refused_and_changes_nothing() {
+async fn invalid_merge_is_rejected_and_changes_nothing() {
     let (api, ann, bob, anon) = (Api::publisher(common()), fresh("ann"), fresh("bob"), fresh("anon"));
     let path = format!("/v1/users/{ann}/merge");
     assert_eq!(merge(&api, &ann, &ann).await.problem(400, "bad_request")["field"], "from");
@@ -162,10 +160,10 @@ async fn a_merge_that_makes_no_sense_is_refused_and_changes_nothing() {
     assert_eq!(api.post(&path, &json!({"from": ["a", "b"]})).await.problem(400, "bad_request")["field"], "from");
     assert_eq!(api.post(&path, &json!({"from": "a", "to": "b"})).await.problem(400, "unknown_field")["field"], "to");
     merge(&api, &ann, &anon).await.ok(200);
-    let elsewhere = merge(&api, &bob, &anon).await.problem(409, "merged");
-    assert!(elsewhere["detail"].as_str().unwrap().contains(&ann), "{elsewhere}");
+    let conflict = merge(&api, &bob, &anon).await.problem(409, "merged");
+    assert!(conflict["detail"].as_str().unwrap().contains(&ann), "{conflict}");
     merge(&api, &anon, &ann).await.problem(409, "merged");
-    // By way of another one it is the same person still.
+    // Merges are transitive.
     merge(&api, &bob, &ann).await.ok(200);
     assert_eq!(merge(&api, &ann, &fresh("anon")).await.ok(200)["user"], json!(bob));
     merge(&api, &bob, &anon).await.ok(200);

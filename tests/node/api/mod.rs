@@ -1,12 +1,12 @@
-//! CONTRACT §7: reading, withdrawing, forgetting, the feed of outcomes, bounds, roles and errors.
+//! The HTTP API: users, campaigns, withdrawal, erasure, the outcome feed, webhooks, limits, roles and errors.
 
 mod audit;
 mod batch;
-mod bounds;
 mod campaigns;
 mod drafts;
 mod errors;
 mod feed;
+mod limits;
 mod merges;
 mod operations;
 mod requests;

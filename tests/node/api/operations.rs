@@ -1,4 +1,4 @@
-//! What operators look at: health, readiness, metrics and the API's own description.
+//! Endpoints for operators: health, readiness, metrics and the OpenAPI document.
 
 use serde_json::json;
 
@@ -16,7 +16,7 @@ async fn health_and_readiness_need_no_key() {
 }
 
 #[tokio::test]
-async fn metrics_count_what_happens_and_no_promise_was_broken() {
+async fn metrics_count_activity_and_no_redelivery() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     let names = ["engage_publishes_total", "engage_acks_total", "engage_offers_total", "engage_connections_opened_total"];
     let mut before = Vec::new();
@@ -38,7 +38,7 @@ async fn metrics_count_what_happens_and_no_promise_was_broken() {
 }
 
 #[tokio::test]
-async fn the_api_describes_itself() {
+async fn openapi_document_lists_the_routes() {
     let description = Api::with_key(common(), None).get("/openapi.json").await.ok(200);
     assert!(description["openapi"].as_str().is_some_and(|version| version.starts_with("3.1")), "{}", description["openapi"]);
     let paths = description["paths"].as_object().expect("paths");

@@ -1,4 +1,4 @@
-//! Who may do what: keys and their roles.
+//! API keys and the permissions of their roles.
 
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -17,7 +17,7 @@ async fn call(api: &Api, method: &Method, path: &str) -> Answer {
     api.send(if *method == Method::POST { request.json(&body) } else { request }).await
 }
 
-fn calls(user: &str) -> Vec<(Method, String)> {
+fn routes(user: &str) -> Vec<(Method, String)> {
     vec![
         (Method::POST, engagements(user)),
         (Method::POST, "/v1/engagements".to_owned()),
@@ -34,18 +34,18 @@ fn calls(user: &str) -> Vec<(Method, String)> {
 }
 
 #[tokio::test]
-async fn without_a_key_or_with_a_wrong_one_nothing_is_answered() {
+async fn missing_or_wrong_key_is_unauthorized() {
     let user = fresh("user");
-    let client = token(&user);
+    let client_token = token(&user);
     for key in [
         None,
         Some("wrong"),
         Some("key-of-the-admin-0123456789abcdef012"),
         Some("key-of-the-admin-0123456789abcdef0123x"),
-        Some(client.as_str()),
+        Some(client_token.as_str()),
     ] {
         let api = Api::with_key(common(), key);
-        for (method, path) in calls(&user) {
+        for (method, path) in routes(&user) {
             call(&api, &method, &path).await.problem(401, "unauthorized");
         }
     }
@@ -53,26 +53,26 @@ async fn without_a_key_or_with_a_wrong_one_nothing_is_answered() {
 }
 
 #[tokio::test]
-async fn a_key_counts_as_a_bearer_only() {
+async fn key_is_accepted_only_as_a_bearer_token() {
     let api = Api::with_key(common(), None);
     for value in ["Basic a2V5", "bearer", "Bearer ", "Bearer", crate::support::node::ADMIN_KEY, "Bearer  "] {
         let request = api.request(Method::GET, "/v1/outcomes?limit=1").header("authorization", value);
         api.send(request).await.problem(401, "unauthorized");
     }
-    let answer = api.get(&format!("/v1/outcomes?limit=1&key={0}&access_token={0}", crate::support::node::ADMIN_KEY)).await;
-    assert!(matches!(answer.status, 400 | 401), "never in the URL: {answer:?}");
+    let response = api.get(&format!("/v1/outcomes?limit=1&key={0}&access_token={0}", crate::support::node::ADMIN_KEY)).await;
+    assert!(matches!(response.status, 400 | 401), "a key in the URL is not accepted: {response:?}");
 }
 
 #[tokio::test]
-async fn a_reader_may_not_change_anything() {
+async fn reader_cannot_change_anything() {
     let (api, user) = (Api::reader(common()), fresh("user"));
     Api::publisher(common()).queue_plain(&user, "x").await;
-    for (method, path) in calls(&user) {
-        let answer = call(&api, &method, &path).await;
+    for (method, path) in routes(&user) {
+        let response = call(&api, &method, &path).await;
         if method == Method::GET {
-            assert_eq!(answer.status, 200, "{method} {path}: {answer:?}");
+            assert_eq!(response.status, 200, "{method} {path}: {response:?}");
         } else {
-            answer.problem(403, "forbidden");
+            response.problem(403, "forbidden");
         }
     }
     assert_eq!(Api::admin(common()).delivery(&user, "x").await["state"], "queued");
@@ -96,17 +96,17 @@ async fn editor_manages_campaigns_but_not_users_or_operations() {
 }
 
 #[tokio::test]
-async fn an_admin_may_do_everything() {
+async fn admin_can_call_every_route() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     api.queue(&user, &json!({"id": "x", "payload": 1})).await;
-    for (method, path) in calls(&user) {
-        let answer = call(&api, &method, &path).await;
-        assert!(matches!(answer.status, 200 | 204), "{method} {path}: {answer:?}");
+    for (method, path) in routes(&user) {
+        let response = call(&api, &method, &path).await;
+        assert!(matches!(response.status, 200 | 204), "{method} {path}: {response:?}");
     }
 }
 
 #[tokio::test]
-async fn only_an_admin_sees_what_nodes_measure_and_the_page_that_shows_it_holds_nothing() {
+async fn cluster_metrics_need_an_admin_but_the_console_page_is_public() {
     for (api, code) in [
         (Api::reader(common()), "forbidden"),
         (Api::publisher(common()), "forbidden"),
@@ -120,7 +120,7 @@ async fn only_an_admin_sees_what_nodes_measure_and_the_page_that_shows_it_holds_
         assert_eq!((page.status, page.header("content-type")), (200, "text/html; charset=utf-8"));
         assert!(page.header("content-security-policy").starts_with("default-src 'none'; script-src 'self';"), "{page:?}");
     }
-    let figures = Api::admin(common()).get("/v1/cluster/figures").await.ok(200);
-    assert_eq!(figures["nodes"][0]["figures"]["counts"]["redelivered"], 0, "{figures}");
-    assert!(!figures.to_string().contains("key-of-the"), "a secret is in {figures}");
+    let metrics = Api::admin(common()).get("/v1/cluster/figures").await.ok(200);
+    assert_eq!(metrics["nodes"][0]["figures"]["counts"]["redelivered"], 0, "{metrics}");
+    assert!(!metrics.to_string().contains("key-of-the"), "a secret is in {metrics}");
 }

@@ -1,4 +1,4 @@
-//! A user and the deliveries of a user, as the API shows them; and forgetting one.
+//! Reading a user and their deliveries, and erasing a user.
 
 use serde_json::{Value, json};
 
@@ -9,41 +9,41 @@ use crate::support::hello::Hello;
 use crate::support::{fresh, wait};
 
 #[tokio::test]
-async fn a_user_that_the_ledger_does_not_know_is_not_found() {
+async fn unknown_user_is_not_found() {
     let (api, user) = (Api::reader(common()), fresh("nobody"));
     api.get(&format!("/v1/users/{user}")).await.problem(404, "not_found");
     api.get(&engagement(&user, "x")).await.problem(404, "not_found");
 }
 
 #[tokio::test]
-async fn a_user_is_shown_with_window_devices_and_buffer() {
+async fn user_has_window_devices_and_buffer() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     let queued = api.queue_plain(&user, "x").await;
     api.queue(&user, &json!({"id": "y", "payload": "y".repeat(1_000)})).await;
-    let shown = api.get(&format!("/v1/users/{user}")).await.ok(200);
-    assert_eq!((&shown["user"], &shown["owner"], &shown["devices"]), (&json!(user), &json!("n1"), &json!([])));
-    assert!(shown["shard"].as_u64().is_some_and(|shard| shard < 4), "{shown}");
-    assert_eq!((&shown["window"]["id"], &shown["window"]["closes_at"]), (&queued["window"], &queued["closes_at"]));
-    assert_eq!(shown["buffered"]["deliveries"], 2);
-    assert!(shown["buffered"]["bytes"].as_u64().is_some_and(|bytes| (1_000..4_000).contains(&bytes)), "{shown}");
+    let body = api.get(&format!("/v1/users/{user}")).await.ok(200);
+    assert_eq!((&body["user"], &body["owner"], &body["devices"]), (&json!(user), &json!("n1"), &json!([])));
+    assert!(body["shard"].as_u64().is_some_and(|shard| shard < 4), "{body}");
+    assert_eq!((&body["window"]["id"], &body["window"]["closes_at"]), (&queued["window"], &queued["closes_at"]));
+    assert_eq!(body["buffered"]["deliveries"], 2);
+    assert!(body["buffered"]["bytes"].as_u64().is_some_and(|bytes| (1_000..4_000).contains(&bytes)), "{body}");
 
     let mut device = Device::connect(common(), &user, "d1").await;
     let offers = device.offers_until_caught_up().await;
     let mut hidden = Hello::new(&user, "d2").hidden().connect(common()).await;
     hidden.expect("caught_up").await;
     device.ack(&offers[1], 0).await;
-    let shown = api.get(&format!("/v1/users/{user}")).await.ok(200);
-    let mut devices = shown["devices"].as_array().expect("devices").clone();
+    let body = api.get(&format!("/v1/users/{user}")).await.ok(200);
+    let mut devices = body["devices"].as_array().expect("devices").clone();
     devices.sort_by_key(|device| device["device"].to_string());
-    assert_eq!(devices.len(), 2, "{shown}");
+    assert_eq!(devices.len(), 2, "{body}");
     assert_eq!((&devices[0]["device"], &devices[0]["node"], &devices[0]["visible"]), (&json!("d1"), &json!("n1"), &json!(true)));
     assert_eq!((&devices[1]["device"], &devices[1]["visible"]), (&json!("d2"), &json!(false)));
-    assert!(devices[0]["connected_at"].as_u64() >= shown["window"]["opened_at"].as_u64(), "{shown}");
-    assert_eq!(shown["buffered"]["deliveries"], 1, "what is settled is not buffered");
+    assert!(devices[0]["connected_at"].as_u64() >= body["window"]["opened_at"].as_u64(), "{body}");
+    assert_eq!(body["buffered"]["deliveries"], 1, "a settled delivery is not buffered");
 }
 
 #[tokio::test]
-async fn a_user_who_is_only_connected_is_found() {
+async fn connected_user_without_deliveries_is_found() {
     let (api, user) = (Api::reader(common()), fresh("user"));
     let device = Device::connect_idle(common(), &user, "d1").await;
     assert_eq!(api.get(&format!("/v1/users/{user}")).await.ok(200)["devices"][0]["device"], "d1");
@@ -69,7 +69,7 @@ async fn deliveries_are_listed_newest_last_and_paged_by_cursor() {
 }
 
 #[tokio::test]
-async fn one_engagement_is_shown_with_its_timeline() {
+async fn engagement_has_a_timeline() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     api.queue(&user, &json!({"id": "tour", "payload": 1, "steps": 3})).await;
     let mut device = Device::connect(common(), &user, "d1").await;
@@ -78,17 +78,17 @@ async fn one_engagement_is_shown_with_its_timeline() {
     device.ack(&offer, 0).await;
     device.ack(&offer, 2).await;
     device.ack(&offer, 3).await;
-    let shown = api.get(&engagement(&user, "tour")).await.ok(200);
-    assert_eq!(shown["id"], "tour", "{shown}");
-    let timeline = shown["timeline"].as_array().unwrap_or_else(|| panic!("a timeline in {shown}"));
-    let told: Vec<&str> = timeline.iter().filter_map(|line| line["outcome"].as_str()).collect();
-    assert_eq!(told, ["published", "offered", "shown", "step", "step", "completed"], "{shown}");
+    let body = api.get(&engagement(&user, "tour")).await.ok(200);
+    assert_eq!(body["id"], "tour", "{body}");
+    let timeline = body["timeline"].as_array().unwrap_or_else(|| panic!("a timeline in {body}"));
+    let kinds: Vec<&str> = timeline.iter().filter_map(|line| line["outcome"].as_str()).collect();
+    assert_eq!(kinds, ["published", "offered", "shown", "step", "step", "completed"], "{body}");
     let times: Vec<u64> = timeline.iter().filter_map(|line| line["at"].as_u64()).collect();
-    assert!(times.len() == 6 && times.is_sorted(), "{shown}");
+    assert!(times.len() == 6 && times.is_sorted(), "{body}");
 }
 
 #[tokio::test]
-async fn a_forgotten_user_leaves_nothing_and_the_connections_are_closed() {
+async fn erasure_removes_the_user_and_closes_connections() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     let first = api.queue_plain(&user, "x").await;
     let mut device = Device::connect(common(), &user, "d1").await;
@@ -96,8 +96,8 @@ async fn a_forgotten_user_leaves_nothing_and_the_connections_are_closed() {
     device.expect("caught_up").await;
     device.ack(&offer, 0).await;
     let mut bystander = Device::connect_idle(common(), &fresh("user"), "d1").await;
-    let answer = api.delete(&format!("/v1/users/{user}")).await;
-    assert_eq!((answer.status, answer.text.as_str()), (204, ""));
+    let response = api.delete(&format!("/v1/users/{user}")).await;
+    assert_eq!((response.status, response.text.as_str()), (204, ""));
     wait::within("the connection ends", async {
         while let Event::Message(message) = device.next().await {
             assert!(message["type"] == "bye" || message["type"] == "withdraw" || message["type"] == "error", "{message}");
@@ -107,17 +107,17 @@ async fn a_forgotten_user_leaves_nothing_and_the_connections_are_closed() {
     api.get(&format!("/v1/users/{user}")).await.problem(404, "not_found");
     bystander.assert_silent().await;
     let again = api.queue_plain(&user, "x").await;
-    assert_ne!(again["window"], first["window"], "what was forgotten can be published anew, in a window never used before");
+    assert_ne!(again["window"], first["window"], "a publish after erasure gets a new window");
     let offers = Device::connect(common(), &user, "d1").await.offers_until_caught_up().await;
     assert_eq!((offers.len(), &offers[0]["offer"]), (1, &json!(1)));
 }
 
 #[tokio::test]
-async fn what_was_open_when_the_user_was_forgotten_is_reported_as_such() {
+async fn erasure_is_idempotent_and_is_the_reason_for_open_deliveries() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     api.queue_plain(&user, "x").await;
     assert_eq!(api.delete(&format!("/v1/users/{user}")).await.status, 204);
-    assert_eq!(api.delete(&format!("/v1/users/{user}")).await.status, 204, "forgetting twice is safe");
+    assert_eq!(api.delete(&format!("/v1/users/{user}")).await.status, 204, "erasure is idempotent");
     let outcomes = api.outcomes_of(&user).await;
     if let Some(last) = outcomes.last() {
         assert_eq!(last["reason"], "user_forgotten", "{outcomes:?}");

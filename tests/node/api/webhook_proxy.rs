@@ -96,14 +96,14 @@ async fn webhooks_use_the_configured_proxy() {
     let member = start(Settings::new().with("webhooks.proxy", &proxy.url("hunter2%40work")), seat).await;
     let (api, secure, plain) = (member.admin(), format!("https://{address}/engage"), format!("http://{address}/engage"));
 
-    let (tried, ()) = tokio::join!(send_test(&api, &secure), async {
+    let (result, ()) = tokio::join!(send_test(&api, &secure), async {
         let mut received = Received::read(tls.accept(accept(&receiver).await).await.expect("a TLS handshake")).await;
         assert!(received.head.contains("webhook-signature") && !received.head.contains("Basic"), "{}", received.head);
         received.answer(204).await;
     });
-    assert_eq!(tried["delivered"], true, "{tried}");
-    let (tried, ()) = tokio::join!(send_test(&api, &plain), async { Received::read(accept(&receiver).await).await.answer(204).await });
-    assert_eq!(tried["delivered"], true, "{tried}");
+    assert_eq!(result["delivered"], true, "{result}");
+    let (result, ()) = tokio::join!(send_test(&api, &plain), async { Received::read(accept(&receiver).await).await.answer(204).await });
+    assert_eq!(result["delivered"], true, "{result}");
 
     assert_eq!(proxy.request_lines(), [format!("CONNECT {address} HTTP/1.1"), format!("POST {plain} HTTP/1.1")]);
     let log = member.log();
@@ -128,8 +128,8 @@ async fn proxy_variables_only_log_a_hint() {
     let proxy_url = proxy.url("hunter2%40work");
     let member = start(Settings::new(), Seat::on_loopback().with("HTTPS_PROXY", &proxy_url).with("HTTP_PROXY", &proxy_url)).await;
     let (api, url) = (member.admin(), format!("http://{address}/engage"));
-    let (tried, ()) = tokio::join!(send_test(&api, &url), async { Received::read(accept(&receiver).await).await.answer(204).await });
-    assert_eq!(tried["delivered"], true, "{tried}");
+    let (result, ()) = tokio::join!(send_test(&api, &url), async { Received::read(accept(&receiver).await).await.answer(204).await });
+    assert_eq!(result["delivered"], true, "{result}");
     assert_eq!(proxy.request_lines(), Vec::<String>::new());
     let log = member.log();
     assert!(log.contains("webhooks ignore HTTPS_PROXY; set webhooks.proxy") && !log.contains("hunter2"), "{log}");

@@ -1,4 +1,4 @@
-//! Webhooks: a receiver gets everything, in order, also what it refused at first.
+//! Webhooks deliver every outcome in order, and retry the requests that the receiver rejects.
 
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -12,37 +12,37 @@ use crate::support::received::Received;
 use crate::support::seat::Seat;
 use crate::support::{fresh, wait};
 
-/// A program that gets messages, and answers one after the other with the next status; when there is none left, with 204.
+/// A mock webhook receiver. It responds with each of `statuses` in turn, and then with 204.
 struct Receiver {
     listener: TcpListener,
     statuses: Vec<u16>,
 }
 
 impl Receiver {
-    async fn answering(statuses: &[u16]) -> Receiver {
+    async fn with_statuses(statuses: &[u16]) -> Receiver {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         Receiver { listener, statuses: statuses.iter().rev().copied().collect() }
     }
 
     fn url(&self) -> String {
-        format!("http://{}/engage", self.listener.local_addr().expect("it listens"))
+        format!("http://{}/engage", self.listener.local_addr().expect("a bound address"))
     }
 
-    /// What became of deliveries, by the next message.
+    /// Responds to the next request, and returns the kinds of its outcomes.
     async fn next(&mut self) -> Vec<String> {
-        let (socket, _) = wait::within("a webhook request", self.listener.accept()).await.expect("a message comes");
+        let (socket, _) = wait::within("a webhook request", self.listener.accept()).await.expect("a connection");
         let mut received = Received::read(socket).await;
         received.answer(self.statuses.pop().unwrap_or(204)).await;
-        let message: Value = serde_json::from_slice(&received.body).expect("it is JSON");
+        let message: Value = serde_json::from_slice(&received.body).expect("valid JSON");
         let outcomes = message["data"].as_array().expect("outcomes").iter();
-        outcomes.map(|outcome| outcome["outcome"].as_str().expect("a word").to_owned()).collect()
+        outcomes.map(|outcome| outcome["outcome"].as_str().expect("an outcome kind").to_owned()).collect()
     }
 }
 
 #[tokio::test]
-async fn what_a_receiver_refuses_comes_again_before_what_follows() {
+async fn rejected_request_is_retried_before_later_outcomes() {
     let (api, user, survey) = (Api::admin(common()), fresh("user"), fresh("survey"));
-    let mut receiver = Receiver::answering(&[500]).await;
+    let mut receiver = Receiver::with_statuses(&[500]).await;
     let path = format!("/v1/webhooks/{}", fresh("hook"));
     let hook = json!({"url": receiver.url(), "campaigns": [survey], "batch": 1});
     let put = || api.send(api.request(Method::PUT, &path).json(&hook));
@@ -51,51 +51,51 @@ async fn what_a_receiver_refuses_comes_again_before_what_follows() {
     api.delete(&engagement(&user, &survey)).await.ok(200);
     assert_eq!(receiver.next().await, ["published"]);
     let failing = || async { Some(api.get(&path).await.ok(200)).filter(|hook| hook["state"] == "failing") };
-    let failing = wait::until("the hook says that it fails", failing).await;
+    let failing = wait::until("the webhook is failing", failing).await;
     assert_eq!((&failing["tries"], &failing["error"]), (&json!(1), &json!("receiver responded with 500")));
-    // It would wait for some seconds. Made again, it tries at once.
+    // The retry would wait several seconds. Another PUT triggers it immediately.
     put().await.ok(200);
     assert_eq!([receiver.next().await, receiver.next().await].concat(), ["published", "withdrawn"]);
     let done = || async { Some(api.get(&path).await.ok(200)).filter(|hook| hook["state"] == "active" && hook["sent"] == 2) };
-    wait::until("the hook says that all has arrived", done).await;
+    wait::until("the webhook has sent both outcomes", done).await;
     assert_eq!(api.delete(&path).await.status, 204);
 }
 
 #[tokio::test]
-async fn a_webhook_that_has_ended_keeps_its_secret_when_that_of_the_cluster_changes() {
+async fn ended_webhook_keeps_its_secret_across_cluster_secret_rotation() {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let file = folder.path().join("secret");
     let (old, new) = ("the-old-secret-of-the-nodes-0123456789abcdef", "the-new-secret-of-the-nodes-fedcba9876543210");
-    std::fs::write(&file, old).expect("it can be written");
-    let node = Node::start(Settings::new().with("cluster.secret_file", file.to_str().expect("a path of UTF-8")));
+    std::fs::write(&file, old).expect("the file can be written");
+    let node = Node::start(Settings::new().with("cluster.secret_file", file.to_str().expect("a UTF-8 path")));
     let api = Api::admin(&node);
-    let mut receiver = Receiver::answering(&[410]).await;
+    let mut receiver = Receiver::with_statuses(&[410]).await;
     api.send(api.request(Method::PUT, "/v1/webhooks/crm").json(&json!({"url": receiver.url(), "batch": 1}))).await.ok(200);
     api.queue_plain(&fresh("user"), "survey").await;
     receiver.next().await;
     let ended = || async { Some(api.get("/v1/webhooks/crm").await.ok(200)).filter(|hook| hook["state"] == "ended") };
-    wait::until("the hook has ended", ended).await;
+    wait::until("the webhook has ended", ended).await;
 
-    // Both hold for a while, then the new one alone.
-    let told = |part: &'static str, times: usize| {
+    // Rotate the cluster secret: first both secrets are valid, then only the new one.
+    let is_logged = |part: &'static str, times: usize| {
         let node = &node;
         move || std::future::ready((node.log().matches(part).count() >= times).then_some(()))
     };
-    std::fs::write(&file, format!("{new}\n{old}")).expect("it can be written");
+    std::fs::write(&file, format!("{new}\n{old}")).expect("the file can be written");
     node.hang_up();
-    wait::until("its secret is encrypted anew", told("re-encrypted with the current cluster secrets", 1)).await;
-    std::fs::write(&file, new).expect("it can be written");
+    wait::until("the webhook's secret is re-encrypted", is_logged("re-encrypted with the current cluster secrets", 1)).await;
+    std::fs::write(&file, new).expect("the file can be written");
     node.hang_up();
-    wait::until("the old one is gone", told("files reloaded", 2)).await;
-    let nothing = json!({});
-    let (tried, _) = tokio::join!(api.post("/v1/webhooks/crm/test", &nothing), receiver.next());
-    assert_eq!(tried.ok(200)["delivered"], true);
+    wait::until("the old cluster secret is removed", is_logged("files reloaded", 2)).await;
+    let empty = json!({});
+    let (result, _) = tokio::join!(api.post("/v1/webhooks/crm/test", &empty), receiver.next());
+    assert_eq!(result.ok(200)["delivered"], true);
 }
 
 #[tokio::test]
 async fn state_gauge_follows_the_webhook() {
     let (api, name, survey) = (Api::admin(common()), fresh("hook"), fresh("survey"));
-    let mut receiver = Receiver::answering(&[410]).await;
+    let mut receiver = Receiver::with_statuses(&[410]).await;
     let (path, hook) = (format!("/v1/webhooks/{name}"), json!({"url": receiver.url(), "campaigns": [survey]}));
     let put = || api.send(api.request(Method::PUT, &path).json(&hook));
     put().await.ok(200);
@@ -125,32 +125,32 @@ async fn until_gauge_shows(api: &Api, name: &str, expected: &[&str]) {
     wait::until(&format!("the gauge shows {expected:?}"), is_shown).await;
 }
 
-/// As in a small container. Without TLS they are of no use.
+/// Minimal containers have no CA certificates, and plain HTTP does not need any.
 #[tokio::test]
-async fn a_machine_without_certificates_sends_without_tls_and_with_it_once_some_are_installed() {
+async fn only_https_webhooks_need_ca_certificates() {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let trusted = folder.path().join("trusted.pem");
-    std::fs::write(&trusted, "").expect("it can be written");
-    let seat = Seat::on_loopback().with("SSL_CERT_FILE", trusted.to_str().expect("a path of UTF-8"));
+    std::fs::write(&trusted, "").expect("the file can be written");
+    let seat = Seat::on_loopback().with("SSL_CERT_FILE", trusted.to_str().expect("a UTF-8 path"));
     let mut member = Member::new("n1", Settings::new(), seat);
     member.start(&["serve"]);
     wait::until("the node is ready", || std::future::ready(member.is_ready_now().then_some(()))).await;
 
     let api = member.admin();
-    let mut receiver = Receiver::answering(&[]).await;
-    let hangs_up = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
-    let secure = format!("https://{}/engage", hangs_up.local_addr().expect("it listens"));
-    tokio::spawn(async move { while hangs_up.accept().await.is_ok() {} });
+    let mut receiver = Receiver::with_statuses(&[]).await;
+    let closing_listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+    let secure = format!("https://{}/engage", closing_listener.local_addr().expect("a bound address"));
+    tokio::spawn(async move { while closing_listener.accept().await.is_ok() {} });
     for (name, url) in [("plain", receiver.url()), ("secure", secure)] {
         api.send(api.request(Method::PUT, &format!("/v1/webhooks/{name}")).json(&json!({"url": url}))).await.ok(200);
     }
-    let nothing = json!({});
-    let error = async || api.post("/v1/webhooks/secure/test", &nothing).await.ok(200)["error"].to_string();
+    let empty = json!({});
+    let error = async || api.post("/v1/webhooks/secure/test", &empty).await.ok(200)["error"].to_string();
     let before = error().await;
     assert!(before.contains("No CA certificates"), "{before}");
-    let (tried, _) = tokio::join!(api.post("/v1/webhooks/plain/test", &nothing), receiver.next());
-    assert_eq!(tried.ok(200)["delivered"], true);
-    std::fs::copy(concat!(env!("CARGO_MANIFEST_DIR"), "/src/http/test_tls/cert.pem"), &trusted).expect("it can be copied");
+    let (result, _) = tokio::join!(api.post("/v1/webhooks/plain/test", &empty), receiver.next());
+    assert_eq!(result.ok(200)["delivered"], true);
+    std::fs::copy(concat!(env!("CARGO_MANIFEST_DIR"), "/src/http/test_tls/cert.pem"), &trusted).expect("the certificate can be copied");
     let after = error().await;
-    assert!(after.contains("error sending request"), "it connects now: {after}");
+    assert!(after.contains("error sending request"), "with a CA certificate installed, the node tries to connect: {after}");
 }

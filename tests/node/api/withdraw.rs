@@ -8,7 +8,7 @@ use crate::support::device::Device;
 use crate::support::{fresh, keys, words};
 
 #[tokio::test]
-async fn a_withdraw_is_answered_with_the_state_it_ended_in_and_no_later_hello_is_offered_it() {
+async fn withdraw_returns_the_final_state_and_prevents_offers() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue_plain(&user, "x").await;
     let ended = api.delete(&engagement(&user, "x")).await.ok(200);
@@ -19,7 +19,7 @@ async fn a_withdraw_is_answered_with_the_state_it_ended_in_and_no_later_hello_is
 }
 
 #[tokio::test]
-async fn the_holder_is_told_and_keeps_nothing() {
+async fn holder_receives_the_withdraw_and_cannot_complete() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue(&user, &json!({"id": "x", "payload": 1, "steps": 5})).await;
     let mut device = Device::connect(common(), &user, "d1").await;
@@ -35,7 +35,7 @@ async fn the_holder_is_told_and_keeps_nothing() {
 }
 
 #[tokio::test]
-async fn a_withdraw_that_comes_too_late_says_what_it_was_settled_as() {
+async fn late_withdraw_returns_the_settled_state() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue(&user, &json!({"id": "x", "payload": 1, "steps": 2})).await;
     let mut device = Device::connect(common(), &user, "d1").await;
@@ -49,7 +49,7 @@ async fn a_withdraw_that_comes_too_late_says_what_it_was_settled_as() {
 }
 
 #[tokio::test]
-async fn a_second_withdraw_says_the_same() {
+async fn withdraw_is_idempotent() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue_plain(&user, "x").await;
     let first = api.delete(&engagement(&user, "x")).await.ok(200);
@@ -57,7 +57,7 @@ async fn a_second_withdraw_says_the_same() {
 }
 
 #[tokio::test]
-async fn what_was_never_published_cannot_be_withdrawn() {
+async fn withdraw_of_an_unknown_engagement_is_not_found() {
     let api = Api::publisher(common());
     api.delete(&engagement(&fresh("nobody"), "x")).await.problem(404, "not_found");
     let user = fresh("user");
@@ -66,7 +66,7 @@ async fn what_was_never_published_cannot_be_withdrawn() {
 }
 
 #[tokio::test]
-async fn a_withdraw_and_an_ack_at_once_agree_on_how_it_ended() {
+async fn concurrent_withdraw_and_ack_agree_on_the_final_state() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     let mut device = Device::connect_idle(common(), &user, "d1").await;
     for round in 0..20 {
@@ -76,13 +76,13 @@ async fn a_withdraw_and_an_ack_at_once_agree_on_how_it_ended() {
         let ack = json!({"type": "ack", "id": id, "window": offer["window"], "step": 0});
         let path = engagement(&user, &id);
         let (ended, ()) = tokio::join!(api.delete(&path), device.send(&ack));
-        let mut told = device.expect_any_of(&["confirm", "withdraw"]).await;
-        if told["type"] == "withdraw" {
-            assert_eq!(told["reason"], "withdrawn");
-            told = device.expect("confirm").await;
+        let mut message = device.expect_any_of(&["confirm", "withdraw"]).await;
+        if message["type"] == "withdraw" {
+            assert_eq!(message["reason"], "withdrawn");
+            message = device.expect("confirm").await;
         }
-        assert_eq!(told["state"], ended.ok(200)["state"], "round {round}");
-        assert_eq!(told["yours"], told["state"] == "completed");
+        assert_eq!(message["state"], ended.ok(200)["state"], "round {round}");
+        assert_eq!(message["yours"], message["state"] == "completed");
     }
     device.assert_silent().await;
 }

@@ -17,15 +17,15 @@ fn url(path: &Path) -> String {
     format!("file://{}", path.display())
 }
 
-fn summary(ran: &Ran) -> Value {
-    ran.succeeds();
-    serde_json::from_str(&ran.stdout).expect("JSON on stdout")
+fn summary(output: &Ran) -> Value {
+    output.succeeds();
+    serde_json::from_str(&output.stdout).expect("JSON on stdout")
 }
 
 /// Takes a manual backup, and returns its path.
 fn back_up(node: &Node, directory: &Path) -> String {
-    let ran = run(&["backup", &url(directory), "--json", "--url", &node.url()], &[("ENGAGE_API_KEY", ADMIN_KEY)]);
-    summary(&ran)["file"].as_str().expect("a path").to_owned()
+    let output = run(&["backup", &url(directory), "--json", "--url", &node.url()], &[("ENGAGE_API_KEY", ADMIN_KEY)]);
+    summary(&output)["file"].as_str().expect("a path").to_owned()
 }
 
 fn restore(url: &str) -> Ran {

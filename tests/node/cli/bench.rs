@@ -1,4 +1,4 @@
-//! `engage bench`: each job tells its figures, and leaves nothing behind.
+//! `engage bench`: each job reports its results and removes its temporary files.
 
 use std::time::Duration;
 
@@ -6,105 +6,105 @@ use serde_json::Value;
 
 use crate::support::runner::{Ran, run_for};
 
-/// Nodes start, and a short run ends, on a busy machine.
+/// Long enough to start the nodes and finish a short run on a busy machine.
 const DEADLINE: Duration = Duration::from_secs(180);
-/// The lengths of successive runs. See [`expect_figures`].
+/// The lengths of successive runs. See [`expect_results`].
 const SPANS: [&str; 3] = ["1s", "4s", "16s"];
 
 fn bench(arguments: &[&str]) -> Ran {
     let folder = tempfile::tempdir().expect("a temporary directory");
-    let place = folder.path().to_str().expect("a path of UTF-8");
+    let temp_dir = folder.path().to_str().expect("a UTF-8 path");
     let arguments: Vec<&str> = ["bench"].iter().chain(arguments).copied().collect();
-    let ran = run_for(&arguments, &[("TMPDIR", place)], DEADLINE);
-    let left: Vec<_> = folder.path().read_dir().expect("it is there").flatten().map(|entry| entry.file_name()).collect();
-    assert!(left.is_empty(), "{arguments:?} left {left:?}");
-    ran
+    let output = run_for(&arguments, &[("TMPDIR", temp_dir)], DEADLINE);
+    let leftovers: Vec<_> = folder.path().read_dir().expect("the path exists").flatten().map(|entry| entry.file_name()).collect();
+    assert!(leftovers.is_empty(), "{arguments:?} left {leftovers:?}");
+    output
 }
 
 /// Runs a job for `span` and returns its report. The run must keep every guarantee.
 fn run_job(arguments: &[&str], span: &str) -> Value {
-    let ran = bench(&[arguments, &["--span", span, "--warm-up", "500ms", "--json"]].concat());
-    ran.succeeds();
-    let report: Value = serde_json::from_str(&ran.stdout).expect("it is JSON");
+    let output = bench(&[arguments, &["--span", span, "--warm-up", "500ms", "--json"]].concat());
+    output.succeeds();
+    let report: Value = serde_json::from_str(&output.stdout).expect("valid JSON");
     assert_eq!(report["broken"], serde_json::json!([]));
     report
 }
 
-/// Runs a job until its figures satisfy `is_expected`, and returns that report.
+/// Runs a job until its results satisfy `is_expected`, and returns that report.
 ///
 /// One stall can leave a short run with few samples or none, so each run is longer than the last. A run that fails or
 /// breaks a guarantee fails the test and is not repeated.
 #[track_caller]
-fn expect_figures(arguments: &[&str], is_expected: impl Fn(&Value) -> bool) -> Value {
+fn expect_results(arguments: &[&str], is_expected: impl Fn(&Value) -> bool) -> Value {
     for span in SPANS {
         let report = run_job(arguments, span);
         if is_expected(&report) {
             return report;
         }
-        println!("unexpected figures after {span}: {report}");
+        println!("unexpected results after {span}: {report}");
     }
-    panic!("no run of {arguments:?} had the expected figures");
+    panic!("no run of {arguments:?} had the expected results");
 }
 
-/// Returns a figure of the report. A missing figure is NaN, which fails every comparison.
-fn figure(report: &Value, key: &str) -> f64 {
+/// Returns a metric of the report. A missing metric is NaN, which fails every comparison.
+fn metric(report: &Value, key: &str) -> f64 {
     report["figures"][key].as_f64().unwrap_or(f64::NAN)
 }
 
 #[test]
-fn deliveries_are_counted_and_their_waits_told_and_drawn() {
+fn delivery_rate_and_latency_are_reported_and_plotted() {
     let plot = tempfile::NamedTempFile::new().expect("a temporary file");
-    let path = plot.path().to_str().expect("a path of UTF-8");
-    let report = expect_figures(&["deliver", "--nodes", "3", "--shards", "3", "--users", "20", "--plot", path], |report| {
-        figure(report, "deliveries_per_second") > 1.0 && figure(report, "publish_to_confirm_p50_ms") > 0.0
+    let path = plot.path().to_str().expect("a UTF-8 path");
+    let report = expect_results(&["deliver", "--nodes", "3", "--shards", "3", "--users", "20", "--plot", path], |report| {
+        metric(report, "deliveries_per_second") > 1.0 && metric(report, "publish_to_confirm_p50_ms") > 0.0
     });
-    assert!(figure(&report, "publish_to_confirm_p50_ms") <= figure(&report, "publish_to_confirm_max_ms"));
-    let drawn = std::fs::read_to_string(path).expect("it is there");
-    assert!(drawn.starts_with("<svg") && drawn.contains("<polyline"), "{drawn}");
+    assert!(metric(&report, "publish_to_confirm_p50_ms") <= metric(&report, "publish_to_confirm_max_ms"));
+    let svg = std::fs::read_to_string(path).expect("the path exists");
+    assert!(svg.starts_with("<svg") && svg.contains("<polyline"), "{svg}");
 }
 
 #[test]
-fn one_disk_can_be_slower_and_is_told_apart() {
-    let report = expect_figures(&["deliver", "--shards", "6", "--users", "60", "--rate", "60", "--slow-disk", "400ms"], |report| {
-        figure(report, "syncs_2_p50_ms") > 250.0 && figure(report, "offer_elsewhere_p50_ms") > 0.0
+fn slow_disk_is_reported_separately() {
+    let report = expect_results(&["deliver", "--shards", "6", "--users", "60", "--rate", "60", "--slow-disk", "400ms"], |report| {
+        metric(report, "syncs_2_p50_ms") > 250.0 && metric(report, "offer_elsewhere_p50_ms") > 0.0
     });
-    // So slow that it leads no shard: told all the same.
+    // The metric is reported even if the slow node leads no shard.
     assert!(report["figures"]["offer_on_slow_disk_p50_ms"].is_number(), "{report}");
-    let refused = bench(&["recover", "--slow-disk", "20ms"]);
-    assert!(refused.code == 1 && refused.stderr.contains("--slow-disk requires `deliver`"), "{}", refused.stderr);
+    let rejected = bench(&["recover", "--slow-disk", "20ms"]);
+    assert!(rejected.code == 1 && rejected.stderr.contains("--slow-disk requires `deliver`"), "{}", rejected.stderr);
 }
 
 #[test]
-fn with_a_commit_delay_many_deliveries_share_a_sync() {
+fn commit_delay_batches_syncs() {
     let job = ["deliver", "--nodes", "1", "--shards", "2", "--users", "100", "--rate", "200", "--commit-delay", "100ms"];
-    // By itself each would take two, and no such time.
-    expect_figures(&job, |report| figure(report, "syncs_per_delivery") < 1.0 && figure(report, "publish_to_confirm_p50_ms") > 50.0);
-    let refused = bench(&["deliver", "--commit-delay", "25s"]);
-    assert!(refused.code == 1 && refused.stderr.contains("--commit-delay is out of range; hint: 0s to 100ms"), "{}", refused.stderr);
+    // Without the delay, each delivery would need two syncs and be much faster.
+    expect_results(&job, |report| metric(report, "syncs_per_delivery") < 1.0 && metric(report, "publish_to_confirm_p50_ms") > 50.0);
+    let rejected = bench(&["deliver", "--commit-delay", "25s"]);
+    assert!(rejected.code == 1 && rejected.stderr.contains("--commit-delay is out of range; hint: 0s to 100ms"), "{}", rejected.stderr);
 }
 
 #[test]
-fn a_given_rate_is_kept() {
+fn requested_rate_is_maintained() {
     let job = ["deliver", "--nodes", "1", "--memory", "--users", "20", "--rate", "50"];
-    expect_figures(&job, |report| (35.0..=65.0).contains(&figure(report, "deliveries_per_second")));
+    expect_results(&job, |report| (35.0..=65.0).contains(&metric(report, "deliveries_per_second")));
 }
 
 #[test]
-fn what_waited_is_offered_once_and_not_at_the_second_return() {
+fn recovery_offers_each_waiting_delivery_once() {
     let report = run_job(&["recover", "--nodes", "1", "--memory", "--users", "30", "--waiting", "4"], SPANS[0]);
-    assert_eq!((figure(&report, "offers"), figure(&report, "second_offers")), (120.0, 0.0));
+    assert_eq!((metric(&report, "offers"), metric(&report, "second_offers")), (120.0, 0.0));
 }
 
 #[test]
 fn idle_connections_are_measured() {
     let report = run_job(&["idle", "--nodes", "1", "--memory", "--users", "200"], SPANS[0]);
-    assert!(figure(&report, "hellos_per_second") > 1.0, "{report}");
+    assert!(metric(&report, "hellos_per_second") > 1.0, "{report}");
 }
 
 #[test]
 fn page_views_are_counted() {
     let report = run_job(&["page-views", "--nodes", "1", "--shards", "2", "--users", "5", "--rate", "4"], SPANS[0]);
-    assert_eq!(figure(&report, "page_views"), 25.0, "{report}");
+    assert_eq!(metric(&report, "page_views"), 25.0, "{report}");
     assert!(report["errors"]["unexpected message: offer"].is_null(), "{report}");
     for key in ["server_cpu_ms_per_view", "disk_bytes_per_view", "hello_p99_ms"] {
         assert!(report["figures"][key].is_number(), "{key}: {report}");
@@ -117,8 +117,8 @@ fn page_views_are_counted() {
 fn page_views_are_compared_with_conditions() {
     let job = ["page-views", "--conditions", "8", "--nodes", "1", "--memory", "--shards", "2", "--users", "5", "--rate", "4"];
     let report = run_job(&job, SPANS[0]);
-    assert_eq!((figure(&report, "campaigns"), figure(&report, "page_views")), (8.0, 25.0), "{report}");
-    assert!(figure(&report, "baseline_cpu_ms_per_view") >= 0.0 && figure(&report, "server_cpu_ms_per_view") >= 0.0, "{report}");
+    assert_eq!((metric(&report, "campaigns"), metric(&report, "page_views")), (8.0, 25.0), "{report}");
+    assert!(metric(&report, "baseline_cpu_ms_per_view") >= 0.0 && metric(&report, "server_cpu_ms_per_view") >= 0.0, "{report}");
     let rejected = bench(&["deliver", "--conditions", "8"]);
     assert!(rejected.code == 1 && rejected.stderr.contains("use --conditions with page-views"), "{}", rejected.stderr);
 }
@@ -126,21 +126,21 @@ fn page_views_are_compared_with_conditions() {
 #[test]
 fn unnamed_events_cause_no_commit() {
     let report = run_job(&["events", "--memory", "--shards", "2", "--users", "50", "--batch", "10"], "300ms");
-    assert!(figure(&report, "events_per_second") > 0.0 && figure(&report, "commands_committed") == 0.0, "{report}");
+    assert!(metric(&report, "events_per_second") > 0.0 && metric(&report, "commands_committed") == 0.0, "{report}");
 }
 
 #[test]
 fn triggers_are_compared_with_publishes() {
     let report = run_job(&["triggers", "--nodes", "1", "--memory", "--shards", "2", "--users", "20", "--rate", "40"], SPANS[0]);
-    assert_eq!((figure(&report, "events"), figure(&report, "publishes")), (10.0, 10.0), "{report}");
-    assert!(figure(&report, "ratio_p50") > 0.0 && figure(&report, "ratio_p99") > 0.0, "{report}");
+    assert_eq!((metric(&report, "events"), metric(&report, "publishes")), (10.0, 10.0), "{report}");
+    assert!(metric(&report, "ratio_p50") > 0.0 && metric(&report, "ratio_p99") > 0.0, "{report}");
 }
 
 #[test]
 fn attributes_are_measured() {
     let report = run_job(&["attributes", "--memory", "--shards", "1", "--users", "250"], "300ms");
-    assert!(figure(&report, "users") == 250.0 && figure(&report, "ledger_bytes_per_user") > 0.0, "{report}");
-    assert!(figure(&report, "memory_bytes_per_user").is_finite() && figure(&report, "marginal_bytes_per_user").is_finite(), "{report}");
+    assert!(metric(&report, "users") == 250.0 && metric(&report, "ledger_bytes_per_user") > 0.0, "{report}");
+    assert!(metric(&report, "memory_bytes_per_user").is_finite() && metric(&report, "marginal_bytes_per_user").is_finite(), "{report}");
 }
 
 #[test]
@@ -148,7 +148,7 @@ fn campaign_reaches_every_user() {
     let job = ["campaign", "--nodes", "1", "--memory", "--shards", "2", "--users", "40"];
     for rate in [&[][..], &["--rate", "50"][..]] {
         let report = run_job(&[&job[..], rate].concat(), SPANS[0]);
-        assert_eq!(figure(&report, "users_reached"), 40.0, "{report}");
+        assert_eq!(metric(&report, "users_reached"), 40.0, "{report}");
         assert_eq!(report["figures"]["publish_to_offer_p99_ms"].is_number(), !rate.is_empty(), "{report}");
     }
 }
@@ -156,14 +156,14 @@ fn campaign_reaches_every_user() {
 #[test]
 fn commits_are_measured() {
     let job = ["commit", "--nodes", "1", "--shards", "2", "--users", "50", "--writers", "8"];
-    expect_figures(&job, |report| figure(report, "commits_per_second") > 1.0);
+    expect_results(&job, |report| metric(report, "commits_per_second") > 1.0);
 }
 
 #[test]
 fn failovers_are_measured() {
     // After an unplanned election the killed node may lead no shard, and the run has no outage to measure.
-    expect_figures(&["failover", "--shards", "3", "--users", "60", "--rate", "60", "--kills", "1"], |report| {
-        figure(report, "outages") >= 1.0 && figure(report, "next_confirm_max_s") > 0.0 && figure(report, "slowest_stayed_p50_ms") > 0.0
+    expect_results(&["failover", "--shards", "3", "--users", "60", "--rate", "60", "--kills", "1"], |report| {
+        metric(report, "outages") >= 1.0 && metric(report, "next_confirm_max_s") > 0.0 && metric(report, "slowest_stayed_p50_ms") > 0.0
     });
 }
 
@@ -172,37 +172,38 @@ fn absent_users_are_measured() {
     // One shard and few, large payloads keep the number of commands low.
     let job = ["absent", "--memory", "--shards", "1", "--users", "1000", "--settled", "1", "--waiting", "20", "--payload", "1000"];
     let absent = run_job(&job, SPANS[0]);
-    // With less waiting they would take less than what the memory of a process rises and falls by itself. What the settled ones gave back may serve those that wait: together they show.
-    let per_user = figure(&absent, "settled_kib_per_user") + figure(&absent, "waiting_kib_per_user");
-    assert!(figure(&absent, "ledger_mib") > 1.0 && per_user > 0.0, "{absent}");
-    assert!(figure(&absent, "full_mib") > 0.0, "{absent}");
+    // With fewer waiting deliveries, normal variation in process memory would hide their cost. Waiting deliveries may
+    // reuse memory that settled ones freed, so only the sum is checked.
+    let per_user = metric(&absent, "settled_kib_per_user") + metric(&absent, "waiting_kib_per_user");
+    assert!(metric(&absent, "ledger_mib") > 1.0 && per_user > 0.0, "{absent}");
+    assert!(metric(&absent, "full_mib") > 0.0, "{absent}");
 }
 
 #[test]
 fn responses_are_measured() {
     // More responses than respondents, so that some answer a second round.
     let report = run_job(&["answers", "--shards", "1", "--users", "50", "--responses", "4100"], "300ms");
-    assert_eq!(figure(&report, "responses"), 4_100.0);
+    assert_eq!(metric(&report, "responses"), 4_100.0);
     for key in
         ["summary_first_s", "summary_repeated_s", "small_read_before_ms", "small_read_after_ms", "quiet_snapshot_mib", "store_disk_mib"]
     {
-        assert!(figure(&report, key) > 0.0, "{key}: {report}");
+        assert!(metric(&report, key) > 0.0, "{key}: {report}");
     }
-    assert!(figure(&report, "memory_bytes_per_response").is_finite(), "{report}");
+    assert!(metric(&report, "memory_bytes_per_response").is_finite(), "{report}");
 }
 
 #[test]
 fn growth_is_a_series_of_runs() {
-    let growth = expect_figures(&["growth", "--memory", "--users", "200", "--nodes", "1", "--shards", "4", "--writers", "8"], |report| {
-        figure(report, "users_2_4_1_cpu_us") > 0.0 && figure(report, "shards_200_1_1_per_second") > 1.0
+    let growth = expect_results(&["growth", "--memory", "--users", "200", "--nodes", "1", "--shards", "4", "--writers", "8"], |report| {
+        metric(report, "users_2_4_1_cpu_us") > 0.0 && metric(report, "shards_200_1_1_per_second") > 1.0
     });
     assert!(growth["figures"]["nodes_200_4_3_cpu_us"].is_null(), "{growth}");
 }
 
 #[test]
-fn a_load_on_another_machine_is_refused() {
-    let ran = bench(&["deliver", "--url", "http://192.0.2.1:7400", "--key", "a-key-of-16-bytes"]);
-    assert_eq!(ran.code, 1);
-    assert!(ran.stderr.contains("benchmarks only use loopback addresses"), "{}", ran.stderr);
+fn non_loopback_target_is_rejected() {
+    let output = bench(&["deliver", "--url", "http://192.0.2.1:7400", "--key", "a-key-of-16-bytes"]);
+    assert_eq!(output.code, 1);
+    assert!(output.stderr.contains("benchmarks only use loopback addresses"), "{}", output.stderr);
     assert_eq!(bench(&["sprint"]).code, 2);
 }

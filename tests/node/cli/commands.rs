@@ -21,94 +21,95 @@ pub(super) fn against_common(arguments: &[&str], key: &str) -> Ran {
 }
 
 #[tokio::test]
-async fn a_token_of_the_command_line_is_good_for_its_user() {
+async fn generated_token_authenticates_its_user() {
     let user = fresh("user");
-    let ran = run(&["token", "--user", &user, "--device", "d1", "--ttl", "10m"], &[("ENGAGE_AUTH__JWT_SECRET", SECRET)]);
-    assert_eq!(ran.code, 0, "{}", ran.stderr);
-    let token = ran.stdout.trim();
-    assert_eq!(ran.stdout.lines().count(), 1, "nothing else on stdout: {}", ran.stdout);
+    let output = run(&["token", "--user", &user, "--device", "d1", "--ttl", "10m"], &[("ENGAGE_AUTH__JWT_SECRET", SECRET)]);
+    assert_eq!(output.code, 0, "{}", output.stderr);
+    let token = output.stdout.trim();
+    assert_eq!(output.stdout.lines().count(), 1, "nothing else on stdout: {}", output.stdout);
     let device = Hello::new("somebody", "d1").with("token", json!(token)).connect(common()).await;
     assert_eq!(device.welcome["user"], user);
 }
 
 #[test]
-fn a_token_that_no_node_would_take_is_not_given_out() {
+fn token_command_rejects_invalid_claims() {
     let (long_tag, long_id) = (format!("k={}", "x".repeat(2_000)), "u".repeat(129));
-    for (arguments, why) in [(&["--user", "ann", "--tag", &long_tag][..], "tags exceed 1 KiB"), (&["--user", &long_id], "sub is not valid")]
+    for (arguments, cause) in [(&["--user", "ann", "--tag", &long_tag][..], "tags exceed 1 KiB"), (&["--user", &long_id], "sub is not valid")]
     {
-        let ran = run(&[&["token"][..], arguments].concat(), &[("ENGAGE_AUTH__JWT_SECRET", SECRET)]);
-        assert!(ran.code == 1 && ran.stdout.is_empty() && ran.stderr.contains(why), "{}: {}{}", ran.code, ran.stdout, ran.stderr);
+        let output = run(&[&["token"][..], arguments].concat(), &[("ENGAGE_AUTH__JWT_SECRET", SECRET)]);
+        assert!(output.code == 1 && output.stdout.is_empty() && output.stderr.contains(cause), "{}: {}{}", output.code, output.stdout, output.stderr);
     }
 }
 
 #[tokio::test]
-async fn a_publish_of_the_command_line_reaches_the_device() {
+async fn publish_reaches_the_device() {
     let user = fresh("user");
     let publish = ["publish", "--user", &user, "--id", "x", "--payload", r#"{"q":"grüß dich"}"#];
-    let ran = against_common(&publish, PUBLISH_KEY);
-    assert_eq!(ran.code, 0, "{}", ran.stderr);
-    assert!(ran.stdout.contains("queued"), "{}", ran.stdout);
+    let output = against_common(&publish, PUBLISH_KEY);
+    assert_eq!(output.code, 0, "{}", output.stderr);
+    assert!(output.stdout.contains("queued"), "{}", output.stdout);
     let mut device = Device::connect(common(), &user, "d1").await;
     assert_eq!(device.expect("offer").await["payload"], json!({"q": "grüß dich"}));
     let again = against_common(&publish, PUBLISH_KEY);
     assert_eq!((again.code, again.stdout.contains("duplicate")), (0, true), "{}", again.stdout);
 }
 
-/// Its fields in their order, of which the first may be the default language, and a number that no float holds.
-const WRITTEN: &str = r#"{"b":1,"a":123456789012345678901}"#;
+/// A payload that parsing would change. Field order matters, because the first key may be the default language, and the
+/// number does not fit in a float.
+const VERBATIM_PAYLOAD: &str = r#"{"b":1,"a":123456789012345678901}"#;
 
 #[tokio::test]
-async fn a_published_payload_is_offered_as_it_was_written() {
+async fn published_payload_is_offered_verbatim() {
     let user = fresh("user");
-    against_common(&["publish", "--user", &user, "--id", "x", "--payload", WRITTEN], PUBLISH_KEY).succeeds();
+    against_common(&["publish", "--user", &user, "--id", "x", "--payload", VERBATIM_PAYLOAD], PUBLISH_KEY).succeeds();
     let api = Api::with_key(common(), None);
     let hello = Hello::new(&user, "d1").message().to_string();
     let request = api.request(Method::POST, "/v1/stream").header("content-type", "application/json").body(hello);
-    let mut stream = within("the stream opens", request.send()).await.expect("the node answers");
+    let mut stream = within("the stream opens", request.send()).await.expect("the node responds");
     let mut text = String::new();
     while !text.contains("caught_up") {
-        let chunk = within("an event", stream.chunk()).await.expect("the stream goes on").expect("it has not ended");
+        let chunk = within("an event", stream.chunk()).await.expect("the stream stays open").expect("another chunk");
         text.push_str(&String::from_utf8_lossy(&chunk));
     }
-    assert!(text.contains(&format!("\"payload\":{WRITTEN}")), "{text}");
+    assert!(text.contains(&format!("\"payload\":{VERBATIM_PAYLOAD}")), "{text}");
 }
 
 #[test]
-fn a_campaign_is_put_and_shown_as_it_was_written() {
+fn campaign_payload_is_stored_verbatim() {
     let (id, home) = (fresh("campaign"), tempfile::tempdir().expect("a temporary directory"));
     let file = home.path().join("campaign.json");
-    let whole = format!("{{\"engagement\": {{\"payload\":\n{WRITTEN}}}, \"audience\": \"listed\"}}\n");
-    std::fs::write(&file, whole).expect("it can be written");
-    for given in [&["--payload", WRITTEN, "--listed"][..], &["--file", file.to_str().expect("a path of UTF-8")]] {
+    let spec = format!("{{\"engagement\": {{\"payload\":\n{VERBATIM_PAYLOAD}}}, \"audience\": \"listed\"}}\n");
+    std::fs::write(&file, spec).expect("the file can be written");
+    for given in [&["--payload", VERBATIM_PAYLOAD, "--listed"][..], &["--file", file.to_str().expect("a UTF-8 path")]] {
         against_common(&[&["campaign", "put", &id], given].concat(), PUBLISH_KEY).succeeds();
         let shown = against_common(&["campaign", "show", &id, "--json"], PUBLISH_KEY).stdout;
-        assert!(shown.contains(&format!("\"payload\":{WRITTEN}")) && shown.contains("\"created_at\":"), "{shown}");
+        assert!(shown.contains(&format!("\"payload\":{VERBATIM_PAYLOAD}")) && shown.contains("\"created_at\":"), "{shown}");
         against_common(&["campaign", "end", &id], PUBLISH_KEY).succeeds();
     }
 }
 
 #[test]
-fn a_publish_of_the_command_line_names_what_can_not_be_drawn() {
+fn publish_warns_about_a_payload_that_cannot_be_rendered() {
     let user = fresh("user");
     for (revision, status) in [("1", "queued"), ("1", "duplicate"), ("2", "updated")] {
         let survey = format!(r#"{{"kind":"survey","questions":[],"title":"{revision}"}}"#);
         let publish = ["publish", "--user", &user, "--id", "x", "--revision", revision, "--payload", &survey];
-        let ran = against_common(&publish, PUBLISH_KEY);
-        assert!(ran.code == 0 && ran.stdout.starts_with(status), "{}{}", ran.stdout, ran.stderr);
-        assert!(ran.stderr.contains("warning: ") && ran.stderr.contains("questions"), "{status}: {}", ran.stderr);
+        let output = against_common(&publish, PUBLISH_KEY);
+        assert!(output.code == 0 && output.stdout.starts_with(status), "{}{}", output.stdout, output.stderr);
+        assert!(output.stderr.contains("warning: ") && output.stderr.contains("questions"), "{status}: {}", output.stderr);
     }
 }
 
 #[test]
-fn a_key_may_bring_the_end_of_its_line_and_one_with_a_control_character_is_told_as_such() {
+fn key_may_end_in_a_newline_but_not_contain_control_characters() {
     against_common(&["campaign", "list"], &format!("{PUBLISH_KEY}\r\n")).succeeds();
-    let ran = against_common(&["campaign", "list"], "planted\u{1b}key");
-    assert!(ran.code == 1 && ran.stderr.contains(r"contains the control character '\u{1b}'"), "{}: {}", ran.code, ran.stderr);
-    assert!(!ran.stderr.contains("planted") && !ran.stderr.contains("is a node running"), "{}", ran.stderr);
+    let output = against_common(&["campaign", "list"], "planted\u{1b}key");
+    assert!(output.code == 1 && output.stderr.contains(r"contains the control character '\u{1b}'"), "{}: {}", output.code, output.stderr);
+    assert!(!output.stderr.contains("planted") && !output.stderr.contains("is a node running"), "{}", output.stderr);
 }
 
 #[test]
-fn answers_for_a_spreadsheet_begin_with_the_mark_that_excel_needs() {
+fn answers_csv_starts_with_a_byte_order_mark() {
     let id = fresh("campaign");
     against_common(&["campaign", "put", &id, "--payload", "{}", "--listed"], PUBLISH_KEY).succeeds();
     let table = against_common(&["campaign", "answers", &id, "--csv"], READ_KEY).stdout;
@@ -117,14 +118,14 @@ fn answers_for_a_spreadsheet_begin_with_the_mark_that_excel_needs() {
 }
 
 #[tokio::test]
-async fn a_key_may_stand_on_the_command_line() {
+async fn key_may_be_passed_as_a_flag() {
     let (user, url) = (fresh("user"), common().url());
-    let ran = run(&["publish", "--user", &user, "--id", "x", "--payload", "1", "--url", &url, "--key", PUBLISH_KEY], &[]);
-    assert_eq!(ran.code, 0, "{}", ran.stderr);
+    let output = run(&["publish", "--user", &user, "--id", "x", "--payload", "1", "--url", &url, "--key", PUBLISH_KEY], &[]);
+    assert_eq!(output.code, 0, "{}", output.stderr);
 }
 
 #[tokio::test]
-async fn connect_prints_messages_and_acks_them_when_told_to() {
+async fn connect_prints_messages_and_acks_on_request() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     api.queue_plain(&user, "x").await;
     let url = common().url();
@@ -142,9 +143,9 @@ async fn connect_prints_messages_and_acks_them_when_told_to() {
 
 #[tokio::test]
 async fn status_shows_the_node_and_its_shards() {
-    let ran = against_common(&["status", "--json"], ADMIN_KEY);
-    assert_eq!(ran.code, 0, "{}", ran.stderr);
-    let status: Value = serde_json::from_str(&ran.stdout).expect("JSON on stdout");
+    let output = against_common(&["status", "--json"], ADMIN_KEY);
+    assert_eq!(output.code, 0, "{}", output.stderr);
+    let status: Value = serde_json::from_str(&output.stdout).expect("JSON on stdout");
     assert!(status.to_string().contains("n1"), "{status}");
     let text = against_common(&["status"], ADMIN_KEY);
     assert_eq!(text.code, 0, "{}", text.stderr);
@@ -152,56 +153,56 @@ async fn status_shows_the_node_and_its_shards() {
 }
 
 #[test]
-fn a_configured_key_that_reads_or_publishes_is_enough_to_see_campaigns() {
+fn configured_read_or_publish_key_can_show_campaigns() {
     let (id, url) = (fresh("campaign"), common().url());
     against_common(&["campaign", "put", &id, "--payload", "{}", "--listed"], PUBLISH_KEY).succeeds();
     for (key, role) in [(READ_KEY, "read"), (PUBLISH_KEY, "publish")] {
         let configured = format!("desk:{key}:{role}");
         for verb in [&["campaign", "show", &id][..], &["campaign", "list"]] {
-            let ran = run(&[verb, &["--url", &url]].concat(), &[("ENGAGE_AUTH__API_KEYS", &configured)]);
-            assert!(ran.code == 0 && ran.stdout.contains(&id), "{role}: {}{}", ran.stdout, ran.stderr);
+            let output = run(&[verb, &["--url", &url]].concat(), &[("ENGAGE_AUTH__API_KEYS", &configured)]);
+            assert!(output.code == 0 && output.stdout.contains(&id), "{role}: {}{}", output.stdout, output.stderr);
         }
     }
 }
 
 #[test]
-fn people_who_could_not_be_listed_are_told_by_the_exit_code_also_where_nobody_reads_on() {
+fn failed_campaign_add_exits_with_1_when_stdout_is_closed() {
     let (id, ann, url) = (fresh("campaign"), fresh("ann"), common().url());
     against_common(&["campaign", "put", &id, "--payload", "{}", "--listed"], PUBLISH_KEY).succeeds();
-    // No user has such an id.
-    let ran = run_unread(&["campaign", "add", &id, &ann, ".", "--url", &url], &[("ENGAGE_API_KEY", PUBLISH_KEY)]);
-    assert!(ran.code == 1 && ran.stderr.contains("1 could not be added"), "{}: {}", ran.code, ran.stderr);
-    assert!(ran.stderr.contains("cannot add \".\": "), "it says who: {}", ran.stderr);
+    // `.` is not a valid user ID.
+    let output = run_unread(&["campaign", "add", &id, &ann, ".", "--url", &url], &[("ENGAGE_API_KEY", PUBLISH_KEY)]);
+    assert!(output.code == 1 && output.stderr.contains("1 could not be added"), "{}: {}", output.code, output.stderr);
+    assert!(output.stderr.contains("cannot add \".\": "), "the error names the user: {}", output.stderr);
 }
 
 #[test]
-fn what_fails_exits_with_1_and_says_why() {
-    let refused = against_common(&["publish", "--user", "u", "--id", "x", "--payload", "1"], READ_KEY);
-    assert_eq!(refused.code, 1, "{}", refused.stdout);
-    assert!(refused.stderr.contains("forbidden") || refused.stderr.contains("403"), "{}", refused.stderr);
-    assert!(refused.stdout.is_empty(), "{}", refused.stdout);
-    let nobody = run(&["publish", "--user", "u", "--id", "x", "--payload", "1", "--url", "http://127.0.0.1:1", "--key", PUBLISH_KEY], &[]);
-    assert_eq!(nobody.code, 1, "{}", nobody.stdout);
-    assert!(nobody.stderr.contains("127.0.0.1:1"), "it names whom it could not reach: {}", nobody.stderr);
-    let secret_in_message = [&refused, &nobody].iter().any(|ran| ran.stderr.contains(PUBLISH_KEY) || ran.stderr.contains(READ_KEY));
+fn failure_exits_with_1_and_reports_the_cause() {
+    let rejected = against_common(&["publish", "--user", "u", "--id", "x", "--payload", "1"], READ_KEY);
+    assert_eq!(rejected.code, 1, "{}", rejected.stdout);
+    assert!(rejected.stderr.contains("forbidden") || rejected.stderr.contains("403"), "{}", rejected.stderr);
+    assert!(rejected.stdout.is_empty(), "{}", rejected.stdout);
+    let unreachable = run(&["publish", "--user", "u", "--id", "x", "--payload", "1", "--url", "http://127.0.0.1:1", "--key", PUBLISH_KEY], &[]);
+    assert_eq!(unreachable.code, 1, "{}", unreachable.stdout);
+    assert!(unreachable.stderr.contains("127.0.0.1:1"), "the error names the address: {}", unreachable.stderr);
+    let secret_in_message = [&rejected, &unreachable].iter().any(|output| output.stderr.contains(PUBLISH_KEY) || output.stderr.contains(READ_KEY));
     assert!(!secret_in_message, "no key is printed");
 }
 
 #[test]
 fn wrong_usage_exits_with_2() {
     for arguments in [&["publish"][..], &["token"], &["nonsense"], &["serve", "--nonsense"], &["connect", "--user", "u"], &["check"]] {
-        let ran = run(arguments, &[]);
-        assert_eq!(ran.code, 2, "{arguments:?}: {}", ran.stderr);
-        assert!(!ran.stderr.is_empty() && ran.stdout.is_empty(), "{arguments:?}: {}", ran.stdout);
+        let output = run(arguments, &[]);
+        assert_eq!(output.code, 2, "{arguments:?}: {}", output.stderr);
+        assert!(!output.stderr.is_empty() && output.stdout.is_empty(), "{arguments:?}: {}", output.stdout);
     }
     let payload = against_common(&["publish", "--user", "u", "--id", "x", "--payload", "{not json"], PUBLISH_KEY);
     assert!(matches!(payload.code, 1 | 2), "{}", payload.stdout);
 }
 
 #[test]
-fn help_and_version_are_there() {
+fn help_and_version_are_printed() {
     for arguments in [&["--help"][..], &["--version"], &["serve", "--help"]] {
-        let ran = run(arguments, &[]);
-        assert_eq!((ran.code, ran.stdout.is_empty()), (0, false), "{arguments:?}");
+        let output = run(arguments, &[]);
+        assert_eq!((output.code, output.stdout.is_empty()), (0, false), "{arguments:?}");
     }
 }

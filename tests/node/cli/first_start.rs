@@ -1,4 +1,4 @@
-//! A first start without any secrets, and the client commands that find those it made.
+//! A first start without secrets. The node generates them, and the client commands find them.
 
 use std::os::unix::fs::PermissionsExt;
 
@@ -8,46 +8,46 @@ use crate::support::runner::run;
 use crate::support::token::SECRET;
 
 #[tokio::test]
-async fn a_node_makes_its_own_secrets_on_loopback_and_the_client_commands_find_them() {
+async fn loopback_node_generates_secrets_that_client_commands_find() {
     let settings = Settings::new().without("auth.jwt_secret").without("auth.api_keys").without("cluster.shards");
     let mut node = Node::start(settings);
     let secrets = node.data_dir().join("secrets.toml");
-    let mode = std::fs::metadata(&secrets).expect("the secrets are kept").permissions().mode();
-    assert_eq!(mode & 0o777, 0o600, "nobody else can read them");
-    let kept = std::fs::read_to_string(&secrets).expect("they can be read");
+    let mode = std::fs::metadata(&secrets).expect("the secrets file exists").permissions().mode();
+    assert_eq!(mode & 0o777, 0o600, "only the owner can read the secrets");
+    let generated = std::fs::read_to_string(&secrets).expect("the secrets can be read");
 
     let data_dir = node.data_dir();
-    let environment = [("ENGAGE_NODE__DATA_DIR", data_dir.to_str().expect("a path of UTF-8"))];
+    let environment = [("ENGAGE_NODE__DATA_DIR", data_dir.to_str().expect("a UTF-8 path"))];
     let (user, url) = (fresh("user"), node.url());
     for arguments in [
         vec!["publish", "--user", &user, "--id", "x", "--payload", "{}", "--url", &url],
         vec!["token", "--user", &user],
         vec!["status", "--url", &url],
     ] {
-        let ran = run(&arguments, &environment);
-        assert_eq!(ran.code, 0, "{arguments:?}: {}", ran.stderr);
+        let output = run(&arguments, &environment);
+        assert_eq!(output.code, 0, "{arguments:?}: {}", output.stderr);
     }
     let printed = node.log();
     for command in ["engage token", "engage publish", "engage connect"] {
         assert!(printed.contains(command), "the next commands to try are printed: {printed}");
     }
-    assert!(printed.contains(&format!("{url}/console")), "so is the page for operators: {printed}");
-    for line in kept.lines().filter_map(|line| line.split('"').nth(1)).filter(|value| value.len() >= 32) {
-        assert!(!printed.contains(line), "a secret stands in the log");
+    assert!(printed.contains(&format!("{url}/console")), "the console URL is printed: {printed}");
+    for line in generated.lines().filter_map(|line| line.split('"').nth(1)).filter(|value| value.len() >= 32) {
+        assert!(!printed.contains(line), "a secret is in the log");
     }
 
     node.stop_and_start_again();
-    assert_eq!(std::fs::read_to_string(&secrets).expect("they can be read"), kept, "they are made once");
+    assert_eq!(std::fs::read_to_string(&secrets).expect("the secrets can be read"), generated, "the secrets are generated only once");
     assert_eq!(run(&["status", "--url", &url], &environment).code, 0);
 }
 
 #[test]
-fn a_node_that_makes_a_cluster_says_so_and_what_to_do_if_it_was_to_join_one() {
+fn first_start_logs_the_new_cluster_and_how_to_join_one() {
     let mut node = Node::start(Settings::new());
     node.stop_and_start_again();
     let log = node.log();
-    let said: Vec<&str> = log.lines().filter(|line| line.starts_with("new cluster: ")).collect();
-    assert!(said.len() == 1 && said[0].contains("`engage join …`"), "it is said at the first start alone: {log}");
+    let hints: Vec<&str> = log.lines().filter(|line| line.starts_with("new cluster: ")).collect();
+    assert!(hints.len() == 1 && hints[0].contains("`engage join …`"), "only the first start logs the hint: {log}");
 }
 
 #[tokio::test]
@@ -67,6 +67,6 @@ async fn secrets_and_payloads_never_reach_the_log() {
     assert!(node.wait_for_exit().0.success());
     let log = node.log();
     for secret in [payload, &token, SECRET, crate::support::node::ADMIN_KEY, "data-that-nobody-may-log"] {
-        assert!(!log.contains(secret), "{secret} stands in the log");
+        assert!(!log.contains(secret), "{secret} is in the log");
     }
 }

@@ -1,4 +1,4 @@
-//! Lists, numbers, durations and times as people save and type them.
+//! Lists, numbers, durations and times in the formats that users save and type.
 
 use serde_json::{Value, json};
 
@@ -29,37 +29,37 @@ fn add_file(id: &str, contents: &str, options: &[&str]) -> Ran {
 
 #[track_caller]
 fn assert_listed(id: &str, user: &str) {
-    let ran = campaign(&["add", id, user]);
-    assert!(ran.stdout.contains("1 already listed"), "{}{}", ran.stdout, ran.stderr);
+    let output = campaign(&["add", id, user]);
+    assert!(output.stdout.contains("1 already listed"), "{}{}", output.stdout, output.stderr);
 }
 
 #[test]
 fn id_column_is_found_and_reported() {
     let (id, user) = (listed_campaign(), fresh("user"));
-    let ran = add_file(&id, &format!("\u{feff}Testers\r\n\r\nname;user_id;seats\r\nLee, Ann;{user};3\r\nTotal;;3\r\n"), &[]);
-    assert!(ran.code == 0 && ran.stdout.starts_with("1 user added"), "{}{}", ran.stdout, ran.stderr);
-    assert!(["column 2 (\"user_id\")", user.as_str(), "skipped 3 rows"].iter().all(|part| ran.stderr.contains(*part)), "{}", ran.stderr);
+    let output = add_file(&id, &format!("\u{feff}Testers\r\n\r\nname;user_id;seats\r\nLee, Ann;{user};3\r\nTotal;;3\r\n"), &[]);
+    assert!(output.code == 0 && output.stdout.starts_with("1 user added"), "{}{}", output.stdout, output.stderr);
+    assert!(["column 2 (\"user_id\")", user.as_str(), "skipped 3 rows"].iter().all(|part| output.stderr.contains(*part)), "{}", output.stderr);
     assert_listed(&id, &user);
 }
 
 #[test]
 fn table_without_a_header_uses_the_first_column() {
     let (id, user) = (listed_campaign(), fresh("user"));
-    let ran = add_file(&id, &format!("{user},Ann Lee,pro\n"), &[]);
-    assert!(ran.stdout.starts_with("1 user added") && ran.stderr.contains("column 1 is used"), "{}{}", ran.stdout, ran.stderr);
+    let output = add_file(&id, &format!("{user},Ann Lee,pro\n"), &[]);
+    assert!(output.stdout.starts_with("1 user added") && output.stderr.contains("column 1 is used"), "{}{}", output.stdout, output.stderr);
     assert_listed(&id, &user);
 }
 
 #[test]
-fn ambiguous_list_adds_nobody() {
+fn ambiguous_list_adds_no_users() {
     let (id, user) = (listed_campaign(), fresh("user"));
     let table = format!("name,ref\nAnn,{user}\n");
     for (options, choices) in [(&[][..], ["2: \"ref\"", "--column"]), (&["--column", "2"], ["line 1", "--unclear-rows"])] {
-        let ran = add_file(&id, &table, options);
-        assert!(ran.code == 1 && choices.iter().all(|choice| ran.stderr.contains(*choice)), "{options:?}: {}", ran.stderr);
+        let output = add_file(&id, &table, options);
+        assert!(output.code == 1 && choices.iter().all(|choice| output.stderr.contains(*choice)), "{options:?}: {}", output.stderr);
     }
-    let ran = add_file(&id, &table, &["--column", "ref"]);
-    assert!(ran.stdout.starts_with("1 user added"), "{}{}", ran.stdout, ran.stderr);
+    let output = add_file(&id, &table, &["--column", "ref"]);
+    assert!(output.stdout.starts_with("1 user added"), "{}{}", output.stdout, output.stderr);
 }
 
 #[tokio::test]
@@ -79,10 +79,10 @@ async fn exported_ids_round_trip() {
 fn typed_values_are_sent_in_canonical_form() {
     let id = fresh("campaign");
     let values = ["--window", "90 days", "--stop-after", "10k", "--ends-at", "15 Jan 2099 10:00 +01:00"];
-    let ran = campaign(&[&["put", &id, "--payload", SURVEY, "--listed", "--json"][..], &values].concat());
-    ran.succeeds();
-    assert!(["as 90d", "as 10000", "as 2099-01-15T09:00:00Z"].iter().all(|note| ran.stderr.contains(*note)), "{}", ran.stderr);
-    let stored: Value = serde_json::from_str(&ran.stdout).unwrap();
+    let output = campaign(&[&["put", &id, "--payload", SURVEY, "--listed", "--json"][..], &values].concat());
+    output.succeeds();
+    assert!(["as 90d", "as 10000", "as 2099-01-15T09:00:00Z"].iter().all(|note| output.stderr.contains(*note)), "{}", output.stderr);
+    let stored: Value = serde_json::from_str(&output.stdout).unwrap();
     assert_eq!((&stored["engagement"]["window"], &stored["stop_after"]["completed"]), (&json!("90d"), &json!(10_000)));
     assert_eq!(stored["ends_at"], json!(4_072_150_800_000_u64));
 }
@@ -90,7 +90,7 @@ fn typed_values_are_sent_in_canonical_form() {
 #[test]
 fn ambiguous_values_are_usage_errors() {
     for (option, value) in [("--window", "1M"), ("--starts-at", "03/04/2027"), ("--ends-at", "2027-03-28 02:30 Europe/Berlin")] {
-        let ran = campaign(&["put", "nps", "--payload", "{}", "--listed", option, value]);
-        assert!(ran.code == 2 && ran.stderr.contains(option) && ran.stderr.contains("ambiguous"), "{value}: {}", ran.stderr);
+        let output = campaign(&["put", "nps", "--payload", "{}", "--listed", option, value]);
+        assert!(output.code == 2 && output.stderr.contains(option) && output.stderr.contains("ambiguous"), "{value}: {}", output.stderr);
     }
 }

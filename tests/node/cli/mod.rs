@@ -1,4 +1,4 @@
-//! CONTRACT §10: the command line and the configuration, end to end.
+//! The command line and the configuration, end to end.
 
 mod checks;
 mod histories;
@@ -6,10 +6,10 @@ mod commands;
 mod results;
 mod targeting;
 mod inputs;
-mod trouble;
+mod server_errors;
 mod first_start;
 mod backups;
 mod backup_urls;
 mod bench;
-mod members;
+mod membership;
 mod demo;

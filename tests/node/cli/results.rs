@@ -15,9 +15,9 @@ const TEXT: &str = "a\u{1b}[2J\u{9b}2J\u{7f}";
 
 /// Runs `engage campaign …`, which must succeed.
 fn campaign(arguments: &[&str], key: &str) -> Ran {
-    let ran = against_common(&[&["campaign"], arguments].concat(), key);
-    ran.succeeds();
-    ran
+    let output = against_common(&[&["campaign"], arguments].concat(), key);
+    output.succeeds();
+    output
 }
 
 /// Creates a survey with one response, and returns the IDs of the campaign and the user.
@@ -31,8 +31,8 @@ async fn answered_survey() -> (String, String) {
     (id, user)
 }
 
-fn parsed(ran: &Ran) -> Value {
-    serde_json::from_str(&ran.stdout).unwrap_or_else(|error| panic!("not JSON ({error}): {}", ran.stdout))
+fn parsed(output: &Ran) -> Value {
+    serde_json::from_str(&output.stdout).unwrap_or_else(|error| panic!("not JSON ({error}): {}", output.stdout))
 }
 
 #[tokio::test]
@@ -64,8 +64,8 @@ fn invalid_ranges_are_usage_errors() {
         (&["--from", "03/04/2027"], "2027-04-03 or 2027-03-04"),
         (&["--interval", "year"], "day, week, month"),
     ] {
-        let ran = against_common(&[&["campaign", "summary", "nps"], options].concat(), READ_KEY);
-        assert!(ran.code == 2 && ran.stderr.contains(cause), "{options:?}: {}", ran.stderr);
+        let output = against_common(&[&["campaign", "summary", "nps"], options].concat(), READ_KEY);
+        assert!(output.code == 2 && output.stderr.contains(cause), "{options:?}: {}", output.stderr);
     }
 }
 

@@ -25,14 +25,14 @@ fn attempt(node: &Node, key: &str, line: &str) -> Ran {
 }
 
 /// Returns the output of a command that must succeed.
-fn text(node: &Node, key: &str, line: &str) -> String {
-    let ran = attempt(node, key, line);
-    ran.succeeds();
-    ran.stdout
+fn stdout_of(node: &Node, key: &str, line: &str) -> String {
+    let output = attempt(node, key, line);
+    output.succeeds();
+    output.stdout
 }
 
 fn parsed(node: &Node, key: &str, line: &str) -> Value {
-    serde_json::from_str(&text(node, key, &format!("{line} --json"))).expect("the output is JSON")
+    serde_json::from_str(&stdout_of(node, key, &format!("{line} --json"))).expect("the output is JSON")
 }
 
 #[test]
@@ -43,16 +43,16 @@ fn launch_keeps_every_setting() {
     let put = format!("campaign put csat --payload {PAYLOAD} --name Checkout --draft --stop-after 9 --ends-at 2099-01-01 {targeting}");
     let draft = parsed(&node, EDITOR_KEY, &put);
     assert_eq!((&draft["state"], &draft["percent"], &draft["record"]), (&json!("draft"), &json!(2.5), &json!(["plan", "seats"])));
-    let shown = text(&node, READ_KEY, "campaign show csat");
+    let shown = stdout_of(&node, READ_KEY, "campaign show csat");
     for part in
         [r#"2.5% of {"seats":{"$gt":5}}"#, "name Checkout", r#"checkout matching {"total":{"$gt":50}}, count 3, delay 10s, expires 2h"#]
     {
         assert!(shown.contains(part), "{part}: {shown}");
     }
-    let list = text(&node, READ_KEY, "campaign list");
+    let list = stdout_of(&node, READ_KEY, "campaign list");
     assert!(list.contains(" draft ") && list.contains("checkout  Checkout"), "{list}");
 
-    let output = text(&node, EDITOR_KEY, "campaign launch csat --json");
+    let output = stdout_of(&node, EDITOR_KEY, "campaign launch csat --json");
     assert!(output.contains(PAYLOAD), "{output}");
     let launched: Value = serde_json::from_str(&output).expect("the output is JSON");
     assert_eq!((&launched["state"], &launched["draft"]), (&json!("running"), &json!(false)));
@@ -64,19 +64,19 @@ fn launch_keeps_every_setting() {
     let actions: Vec<Value> =
         parsed(&node, ADMIN_KEY, "audit").as_array().expect("a list").iter().map(|entry| entry["action"].clone()).collect();
     assert_eq!(actions, ["campaign.launch", "campaign.create"]);
-    let newest = text(&node, ADMIN_KEY, "audit --limit 1");
+    let newest = stdout_of(&node, ADMIN_KEY, "audit --limit 1");
     assert!(newest.lines().count() == 2 && newest.contains("author  campaign.launch  csat"), "{newest}");
 }
 
 #[tokio::test]
 async fn draft_can_be_tested_until_it_is_deleted() {
     let node = start();
-    text(&node, EDITOR_KEY, "campaign put tour --payload {} --everyone --draft");
+    stdout_of(&node, EDITOR_KEY, "campaign put tour --payload {} --everyone --draft");
     let mut device = Device::connect_idle(&node, "ann", "phone").await;
-    assert_eq!(text(&node, EDITOR_KEY, "campaign test tour ann"), "tour: test offered for ann\n");
+    assert_eq!(stdout_of(&node, EDITOR_KEY, "campaign test tour ann"), "tour: test offered for ann\n");
     assert_eq!(device.expect("offer").await["id"], "tour");
     assert_eq!(parsed(&node, EDITOR_KEY, "campaign test tour bob")["state"], "queued");
-    text(&node, EDITOR_KEY, "campaign delete tour");
+    stdout_of(&node, EDITOR_KEY, "campaign delete tour");
     let launch = attempt(&node, EDITOR_KEY, "campaign launch tour");
     assert!(launch.code == 1 && launch.stderr.contains("cannot be launched"), "{}", launch.stderr);
 }
@@ -85,25 +85,25 @@ async fn draft_can_be_tested_until_it_is_deleted() {
 async fn attributes_and_events_lead_to_an_offer() {
     let node = start();
     let trigger = r#"--trigger checkout --trigger-match {"total":{"$gt":50}} --trigger-count 2"#;
-    text(&node, EDITOR_KEY, &format!(r#"campaign put csat --payload {{}} --match {{"plan":"pro"}} {trigger}"#));
+    stdout_of(&node, EDITOR_KEY, &format!(r#"campaign put csat --payload {{}} --match {{"plan":"pro"}} {trigger}"#));
     let mut device = Device::connect_idle(&node, "ann", "phone").await;
     let reason = || parsed(&node, READ_KEY, "user explain ann")[0]["reason"].clone();
     assert_eq!(reason(), "audience");
 
     let attributes = json!({"plan": "pro", "company": TEXT});
-    text(&node, PUBLISH_KEY, &format!("user attributes ann --set {attributes}"));
+    stdout_of(&node, PUBLISH_KEY, &format!("user attributes ann --set {attributes}"));
     assert_eq!(parsed(&node, READ_KEY, "user attributes ann")["attributes"], attributes);
     for line in ["user attributes ann", "user attributes ann --json"] {
-        let output = text(&node, READ_KEY, line);
+        let output = stdout_of(&node, READ_KEY, line);
         assert!(output.contains("company") && !output.replace('\n', "").contains(char::is_control), "{output:?}");
     }
 
-    let track = |id: &str| text(&node, PUBLISH_KEY, &format!(r#"user track ann checkout --properties {{"total":80}} --id {id}"#));
+    let track = |id: &str| stdout_of(&node, PUBLISH_KEY, &format!(r#"user track ann checkout --properties {{"total":80}} --id {id}"#));
     assert_eq!([track("first"), track("first")], ["tracked checkout for ann\n"; 2]);
     assert_eq!(reason(), "trigger");
     track("second");
     assert_eq!(device.expect("offer").await["id"], "csat");
-    let table = text(&node, READ_KEY, "user explain ann");
+    let table = stdout_of(&node, READ_KEY, "user explain ann");
     assert!(table.lines().any(|line| line.split_whitespace().take(3).eq(["csat", "-", "open"])), "{table}");
 }
 
@@ -117,8 +117,8 @@ fn invalid_targeting_changes_nothing() {
         ("--match [1]", 2, "not a JSON object"),
         (r#"--match {"seats":{"$above":5}}"#, 1, "$above"),
     ] {
-        let ran = attempt(&node, EDITOR_KEY, &format!("campaign put csat --payload {{}} {options}"));
-        assert!(ran.code == code && ran.stderr.contains(cause), "{options}: {}", ran.stderr);
+        let output = attempt(&node, EDITOR_KEY, &format!("campaign put csat --payload {{}} {options}"));
+        assert!(output.code == code && output.stderr.contains(cause), "{options}: {}", output.stderr);
     }
     assert_eq!(parsed(&node, READ_KEY, "campaign list"), json!([]));
 }

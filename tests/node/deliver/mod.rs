@@ -1,8 +1,8 @@
-//! CONTRACT §3, §4, §8: how a delivery is offered, acked, confirmed and settled.
+//! How a delivery is offered, acked, confirmed and settled.
 
 mod acks;
 mod defer;
-mod endings;
+mod expiry;
 mod offers;
 mod resume;
 mod windows;

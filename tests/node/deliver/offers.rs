@@ -1,4 +1,4 @@
-//! What a device is told after its hello, in which order, and how much at once.
+//! The messages that follow a hello: their fields, their order, and the `max_in_flight` limit.
 
 use serde_json::{Value, json};
 
@@ -13,7 +13,7 @@ fn ids(offers: &[Value]) -> Vec<&str> {
 }
 
 #[tokio::test]
-async fn a_welcome_has_the_fields_of_the_contract() {
+async fn welcome_has_the_documented_fields() {
     let user = fresh("user");
     let device = Device::connect_idle(common(), &user, "d1").await;
     let welcome = &device.welcome;
@@ -27,13 +27,13 @@ async fn a_welcome_has_the_fields_of_the_contract() {
     let window = &welcome["window"];
     assert_eq!(keys(window), words("id opened_at closes_at"));
     assert!(window["id"].is_string(), "{welcome}");
-    let (opened_at, closes_at) = (window["opened_at"].as_u64().expect("ms"), window["closes_at"].as_u64().expect("ms"));
+    let (opened_at, closes_at) = (window["opened_at"].as_u64().expect("milliseconds"), window["closes_at"].as_u64().expect("milliseconds"));
     assert_eq!(closes_at - opened_at, 24 * 3_600_000, "window.length");
     assert!(welcome["server_time"].as_u64().is_some_and(|now| now + 1_000 >= opened_at && now < closes_at), "{welcome}");
 }
 
 #[tokio::test]
-async fn an_offer_has_the_fields_of_the_contract() {
+async fn offer_has_the_documented_fields() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let queued = api.queue(&user, &json!({"id": "tour", "payload": {"v": 1}, "steps": 3, "priority": 9})).await;
     let mut device = Device::connect(common(), &user, "d1").await;
@@ -44,13 +44,13 @@ async fn an_offer_has_the_fields_of_the_contract() {
         "data": null, "payload": {"v": 1}, "priority": 9, "expires_in_ms": offer["expires_in_ms"], "at": offer["at"]
     });
     assert_eq!(offer, expected);
-    let (at, expires_in) = (offer["at"].as_u64().expect("ms"), offer["expires_in_ms"].as_u64().expect("ms"));
-    assert_eq!(at + expires_in, queued["closes_at"].as_u64().expect("ms"), "it expires when its window closes: {offer}");
+    let (at, expires_in) = (offer["at"].as_u64().expect("milliseconds"), offer["expires_in_ms"].as_u64().expect("milliseconds"));
+    assert_eq!(at + expires_in, queued["closes_at"].as_u64().expect("milliseconds"), "the offer expires when its window closes: {offer}");
     device.expect("caught_up").await;
 }
 
 #[tokio::test]
-async fn the_session_window_of_a_publish_is_the_one_that_a_hello_finds() {
+async fn publish_and_hello_share_the_session_window() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let queued = api.queue_plain(&user, "x").await;
     let device = Device::connect(common(), &user, "d1").await;
@@ -58,7 +58,7 @@ async fn the_session_window_of_a_publish_is_the_one_that_a_hello_finds() {
 }
 
 #[tokio::test]
-async fn a_connected_device_is_offered_what_is_published() {
+async fn connected_device_is_offered_new_publishes() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let mut device = Device::connect_idle(common(), &user, "d1").await;
     for id in ["a", "b"] {
@@ -69,7 +69,7 @@ async fn a_connected_device_is_offered_what_is_published() {
 }
 
 #[tokio::test]
-async fn higher_priority_is_offered_first_then_the_order_of_publish() {
+async fn offers_are_ordered_by_priority_then_publish_order() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     for (id, priority) in [("a", 0), ("b", 5), ("c", -100), ("d", 5), ("e", 0), ("f", 100)] {
         api.queue(&user, &json!({"id": id, "payload": 1, "priority": priority})).await;
@@ -79,7 +79,7 @@ async fn higher_priority_is_offered_first_then_the_order_of_publish() {
 }
 
 #[tokio::test]
-async fn a_withdraw_comes_between_the_welcome_and_the_offers() {
+async fn withdraws_come_between_welcome_and_offers() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue_plain(&user, "shown before").await;
     let mut first = Device::connect(common(), &user, "d1").await;
@@ -96,7 +96,7 @@ async fn a_withdraw_comes_between_the_welcome_and_the_offers() {
 }
 
 #[tokio::test]
-async fn max_in_flight_bounds_what_a_connection_holds() {
+async fn max_in_flight_limits_open_offers() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     for id in ["a", "b", "c", "d"] {
         api.queue_plain(&user, id).await;
@@ -115,7 +115,7 @@ async fn max_in_flight_bounds_what_a_connection_holds() {
 }
 
 #[tokio::test]
-async fn an_ack_that_does_not_settle_frees_no_place() {
+async fn partial_ack_frees_no_slot() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue(&user, &json!({"id": "tour", "payload": 1, "steps": 2})).await;
     api.queue_plain(&user, "next").await;
@@ -129,28 +129,28 @@ async fn an_ack_that_does_not_settle_frees_no_place() {
 }
 
 #[tokio::test]
-async fn sixteen_are_offered_at_once_unless_the_hello_says_otherwise() {
+async fn max_in_flight_defaults_to_sixteen() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     for number in 0..20 {
         api.queue_plain(&user, &format!("e{number}")).await;
     }
     let mut device = Device::connect(common(), &user, "d1").await;
     assert_eq!(device.offers_until_caught_up().await.len(), 16);
-    let mut wide = Hello::new(&user, "d1").max_in_flight(256).connect(common()).await;
-    assert_eq!(wide.welcome["max_in_flight"], 256);
-    assert_eq!(wide.offers_until_caught_up().await.len(), 20);
+    let mut high_limit = Hello::new(&user, "d1").max_in_flight(256).connect(common()).await;
+    assert_eq!(high_limit.welcome["max_in_flight"], 256);
+    assert_eq!(high_limit.offers_until_caught_up().await.len(), 20);
 }
 
 #[tokio::test]
-async fn what_is_withdrawn_frees_its_place() {
+async fn withdraw_frees_a_slot() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue_plain(&user, "a").await;
     api.queue_plain(&user, "b").await;
     let mut device = Hello::new(&user, "d1").max_in_flight(1).connect(common()).await;
     assert_eq!(ids(&device.offers_until_caught_up().await), ["a"]);
     api.delete(&engagement(&user, "a")).await.ok(200);
-    let told = [device.next().await, device.next().await];
+    let events = [device.next().await, device.next().await];
     let kinds: Vec<&str> =
-        told.iter().map(|event| if let Event::Message(message) = event { message["type"].as_str().unwrap_or("") } else { "" }).collect();
-    assert_eq!(kinds, ["withdraw", "offer"], "{told:?}");
+        events.iter().map(|event| if let Event::Message(message) = event { message["type"].as_str().unwrap_or("") } else { "" }).collect();
+    assert_eq!(kinds, ["withdraw", "offer"], "{events:?}");
 }

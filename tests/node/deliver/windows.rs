@@ -1,4 +1,4 @@
-//! CONTRACT §3: session windows that close, on nodes with short windows.
+//! The close of a session window, on nodes with short windows.
 
 use serde_json::{Value, json};
 
@@ -33,11 +33,11 @@ async fn ack_ignoring_windows(device: &mut Device, offer: &Value, step: u32) -> 
 }
 
 fn ms(value: &Value) -> u64 {
-    value.as_u64().unwrap_or_else(|| panic!("ms, not {value}"))
+    value.as_u64().unwrap_or_else(|| panic!("expected milliseconds, got {value}"))
 }
 
 #[tokio::test]
-async fn a_connected_device_is_told_of_the_new_window_and_what_it_works_on_goes_on_for_a_while() {
+async fn window_close_is_announced_and_open_delivery_gets_the_carry() {
     let (length_ms, carry_ms) = (MARGIN_MS + 500, MARGIN_MS);
     let node = node_with_window(length_ms, carry_ms);
     let (api, user) = (Api::admin(&node), fresh("user"));
@@ -53,15 +53,15 @@ async fn a_connected_device_is_told_of_the_new_window_and_what_it_works_on_goes_
     assert_eq!(ms(&next["closes_at"]) - ms(&next["opened_at"]), length_ms);
     let withdraw = expect_ignoring_windows(&mut device, "withdraw").await;
     assert_eq!((&withdraw["id"], &withdraw["reason"]), (&json!("tour"), &json!("expired")));
-    assert!(ms(&withdraw["at"]) >= ms(&queued["closes_at"]) + carry_ms, "the clock takes nothing off a screen: {withdraw}");
+    assert!(ms(&withdraw["at"]) >= ms(&queued["closes_at"]) + carry_ms, "an open delivery is not withdrawn before the carry ends: {withdraw}");
 
     let late = ack_ignoring_windows(&mut device, &offer, 5).await;
     assert_eq!(
         (&late["state"], &late["step"], &late["yours"]),
         (&json!("expired"), &json!(2), &json!(false)),
-        "a late ack is told how it ended"
+        "a late ack returns the final state"
     );
-    let expired = api.outcomes_of(&user).await.into_iter().find(|line| line["outcome"] == "expired").expect("it is reported");
+    let expired = api.outcomes_of(&user).await.into_iter().find(|line| line["outcome"] == "expired").expect("the feed has the outcome");
     assert_eq!((&expired["reason"], &expired["window"], &expired["step"]), (&json!("window_closed"), &first["id"], &json!(2)));
 
     let same = json!({"id": "tour", "payload": 1, "steps": 5});
@@ -69,7 +69,7 @@ async fn a_connected_device_is_told_of_the_new_window_and_what_it_works_on_goes_
     assert_eq!(
         (&carried["state"], &carried["window"]),
         (&json!("expired"), &first["id"]),
-        "what was seen is not seen again within the carry"
+        "a shown delivery is not repeated during the carry"
     );
     wait::until_wall_clock(ms(&withdraw["at"]) + carry_ms).await;
     api.queue(&user, &same).await;
@@ -79,7 +79,7 @@ async fn a_connected_device_is_told_of_the_new_window_and_what_it_works_on_goes_
 }
 
 #[tokio::test]
-async fn what_expired_with_its_window_is_told_to_a_hello_that_still_shows_it() {
+async fn expired_delivery_is_withdrawn_from_a_reconnecting_device() {
     let node = node_with_window(MARGIN_MS, MARGIN_MS);
     let (api, user) = (Api::publisher(&node), fresh("user"));
     api.queue_plain(&user, "x").await;
@@ -96,7 +96,7 @@ async fn what_expired_with_its_window_is_told_to_a_hello_that_still_shows_it() {
 }
 
 #[tokio::test]
-async fn what_settled_well_before_the_close_is_forgotten_with_its_window() {
+async fn delivery_settled_early_can_repeat_in_the_next_window() {
     let carry_ms = 500;
     let node = node_with_window(MARGIN_MS + carry_ms, carry_ms);
     let (api, user) = (Api::publisher(&node), fresh("user"));
@@ -113,7 +113,7 @@ async fn what_settled_well_before_the_close_is_forgotten_with_its_window() {
 }
 
 #[tokio::test]
-async fn what_settled_just_before_the_close_counts_as_delivered_until_the_carry_has_passed() {
+async fn delivery_settled_late_is_a_duplicate_during_the_carry() {
     // One margin to settle before the close, and one to publish again after it.
     let carry_ms = 2 * MARGIN_MS;
     let node = node_with_window(MARGIN_MS, carry_ms);
@@ -133,9 +133,9 @@ async fn what_settled_just_before_the_close_counts_as_delivered_until_the_carry_
     assert_eq!(expect_ignoring_windows(&mut device, "offer").await["window"], again["window"]);
 }
 
-/// The answer was gone a day after it was given, though its outcome is kept for seven.
+/// The ledger drops a delivery with its window, but the outcomes are retained for longer and still have its data.
 #[tokio::test]
-async fn what_was_answered_is_shown_when_the_ledger_has_forgotten_it_until_it_is_published_again() {
+async fn settled_delivery_stays_readable_until_republished() {
     let carry_ms = 500;
     let node = node_with_window(MARGIN_MS, carry_ms);
     let (api, user) = (Api::admin(&node), fresh("user"));
@@ -146,13 +146,13 @@ async fn what_was_answered_is_shown_when_the_ledger_has_forgotten_it_until_it_is
     device.expect("caught_up").await;
     device.ack_with_data(&offer, 2, &json!({"q1": 9})).await;
     device.close().await;
-    let known = api.get(&engagement(&user, "nps")).await.ok(200);
+    let from_ledger = api.get(&engagement(&user, "nps")).await.ok(200);
     wait::until_wall_clock(ms(&queued["closes_at"]) + carry_ms).await;
     assert_eq!(api.get(&engagements(&user)).await.ok(200)["deliveries"], json!([]));
-    let shown = api.get(&engagement(&user, "nps")).await.ok(200);
-    assert_eq!((&shown["data"], &shown["device"]), (&json!({"q1": 9}), &json!("d1")));
+    let from_outcomes = api.get(&engagement(&user, "nps")).await.ok(200);
+    assert_eq!((&from_outcomes["data"], &from_outcomes["device"]), (&json!({"q1": 9}), &json!("d1")));
     for field in ["id", "window", "scope", "state", "step", "steps", "settled_at", "timeline"] {
-        assert_eq!(shown[field], known[field], "{field}");
+        assert_eq!(from_outcomes[field], from_ledger[field], "{field}");
     }
     api.queue(&user, &survey).await;
     assert_eq!(api.get(&engagement(&user, "nps")).await.ok(200)["state"], "queued");
@@ -163,30 +163,30 @@ async fn what_was_answered_is_shown_when_the_ledger_has_forgotten_it_until_it_is
 }
 
 #[tokio::test]
-async fn without_a_device_the_next_window_opens_at_the_next_publish() {
+async fn next_publish_opens_a_window_if_no_device_is_connected() {
     let node = node_with_window(MARGIN_MS, 500);
     let (api, user) = (Api::admin(&node), fresh("user"));
     let first = api.queue_plain(&user, "x").await;
     wait::until_wall_clock(ms(&first["closes_at"]) + 400).await;
     let second = api.queue_plain(&user, "x").await;
     assert_ne!(second["window"], first["window"]);
-    assert!(ms(&second["closes_at"]) >= ms(&first["closes_at"]) + 400 + MARGIN_MS, "it opened at the publish: {second}");
+    assert!(ms(&second["closes_at"]) >= ms(&first["closes_at"]) + 400 + MARGIN_MS, "the publish opened the window: {second}");
     let outcomes = api.outcomes_of(&user).await;
-    let told: Vec<&str> = outcomes.iter().filter_map(|line| line["outcome"].as_str()).collect();
-    assert_eq!(told, ["published", "expired", "published"]);
+    let kinds: Vec<&str> = outcomes.iter().filter_map(|line| line["outcome"].as_str()).collect();
+    assert_eq!(kinds, ["published", "expired", "published"]);
 }
 
 #[tokio::test]
-async fn an_own_window_outlives_the_session_window() {
+async fn custom_window_outlives_the_session_window() {
     let node = node_with_window(1_000, 500);
     let (api, user) = (Api::publisher(&node), fresh("user"));
-    let own = api.queue(&user, &json!({"id": "long", "payload": 1, "steps": 2, "window": "1h"})).await;
+    let custom = api.queue(&user, &json!({"id": "long", "payload": 1, "steps": 2, "window": "1h"})).await;
     let mut device = Device::connect(&node, &user, "d1").await;
     let offer = device.expect("offer").await;
     device.expect("caught_up").await;
     device.expect("window").await;
     let confirm = ack_ignoring_windows(&mut device, &offer, 1).await;
-    assert_eq!((&confirm["state"], &confirm["window"]), (&json!("in_progress"), &own["window"]));
+    assert_eq!((&confirm["state"], &confirm["window"]), (&json!("in_progress"), &custom["window"]));
     assert_eq!(ack_ignoring_windows(&mut device, &offer, 2).await["state"], "completed");
     device.expect("window").await;
     assert_eq!(api.publish(&user, &json!({"id": "long", "payload": 1, "steps": 2, "window": "1h"})).await.ok(200)["state"], "completed");

@@ -1,4 +1,5 @@
-//! `targets: "active"`: one holder at a time, the connected visible device that became visible last (G5).
+//! `targets: "active"`: a delivery has one holder at a time, the connected device that most recently became visible
+//! (G5).
 
 use serde_json::{Value, json};
 
@@ -8,7 +9,7 @@ use crate::support::device::Device;
 use crate::support::fresh;
 use crate::support::hello::Hello;
 
-async fn hidden(user: &str, device: &str) -> Device {
+async fn connect_hidden(user: &str, device: &str) -> Device {
     let mut device = Hello::new(user, device).hidden().connect(common()).await;
     device.expect("caught_up").await;
     device
@@ -19,7 +20,7 @@ fn assert_moved(withdraw: &Value, offer: &Value) {
 }
 
 #[tokio::test]
-async fn the_device_that_became_visible_last_is_offered_it() {
+async fn most_recently_visible_device_gets_the_offer() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let mut older = Device::connect_idle(common(), &user, "d1").await;
     let mut newer = Device::connect_idle(common(), &user, "d2").await;
@@ -36,7 +37,7 @@ async fn the_device_that_became_visible_last_is_offered_it() {
 }
 
 #[tokio::test]
-async fn a_holder_keeps_it_while_it_stays_connected_and_visible() {
+async fn visible_holder_keeps_its_delivery() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue_plain(&user, "x").await;
     let mut holder = Device::connect(common(), &user, "d1").await;
@@ -51,7 +52,7 @@ async fn a_holder_keeps_it_while_it_stays_connected_and_visible() {
 }
 
 #[tokio::test]
-async fn a_hidden_holder_gives_it_up_to_a_visible_device_with_its_progress() {
+async fn delivery_moves_from_a_hidden_holder_with_its_progress() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue(&user, &json!({"id": "tour", "payload": {"v": 1}, "steps": 5})).await;
     let mut phone = Device::connect(common(), &user, "phone").await;
@@ -70,7 +71,7 @@ async fn a_hidden_holder_gives_it_up_to_a_visible_device_with_its_progress() {
 }
 
 #[tokio::test]
-async fn a_hidden_holder_keeps_it_until_another_device_is_visible() {
+async fn hidden_holder_keeps_its_delivery_until_another_is_visible() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue_plain(&user, "x").await;
     let mut phone = Device::connect(common(), &user, "phone").await;
@@ -78,7 +79,7 @@ async fn a_hidden_holder_keeps_it_until_another_device_is_visible() {
     phone.expect("caught_up").await;
     phone.hide().await;
     phone.assert_silent().await;
-    let mut laptop = hidden(&user, "laptop").await;
+    let mut laptop = connect_hidden(&user, "laptop").await;
     phone.assert_silent().await;
     laptop.assert_silent().await;
     laptop.show().await;
@@ -87,7 +88,7 @@ async fn a_hidden_holder_keeps_it_until_another_device_is_visible() {
 }
 
 #[tokio::test]
-async fn a_hidden_holder_that_is_shown_again_goes_on() {
+async fn holder_continues_after_becoming_visible_again() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue_plain(&user, "x").await;
     let mut phone = Device::connect(common(), &user, "phone").await;
@@ -103,7 +104,7 @@ async fn a_hidden_holder_that_is_shown_again_goes_on() {
 async fn nothing_is_offered_while_no_device_is_visible() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue_plain(&user, "before").await;
-    let mut device = hidden(&user, "d1").await;
+    let mut device = connect_hidden(&user, "d1").await;
     api.queue_plain(&user, "after").await;
     device.assert_silent().await;
     device.show().await;
@@ -113,7 +114,7 @@ async fn nothing_is_offered_while_no_device_is_visible() {
 }
 
 #[tokio::test]
-async fn a_holder_that_closes_its_connection_gives_it_up_at_once() {
+async fn clean_close_releases_the_delivery_immediately() {
     // The lease outlasts the test, so only the Close frame can release the delivery.
     let node = dedicated(&[("cluster.lease", "10m")]);
     let (api, user) = (Api::publisher(&node), fresh("user"));
@@ -128,7 +129,7 @@ async fn a_holder_that_closes_its_connection_gives_it_up_at_once() {
 }
 
 #[tokio::test]
-async fn a_withdraw_is_sent_to_the_old_holder_before_the_new_one_is_offered_it() {
+async fn old_holder_gets_a_withdraw_before_the_new_offer() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue_plain(&user, "x").await;
     let mut old = Device::connect(common(), &user, "d1").await;
@@ -140,8 +141,8 @@ async fn a_withdraw_is_sent_to_the_old_holder_before_the_new_one_is_offered_it()
     assert!(withdraw["at"].as_u64() <= offer["at"].as_u64(), "{withdraw} then {offer}");
 }
 
-/// Offers less withdraws of all that comes before the answer to an ack of an unknown key.
-async fn offers_less_withdraws(device: &mut Device) -> i32 {
+/// Returns the number of offers minus withdraws received so far. The error for an unknown ack serves as a barrier.
+async fn offers_minus_withdraws(device: &mut Device) -> i32 {
     let window = device.welcome["window"]["id"].clone();
     device.send(&json!({"type": "ack", "id": "never published", "window": window, "step": 0})).await;
     let mut balance = 0;
@@ -156,7 +157,7 @@ async fn offers_less_withdraws(device: &mut Device) -> i32 {
 }
 
 #[tokio::test]
-async fn visibility_that_goes_to_and_fro_leaves_one_holder() {
+async fn rapid_visibility_changes_leave_one_holder() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     api.queue_plain(&user, "x").await;
     let mut devices = [Device::connect(common(), &user, "d1").await, Device::connect(common(), &user, "d2").await];
@@ -164,21 +165,22 @@ async fn visibility_that_goes_to_and_fro_leaves_one_holder() {
         devices[round % 2].hide().await;
         devices[(round + 1) % 2].show().await;
     }
-    // The first look waits until each device's messages were taken; the second sees what they led to on the other.
-    let mut holding = [0_i32, 0];
+    // The first pass waits until each device's messages are processed. The second collects their effects on the other
+    // device.
+    let mut held = [0_i32, 0];
     for _ in 0..2 {
-        for (device, holding) in devices.iter_mut().zip(&mut holding) {
-            *holding += offers_less_withdraws(device).await;
+        for (device, held) in devices.iter_mut().zip(&mut held) {
+            *held += offers_minus_withdraws(device).await;
         }
     }
-    assert_eq!(holding.iter().sum::<i32>(), 1, "{holding:?}");
-    assert!(holding.iter().all(|count| (0..=1).contains(count)), "{holding:?}");
+    assert_eq!(held.iter().sum::<i32>(), 1, "{held:?}");
+    assert!(held.iter().all(|count| (0..=1).contains(count)), "{held:?}");
     let timeline = api.get(&engagement(&user, "x")).await.ok(200);
     assert!(timeline.to_string().contains("offered"), "{timeline}");
 }
 
 #[tokio::test]
-async fn a_place_that_is_free_elsewhere_is_used() {
+async fn new_device_gets_the_delivery_that_exceeds_max_in_flight() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let mut device = Hello::new(&user, "d1").max_in_flight(1).connect(common()).await;
     device.expect("caught_up").await;
@@ -187,6 +189,6 @@ async fn a_place_that_is_free_elsewhere_is_used() {
     assert_eq!(device.expect("offer").await["id"], "a");
     device.assert_silent().await;
     let mut newer = Device::connect(common(), &user, "d2").await;
-    assert_eq!(newer.offers_until_caught_up().await[0]["id"], "b", "the newer device is the active one and has room");
+    assert_eq!(newer.offers_until_caught_up().await[0]["id"], "b", "the newer device is active and has a free slot");
     device.assert_silent().await;
 }

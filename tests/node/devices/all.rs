@@ -1,4 +1,4 @@
-//! `targets: "all"`: offered to every connected device; the first settling ack wins, progress is shared.
+//! `targets: "all"`: every connected device gets the offer. Progress is shared, and the first settling ack wins.
 
 use serde_json::{Value, json};
 
@@ -21,7 +21,7 @@ async fn offered_to_two(engagement: Value) -> (String, [Device; 2], [Value; 2]) 
 }
 
 #[tokio::test]
-async fn the_first_settling_ack_wins_and_the_others_are_told() {
+async fn first_settling_ack_wins_and_withdraws_the_others() {
     let (user, [mut first, mut second], [offer, _]) = offered_to_two(json!({"id": "x", "payload": 1})).await;
     let confirm = second.ack(&offer, 0).await;
     assert_eq!((&confirm["state"], &confirm["yours"]), (&json!("completed"), &json!(true)));
@@ -33,14 +33,14 @@ async fn the_first_settling_ack_wins_and_the_others_are_told() {
 }
 
 #[tokio::test]
-async fn a_dismiss_settles_it_for_all() {
+async fn dismiss_settles_for_all_devices() {
     let (_, [mut first, mut second], [offer, _]) = offered_to_two(json!({"id": "x", "payload": 1, "steps": 3})).await;
     assert_eq!(first.dismiss(&offer).await["state"], "dismissed");
     assert_eq!(second.expect("withdraw").await["reason"], "done_elsewhere");
 }
 
 #[tokio::test]
-async fn progress_is_shared_and_the_other_devices_are_told() {
+async fn progress_is_sent_to_the_other_devices() {
     let (user, [mut first, mut second], [offer, _]) = offered_to_two(json!({"id": "x", "payload": 1, "steps": 5})).await;
     first.ack_with_data(&offer, 2, &json!({"q": 1})).await;
     let progress = second.expect("progress").await;
@@ -61,15 +61,15 @@ async fn progress_is_shared_and_the_other_devices_are_told() {
 }
 
 #[tokio::test]
-async fn two_acks_at_once_have_one_winner() {
+async fn concurrent_acks_have_one_winner() {
     let (_, [mut first, mut second], [offer, _]) = offered_to_two(json!({"id": "x", "payload": 1})).await;
     let ack = json!({"type": "ack", "id": "x", "window": offer["window"], "step": 0});
     tokio::join!(first.send(&ack), second.send(&ack));
     let mut winners = 0;
     for device in [&mut first, &mut second] {
         let mut message = device.next().await;
-        if let crate::support::device::Event::Message(told) = &message
-            && told["type"] == "withdraw"
+        if let crate::support::device::Event::Message(received) = &message
+            && received["type"] == "withdraw"
         {
             message = device.next().await;
         }
@@ -81,7 +81,7 @@ async fn two_acks_at_once_have_one_winner() {
 }
 
 #[tokio::test]
-async fn a_withdraw_by_the_publisher_reaches_all() {
+async fn withdraw_reaches_all_devices() {
     let (user, [mut first, mut second], _) = offered_to_two(json!({"id": "x", "payload": 1})).await;
     let ended = Api::admin(common()).delete(&crate::support::api::engagement(&user, "x")).await.ok(200);
     assert_eq!((&ended["state"], &ended["reason"]), (&json!("withdrawn"), &json!("publisher")));

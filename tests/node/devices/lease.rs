@@ -11,7 +11,7 @@ use crate::support::{fresh, wait};
 
 const LEASE_MS: u64 = MARGIN_MS;
 
-/// Two devices, of which the first holds a delivery of five steps.
+/// Connects two devices. The first holds a five-step delivery.
 async fn holder_and_other() -> (String, Device, Device, Value) {
     let user = fresh("user");
     Api::publisher(strict()).queue(&user, &json!({"id": "tour", "payload": 1, "steps": 5})).await;
@@ -24,49 +24,49 @@ async fn holder_and_other() -> (String, Device, Device, Value) {
 }
 
 #[tokio::test]
-async fn a_lost_holder_keeps_it_for_the_lease() {
+async fn lost_holder_keeps_its_delivery_during_the_lease() {
     let (user, mut holder, mut other, offer) = holder_and_other().await;
     holder.ack(&offer, 2).await;
     let lost_at = clock::wall_ms();
     holder.vanish();
     let api = Api::reader(strict());
     let lease_until = wait::until("the lease starts", || async {
-        let known = api.get(&format!("/v1/users/{user}")).await.ok(200);
-        known["devices"].as_array()?.iter().find_map(|device| device["lease_until"].as_u64())
+        let status = api.get(&format!("/v1/users/{user}")).await.ok(200);
+        status["devices"].as_array()?.iter().find_map(|device| device["lease_until"].as_u64())
     })
     .await;
     assert!((lost_at..=clock::wall_ms()).contains(&(lease_until - LEASE_MS)), "lost at {lost_at}, lease until {lease_until}");
     let moved = other.expect("offer").await;
     assert_eq!((&moved["offer"], &moved["step"]), (&json!(2), &json!(3)));
-    let at = moved["at"].as_u64().expect("ms");
+    let at = moved["at"].as_u64().expect("milliseconds");
     assert!(at >= lease_until, "the lease had {} ms to go", lease_until - at);
 }
 
 #[tokio::test]
-async fn a_lost_holder_that_is_back_in_time_goes_on() {
+async fn holder_that_reconnects_within_the_lease_continues() {
     let (user, holder, mut other, offer) = holder_and_other().await;
     holder.vanish();
-    let mut back = Hello::new(&user, "phone").open(&[&offer]).connect(strict()).await;
-    back.expect("caught_up").await;
+    let mut reconnected = Hello::new(&user, "phone").open(&[&offer]).connect(strict()).await;
+    reconnected.expect("caught_up").await;
     let now = clock::wall_ms();
     other.wait_for_server_time(now + LEASE_MS + 300).await;
     other.assert_silent().await;
-    assert_eq!(back.ack(&offer, 5).await["yours"], true);
+    assert_eq!(reconnected.ack(&offer, 5).await["yours"], true);
 }
 
 #[tokio::test]
-async fn a_lost_holder_that_is_back_after_the_lease_is_told_that_it_moved() {
+async fn holder_that_reconnects_after_the_lease_gets_a_withdraw() {
     let (user, holder, mut other, offer) = holder_and_other().await;
     holder.vanish();
     other.expect("offer").await;
-    let mut back = Hello::new(&user, "phone").open(&[&offer]).connect(strict()).await;
-    assert_eq!(back.expect("withdraw").await["reason"], "moved");
-    back.expect("caught_up").await;
+    let mut reconnected = Hello::new(&user, "phone").open(&[&offer]).connect(strict()).await;
+    assert_eq!(reconnected.expect("withdraw").await["reason"], "moved");
+    reconnected.expect("caught_up").await;
     other.assert_silent().await;
 }
 
 #[tokio::test]
-async fn a_lost_holder_without_another_device_is_offered_it_again() {
+async fn only_device_is_offered_again_after_a_lost_connection() {
     let user = fresh("user");
     Api::publisher(strict()).queue_plain(&user, "x").await;
     let mut device = Device::connect(strict(), &user, "d1").await;

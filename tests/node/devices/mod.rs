@@ -1,9 +1,9 @@
-//! CONTRACT §5: a person's devices, who holds what, and what happens when one goes.
+//! Users with several devices: which device holds a delivery, and what happens when it disconnects (G5).
 
 mod active;
 mod all;
 mod lease;
 mod offline;
 mod open;
-mod own;
 mod page_views;
+mod per_device;

@@ -21,7 +21,7 @@ use crate::support::stream::Stream;
 use crate::support::{DEADLINE, wait, whole_number_from};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stopped_node_says_goodbye_to_every_client_and_exits() {
+async fn stopping_node_sends_bye_to_every_client_and_exits() {
     let count = whole_number_from("ENGAGE_TEST_CONNECTIONS", 300);
     let is_benchmark = std::env::var_os("ENGAGE_TEST_CONNECTIONS").is_some();
     // The drain timeout outlasts the test, so the node exits only if it notices that every client has left.
@@ -35,21 +35,21 @@ async fn a_stopped_node_says_goodbye_to_every_client_and_exits() {
     let mut stream = Stream::connect(&node, &Hello::new("user-0", "streaming")).await;
     stream.expect("welcome").await;
     stream.expect("caught_up").await;
-    let farewells: Vec<_> = devices.into_iter().map(|device| tokio::spawn(farewell(device))).collect();
+    let bye_tasks: Vec<_> = devices.into_iter().map(|device| tokio::spawn(expect_draining_bye(device))).collect();
 
     let start = clock::monotonic();
     node.ask_to_stop();
     assert_eq!(stream.expect("bye").await["code"], "draining");
-    for said in farewells {
-        said.await.expect("every device is told");
+    for task in bye_tasks {
+        task.await.expect("every device receives a bye");
     }
     let (status, _) = tokio::task::block_in_place(|| node.wait_for_exit());
-    let took = clock::monotonic() - start;
-    assert!(status.success(), "it exits with 0, not {status}");
-    assert!(!is_benchmark || took < Duration::from_secs(5), "it took {took:?} with {count} connections");
+    let elapsed = clock::monotonic() - start;
+    assert!(status.success(), "expected exit code 0, got {status}");
+    assert!(!is_benchmark || elapsed < Duration::from_secs(5), "draining took {elapsed:?} with {count} connections");
 }
 
-async fn farewell(mut device: Device) {
+async fn expect_draining_bye(mut device: Device) {
     let bye = device.expect("bye").await;
     assert_eq!((&bye["code"], &bye["reconnect"]), (&json!("draining"), &json!(true)));
     assert!(bye["after_ms"].is_u64() && bye["reason"].is_string(), "{bye}");
@@ -57,7 +57,7 @@ async fn farewell(mut device: Device) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_was_acked_as_the_node_stopped_is_either_confirmed_or_acked_again() {
+async fn ack_during_shutdown_is_confirmed_or_can_be_resent() {
     let mut node = Node::start(Settings::new());
     let api = Api::publisher(&node);
     api.queue_plain("u", "x").await;
@@ -77,32 +77,32 @@ async fn what_was_acked_as_the_node_stopped_is_either_confirmed_or_acked_again()
     assert!(status.success(), "{status}");
     node.start_again();
     let acks = if confirmed { Vec::new() } else { vec![ack] };
-    let mut again = Hello::new("u", "d1").acks(&acks).connect(&node).await;
-    again.expect("caught_up").await;
-    again.assert_silent().await;
+    let mut reconnected = Hello::new("u", "d1").acks(&acks).connect(&node).await;
+    reconnected.expect("caught_up").await;
+    reconnected.assert_silent().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stopping_node_serves_until_load_balancers_have_noticed_and_systemd_is_told() {
+async fn stopping_node_notifies_systemd_and_serves_during_the_grace_period() {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let path = folder.path().join("notify");
     let systemd = UnixDatagram::bind(&path).expect("a socket");
-    let said = async || {
-        let mut words = [0; 64];
-        let count = tokio::time::timeout(DEADLINE, systemd.recv(&mut words)).await.expect("in time").expect("a message");
-        String::from_utf8_lossy(&words[..count]).trim().to_owned()
+    let next_notification = async || {
+        let mut buffer = [0; 64];
+        let count = tokio::time::timeout(DEADLINE, systemd.recv(&mut buffer)).await.expect("a notification before the deadline").expect("a message");
+        String::from_utf8_lossy(&buffer[..count]).trim().to_owned()
     };
-    let seat = Seat::on_loopback().with("NOTIFY_SOCKET", path.to_str().expect("a path of UTF-8"));
+    let seat = Seat::on_loopback().with("NOTIFY_SOCKET", path.to_str().expect("a UTF-8 path"));
     let mut member =
         Member::new("n1", Settings::new().with("http.shutdown_grace", &format!("{MARGIN_MS}ms")).with("node.storage", "memory"), seat);
     member.start(&["serve"]);
-    assert_eq!(said().await, "READY=1");
+    assert_eq!(next_notification().await, "READY=1");
     wait::until("the node is ready", || std::future::ready(member.is_ready_now().then_some(()))).await;
 
     let start = clock::monotonic();
     member.ask_to_stop();
-    assert_eq!(said().await, "STOPPING=1");
-    wait::until("load balancers are told", || std::future::ready((!member.is_ready_now()).then_some(()))).await;
+    assert_eq!(next_notification().await, "STOPPING=1");
+    wait::until("the readiness check fails", || std::future::ready((!member.is_ready_now()).then_some(()))).await;
     member.publisher().queue_plain("user", "late").await;
     let (status, _) = tokio::task::block_in_place(|| member.wait_for_exit());
     assert!(status.success() && clock::monotonic() - start >= Duration::from_millis(MARGIN_MS), "{status}: {}", member.log_tail(5));

@@ -1,4 +1,4 @@
-//! Frames: in pieces, too large, of no UTF-8, and mixed with control frames.
+//! WebSocket frames: fragmentation, size limits, invalid UTF-8 and interleaved control frames.
 
 use serde_json::json;
 use tokio_tungstenite::tungstenite::Message;
@@ -11,22 +11,22 @@ async fn connected() -> Device {
     Device::connect_idle(common(), &fresh("user"), "d1").await
 }
 
-/// A ping message, blown up by spaces to so many bytes.
-fn ping_of(bytes: usize) -> String {
+/// Returns a ping message padded with spaces to `bytes` bytes.
+fn padded_ping(bytes: usize) -> String {
     let ping = r#"{"type":"ping","ref":5}"#;
     format!("{ping}{}", " ".repeat(bytes - ping.len()))
 }
 
 #[tokio::test]
-async fn a_message_in_fragments_is_put_together() {
+async fn fragmented_message_is_reassembled() {
     let mut device = connected().await;
     device.send_fragments(&[br#"{"type":"pi"#, br#"ng","re"#, b"", br#"f":5}"#]).await;
     assert_eq!(device.expect("pong").await["ref"], 5);
     let text = json!({"type": "ping", "ref": 6, "note": "grüße 👋"}).to_string();
     let bytes = text.as_bytes();
-    let pieces: Vec<&[u8]> = bytes.chunks(1).collect();
-    device.send_fragments(&pieces).await;
-    assert_eq!(device.expect("pong").await["ref"], 6, "cut inside a character");
+    let fragments: Vec<&[u8]> = bytes.chunks(1).collect();
+    device.send_fragments(&fragments).await;
+    assert_eq!(device.expect("pong").await["ref"], 6, "a fragment may end inside a character");
 }
 
 #[tokio::test]
@@ -42,32 +42,32 @@ async fn control_frames_may_come_between_fragments() {
 }
 
 #[tokio::test]
-async fn a_frame_at_its_bound_is_taken_and_one_over_it_ends_the_connection() {
+async fn frame_over_the_size_limit_closes_the_connection() {
     let mut device = connected().await;
-    device.send_raw(Message::text(ping_of(64 * 1024))).await;
+    device.send_raw(Message::text(padded_ping(64 * 1024))).await;
     device.expect("pong").await;
-    let _ = device.try_send_raw(Message::text(ping_of(64 * 1024 + 1))).await;
-    too_large(&mut device).await;
+    let _ = device.try_send_raw(Message::text(padded_ping(64 * 1024 + 1))).await;
+    expect_too_large(&mut device).await;
 }
 
 #[tokio::test]
-async fn fragments_that_together_are_too_large_end_the_connection() {
+async fn oversized_fragmented_message_closes_the_connection() {
     let mut device = connected().await;
-    let text = ping_of(200 * 1024);
-    let pieces: Vec<&[u8]> = text.as_bytes().chunks(10 * 1024).collect();
-    for (index, piece) in pieces.iter().enumerate() {
+    let text = padded_ping(200 * 1024);
+    let fragments: Vec<&[u8]> = text.as_bytes().chunks(10 * 1024).collect();
+    for (index, fragment) in fragments.iter().enumerate() {
         use tokio_tungstenite::tungstenite::protocol::frame::Frame;
         use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
         let kind = if index == 0 { Data::Text } else { Data::Continue };
-        let frame = Frame::message(piece.to_vec(), OpCode::Data(kind), index + 1 == pieces.len());
+        let frame = Frame::message(fragment.to_vec(), OpCode::Data(kind), index + 1 == fragments.len());
         if device.try_send_raw(Message::Frame(frame)).await.is_err() {
             break;
         }
     }
-    too_large(&mut device).await;
+    expect_too_large(&mut device).await;
 }
 
-async fn too_large(device: &mut Device) {
+async fn expect_too_large(device: &mut Device) {
     let mut event = device.next().await;
     if let Event::Message(error) = &event {
         assert_eq!(error["code"], "too_large", "{error}");
@@ -77,10 +77,10 @@ async fn too_large(device: &mut Device) {
 }
 
 #[tokio::test]
-async fn text_that_is_no_utf8_ends_the_connection() {
-    for wrong in [&b"{\"type\":\"ping\",\"x\":\"\xff\"}"[..], b"\xc3\x28", b"\xed\xa0\x80", b"\xf4\x90\x80\x80", b"\xc0\xaf"] {
+async fn invalid_utf8_closes_the_connection() {
+    for invalid in [&b"{\"type\":\"ping\",\"x\":\"\xff\"}"[..], b"\xc3\x28", b"\xed\xa0\x80", b"\xf4\x90\x80\x80", b"\xc0\xaf"] {
         let mut device = connected().await;
-        device.send_fragments(&[wrong]).await;
+        device.send_fragments(&[invalid]).await;
         let mut event = device.next().await;
         if let Event::Message(error) = &event {
             assert_eq!(error["code"], "bad_message", "{error}");
@@ -91,13 +91,13 @@ async fn text_that_is_no_utf8_ends_the_connection() {
 }
 
 #[tokio::test]
-async fn frames_against_the_standard_end_the_connection() {
+async fn malformed_frame_closes_the_connection() {
     use tokio_tungstenite::tungstenite::protocol::frame::Frame;
     use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
-    let lone = Frame::message(b"x".to_vec(), OpCode::Data(Data::Continue), true);
+    let stray_continuation = Frame::message(b"x".to_vec(), OpCode::Data(Data::Continue), true);
     let mut reserved = Frame::message(b"{\"type\":\"ping\"}".to_vec(), OpCode::Data(Data::Text), true);
     reserved.header_mut().rsv1 = true;
-    for frame in [lone, reserved] {
+    for frame in [stray_continuation, reserved] {
         let mut device = connected().await;
         device.send_raw(Message::Frame(frame)).await;
         let mut event = device.next().await;

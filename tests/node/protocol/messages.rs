@@ -1,4 +1,4 @@
-//! Messages after the hello that are wrong: each gets its error, and the connection, where it can, goes on.
+//! Invalid messages after the hello. Each gets an error, and the connection stays open where possible.
 
 use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::Message;
@@ -8,8 +8,8 @@ use crate::support::api::Api;
 use crate::support::device::{Device, Event};
 use crate::support::{fresh, wait};
 
-/// A device that holds a delivery, and what it holds.
-async fn holding() -> (String, Device, Value) {
+/// Connects a device that holds one delivery. Returns the user, the device and the offer.
+async fn device_with_offer() -> (String, Device, Value) {
     let user = fresh("user");
     Api::publisher(common()).queue(&user, &json!({"id": "x", "payload": 1, "steps": 5})).await;
     let mut device = Device::connect(common(), &user, "d1").await;
@@ -19,8 +19,8 @@ async fn holding() -> (String, Device, Value) {
 }
 
 #[tokio::test]
-async fn an_unknown_type_is_answered_and_the_connection_goes_on() {
-    let (_, mut device, offer) = holding().await;
+async fn unknown_type_is_an_error_and_keeps_the_connection() {
+    let (_, mut device, offer) = device_with_offer().await;
     for kind in ["nonsense", "Ack", "offer", "confirm", ""] {
         device.send(&json!({"type": kind, "id": "x"})).await;
         assert_eq!(device.expect_error("bad_message").await["retry"], false);
@@ -29,13 +29,13 @@ async fn an_unknown_type_is_answered_and_the_connection_goes_on() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_read_is_answered_and_changes_nothing() {
+async fn malformed_message_is_an_error_and_changes_nothing() {
     let user = fresh("user");
     Api::publisher(common()).queue(&user, &json!({"id": "x", "payload": 1, "steps": 5})).await;
     let mut device = Device::connect(common(), &user, "d1").await;
     let offer = device.expect("offer").await;
     let window = offer["window"].as_str().expect("a window");
-    let wrong = [
+    let malformed = [
         "{".to_owned(),
         "nope".to_owned(),
         "7".to_owned(),
@@ -56,8 +56,8 @@ async fn what_cannot_be_read_is_answered_and_changes_nothing() {
         json!({"type": "token"}).to_string(),
         format!("{{\"type\":\"ack\",\"id\":\"x\",\"window\":\"{window}\",\"step\":5,\"data\":{}{}}}", "[".repeat(1_000), "]".repeat(1_000)),
     ];
-    for text in wrong {
-        // A second device each time, so that a connection that is closed for it costs the next message nothing.
+    for text in malformed {
+        // Use a new device for each message, because the error may close the connection.
         let mut device = Device::connect(common(), &user, &fresh("d")).await;
         while device.expect_any_of(&["offer", "caught_up"]).await["type"] != "caught_up" {}
         println!("message: {text}");
@@ -74,38 +74,38 @@ async fn what_cannot_be_read_is_answered_and_changes_nothing() {
 }
 
 #[tokio::test]
-async fn an_array_is_taken_message_by_message() {
-    let (_, mut device, offer) = holding().await;
+async fn array_elements_are_processed_independently() {
+    let (_, mut device, offer) = device_with_offer().await;
     let ack = json!({"type": "ack", "id": "x", "window": offer["window"], "step": 1, "ref": 2});
     device.send(&json!([{"type": "ping", "ref": 1}, {"type": "nonsense"}, ack, {"type": "ping", "ref": 3}])).await;
-    let mut told = Vec::new();
+    let mut received = Vec::new();
     for _ in 0..4 {
         let message = device.expect_any_of(&["pong", "error", "confirm"]).await;
-        told.push((message["type"].as_str().unwrap_or_default().to_owned(), message["ref"].clone()));
+        received.push((message["type"].as_str().unwrap_or_default().to_owned(), message["ref"].clone()));
     }
     for expected in [("pong", json!(1)), ("error", json!(null)), ("confirm", json!(2)), ("pong", json!(3))] {
-        assert!(told.iter().any(|(kind, reference)| *kind == expected.0 && *reference == expected.1), "{expected:?} in {told:?}");
+        assert!(received.iter().any(|(kind, reference)| *kind == expected.0 && *reference == expected.1), "{expected:?} in {received:?}");
     }
 }
 
 #[tokio::test]
 async fn unknown_fields_are_ignored() {
-    let (_, mut device, offer) = holding().await;
+    let (_, mut device, offer) = device_with_offer().await;
     let ack = json!({"type": "ack", "id": "x", "window": offer["window"], "step": 1, "colour": {"deep": [[]]}});
     assert_eq!(device.ask(ack, "confirm").await["step"], 1);
     assert_eq!(device.ask(json!({"type": "ping", "payload": "x"}), "pong").await["type"], "pong");
 }
 
 #[tokio::test]
-async fn a_binary_frame_is_an_error() {
-    let (_, mut device, _) = holding().await;
+async fn binary_frame_is_an_error() {
+    let (_, mut device, _) = device_with_offer().await;
     device.send_raw(Message::binary(b"{\"type\":\"ping\"}".to_vec())).await;
     device.expect_error("bad_message").await;
 }
 
 #[tokio::test]
-async fn a_pong_tells_the_servers_time() {
-    let (_, mut device, _) = holding().await;
+async fn pong_carries_the_server_time() {
+    let (_, mut device, _) = device_with_offer().await;
     let before = engage::clock::wall_ms();
     let server_time = device.server_time().await;
     assert!((before..=engage::clock::wall_ms()).contains(&server_time), "{server_time}, requested at {before}");
@@ -114,15 +114,15 @@ async fn a_pong_tells_the_servers_time() {
 }
 
 #[tokio::test]
-async fn seen_and_visible_need_no_answer() {
-    let (_, mut device, _) = holding().await;
+async fn seen_and_visible_get_no_response() {
+    let (_, mut device, _) = device_with_offer().await;
     device.send(&json!({"type": "seen", "id": "no such notice"})).await;
     device.send(&json!({"type": "visible", "visible": true})).await;
     device.assert_silent().await;
 }
 
 #[tokio::test]
-async fn a_flood_of_messages_is_limited() {
+async fn message_flood_is_rate_limited() {
     let (user, other) = (fresh("user"), fresh("user"));
     let mut bystander = Device::connect_idle(strict(), &other, "d1").await;
     let mut device = Device::connect_idle(strict(), &user, "d1").await;

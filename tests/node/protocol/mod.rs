@@ -1,15 +1,15 @@
-//! CONTRACT §8 from its dark side: bad input, forged tokens, floods, slow readers; and streams, renewal and draining.
+//! The client protocol: invalid input, forged tokens, floods, slow readers, event streams, token renewal and draining.
 
-mod crowded;
+mod connect_rate;
 mod draining;
 mod frames;
+mod heartbeats;
 mod hellos;
-mod keys;
+mod key_rotation;
 mod messages;
+mod open_files;
 mod origins;
-mod providers;
-mod silence;
-mod slow;
-mod storm;
+mod public_keys;
+mod slow_clients;
 mod streams;
 mod tokens;

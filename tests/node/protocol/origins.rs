@@ -1,4 +1,4 @@
-//! The upgrade: which pages may connect, and which subprotocol is spoken.
+//! The WebSocket upgrade and CORS: allowed origins and subprotocol negotiation.
 
 use reqwest::Method;
 use serde_json::json;
@@ -12,7 +12,7 @@ use crate::support::node::{Node, Settings};
 use crate::support::token::token;
 
 #[tokio::test]
-async fn pages_of_the_listed_origins_may_connect_and_no_others() {
+async fn only_listed_origins_may_connect() {
     let protocol = ("Sec-WebSocket-Protocol", SUBPROTOCOL);
     for origin in ["https://app.example", "https://shop.example:8443"] {
         let mut device = Device::open_with(strict(), &[protocol, ("Origin", origin)]).await.expect("a listed origin");
@@ -31,25 +31,25 @@ async fn pages_of_the_listed_origins_may_connect_and_no_others() {
         "null",
     ];
     for origin in others {
-        let refused = Device::open_with(strict(), &[protocol, ("Origin", origin)]).await;
-        assert_eq!(refused.err(), Some(403), "{origin}");
+        let rejected = Device::open_with(strict(), &[protocol, ("Origin", origin)]).await;
+        assert_eq!(rejected.err(), Some(403), "{origin}");
     }
-    Device::open_with(strict(), &[protocol]).await.expect("what is no page has no origin");
+    Device::open_with(strict(), &[protocol]).await.expect("a client that is not a browser needs no origin");
 }
 
-/// Whether a page may post, at a node that it calls by this host.
+/// Returns whether the node accepts a POST from `origin` with these extra headers.
 async fn may_post(node: &Node, origin: &str, headers: &[(&str, &str)]) -> bool {
     let api = Api::with_key(node, None);
     let post = json!({"token": token(&fresh("user")), "device": "d1", "messages": [{"type": "ping"}]});
     let request = api.request(Method::POST, "/v1/messages").header("origin", origin).json(&post);
-    let answer = api.send(headers.iter().fold(request, |request, (name, value)| request.header(*name, *value))).await;
-    assert!(matches!(answer.status, 200 | 403), "{answer:?}");
-    assert_eq!(answer.header("access-control-allow-origin"), if answer.status == 200 { origin } else { "" });
-    answer.status == 200
+    let response = api.send(headers.iter().fold(request, |request, (name, value)| request.header(*name, *value))).await;
+    assert!(matches!(response.status, 200 | 403), "{response:?}");
+    assert_eq!(response.header("access-control-allow-origin"), if response.status == 200 { origin } else { "" });
+    response.status == 200
 }
 
 #[tokio::test]
-async fn the_pages_of_apps_and_extensions_may_connect_where_they_are_listed() {
+async fn listed_app_and_extension_origins_may_connect() {
     let apps = ["capacitor://localhost", "ionic://localhost", "tauri://localhost", "chrome-extension://abcdefghijklmnopabcdefghijklmnop"];
     let listed = [&apps[..], &["https://app.example:443"]].concat();
     let protocol = ("Sec-WebSocket-Protocol", SUBPROTOCOL);
@@ -63,23 +63,23 @@ async fn the_pages_of_apps_and_extensions_may_connect_where_they_are_listed() {
     for origin in ["capacitor://elsewhere", "ionic://localhost:1", "tauri://", "file://", "null"] {
         assert!(!may_post(&node, origin, &[]).await, "{origin}");
     }
-    // Whoever runs the node sees what to set.
+    // The log shows the operator which value to configure.
     let log = node.log();
     assert!(log.contains("http.allowed_origins") && log.contains("capacitor://elsewhere") && log.contains("set=\"file://\""), "{log}");
 }
 
 #[tokio::test]
-async fn the_pages_of_files_have_no_origin_of_their_own_and_may_connect_where_files_may() {
+async fn file_origin_also_allows_the_null_origin() {
     let node = Node::start(Settings::new().with("cluster.shards", "1").with("http.allowed_origins", "file://"));
     assert!(may_post(&node, "file://", &[]).await && may_post(&node, "null", &[]).await);
     assert!(!may_post(common(), "file://", &[]).await && !may_post(common(), "null", &[]).await);
 }
 
 #[tokio::test]
-async fn the_nodes_own_site_may_connect_through_a_proxy_that_is_trusted() {
+async fn same_origin_is_recognized_behind_a_trusted_proxy() {
     let trusting = Node::start(Settings::new().with("cluster.shards", "1").with("http.trusted_proxies", "127.0.0.1"));
-    let own = "https://engage.example";
-    for (headers, may) in [
+    let same_origin = "https://engage.example";
+    for (headers, is_allowed) in [
         (&[("host", "engage.example")][..], true),
         (&[("host", "engage.example:443")], true),
         (&[("host", "n1.internal"), ("x-forwarded-host", "engage.example")], true),
@@ -87,16 +87,16 @@ async fn the_nodes_own_site_may_connect_through_a_proxy_that_is_trusted() {
         (&[("host", "n1.internal"), ("x-forwarded-host", "other.example")], false),
         (&[("host", "n1.internal")], false),
     ] {
-        assert_eq!(may_post(&trusting, own, headers).await, may, "{headers:?}");
+        assert_eq!(may_post(&trusting, same_origin, headers).await, is_allowed, "{headers:?}");
     }
-    assert!(!may_post(common(), own, &[("host", "n1.internal"), ("x-forwarded-host", "engage.example")]).await, "nobody is trusted there");
+    assert!(!may_post(common(), same_origin, &[("host", "n1.internal"), ("x-forwarded-host", "engage.example")]).await, "this node trusts no proxy");
 }
 
 #[tokio::test]
-async fn a_page_of_this_machine_may_connect_to_a_node_of_this_machine() {
+async fn loopback_origin_may_connect_to_a_loopback_host() {
     for origin in ["http://localhost:3000", "http://127.0.0.1:5173", "http://[::1]:8080", "https://localhost"] {
         assert!(may_post(common(), origin, &[]).await, "{origin}");
-        assert!(!may_post(common(), origin, &[("host", "engage.example")]).await, "{origin}: the node is known under a name of its own");
+        assert!(!may_post(common(), origin, &[("host", "engage.example")]).await, "{origin}: the host is not a loopback name");
     }
     for origin in ["http://localhost.example", "http://10.0.0.1:3000", "capacitor://localhost"] {
         assert!(!may_post(common(), origin, &[]).await, "{origin}");
@@ -104,7 +104,7 @@ async fn a_page_of_this_machine_may_connect_to_a_node_of_this_machine() {
 }
 
 #[tokio::test]
-async fn the_subprotocol_is_chosen_from_what_the_client_offers() {
+async fn subprotocol_is_chosen_from_the_clients_list() {
     for offered in [SUBPROTOCOL, "other.v9, engage.v1.json", "engage.v1.json, other.v9"] {
         let mut device = Device::open_with(common(), &[("Sec-WebSocket-Protocol", offered)]).await.expect("the upgrade is accepted");
         assert_eq!(device.subprotocol, SUBPROTOCOL, "{offered}");

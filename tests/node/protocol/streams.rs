@@ -1,4 +1,4 @@
-//! Clients that cannot hold a WebSocket: an event stream down, single posts up.
+//! The fallback for clients without WebSockets: an event stream to receive, and POST requests to send.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
@@ -26,7 +26,7 @@ async fn post(body: &Value) -> Answer {
 }
 
 #[tokio::test]
-async fn a_stream_and_posts_do_what_a_websocket_does() {
+async fn stream_and_posts_work_like_a_websocket() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     api.queue(&user, &json!({"id": "tour", "payload": {"v": 1}, "steps": 3})).await;
     let mut stream = Stream::connect(common(), &Hello::new(&user, "d1")).await;
@@ -42,19 +42,19 @@ async fn a_stream_and_posts_do_what_a_websocket_does() {
         {"type": "seen", "id": "nothing"},
         {"type": "ack", "id": "tour", "window": offer["window"], "step": 9},
     ]);
-    let answers = post(&messages(&user, "d1", &acks)).await.ok(200);
-    let answers = answers.as_array().expect("an array");
-    assert_eq!(answers.len(), 3, "{answers:?}");
-    assert_eq!((&answers[0]["type"], &answers[0]["ref"], &answers[0]["step"]), (&json!("confirm"), &json!(7), &json!(2)));
-    assert_eq!((&answers[1]["type"], &answers[1]["ref"], &answers[1]["code"]), (&json!("error"), &json!(8), &json!("unknown_delivery")));
-    assert_eq!(answers[2]["code"], "step_out_of_range");
+    let responses = post(&messages(&user, "d1", &acks)).await.ok(200);
+    let responses = responses.as_array().expect("an array");
+    assert_eq!(responses.len(), 3, "{responses:?}");
+    assert_eq!((&responses[0]["type"], &responses[0]["ref"], &responses[0]["step"]), (&json!("confirm"), &json!(7), &json!(2)));
+    assert_eq!((&responses[1]["type"], &responses[1]["ref"], &responses[1]["code"]), (&json!("error"), &json!(8), &json!("unknown_delivery")));
+    assert_eq!(responses[2]["code"], "step_out_of_range");
 
     api.queue_plain(&user, "live").await;
     assert_eq!(stream.expect("offer").await["id"], "live");
     let done = json!([{"type": "ack", "id": "tour", "window": offer["window"], "step": 3}, {"type": "dismiss", "id": "live", "window": offer["window"]}]);
-    let answers = post(&messages(&user, "d1", &done)).await.ok(200);
+    let responses = post(&messages(&user, "d1", &done)).await.ok(200);
     assert_eq!(
-        (&answers[0]["state"], &answers[0]["yours"], &answers[1]["state"]),
+        (&responses[0]["state"], &responses[0]["yours"], &responses[1]["state"]),
         (&json!("completed"), &json!(true), &json!("dismissed"))
     );
     Device::connect_idle(common(), &user, "d2").await;
@@ -69,24 +69,24 @@ async fn posts_need_no_open_connection() {
     device.expect("caught_up").await;
     device.close().await;
     let ack = json!([{"type": "ack", "id": "x", "window": offer["window"], "step": 0}]);
-    let answers = post(&messages(&user, "d1", &ack)).await.ok(200);
-    assert_eq!((&answers[0]["state"], &answers[0]["yours"]), (&json!("completed"), &json!(true)));
+    let responses = post(&messages(&user, "d1", &ack)).await.ok(200);
+    assert_eq!((&responses[0]["state"], &responses[0]["yours"]), (&json!("completed"), &json!(true)));
     Device::connect_idle(common(), &user, "d1").await;
 }
 
 #[tokio::test]
-async fn a_page_may_post_as_it_unloads() {
+async fn beacon_with_text_content_type_is_accepted() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let queued = api.queue_plain(&user, "x").await;
     let ack = json!([{"type": "ack", "id": "x", "window": queued["window"], "step": 0}]);
     let beacon = Api::with_key(common(), None);
     let request = beacon.request(Method::POST, "/v1/messages").header("content-type", "text/plain;charset=UTF-8");
-    let answer = beacon.send(request.body(messages(&user, "d1", &ack).to_string())).await;
-    assert_eq!(answer.ok(200)[0]["state"], "completed");
+    let response = beacon.send(request.body(messages(&user, "d1", &ack).to_string())).await;
+    assert_eq!(response.ok(200)[0]["state"], "completed");
 }
 
 #[tokio::test]
-async fn a_stream_hidden_by_a_post_gives_up_what_it_holds() {
+async fn stream_hidden_by_a_post_releases_its_delivery() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue_plain(&user, "x").await;
     let mut stream = Stream::connect(common(), &Hello::new(&user, "d1")).await;
@@ -99,29 +99,29 @@ async fn a_stream_hidden_by_a_post_gives_up_what_it_holds() {
     assert_eq!(other.expect("offer").await["id"], offer["id"]);
 }
 
-/// Only its end counted: campaigns for the new plan didn't come, and a sign-out of before it ended the connection.
+/// The tags and the issue time of a posted token must take effect, as well as its expiry.
 #[tokio::test]
-async fn a_token_that_is_posted_counts_as_one_on_a_connection() {
+async fn posted_token_renews_the_stream() {
     let (api, user, plan) = (Api::publisher(common()), fresh("user"), fresh("plan"));
     let now = seconds_from_now(0);
-    let made = |plan: &str, issued_at: i64| {
+    let token_for = |plan: &str, issued_at: i64| {
         signed(&json!({"sub": user, "exp": now + 3_600, "iat": issued_at, "tags": {"plan": plan}}), Algorithm::HS256, SECRET)
     };
-    let mut stream = Stream::connect(common(), &Hello::new(&user, "d1").with("token", json!(made("free", now - 100)))).await;
+    let mut stream = Stream::connect(common(), &Hello::new(&user, "d1").with("token", json!(token_for("free", now - 100)))).await;
     stream.expect("welcome").await;
     stream.expect("caught_up").await;
     let campaign = json!({"engagement": {"payload": 1}, "audience": {"tags": {"plan": [plan]}}});
     api.send(api.request(Method::PUT, &format!("/v1/campaigns/{plan}")).json(&campaign)).await.ok(201);
-    post(&messages(&user, "d1", &json!([{"type": "token", "token": made(&plan, now - 10)}]))).await.ok(200);
+    post(&messages(&user, "d1", &json!([{"type": "token", "token": token_for(&plan, now - 10)}]))).await.ok(200);
     assert_eq!(stream.expect("offer").await["id"], plan);
 
     api.post(&format!("/v1/users/{user}/sign-out"), &json!({"before": (now - 50) * 1_000})).await.ok(200);
     api.queue_plain(&user, "live").await;
-    assert_eq!(stream.expect("offer").await["id"], "live", "its token is newer");
+    assert_eq!(stream.expect("offer").await["id"], "live", "the renewed token is newer than the sign-out");
 }
 
 #[tokio::test]
-async fn a_websocket_of_the_same_device_replaces_a_stream() {
+async fn websocket_replaces_a_stream_of_the_same_device() {
     let user = fresh("user");
     let mut stream = Stream::connect(common(), &Hello::new(&user, "d1")).await;
     stream.expect("welcome").await;
@@ -132,29 +132,30 @@ async fn a_websocket_of_the_same_device_replaces_a_stream() {
     device.assert_silent().await;
 }
 
-/// A node that had stood still read the hello of a stream that its client had given up after the one of the next, and closed that one for good.
+/// A stalled node can read the hello of an abandoned stream after the hello of its successor. It must not close the
+/// successor.
 #[tokio::test]
-async fn a_hello_whose_client_has_left_replaces_no_connection_that_came_since() {
+async fn abandoned_hello_does_not_replace_a_newer_stream() {
     let user = fresh("user");
     let hello = Hello::new(&user, "d1");
     let body = hello.message().to_string();
-    let mut left = TcpStream::connect(common().address()).expect("the node accepts");
-    write!(left, "POST /v1/stream HTTP/1.1\r\nhost: engage\r\ncontent-length: {}\r\n\r\n{}", body.len() + 1, body).expect("it is written");
+    let mut abandoned = TcpStream::connect(common().address()).expect("the node accepts the connection");
+    write!(abandoned, "POST /v1/stream HTTP/1.1\r\nhost: engage\r\ncontent-length: {}\r\n\r\n{}", body.len() + 1, body).expect("the socket is writable");
     let mut stream = Stream::connect(common(), &hello).await;
     stream.expect("welcome").await;
     stream.expect("caught_up").await;
-    // What is corked goes out with the word that nothing more comes.
-    SockRef::from(&left).set_tcp_cork(true).expect("a socket of TCP");
-    left.write_all(b" ").expect("it is written");
-    left.shutdown(Shutdown::Write).expect("it is open");
-    left.read_to_end(&mut Vec::new()).expect("the node answers, and closes");
+    // Corking sends the last byte in the same segment as the FIN.
+    SockRef::from(&abandoned).set_tcp_cork(true).expect("a TCP socket");
+    abandoned.write_all(b" ").expect("the socket is writable");
+    abandoned.shutdown(Shutdown::Write).expect("the socket is open");
+    abandoned.read_to_end(&mut Vec::new()).expect("the node responds and closes the connection");
     Api::publisher(common()).queue_plain(&user, "live").await;
     assert_eq!(stream.expect("offer").await["id"], "live");
 }
 
-/// It was noticed a heartbeat or two later, nearly a minute by default, in which offers went to nobody.
+/// Waiting for a missed heartbeat would take nearly a minute by default, and offers would go to the closed stream.
 #[tokio::test]
-async fn a_client_that_leaves_its_stream_is_gone_at_once() {
+async fn closed_stream_is_detected_immediately() {
     // No heartbeat is due during the test, so only the closed socket can reveal that the client has left.
     let node = dedicated(&[("limits.heartbeat", "10m")]);
     let user = fresh("user");
@@ -164,9 +165,9 @@ async fn a_client_that_leaves_its_stream_is_gone_at_once() {
     let mut other = Device::connect_idle(&node, &user, "d2").await;
     drop(stream);
     let api = Api::admin(&node);
-    wait::until("the lease of the stream's device runs", || async {
-        let known = api.get(&format!("/v1/users/{user}")).await.ok(200);
-        let device = known["devices"].as_array()?.iter().find(|device| device["device"] == "d1").cloned();
+    wait::until("the lease of the stream's device starts", || async {
+        let status = api.get(&format!("/v1/users/{user}")).await.ok(200);
+        let device = status["devices"].as_array()?.iter().find(|device| device["device"] == "d1").cloned();
         device.is_none_or(|device| device["lease_until"].is_u64()).then_some(())
     })
     .await;
@@ -174,7 +175,7 @@ async fn a_client_that_leaves_its_stream_is_gone_at_once() {
 }
 
 #[tokio::test]
-async fn acks_of_a_streams_hello_are_taken_first() {
+async fn stream_hello_acks_are_applied_first() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let queued = api.queue_plain(&user, "x").await;
     let acks = [json!({"id": "x", "window": queued["window"], "step": 0})];
@@ -184,7 +185,7 @@ async fn acks_of_a_streams_hello_are_taken_first() {
 }
 
 #[tokio::test]
-async fn bad_tokens_and_bad_bodies_are_refused() {
+async fn invalid_tokens_and_bodies_are_rejected() {
     let api = Api::with_key(common(), None);
     let user = fresh("user");
     for (token, code) in
@@ -196,32 +197,31 @@ async fn bad_tokens_and_bad_bodies_are_refused() {
     }
     for body in ["", "{", "[]", "null", "{\"type\":\"hello\"}", "{\"messages\":7}"] {
         for path in ["/v1/stream", "/v1/messages"] {
-            let answer = api.post_text(path, body).await;
-            assert!(matches!(answer.status, 400 | 401), "{path} {body}: {answer:?}");
-            assert_eq!(answer.header("content-type"), "application/problem+json", "{answer:?}");
+            let response = api.post_text(path, body).await;
+            assert!(matches!(response.status, 400 | 401), "{path} {body}: {response:?}");
+            assert_eq!(response.header("content-type"), "application/problem+json", "{response:?}");
         }
     }
-    let wrong = json!([{"type": "nonsense"}, {"type": "ack", "id": 7}, {"type": "ping", "ref": 3}]);
-    let answers = post(&messages(&user, "d1", &wrong)).await.ok(200);
-    let errors = answers.as_array().expect("an array").iter().filter(|answer| answer["code"] == "bad_message").count();
-    assert_eq!(errors, 2, "{answers}");
+    let invalid = json!([{"type": "nonsense"}, {"type": "ack", "id": 7}, {"type": "ping", "ref": 3}]);
+    let responses = post(&messages(&user, "d1", &invalid)).await.ok(200);
+    let errors = responses.as_array().expect("an array").iter().filter(|response| response["code"] == "bad_message").count();
+    assert_eq!(errors, 2, "{responses}");
     let large = json!([{"type": "ping", "note": "x".repeat(4 * 1024 * 1024)}]);
     post(&messages(&user, "d1", &large)).await.problem(413, "too_large");
 }
 
 #[tokio::test]
-async fn a_post_for_another_users_key_is_unknown() {
+async fn posted_ack_of_another_users_key_is_unknown() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     let queued = api.queue_plain(&user, "x").await;
     let ack = json!([{"type": "ack", "id": "x", "window": queued["window"], "step": 0}]);
-    let answers = post(&messages(&fresh("stranger"), "d1", &ack)).await.ok(200);
-    assert_eq!(answers[0]["code"], "unknown_delivery");
+    let responses = post(&messages(&fresh("stranger"), "d1", &ack)).await.ok(200);
+    assert_eq!(responses[0]["code"], "unknown_delivery");
     assert_eq!(api.delivery(&user, "x").await["state"], "queued");
 }
 
-/// A node whose clients all posted their acks showed no times at all.
 #[tokio::test]
-async fn posted_acks_are_timed_as_all_others_are() {
+async fn posted_acks_count_in_the_latency_metric() {
     let node = Node::start(Settings::new().with("node.storage", "memory"));
     let (api, user) = (Api::admin(&node), fresh("user"));
     let queued = api.queue(&user, &json!({"id": "x", "payload": 1})).await;

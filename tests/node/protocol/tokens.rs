@@ -1,4 +1,4 @@
-//! Tokens: forged, expired, renewed, bound to a device, and where they may stand.
+//! Tokens: forged, expired, renewed or bound to a device, and where a client may send them.
 
 use jsonwebtoken::Algorithm;
 use serde_json::{Value, json};
@@ -14,15 +14,15 @@ use crate::support::token::{
 /// The lifetime of a token that expires during a test. `exp` is rounded down to a whole second.
 const SHORT_TTL_SECONDS: i64 = 1 + MARGIN_MS.cast_signed() / 1_000;
 
-async fn says(token: &str) -> Device {
+async fn send_hello_with(token: &str) -> Device {
     let mut device = Device::open(common()).await;
     device.send(Hello::new("u", "d1").with("token", json!(token)).message()).await;
     device
 }
 
 #[tokio::test]
-async fn a_token_that_was_not_signed_for_this_user_is_refused() {
-    let hour = seconds_from_now(3600);
+async fn invalid_token_is_rejected() {
+    let in_an_hour = seconds_from_now(3600);
     let good = token::token("u");
     let tampered = format!("{}x", &good[..good.len() - 1]);
     let tokens = [
@@ -40,21 +40,21 @@ async fn a_token_that_was_not_signed_for_this_user_is_refused() {
         relabelled("u", "EdDSA"),
         relabelled("u", "HS512"),
         with_swapped_claims("u", "victim"),
-        signed(&json!({"sub": "u", "exp": hour}), Algorithm::HS512, SECRET),
-        signed(&json!({"sub": "u", "exp": hour}), Algorithm::HS384, SECRET),
-        signed(&json!({"sub": "u", "exp": hour}), Algorithm::HS256, "another-secret-0123456789-0123456789-0123"),
-        signed(&json!({"sub": "u", "exp": hour}), Algorithm::HS256, ""),
+        signed(&json!({"sub": "u", "exp": in_an_hour}), Algorithm::HS512, SECRET),
+        signed(&json!({"sub": "u", "exp": in_an_hour}), Algorithm::HS384, SECRET),
+        signed(&json!({"sub": "u", "exp": in_an_hour}), Algorithm::HS256, "another-secret-0123456789-0123456789-0123"),
+        signed(&json!({"sub": "u", "exp": in_an_hour}), Algorithm::HS256, ""),
         signed(&json!({"sub": "u"}), Algorithm::HS256, SECRET),
-        signed(&json!({"exp": hour}), Algorithm::HS256, SECRET),
-        signed(&json!({"sub": "", "exp": hour}), Algorithm::HS256, SECRET),
-        signed(&json!({"sub": "u".repeat(129), "exp": hour}), Algorithm::HS256, SECRET),
-        signed(&json!({"sub": "a\nb", "exp": hour}), Algorithm::HS256, SECRET),
-        signed(&json!({"sub": 7, "exp": hour}), Algorithm::HS256, SECRET),
+        signed(&json!({"exp": in_an_hour}), Algorithm::HS256, SECRET),
+        signed(&json!({"sub": "", "exp": in_an_hour}), Algorithm::HS256, SECRET),
+        signed(&json!({"sub": "u".repeat(129), "exp": in_an_hour}), Algorithm::HS256, SECRET),
+        signed(&json!({"sub": "a\nb", "exp": in_an_hour}), Algorithm::HS256, SECRET),
+        signed(&json!({"sub": 7, "exp": in_an_hour}), Algorithm::HS256, SECRET),
         signed(&json!({"sub": "u", "exp": "never"}), Algorithm::HS256, SECRET),
     ];
     for token in tokens {
         println!("token: {token}");
-        let mut device = says(&token).await;
+        let mut device = send_hello_with(&token).await;
         device.expect_error("unauthorized").await;
         device.expect_closed(4401).await;
     }
@@ -62,12 +62,12 @@ async fn a_token_that_was_not_signed_for_this_user_is_refused() {
 
 #[tokio::test]
 async fn numeric_sub_is_rejected_with_its_cause() {
-    let mut device = says(&signed(&json!({"sub": 1, "exp": seconds_from_now(3600)}), Algorithm::HS256, SECRET)).await;
+    let mut device = send_hello_with(&signed(&json!({"sub": 1, "exp": seconds_from_now(3600)}), Algorithm::HS256, SECRET)).await;
     assert_eq!(device.expect_error("unauthorized").await["message"], "the token's sub is a number; hint: it must be a string");
 }
 
 #[tokio::test]
-async fn a_hello_without_a_token_is_refused() {
+async fn hello_without_a_token_is_rejected() {
     let mut device = Device::open(common()).await;
     device.send(&json!({"type": "hello", "device": "d1"})).await;
     device.expect_error("unauthorized").await;
@@ -75,16 +75,16 @@ async fn a_hello_without_a_token_is_refused() {
 }
 
 #[tokio::test]
-async fn an_expired_token_is_refused_as_such() {
+async fn expired_token_is_rejected_as_expired() {
     for seconds in [-60, -3600] {
-        let mut device = says(&token_ending_in("u", seconds)).await;
+        let mut device = send_hello_with(&token_ending_in("u", seconds)).await;
         device.expect_error("token_expired").await;
         device.expect_closed(4401).await;
     }
 }
 
 #[tokio::test]
-async fn a_token_for_one_device_is_good_on_that_one_only() {
+async fn device_token_is_valid_only_for_its_device() {
     let user = fresh("user");
     let bound = device_token(&user, "mine");
     let good = Hello::new(&user, "mine").with("token", json!(bound));
@@ -98,7 +98,7 @@ async fn a_token_for_one_device_is_good_on_that_one_only() {
 }
 
 #[tokio::test]
-async fn a_token_may_come_with_the_upgrade_but_never_in_the_url() {
+async fn token_is_read_from_the_upgrade_header_but_not_the_url() {
     let user = fresh("user");
     let bearer = format!("Bearer {}", token::token(&user));
     let headers = [("Sec-WebSocket-Protocol", SUBPROTOCOL), ("Authorization", bearer.as_str())];
@@ -116,7 +116,7 @@ async fn a_token_may_come_with_the_upgrade_but_never_in_the_url() {
 }
 
 #[tokio::test]
-async fn a_forged_token_with_the_upgrade_is_refused() {
+async fn forged_token_in_the_upgrade_is_rejected() {
     let bearer = format!("Bearer {}", unsigned("u"));
     let headers = [("Sec-WebSocket-Protocol", SUBPROTOCOL), ("Authorization", bearer.as_str())];
     match Device::open_with(common(), &headers).await {
@@ -130,17 +130,17 @@ async fn a_forged_token_with_the_upgrade_is_refused() {
 }
 
 #[tokio::test]
-async fn a_connection_whose_token_expires_is_closed() {
+async fn connection_closes_when_its_token_expires() {
     let user = fresh("user");
     let mut device = Hello::new(&user, "d1").with("token", json!(token_ending_in(&user, SHORT_TTL_SECONDS))).connect(common()).await;
     device.expect("caught_up").await;
-    let told = device.expect_any_of(&["error", "bye"]).await;
-    assert_eq!(told["code"], "token_expired", "{told}");
+    let message = device.expect_any_of(&["error", "bye"]).await;
+    assert_eq!(message["code"], "token_expired", "{message}");
     device.expect_closed(4401).await;
 }
 
 #[tokio::test]
-async fn a_renewed_token_keeps_the_connection() {
+async fn renewed_token_keeps_the_connection() {
     let user = fresh("user");
     let first = token_ending_in(&user, SHORT_TTL_SECONDS);
     let ends_at = u64::try_from(seconds_from_now(SHORT_TTL_SECONDS)).expect("a time after the epoch") * 1000;
@@ -152,13 +152,13 @@ async fn a_renewed_token_keeps_the_connection() {
 }
 
 #[tokio::test]
-async fn a_token_of_another_user_or_a_forged_one_renews_nothing() {
+async fn renewal_with_an_invalid_or_foreign_token_is_rejected() {
     let user = fresh("user");
-    let wrong: [Value; 4] = [json!(token::token(&fresh("other"))), json!(unsigned(&user)), json!(token_ending_in(&user, -60)), json!("x")];
-    for token in wrong {
+    let invalid: [Value; 4] = [json!(token::token(&fresh("other"))), json!(unsigned(&user)), json!(token_ending_in(&user, -60)), json!("x")];
+    for token in invalid {
         let mut device = Device::connect_idle(common(), &user, "d1").await;
         device.send(&json!({"type": "token", "token": token})).await;
-        let told = device.expect("error").await;
-        assert!(["unauthorized", "forbidden", "token_expired"].iter().any(|code| told["code"] == *code), "{told}");
+        let message = device.expect("error").await;
+        assert!(["unauthorized", "forbidden", "token_expired"].iter().any(|code| message["code"] == *code), "{message}");
     }
 }

@@ -1,4 +1,4 @@
-//! Publishing to many: in order, and each item succeeds or fails alone.
+//! Bulk publishing. Items are processed in order, and each succeeds or fails independently.
 
 use serde_json::{Value, json};
 
@@ -9,17 +9,17 @@ use crate::support::fresh;
 
 const PATH: &str = "/v1/engagements";
 
-fn results(answer: &Value) -> Vec<Value> {
-    answer["results"].as_array().expect("results").clone()
+fn results(response: &Value) -> Vec<Value> {
+    response["results"].as_array().expect("results").clone()
 }
 
-/// The code of an item that failed: it stands for its status, or beside it.
+/// Returns whether an item failed with `code`, which may be in its `code` or its `status` field.
 fn failed_with(result: &Value, code: &str) -> bool {
     result["code"] == code || result["status"] == code
 }
 
 #[tokio::test]
-async fn one_engagement_goes_to_many_users_in_order() {
+async fn bulk_publish_returns_results_in_user_order() {
     let api = Api::publisher(common());
     let users: Vec<String> = (0..20).map(|_| fresh("user")).collect();
     let body = json!({"users": users, "engagement": {"id": "news", "payload": {"v": 1}, "priority": 5}});
@@ -36,7 +36,7 @@ async fn one_engagement_goes_to_many_users_in_order() {
 }
 
 #[tokio::test]
-async fn each_item_succeeds_or_fails_alone() {
+async fn items_succeed_or_fail_independently() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue_plain(&user, "known").await;
     let items = json!([
@@ -69,11 +69,11 @@ async fn each_item_succeeds_or_fails_alone() {
     let mut device = Device::connect(common(), &user, "d1").await;
     let offers = device.offers_until_caught_up().await;
     let ids: Vec<&str> = offers.iter().filter_map(|offer| offer["id"].as_str()).collect();
-    assert_eq!(ids, ["known", "a", "z"], "in the order of publish, and nothing of what failed");
+    assert_eq!(ids, ["known", "a", "z"], "offers are in publish order and omit the failed items");
 }
 
 #[tokio::test]
-async fn a_bulk_publish_says_whom_it_is_for_in_one_way() {
+async fn bulk_publish_requires_either_users_or_items() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let engagement = json!({"id": "x", "payload": 1});
     let item = json!({"user": user, "id": "y", "payload": 1});
@@ -86,26 +86,26 @@ async fn a_bulk_publish_says_whom_it_is_for_in_one_way() {
         json!({"items": item}),
         json!([item]),
     ] {
-        let answer = api.post(PATH, &body).await;
-        assert_eq!(answer.status, 400, "{body}: {answer:?}");
-        answer.problem(400, "bad_request");
+        let response = api.post(PATH, &body).await;
+        assert_eq!(response.status, 400, "{body}: {response:?}");
+        response.problem(400, "bad_request");
     }
     api.post(PATH, &json!({"items": [item], "dry_run": true})).await.problem(400, "unknown_field");
     Api::admin(common()).get(&format!("/v1/users/{user}")).await.problem(404, "not_found");
 }
 
 #[tokio::test]
-async fn ten_thousand_items_are_taken_and_one_more_is_refused() {
+async fn bulk_publish_is_limited_to_ten_thousand_items() {
     // On a shared node, every test that reads the feed would have to page through these outcomes.
     let node = dedicated(&[("cluster.shards", "4")]);
     let api = Api::publisher(&node);
-    let stem = fresh("crowd");
-    let users: Vec<String> = (0..10_001).map(|number| format!("{stem}-{number}")).collect();
+    let prefix = fresh("crowd");
+    let users: Vec<String> = (0..10_001).map(|number| format!("{prefix}-{number}")).collect();
     let engagement = json!({"id": "news", "payload": 1, "window": "1m"});
-    let refused = api.post(PATH, &json!({"users": users, "engagement": engagement})).await;
-    assert!(matches!(refused.status, 400 | 413), "10,001 users: {refused:?}");
+    let rejected = api.post(PATH, &json!({"users": users, "engagement": engagement})).await;
+    assert!(matches!(rejected.status, 400 | 413), "10,001 users: {rejected:?}");
     let queued = results(&api.post(PATH, &json!({"users": users[..10_000], "engagement": engagement})).await.ok(200));
     assert_eq!(queued.len(), 10_000);
-    let taken = queued.iter().zip(&users).filter(|(result, user)| result["status"] == "queued" && result["user"] == **user).count();
-    assert_eq!(taken, 10_000, "all of them, and in order");
+    let accepted = queued.iter().zip(&users).filter(|(result, user)| result["status"] == "queued" && result["user"] == **user).count();
+    assert_eq!(accepted, 10_000, "every user is queued, in order");
 }

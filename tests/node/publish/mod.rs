@@ -1,8 +1,8 @@
-//! CONTRACT §7: what a publish is answered.
+//! Publishing over HTTP: responses, validation, bulk requests, dry runs and notices.
 
-mod answers;
+mod accepted;
 mod bulk;
 mod dry_run;
 mod ids;
 mod notices;
-mod refusals;
+mod validation;

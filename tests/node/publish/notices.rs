@@ -1,4 +1,4 @@
-//! CONTRACT §6: fire and forget. Sent once, watched, and nowhere kept.
+//! Fire-and-forget notices, which are sent once and reported in the feed, but never buffered.
 
 use serde_json::{Value, json};
 
@@ -8,15 +8,15 @@ use crate::support::device::Device;
 use crate::support::hello::Hello;
 use crate::support::{fresh, keys, wait, words};
 
-fn flash(targets: &str) -> Value {
+fn notice_to(targets: &str) -> Value {
     json!({"id": "flash", "payload": {"text": "now"}, "mode": "fire_and_forget", "targets": targets})
 }
 
 #[tokio::test]
-async fn a_notice_is_sent_once_and_its_answer_counts_the_devices() {
+async fn notice_is_sent_once_and_reports_the_device_count() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     let mut device = Device::connect_idle(common(), &user, "d1").await;
-    let sent = api.publish(&user, &flash("active")).await.ok(202);
+    let sent = api.publish(&user, &notice_to("active")).await.ok(202);
     assert_eq!((&sent["status"], &sent["devices"]), (&json!("sent"), &json!(1)));
     let notice = device.expect("notice").await;
     assert_eq!(keys(&notice), words("type id payload at"));
@@ -27,9 +27,9 @@ async fn a_notice_is_sent_once_and_its_answer_counts_the_devices() {
 }
 
 #[tokio::test]
-async fn a_notice_without_a_connected_device_is_sent_to_none_and_not_kept() {
+async fn notice_without_a_connected_device_is_dropped() {
     let (api, user) = (Api::admin(common()), fresh("user"));
-    assert_eq!(api.publish(&user, &flash("all")).await.ok(202)["devices"], 0);
+    assert_eq!(api.publish(&user, &notice_to("all")).await.ok(202)["devices"], 0);
     Device::connect_idle(common(), &user, "d1").await;
     api.get(&engagement(&user, "flash")).await.problem(404, "not_found");
     let list = api.get(&engagements(&user)).await.ok(200);
@@ -37,42 +37,42 @@ async fn a_notice_without_a_connected_device_is_sent_to_none_and_not_kept() {
 }
 
 #[tokio::test]
-async fn a_notice_to_all_reaches_hidden_devices_too() {
+async fn notice_to_all_reaches_hidden_devices() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
-    let mut seen = Device::connect_idle(common(), &user, "d1").await;
+    let mut visible = Device::connect_idle(common(), &user, "d1").await;
     let mut hidden = Hello::new(&user, "d2").hidden().connect(common()).await;
     hidden.expect("caught_up").await;
-    assert_eq!(api.publish(&user, &flash("all")).await.ok(202)["devices"], 2);
-    seen.expect("notice").await;
+    assert_eq!(api.publish(&user, &notice_to("all")).await.ok(202)["devices"], 2);
+    visible.expect("notice").await;
     hidden.expect("notice").await;
 }
 
 #[tokio::test]
-async fn a_notice_to_the_active_device_reaches_that_one() {
+async fn notice_to_active_reaches_only_the_active_device() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let mut older = Device::connect_idle(common(), &user, "d1").await;
     let mut newer = Device::connect_idle(common(), &user, "d2").await;
-    assert_eq!(api.publish(&user, &flash("active")).await.ok(202)["devices"], 1);
+    assert_eq!(api.publish(&user, &notice_to("active")).await.ok(202)["devices"], 1);
     newer.expect("notice").await;
     older.assert_silent().await;
 }
 
 #[tokio::test]
-async fn a_notice_reaches_a_lone_hidden_device() {
+async fn notice_reaches_the_only_device_even_if_hidden() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let mut hidden = Hello::new(&user, "d1").hidden().connect(common()).await;
     hidden.expect("caught_up").await;
-    assert_eq!(api.publish(&user, &flash("active")).await.ok(202)["devices"], 1);
+    assert_eq!(api.publish(&user, &notice_to("active")).await.ok(202)["devices"], 1);
     hidden.expect("notice").await;
 }
 
 #[tokio::test]
-async fn what_became_of_a_notice_stands_in_the_outcomes_and_metrics() {
+async fn notice_appears_in_outcomes_and_metrics() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     let sent_before = api.metric("engage_notices_sent_total").await;
     let seen_before = api.metric("engage_notices_seen_total").await;
     let mut device = Device::connect_idle(common(), &user, "d1").await;
-    api.publish(&user, &flash("active")).await.ok(202);
+    api.publish(&user, &notice_to("active")).await.ok(202);
     device.expect("notice").await;
     device.send(&json!({"type": "seen", "id": "flash"})).await;
     let outcomes = wait::until("the notice was sent and seen", || async {
@@ -80,10 +80,10 @@ async fn what_became_of_a_notice_stands_in_the_outcomes_and_metrics() {
         (outcomes.len() >= 2).then_some(outcomes)
     })
     .await;
-    let told: Vec<(&str, &str)> =
+    let events: Vec<(&str, &str)> =
         outcomes.iter().map(|line| (line["outcome"].as_str().unwrap_or_default(), line["device"].as_str().unwrap_or_default())).collect();
-    assert_eq!(told.iter().map(|(outcome, _)| *outcome).collect::<Vec<_>>(), ["notice_sent", "notice_seen"]);
-    assert_eq!(told[1].1, "d1", "the device that saw it: {outcomes:?}");
+    assert_eq!(events.iter().map(|(outcome, _)| *outcome).collect::<Vec<_>>(), ["notice_sent", "notice_seen"]);
+    assert_eq!(events[1].1, "d1", "the outcome names the device: {outcomes:?}");
     assert!(outcomes.iter().all(|line| line["id"] == "flash" && line["window"].is_null()), "{outcomes:?}");
     assert!(api.metric("engage_notices_sent_total").await > sent_before);
     assert!(api.metric("engage_notices_seen_total").await > seen_before);
@@ -91,11 +91,11 @@ async fn what_became_of_a_notice_stands_in_the_outcomes_and_metrics() {
 }
 
 #[tokio::test]
-async fn the_same_notice_again_is_sent_again() {
+async fn notices_are_not_deduplicated() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let mut device = Device::connect_idle(common(), &user, "d1").await;
     for _ in 0..2 {
-        api.publish(&user, &flash("active")).await.ok(202);
+        api.publish(&user, &notice_to("active")).await.ok(202);
         device.expect("notice").await;
     }
 }

@@ -106,7 +106,7 @@ async fn responses_survive_backup_and_restore() {
 }
 
 #[tokio::test]
-async fn single_node_names_damage_and_serves_the_rest() {
+async fn single_node_reports_damage_and_serves_intact_data() {
     let mut node = dedicated(&[("cluster.snapshot_interval", "1s")]);
     let (damaged, intact) = (Survey::start(node.address_of(), "first").await, Survey::start(node.address_of(), "second").await);
     for number in 0..30 {
@@ -147,8 +147,8 @@ async fn surviving_disk_restores_everything_in_its_log() {
     let (file, data_dir) = (file.to_str().unwrap(), data_dir.to_str().unwrap());
     let recover = || run(&["backup", file, "--from-data-dir", data_dir], &[]);
     let fails_with = |cause: &str| {
-        let ran = recover();
-        assert!(ran.code == 1 && ran.stderr.contains(cause) && !Path::new(file).exists(), "{}", ran.stderr);
+        let output = recover();
+        assert!(output.code == 1 && output.stderr.contains(cause) && !Path::new(file).exists(), "{}", output.stderr);
     };
     fails_with("in use");
 
@@ -157,8 +157,8 @@ async fn surviving_disk_restores_everything_in_its_log() {
     flip_bit(&snapshot, |_| 100, 0);
     fails_with("shard 0");
     flip_bit(&snapshot, |_| 100, 0);
-    let ran = recover();
-    assert!(ran.code == 0 && ran.stderr.contains("may have confirmed more"), "{}", ran.stderr);
+    let output = recover();
+    assert!(output.code == 0 && output.stderr.contains("may have confirmed more"), "{}", output.stderr);
     std::fs::remove_dir_all(data_dir).unwrap();
     run(&["restore", file], &[("ENGAGE_CLUSTER__SHARDS", "1"), ("ENGAGE_NODE__DATA_DIR", data_dir)]).succeeds();
     node.start_again();

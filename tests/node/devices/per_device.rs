@@ -1,4 +1,5 @@
-//! `scope: "device"`: one delivery for each device, each with a key of its own. And a device that connects twice, or too often.
+//! `scope: "device"`, which creates one delivery per device. Also covers duplicate connections and the connection
+//! limit.
 
 use serde_json::{Value, json};
 
@@ -15,7 +16,7 @@ async fn take_offer(device: &mut Device) -> Value {
 }
 
 #[tokio::test]
-async fn each_device_gets_its_own_also_when_it_connects_later() {
+async fn each_device_gets_its_own_delivery() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     let mut first = Device::connect_idle(common(), &user, "d1").await;
     api.queue(&user, &json!({"id": "x", "payload": 1, "steps": 2, "scope": "device"})).await;
@@ -41,7 +42,7 @@ async fn each_device_gets_its_own_also_when_it_connects_later() {
 }
 
 #[tokio::test]
-async fn a_withdraw_ends_the_deliveries_of_all_devices_also_for_those_that_come_later() {
+async fn withdraw_applies_to_current_and_future_devices() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue(&user, &json!({"id": "x", "payload": 1, "scope": "device"})).await;
     let mut first = Device::connect(common(), &user, "d1").await;
@@ -52,14 +53,14 @@ async fn a_withdraw_ends_the_deliveries_of_all_devices_also_for_those_that_come_
 }
 
 #[tokio::test]
-async fn a_second_connection_of_a_device_replaces_the_first() {
+async fn second_connection_of_a_device_replaces_the_first() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue_plain(&user, "x").await;
     let mut first = Device::connect(common(), &user, "d1").await;
     take_offer(&mut first).await;
     let mut second = Device::connect(common(), &user, "d1").await;
     let offer = take_offer(&mut second).await;
-    assert_eq!(offer["offer"], 2, "the new page does not have it on its screen");
+    assert_eq!(offer["offer"], 2, "the new connection did not list the delivery as open");
     let bye = first.expect("bye").await;
     assert_eq!((&bye["code"], &bye["reconnect"]), (&json!("replaced"), &json!(false)));
     first.expect_closed(4409).await;
@@ -67,20 +68,20 @@ async fn a_second_connection_of_a_device_replaces_the_first() {
 }
 
 #[tokio::test]
-async fn a_hello_whose_client_has_left_again_replaces_nobody() {
+async fn hello_on_a_closed_connection_replaces_nothing() {
     let user = fresh("user");
-    let mut present = Device::connect_idle(common(), &user, "d1").await;
+    let mut connected = Device::connect_idle(common(), &user, "d1").await;
     for _ in 0..10 {
-        let mut left = Device::open(common()).await;
-        // As a node finds it that stood still meanwhile.
-        left.send_and_close(Hello::new(&user, "d1").message()).await;
-        left.expect_closed(1005).await;
+        let mut abandoned = Device::open(common()).await;
+        // The hello and the Close frame arrive together, as they would at a node that had stalled.
+        abandoned.send_and_close(Hello::new(&user, "d1").message()).await;
+        abandoned.expect_closed(1005).await;
     }
-    present.assert_silent().await;
+    connected.assert_silent().await;
 }
 
 #[tokio::test]
-async fn a_user_has_no_more_connections_than_configured() {
+async fn connections_per_user_are_limited() {
     let (api, user) = (Api::publisher(strict()), fresh("user"));
     let queued = api.queue_plain(&user, "x").await;
     let mut devices = Vec::new();
@@ -91,12 +92,12 @@ async fn a_user_has_no_more_connections_than_configured() {
     let acks = [json!({"id": "x", "window": queued["window"], "step": 0})];
     fourth.send(Hello::new(&user, "d4").acks(&acks).message()).await;
     let confirm = fourth.expect("confirm").await;
-    assert_eq!((&confirm["id"], &confirm["state"]), (&json!("x"), &json!("completed")), "its acks were taken all the same");
+    assert_eq!((&confirm["id"], &confirm["state"]), (&json!("x"), &json!("completed")), "the acks of a rejected hello are still applied");
     fourth.expect_error("too_many_connections").await;
     fourth.expect_closed(4429).await;
     assert_eq!(api.publish(&user, &json!({"id": "x", "payload": {"name": "x"}})).await.ok(200)["state"], "completed");
     devices.pop().expect("a device").close().await;
-    wait::until("there is room for another device", || async {
+    wait::until("another device can connect", || async {
         let mut device = Device::open(strict()).await;
         device.send(Hello::new(&user, "d5").message()).await;
         match device.next().await {

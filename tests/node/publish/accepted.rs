@@ -1,4 +1,4 @@
-//! A publish that is taken, one that is known already, and one that says something else under a known key.
+//! Accepted publishes, duplicates, and conflicting content under the same key (G3).
 
 use engage::clock;
 use serde_json::{Value, json};
@@ -11,7 +11,7 @@ use crate::support::{fresh, keys, words};
 const DAY_MS: u64 = 24 * 3_600_000;
 
 #[tokio::test]
-async fn a_publish_is_answered_201_with_its_window_and_state() {
+async fn publish_returns_201_with_window_and_state() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let before = clock::wall_ms();
     let queued = api.publish(&user, &json!({"id": "nps", "payload": {"q": "How likely?"}})).await.ok(201);
@@ -26,16 +26,16 @@ async fn a_publish_is_answered_201_with_its_window_and_state() {
 }
 
 #[tokio::test]
-async fn all_of_a_session_is_published_into_one_window() {
+async fn publishes_of_a_session_share_a_window() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let first = api.queue_plain(&user, "first").await;
     let second = api.queue_plain(&user, "second").await;
     assert_eq!(first["window"], second["window"]);
-    assert!(first["closes_at"].as_u64() <= second["closes_at"].as_u64(), "the time of each begins with its publish");
+    assert!(first["closes_at"].as_u64() <= second["closes_at"].as_u64(), "each delivery's lifetime starts when it is published");
 }
 
 #[tokio::test]
-async fn the_same_publish_again_is_a_duplicate_with_the_first_ones_state() {
+async fn repeated_publish_is_a_duplicate_with_the_current_state() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let engagement = json!({"id": "tour", "payload": [1, 2], "steps": 5});
     let first = api.queue(&user, &engagement).await;
@@ -51,20 +51,20 @@ async fn the_same_publish_again_is_a_duplicate_with_the_first_ones_state() {
     device.ack(&offer, 0).await;
     assert_eq!(api.publish(&user, &engagement).await.ok(200)["state"], "shown");
     device.ack(&offer, 2).await;
-    let known = api.publish(&user, &engagement).await.ok(200);
-    assert_eq!((&known["state"], &known["step"]), (&json!("in_progress"), &json!(2)));
+    let duplicate = api.publish(&user, &engagement).await.ok(200);
+    assert_eq!((&duplicate["state"], &duplicate["step"]), (&json!("in_progress"), &json!(2)));
     device.ack(&offer, 5).await;
-    let known = api.publish(&user, &engagement).await.ok(200);
-    assert_eq!((&known["state"], &known["step"]), (&json!("completed"), &json!(5)));
+    let duplicate = api.publish(&user, &engagement).await.ok(200);
+    assert_eq!((&duplicate["state"], &duplicate["step"]), (&json!("completed"), &json!(5)));
     device.assert_silent().await;
 }
 
 #[tokio::test]
-async fn a_duplicate_is_told_apart_from_other_content_and_the_first_stays() {
+async fn different_content_conflicts_and_keeps_the_original() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let first = json!({"id": "x", "payload": {"v": 1}, "steps": 2});
     api.queue(&user, &first).await;
-    let others = [
+    let changes = [
         json!({"payload": {"v": 2}}),
         json!({"steps": 3}),
         json!({"settle_on": "shown"}),
@@ -76,13 +76,13 @@ async fn a_duplicate_is_told_apart_from_other_content_and_the_first_stays() {
         json!({"max_offers": 1}),
         json!({"snooze": "1h"}),
     ];
-    for other in &others {
+    for change in &changes {
         let mut engagement = first.clone();
-        let (field, value) = other.as_object().expect("an object").iter().next().expect("one field");
+        let (field, value) = change.as_object().expect("an object").iter().next().expect("one field");
         engagement[field] = value.clone();
-        let answer = api.publish(&user, &engagement).await;
-        assert_eq!(answer.status, 409, "{other}: {answer:?}");
-        answer.problem(409, "different_engagement");
+        let response = api.publish(&user, &engagement).await;
+        assert_eq!(response.status, 409, "{change}: {response:?}");
+        response.problem(409, "different_engagement");
     }
     let mut device = Device::connect(common(), &user, "d1").await;
     let offer = device.expect("offer").await;
@@ -91,18 +91,18 @@ async fn a_duplicate_is_told_apart_from_other_content_and_the_first_stays() {
 }
 
 #[tokio::test]
-async fn defaults_that_are_spelled_out_are_the_same_content() {
+async fn explicit_defaults_are_a_duplicate() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.queue_plain(&user, "x").await;
-    let spelled_out = json!({
+    let explicit = json!({
         "id": "x", "payload": {"name": "x"}, "steps": 1, "settle_on": "shown", "scope": "user", "targets": "active",
         "mode": "standard", "priority": 0, "max_offers": 0
     });
-    assert_eq!(api.publish(&user, &spelled_out).await.ok(200)["status"], "duplicate");
+    assert_eq!(api.publish(&user, &explicit).await.ok(200)["status"], "duplicate");
 }
 
 #[tokio::test]
-async fn at_once_is_the_same_content_whether_it_is_said_or_not() {
+async fn zero_and_null_not_before_are_equivalent() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     for (id, first, second) in [("said", json!(0), json!(null)), ("unsaid", json!(null), json!(0))] {
         let with = |not_before: &Value, payload: u32| json!({"id": id, "payload": payload, "not_before": not_before});
@@ -113,7 +113,7 @@ async fn at_once_is_the_same_content_whether_it_is_said_or_not() {
 }
 
 #[tokio::test]
-async fn a_publish_brings_every_field_to_the_device() {
+async fn published_fields_reach_the_device() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let payload = json!({"title": "grüß dich 👋", "list": [1, -2.5, true, null], "nested": {"a": {"b": []}}});
     let engagement = json!({
@@ -126,32 +126,32 @@ async fn a_publish_brings_every_field_to_the_device() {
     assert_eq!(offer["payload"], payload);
     assert_eq!((&offer["steps"], &offer["settle_on"], &offer["priority"]), (&json!(100), &json!("completed"), &json!(-100)));
     assert_eq!(offer["window"], queued["window"]);
-    let expires_in = offer["expires_in_ms"].as_u64().expect("ms");
-    assert!((60_000..=90_000).contains(&expires_in), "the ttl ends it before its window: {offer}");
+    let expires_in = offer["expires_in_ms"].as_u64().expect("milliseconds");
+    assert!((60_000..=90_000).contains(&expires_in), "the TTL ends before the window closes: {offer}");
 }
 
 #[tokio::test]
-async fn a_payload_may_be_any_json_up_to_its_bound() {
+async fn payload_may_be_any_json_up_to_the_limit() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let largest = Value::String("x".repeat(16 * 1024 - 2));
     for (index, payload) in [json!(null), json!(0), json!(""), json!([]), json!({}), largest].into_iter().enumerate() {
         api.queue(&user, &json!({"id": format!("e{index}"), "payload": payload})).await;
     }
-    let over = Value::String("x".repeat(16 * 1024 - 1));
-    api.publish(&user, &json!({"id": "over", "payload": over})).await.problem(413, "too_large");
+    let too_large = Value::String("x".repeat(16 * 1024 - 1));
+    api.publish(&user, &json!({"id": "over", "payload": too_large})).await.problem(413, "too_large");
 }
 
 #[tokio::test]
-async fn of_many_publishes_of_one_key_at_once_exactly_one_is_the_first() {
+async fn concurrent_publishes_of_one_key_create_one_delivery() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     for round in 0..5 {
         let body = json!({"id": format!("e{round}"), "payload": {"v": round}});
-        let answers = futures_util::future::join_all((0..40).map(|_| api.publish(&user, &body))).await;
-        let first: Vec<Value> = answers.iter().filter(|answer| answer.status == 201).map(|answer| answer.json()).collect();
+        let responses = futures_util::future::join_all((0..40).map(|_| api.publish(&user, &body))).await;
+        let first: Vec<Value> = responses.iter().filter(|response| response.status == 201).map(|response| response.json()).collect();
         assert_eq!(first.len(), 1, "round {round}");
-        for answer in answers.iter().filter(|answer| answer.status != 201) {
-            let known = answer.ok(200);
-            assert_eq!((&known["status"], &known["window"]), (&json!("duplicate"), &first[0]["window"]));
+        for response in responses.iter().filter(|response| response.status != 201) {
+            let duplicate = response.ok(200);
+            assert_eq!((&duplicate["status"], &duplicate["window"]), (&json!("duplicate"), &first[0]["window"]));
         }
     }
     assert_eq!(Device::connect(common(), &user, "d1").await.offers_until_caught_up().await.len(), 5);

@@ -1,4 +1,4 @@
-//! More connections than the node may open files for: the surplus is refused at the door, and the node, its log and its snapshots go on.
+//! Connections beyond the open-file budget are rejected, so that the node can still write its log and snapshots.
 
 use crate::nodes::settings;
 use crate::support::api::Api;
@@ -6,24 +6,24 @@ use crate::support::device::Device;
 use crate::support::node::Node;
 use crate::support::wait;
 
-/// Few enough that the connections below would use them all up.
+/// Low enough that the test's connections would exhaust it.
 const OPEN_FILES: u32 = 400;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn connections_never_use_up_the_open_files_that_the_log_needs() {
+async fn connections_leave_file_descriptors_for_the_log() {
     // Snapshots open files: one becomes due after a few publishes.
     let settings = settings().with("cluster.snapshot_log_bytes", "1MiB").with("cluster.shards", "1");
     let node = Node::start_with_open_files(settings, OPEN_FILES);
     let api = Api::publisher(&node);
     let mut open = Vec::new();
-    let mut refused = 0;
+    let mut rejected = 0;
     for _ in 0..OPEN_FILES / 2 {
         match Device::try_open(&node.address_of(), &[]).await {
             Some(device) => open.push(device),
-            None => refused += 1,
+            None => rejected += 1,
         }
     }
-    assert!(!open.is_empty() && refused > 0, "{} open, {refused} refused", open.len());
+    assert!(!open.is_empty() && rejected > 0, "{} open, {rejected} rejected", open.len());
     let payload = "x".repeat(15_000);
     for number in 0..200 {
         let body = serde_json::json!({"id": "big", "payload": payload});

@@ -1,4 +1,4 @@
-//! Publishes that are refused, each with its documented error, and nothing of them stays.
+//! Invalid publishes are rejected with their documented error and leave no state.
 
 use engage::clock;
 use reqwest::Method;
@@ -8,7 +8,7 @@ use crate::nodes::common;
 use crate::support::api::{Api, engagements};
 use crate::support::fresh;
 
-/// A publish that is good but for one field.
+/// Returns a minimal valid engagement with one field overridden.
 fn with(field: &str, value: Value) -> Value {
     let mut engagement = json!({"id": "x", "payload": {}});
     engagement[field] = value;
@@ -16,9 +16,9 @@ fn with(field: &str, value: Value) -> Value {
 }
 
 #[tokio::test]
-async fn a_field_out_of_its_bounds_is_refused_and_named() {
+async fn invalid_field_is_rejected_by_name() {
     let (api, user) = (Api::admin(common()), fresh("user"));
-    let wrong = [
+    let invalid = [
         (
             "id",
             vec![
@@ -57,21 +57,21 @@ async fn a_field_out_of_its_bounds_is_refused_and_named() {
         ("max_offers", vec![json!(-1), json!(1.5), json!("two")]),
         ("snooze", vec![json!("x"), json!(4), json!("-4h")]),
     ];
-    for (field, values) in wrong {
+    for (field, values) in invalid {
         for value in values {
-            let answer = api.publish(&user, &with(field, value.clone())).await;
-            assert_eq!(answer.status, 400, "{field} = {value}: {answer:?}");
-            answer.problem(400, "bad_request");
-            assert!(answer.text.contains(field), "the problem of {field} = {value} names the field: {}", answer.text);
+            let response = api.publish(&user, &with(field, value.clone())).await;
+            assert_eq!(response.status, 400, "{field} = {value}: {response:?}");
+            response.problem(400, "bad_request");
+            assert!(response.text.contains(field), "the error for {field} = {value} names the field: {}", response.text);
         }
     }
     api.get(&format!("/v1/users/{user}")).await.problem(404, "not_found");
 }
 
 #[tokio::test]
-async fn a_field_at_its_bounds_is_taken() {
+async fn boundary_values_are_accepted() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
-    let right = [
+    let valid = [
         ("id", vec![json!("i"), json!("i".repeat(128)), json!("ä".repeat(64)), json!(" "), json!("a/b?c#d%20\"\\")]),
         ("steps", vec![json!(1), json!(100)]),
         ("settle_on", vec![json!("shown"), json!("completed")]),
@@ -85,20 +85,20 @@ async fn a_field_at_its_bounds_is_taken() {
         ("max_offers", vec![json!(0), json!(1), json!(1_000)]),
         ("snooze", vec![json!("4h")]),
     ];
-    for (field, values) in right {
+    for (field, values) in valid {
         for value in values {
             let mut engagement = with(field, value.clone());
             if field != "id" {
                 engagement["id"] = json!(fresh("e"));
             }
-            let answer = api.publish(&user, &engagement).await;
-            assert_eq!(answer.status, 201, "{field} = {value}: {answer:?}");
+            let response = api.publish(&user, &engagement).await;
+            assert_eq!(response.status, 201, "{field} = {value}: {response:?}");
         }
     }
 }
 
 #[tokio::test]
-async fn a_missing_field_is_named() {
+async fn missing_field_is_rejected_by_name() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     for (field, body) in [("id", json!({"payload": {}})), ("payload", json!({"id": "x"}))] {
         let problem = api.publish(&user, &body).await.problem(400, "bad_request");
@@ -107,7 +107,7 @@ async fn a_missing_field_is_named() {
 }
 
 #[tokio::test]
-async fn an_unknown_field_is_refused_and_named() {
+async fn unknown_field_is_rejected_by_name() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     for field in ["stepz", "ID", "user", "payload2", ""] {
         let problem = api.publish(&user, &with(field, json!(1))).await.problem(400, "unknown_field");
@@ -117,7 +117,7 @@ async fn an_unknown_field_is_refused_and_named() {
 }
 
 #[tokio::test]
-async fn what_is_not_a_json_object_is_refused() {
+async fn body_must_be_a_json_object() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let bodies: [&[u8]; 12] = [
         b"",
@@ -134,33 +134,33 @@ async fn what_is_not_a_json_object_is_refused() {
         b"{\"id\":\"x\",\"payload\":\"\xc3\x28\"}",
     ];
     for body in bodies {
-        let answer = api.post_text(&engagements(&user), body).await;
-        assert_eq!(answer.status, 400, "{}: {answer:?}", String::from_utf8_lossy(body));
-        answer.problem(400, "bad_request");
+        let response = api.post_text(&engagements(&user), body).await;
+        assert_eq!(response.status, 400, "{}: {response:?}", String::from_utf8_lossy(body));
+        response.problem(400, "bad_request");
     }
 }
 
 #[tokio::test]
-async fn a_lone_surrogate_in_an_id_is_refused() {
+async fn lone_surrogate_in_an_id_is_rejected() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     api.post_text(&engagements(&user), r#"{"id":"\ud800","payload":{}}"#).await.problem(400, "bad_request");
 }
 
 #[tokio::test]
-async fn json_that_is_too_deep_is_refused() {
+async fn deeply_nested_json_is_rejected() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     for depth in [1_000, 8_000] {
         let body = format!("{{\"id\":\"deep\",\"payload\":{}{}}}", "[".repeat(depth), "]".repeat(depth));
-        let answer = api.post_text(&engagements(&user), &body).await;
-        assert_eq!(answer.status, 400, "{depth} levels: {answer:?}");
-        answer.problem(400, "bad_request");
+        let response = api.post_text(&engagements(&user), &body).await;
+        assert_eq!(response.status, 400, "{depth} levels: {response:?}");
+        response.problem(400, "bad_request");
     }
     let body = format!("{{\"id\":\"flat\",\"payload\":{}{}}}", "[".repeat(20), "]".repeat(20));
     api.post_text(&engagements(&user), &body).await.ok(201);
 }
 
 #[tokio::test]
-async fn a_body_that_is_too_large_is_refused() {
+async fn oversized_body_is_rejected() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let body = json!({"id": "x", "payload": "x".repeat(4 * 1024 * 1024)});
     api.publish(&user, &body).await.problem(413, "too_large");
@@ -168,7 +168,7 @@ async fn a_body_that_is_too_large_is_refused() {
 }
 
 #[tokio::test]
-async fn a_body_that_does_not_say_it_is_json_is_refused() {
+async fn non_json_content_type_is_rejected() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let body = json!({"id": "x", "payload": {}}).to_string();
     for kind in ["text/plain", "application/xml"] {
@@ -180,41 +180,41 @@ async fn a_body_that_does_not_say_it_is_json_is_refused() {
 }
 
 #[tokio::test]
-async fn what_could_never_be_offered_is_refused_and_the_hint_says_what_would_help() {
+async fn unreachable_not_before_is_rejected_with_a_hint() {
     const HOUR_MS: u64 = 3_600_000;
     let (api, user) = (Api::publisher(common()), fresh("user"));
-    let at = |hours: u64| clock::wall_ms() + hours * HOUR_MS;
-    let never = [
-        (json!({"not_before": at(48)}), "window"),
-        (json!({"not_before": at(2), "window": "90m"}), "window"),
-        (json!({"not_before": at(2), "ttl": "1h"}), "ttl"),
-        (json!({"not_before": at(2), "ttl": "1h", "window": "7d"}), "ttl"),
+    let in_hours = |hours: u64| clock::wall_ms() + hours * HOUR_MS;
+    let unreachable = [
+        (json!({"not_before": in_hours(48)}), "window"),
+        (json!({"not_before": in_hours(2), "window": "90m"}), "window"),
+        (json!({"not_before": in_hours(2), "ttl": "1h"}), "ttl"),
+        (json!({"not_before": in_hours(2), "ttl": "1h", "window": "7d"}), "ttl"),
     ];
-    for (fields, helps) in &never {
+    for (fields, hinted_field) in &unreachable {
         let mut engagement = with("id", json!("late"));
         engagement.as_object_mut().expect("an object").extend(fields.as_object().expect("an object").clone());
-        let alone = api.publish(&user, &engagement).await.problem(400, "bad_request");
+        let single = api.publish(&user, &engagement).await.problem(400, "bad_request");
         let mut item = engagement.clone();
         item["user"] = json!(user);
-        let many = api.post("/v1/engagements", &json!({"items": [item]})).await.ok(200);
-        for detail in [&alone["detail"], &many["results"][0]["detail"]] {
+        let bulk = api.post("/v1/engagements", &json!({"items": [item]})).await.ok(200);
+        for detail in [&single["detail"], &bulk["results"][0]["detail"]] {
             let detail = detail.as_str().unwrap_or_default();
-            assert!(detail.contains("not_before") && detail.contains("hint: ") && detail.contains(helps), "{fields}: {detail}");
+            assert!(detail.contains("not_before") && detail.contains("hint: ") && detail.contains(hinted_field), "{fields}: {detail}");
         }
     }
-    // Who follows the hint is not refused again.
+    // A publish that follows the hint is accepted.
     for days in [2, 45, 365] {
         let mut engagement = with("id", json!(fresh("late")));
-        engagement["not_before"] = json!(at(days * 24) + HOUR_MS / 2);
+        engagement["not_before"] = json!(in_hours(days * 24) + HOUR_MS / 2);
         let detail = api.publish(&user, &engagement).await.problem(400, "bad_request")["detail"].to_string();
-        let window = detail.split_once("like \\\"").and_then(|(_, rest)| rest.split_once('\\')).expect("it names a window").0;
+        let window = detail.split_once("like \\\"").and_then(|(_, rest)| rest.split_once('\\')).expect("the hint suggests a window").0;
         engagement["window"] = json!(window);
         api.queue(&user, &engagement).await;
     }
     for window in ["24h", "366d", "forever"] {
-        let mut never = with("not_before", json!(at(400 * 24)));
-        never["window"] = json!(window);
-        let detail = api.publish(&user, &never).await.problem(400, "bad_request")["detail"].to_string();
+        let mut unreachable = with("not_before", json!(in_hours(400 * 24)));
+        unreachable["window"] = json!(window);
+        let detail = api.publish(&user, &unreachable).await.problem(400, "bad_request")["detail"].to_string();
         assert!(detail.contains("longer than 366d") && detail.contains("publish it later"), "{detail}");
     }
 }

@@ -1,4 +1,4 @@
-//! `limits.connects_per_second` turns excess clients away with a retry delay.
+//! `limits.connects_per_second` rejects excess clients with a retry delay.
 
 use futures_util::future::join_all;
 
@@ -14,7 +14,7 @@ const CLIENTS: usize = 50;
 async fn excess_clients_get_growing_delays() {
     let node = dedicated(&[("limits.connects_per_second", "1")]);
     let mut established = Device::connect_idle(&node, "established", "laptop").await;
-    let delay_of_one = async |number| {
+    let retry_delay = async |number| {
         let mut device = Device::open(&node).await;
         device.send(Hello::new(&format!("storm-{number}"), "phone").message()).await;
         let first = device.expect_any_of(&["welcome", "bye"]).await;
@@ -24,7 +24,7 @@ async fn excess_clients_get_growing_delays() {
         Some(after_ms)
     };
     // The clients arrive together, so the result does not depend on how long a connection takes.
-    let delays: Vec<u64> = join_all((0..CLIENTS).map(delay_of_one)).await.into_iter().flatten().collect();
+    let delays: Vec<u64> = join_all((0..CLIENTS).map(retry_delay)).await.into_iter().flatten().collect();
     assert!(delays.iter().max() > delays.iter().min(), "{delays:?}");
 
     let hello = Hello::new("storm", "tablet");
@@ -35,7 +35,7 @@ async fn excess_clients_get_growing_delays() {
             }
         }
     };
-    assert_eq!(crate::support::wait::within("an event stream is turned away", rejected).await["code"], "rate_limited");
+    assert_eq!(crate::support::wait::within("an event stream is rejected", rejected).await["code"], "rate_limited");
 
     Api::admin(&node).queue_plain("established", "tip").await;
     established.expect("offer").await;

@@ -1,4 +1,5 @@
-//! Tokens that are verified with a public key: the node never knows how to sign, and its public key is no secret to sign with.
+//! Tokens verified with a public key. The node cannot sign tokens, and must not accept its public key as an HMAC
+//! secret.
 
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use serde_json::{Value, json};
@@ -9,7 +10,7 @@ use crate::support::hello::Hello;
 use crate::support::node::{Node, Settings};
 use crate::support::token::{SECRET, relabelled, seconds_from_now, signed, unsigned};
 
-/// A key pair of the tests alone.
+/// A key pair used only in tests.
 const PRIVATE_KEY: &str = include_str!("../../support/keys/ed25519.pem");
 const PUBLIC_KEY: &str = include_str!("../../support/keys/ed25519.pub.pem");
 const PUBLIC_KEY_FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/support/keys/ed25519.pub.pem");
@@ -20,7 +21,7 @@ fn signed_with_the_private_key(claims: &Value) -> String {
 }
 
 #[tokio::test]
-async fn a_node_with_a_public_key_takes_what_its_private_key_signed_and_nothing_else() {
+async fn public_key_accepts_only_tokens_signed_by_its_private_key() {
     let node = Node::start(Settings::new().without("auth.jwt_secret").with("auth.jwt_public_key_file", PUBLIC_KEY_FILE));
     let user = fresh("user");
     let claims = json!({"sub": user, "exp": seconds_from_now(3600)});

@@ -1,4 +1,4 @@
-//! A node that stops or dies and starts again, step by step.
+//! The state of a node after a clean stop or a crash.
 
 use serde_json::json;
 
@@ -9,7 +9,7 @@ use crate::support::node::{Node, Settings};
 use crate::support::{fresh, wait};
 
 #[tokio::test]
-async fn a_killed_node_comes_back_with_every_accepted_publish_and_every_confirmed_ack() {
+async fn crash_keeps_accepted_publishes_and_confirmed_acks() {
     // The second device gets its offers when the lease of the first one ends.
     let mut node = Node::start(Settings::new().with("cluster.lease", "2s"));
     let (api, user) = (Api::admin(&node), fresh("user"));
@@ -28,8 +28,8 @@ async fn a_killed_node_comes_back_with_every_accepted_publish_and_every_confirme
     let api = Api::admin(&node);
     assert_eq!(api.publish(&user, &json!({"id": "done", "payload": {"name": "done"}})).await.ok(200)["state"], "completed");
     let mut device = Device::connect(&node, &user, "d2").await;
-    assert_eq!(device.welcome["window"]["id"], half["window"], "the window goes on");
-    let again = wait::within("the offers", async {
+    assert_eq!(device.welcome["window"]["id"], half["window"], "the window survives the restart");
+    let after_restart = wait::within("the offers", async {
         let mut offers = device.offers_until_caught_up().await;
         while offers.len() < 2 {
             offers.push(device.expect("offer").await);
@@ -37,15 +37,15 @@ async fn a_killed_node_comes_back_with_every_accepted_publish_and_every_confirme
         offers
     })
     .await;
-    assert_eq!((&again[0]["id"], &again[0]["step"], &again[0]["data"]), (&json!("half"), &json!(4), &json!({"q": 3})));
-    assert!(again[0]["at"].as_u64() > half["at"].as_u64(), "ledger time does not run back");
-    assert_eq!((&again[1]["id"], &again[1]["window"]), (&json!("waiting"), &waiting["window"]));
-    assert_eq!(device.ack(&again[0], 5).await["state"], "completed");
+    assert_eq!((&after_restart[0]["id"], &after_restart[0]["step"], &after_restart[0]["data"]), (&json!("half"), &json!(4), &json!({"q": 3})));
+    assert!(after_restart[0]["at"].as_u64() > half["at"].as_u64(), "ledger time never decreases");
+    assert_eq!((&after_restart[1]["id"], &after_restart[1]["window"]), (&json!("waiting"), &waiting["window"]));
+    assert_eq!(device.ack(&after_restart[0], 5).await["state"], "completed");
     assert_eq!(api.metric("engage_redelivery_after_ack_total").await, 0.0);
 }
 
 #[tokio::test]
-async fn a_device_that_held_it_when_the_node_died_is_not_offered_it_again_when_it_shows_it() {
+async fn open_delivery_is_not_offered_again_after_a_crash() {
     let mut node = Node::start(Settings::new());
     let (api, user) = (Api::admin(&node), fresh("user"));
     api.queue(&user, &json!({"id": "tour", "payload": 1, "steps": 3})).await;
@@ -54,14 +54,14 @@ async fn a_device_that_held_it_when_the_node_died_is_not_offered_it_again_when_i
     device.expect("caught_up").await;
     node.kill();
     node.start_again();
-    let mut again = Hello::new(&user, "d1").open(&[&offer]).connect(&node).await;
-    again.expect("caught_up").await;
-    again.assert_silent().await;
-    assert_eq!(again.ack(&offer, 3).await["yours"], true);
+    let mut after_restart = Hello::new(&user, "d1").open(&[&offer]).connect(&node).await;
+    after_restart.expect("caught_up").await;
+    after_restart.assert_silent().await;
+    assert_eq!(after_restart.ack(&offer, 3).await["yours"], true);
 }
 
 #[tokio::test]
-async fn a_stopped_node_comes_back_as_it_was() {
+async fn clean_restart_keeps_deliveries_and_feed() {
     let mut node = Node::start(Settings::new());
     let (api, user) = (Api::admin(&node), fresh("user"));
     for id in ["withdrawn", "dismissed", "open"] {
@@ -80,7 +80,7 @@ async fn a_stopped_node_comes_back_as_it_was() {
     assert_eq!(api.delivery(&user, "withdrawn").await["state"], "withdrawn");
     assert_eq!(api.delivery(&user, "dismissed").await["state"], "dismissed");
     let after = api.outcomes_of(&user).await;
-    assert_eq!(after[..before.len()], before[..], "the feed goes on with the same cursors");
+    assert_eq!(after[..before.len()], before[..], "the feed keeps its cursors");
     let mut device = Device::connect(&node, &user, "d1").await;
     let offer = device.expect("offer").await;
     assert_eq!((&offer["id"], &offer["step"]), (&json!("open"), &json!(2)));
@@ -88,7 +88,7 @@ async fn a_stopped_node_comes_back_as_it_was() {
 }
 
 #[tokio::test]
-async fn a_lease_that_ran_when_the_node_died_still_ends() {
+async fn lease_still_expires_after_a_crash() {
     let mut node = Node::start(Settings::new().with("cluster.lease", "1s"));
     let (api, user) = (Api::publisher(&node), fresh("user"));
     api.queue_plain(&user, "x").await;
@@ -108,32 +108,32 @@ async fn a_lease_that_ran_when_the_node_died_still_ends() {
 }
 
 #[tokio::test]
-async fn what_is_due_while_the_node_is_down_is_done_when_it_is_back() {
+async fn window_that_closed_during_downtime_expires_on_restart() {
     let mut node = Node::start(Settings::new());
     let (api, user) = (Api::admin(&node), fresh("user"));
     let queued = api.queue(&user, &json!({"id": "x", "payload": 1, "window": "1s"})).await;
     node.kill();
-    wait::until_wall_clock(queued["closes_at"].as_u64().expect("ms")).await;
+    wait::until_wall_clock(queued["closes_at"].as_u64().expect("milliseconds")).await;
     node.start_again();
     let mut device = Device::connect_idle(&node, &user, "d1").await;
     device.assert_silent().await;
     let outcomes = Api::admin(&node).outcomes_of(&user).await;
-    let told: Vec<&str> = outcomes.iter().filter_map(|line| line["outcome"].as_str()).collect();
-    assert_eq!(told, ["published", "expired"]);
+    let kinds: Vec<&str> = outcomes.iter().filter_map(|line| line["outcome"].as_str()).collect();
+    assert_eq!(kinds, ["published", "expired"]);
 }
 
 #[tokio::test]
-async fn a_node_without_a_disk_says_what_it_keeps_and_starts_empty() {
+async fn memory_storage_logs_its_limit_and_restarts_empty() {
     let mut node = Node::start(Settings::new().with("node.storage", "memory"));
     let (api, user) = (Api::admin(&node), fresh("user"));
-    let bound = format!("max_bytes={}", 128 * 1024 * 1024);
-    assert!(node.log().contains(&bound), "it says how much of the outcomes it keeps: {}", node.log());
+    let limit = format!("max_bytes={}", 128 * 1024 * 1024);
+    assert!(node.log().contains(&limit), "the node logs its size limit for outcomes: {}", node.log());
     let first = api.queue_plain(&user, "x").await;
     assert_eq!(api.delivery(&user, "x").await["state"], "queued");
     node.stop_and_start_again();
     let api = Api::admin(&node);
     api.get(&format!("/v1/users/{user}")).await.problem(404, "not_found");
     Device::connect_idle(&node, &user, "d1").await;
-    let again = api.queue_plain(&user, "x").await;
-    assert_ne!(again["window"], first["window"], "a window's id is unique for the user for ever");
+    let after_restart = api.queue_plain(&user, "x").await;
+    assert_ne!(after_restart["window"], first["window"], "a user's window IDs are never reused");
 }

@@ -1,4 +1,5 @@
-//! A client that does not read is cut when its queue passes its bound; nothing is lost by it, and nobody else notices.
+//! A client that does not read is disconnected when its queue exceeds the limit. No delivery is lost, and other clients
+//! are unaffected (G7).
 
 use serde_json::json;
 use tokio::net::TcpSocket;
@@ -9,11 +10,11 @@ use crate::support::device::{Device, Event, SUBPROTOCOL};
 use crate::support::fresh;
 use crate::support::hello::Hello;
 
-/// At most so many rounds of notices until the queue must have passed any sensible bound: 60 MB.
+/// Enough rounds of notices (60 MB) to exceed any reasonable queue limit.
 const ROUNDS: usize = 80;
 
 #[tokio::test]
-async fn a_client_that_does_not_read_is_cut_and_the_others_go_on() {
+async fn slow_client_is_disconnected_without_affecting_others() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     let important = api.queue(&user, &json!({"id": "important", "payload": 1, "targets": "all", "settle_on": "completed"})).await;
     let mut fast = Device::connect(common(), &user, "fast").await;
@@ -30,22 +31,22 @@ async fn a_client_that_does_not_read_is_cut_and_the_others_go_on() {
         "users": vec![user.clone(); 50],
         "engagement": {"id": "noise", "payload": "x".repeat(15_000), "mode": "fire_and_forget", "targets": "all"}
     });
-    let mut cut = false;
+    let mut is_disconnected = false;
     for _ in 0..ROUNDS {
         api.post("/v1/engagements", &body).await.ok(200);
         for _ in 0..50 {
             fast.expect("notice").await;
         }
-        let shown = api.get(&format!("/v1/users/{user}")).await.ok(200);
-        let connected = shown["devices"].as_array().expect("devices").iter().any(|device| device["device"] == "slow");
+        let status = api.get(&format!("/v1/users/{user}")).await.ok(200);
+        let connected = status["devices"].as_array().expect("devices").iter().any(|device| device["device"] == "slow");
         let sent = api.publish(&user, &json!({"id": "count", "payload": 1, "mode": "fire_and_forget", "targets": "all"})).await.ok(202);
         fast.expect("notice").await;
         if !connected || sent["devices"] == 1 {
-            cut = true;
+            is_disconnected = true;
             break;
         }
     }
-    assert!(cut, "the slow client was never cut");
+    assert!(is_disconnected, "the slow client was never disconnected");
     loop {
         match slow.next().await {
             Event::Message(_) => {}
@@ -57,9 +58,9 @@ async fn a_client_that_does_not_read_is_cut_and_the_others_go_on() {
         }
     }
     fast.assert_silent().await;
-    let mut again = Hello::new(&user, "slow").connect(common()).await;
-    let offered = again.expect("offer").await;
-    assert_eq!((&offered["id"], &offered["window"]), (&json!("important"), &important["window"]), "nothing is lost by it");
-    again.expect("caught_up").await;
+    let mut reconnected = Hello::new(&user, "slow").connect(common()).await;
+    let offered = reconnected.expect("offer").await;
+    assert_eq!((&offered["id"], &offered["window"]), (&json!("important"), &important["window"]), "the disconnect loses no delivery");
+    reconnected.expect("caught_up").await;
     assert_eq!(fast.ack(&offer, 1).await["state"], "completed");
 }

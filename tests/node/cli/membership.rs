@@ -1,0 +1,40 @@
+//! The errors and output of the membership commands on a single node.
+
+use crate::nodes::common;
+use crate::support::node::ADMIN_KEY;
+use crate::support::runner::run;
+
+#[test]
+fn drain_and_remove_reject_the_last_node_and_unknown_nodes() {
+    let url = common().url();
+    for verb in ["drain", "remove"] {
+        let output = run(&[verb, "n1", "--url", &url], &[("ENGAGE_API_KEY", ADMIN_KEY)]);
+        assert!(output.code == 1 && output.stderr.contains("last_node") && output.stderr.contains("hint"), "{}", output.stderr);
+        let output = run(&[verb, "n9", "--url", &url], &[("ENGAGE_API_KEY", ADMIN_KEY)]);
+        assert!(output.code == 1 && output.stderr.contains("not_found") && output.stderr.contains("n9"), "{}", output.stderr);
+    }
+}
+
+#[test]
+fn join_checks_its_secrets_before_connecting() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    let data = folder.path().join("data");
+    let environment = [("ENGAGE_NODE__DATA_DIR", data.to_str().expect("a UTF-8 path"))];
+    let output = run(&["join", "127.0.0.1:1"], &environment);
+    assert!(output.code == 1 && output.stderr.contains("cluster.secret is missing") && output.stderr.contains("--secrets"), "{}", output.stderr);
+    let output = run(&["join", "127.0.0.1:1", "--secrets", "/nowhere/secrets.toml"], &environment);
+    assert!(output.code == 1 && output.stderr.contains("secrets.toml does not exist"), "{}", output.stderr);
+    assert!(!data.exists(), "no data directory was created");
+    assert_eq!(run(&["join", "nowhere"], &environment).code, 2);
+}
+
+#[test]
+fn status_ends_with_a_health_summary() {
+    let output = run(&["status", "--url", &common().url()], &[("ENGAGE_API_KEY", ADMIN_KEY)]);
+    assert!(
+        output.code == 0 && output.stdout.contains("LAG") && output.stderr.contains("every shard has a leader"),
+        "{} {}",
+        output.stdout,
+        output.stderr
+    );
+}
