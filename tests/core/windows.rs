@@ -1,4 +1,4 @@
-//! CONTRACT §3: session windows, carry, own windows.
+//! Session windows, the carry into the next window, and custom windows per engagement.
 
 use crate::harness::*;
 use engage::ledger::Command;
