@@ -6,7 +6,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::support::cluster::CHANGE_DEADLINE;
 use crate::support::formation::until_one_cluster;
-use crate::support::member::{Member, Run};
+use crate::support::member::{Member, ProcessState};
 use crate::support::node::Settings;
 use crate::support::seat::Seat;
 use crate::support::wait;
@@ -107,14 +107,14 @@ async fn only_one_of_several_standalone_nodes_keeps_serving() {
         member.start(&["join", "--expect", "3", &names[0], &names[1], &names[2]]);
     }
     let two_have_exited = || {
-        for member in members.iter_mut().filter(|member| member.run() == Run::Up) {
+        for member in members.iter_mut().filter(|member| member.state() == ProcessState::Up) {
             member.has_stopped();
         }
-        std::future::ready((members.iter().filter(|member| member.run() == Run::Down).count() == 2).then_some(()))
+        std::future::ready((members.iter().filter(|member| member.state() == ProcessState::Down).count() == 2).then_some(()))
     };
     wait::until("two nodes exit", two_have_exited).await;
     for member in &mut members {
-        if member.run() == Run::Up {
+        if member.state() == ProcessState::Up {
             wait::until("the remaining node is ready", || std::future::ready(member.is_ready_now().then_some(()))).await;
         } else {
             assert!(member.log().contains("belongs to cluster"), "{}", member.log_tail(5));

@@ -22,7 +22,7 @@ const LEASE: Duration = Duration::from_secs(3);
 const LONG_LEASE: Duration = Duration::from_secs(8);
 
 fn plan_with_long_lease() -> Plan {
-    Plan::same_user(3).with_network().with("cluster.lease", &format!("{}s", LONG_LEASE.as_secs()))
+    Plan::of(3).with_network().with("cluster.lease", &format!("{}s", LONG_LEASE.as_secs()))
 }
 
 /// A partition of three nodes.
@@ -130,7 +130,7 @@ async fn isolated_old_leader_offers_nothing() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn partitions_under_load_keep_all_guarantees() {
-    let mut cluster = Cluster::start(Plan::same_user(3).with_network().with_default_election_timeouts()).await;
+    let mut cluster = Cluster::start(Plan::of(3).with_network().with_default_election_timeouts()).await;
     let load = Load::start("cuts", &cluster, Size::ERRATIC);
     load.until_warmed_up().await;
     for Cut { what, affected, links } in CUTS {

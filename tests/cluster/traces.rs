@@ -78,7 +78,7 @@ fn other_than(indexes: &[NodeIndex]) -> NodeIndex {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn delivery_has_one_trace_across_a_failover() {
     let (collected, url) = collector().await;
-    let mut cluster = Cluster::start(Plan::span_node(3).without_election_timeouts().with("traces.otlp_url", &url)).await;
+    let mut cluster = Cluster::start(Plan::of(3).without_election_timeouts().with("traces.otlp_url", &url)).await;
     let view = cluster.until_balanced().await;
     let probe = Probe::for_each_shard(&cluster).await.swap_remove(0);
     let (user, id) = (probe.user, fresh("nps"));

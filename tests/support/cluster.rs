@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::api::Api;
-use super::member::{Member, Run};
+use super::member::{Member, ProcessState};
 use super::network::{Network, NodeIndex};
 use super::node::{ADMIN_KEY, Address, Settings};
 use super::runner::{self, Ran, Running};
@@ -279,7 +279,7 @@ impl Cluster {
 
     /// Returns the nodes that are running and not paused.
     pub fn running(&self) -> Vec<NodeIndex> {
-        (0..self.members.len()).filter(|index| self.members[*index].run() == Run::Up).collect()
+        (0..self.members.len()).filter(|index| self.members[*index].state() == ProcessState::Up).collect()
     }
 
     /// Returns an admin client for a running member.
@@ -455,7 +455,7 @@ impl Drop for Cluster {
             return;
         }
         for member in &self.members {
-            eprintln!("--- end of the log of {} ({:?}):\n{}", member.name, member.run(), member.log_tail(LOG_LINES));
+            eprintln!("--- end of the log of {} ({:?}):\n{}", member.name, member.state(), member.log_tail(LOG_LINES));
         }
     }
 }

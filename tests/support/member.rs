@@ -15,7 +15,7 @@ use super::seat::Seat;
 
 /// The state of a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Run {
+pub enum ProcessState {
     Down,
     Up,
     Paused,
@@ -94,12 +94,11 @@ impl Member {
         Api::at(&self.http, Some(PUBLISH_KEY))
     }
 
-    /// Returns the state of the node's process.
-    pub fn run(&self) -> Run {
+    pub fn state(&self) -> ProcessState {
         match (&self.process, self.is_paused) {
-            (None, _) => Run::Down,
-            (Some(_), false) => Run::Up,
-            (Some(_), true) => Run::Paused,
+            (None, _) => ProcessState::Down,
+            (Some(_), false) => ProcessState::Up,
+            (Some(_), true) => ProcessState::Paused,
         }
     }
 
@@ -120,7 +119,7 @@ impl Member {
         if let Some(status) = self.process.as_mut().and_then(Process::exit_status) {
             panic!("{} exited unexpectedly: {status}", self.name);
         }
-        self.run() == Run::Up && is_ready(&self.http.0)
+        self.state() == ProcessState::Up && is_ready(&self.http.0)
     }
 
     /// Kills the process with SIGKILL.
@@ -175,7 +174,7 @@ impl Member {
 
     /// Copies the data directory at a single point in time, like a volume snapshot.
     pub fn snapshot_disk(&mut self, into: &Path) {
-        let is_up = self.run() == Run::Up;
+        let is_up = self.state() == ProcessState::Up;
         if is_up {
             self.pause();
         }

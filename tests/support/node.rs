@@ -65,7 +65,7 @@ pub struct Node {
     http_port: u16,
     /// Overrides the inherited limit on open files.
     open_files: Option<u32>,
-    run: Option<Process>,
+    process: Option<Process>,
 }
 
 impl Node {
@@ -86,7 +86,7 @@ impl Node {
             .with("node.data_dir", home.join("data").to_str().expect("a UTF-8 path"))
             .with("http.listen", &format!("127.0.0.1:{http_port}"))
             .with("cluster.listen", &format!("127.0.0.1:{}", reserve_port()));
-        let mut node = Node { home, settings, http_port, open_files, run: None };
+        let mut node = Node { home, settings, http_port, open_files, process: None };
         node.start_again();
         node
     }
@@ -110,10 +110,10 @@ impl Node {
     }
 
     fn spawn(&mut self) {
-        assert!(self.run.is_none(), "the node is already running");
+        assert!(self.process.is_none(), "the node is already running");
         let environment = self.settings.environment();
         let start = Start { arguments: &["serve"], environment, home: &self.home, open_files: self.open_files, seat: None };
-        self.run = Some(Process::spawn(&start));
+        self.process = Some(Process::spawn(&start));
     }
 
     /// `http://127.0.0.1:port`
@@ -143,22 +143,22 @@ impl Node {
 
     /// Kills the process with SIGKILL.
     pub fn kill(&mut self) {
-        self.run.take().expect("the node is running").kill();
+        self.process.take().expect("the node is running").kill();
     }
 
     /// Sends SIGTERM without waiting.
     pub fn ask_to_stop(&self) {
-        self.run.as_ref().expect("the node is running").signal(Signal::TERM);
+        self.process.as_ref().expect("the node is running").signal(Signal::TERM);
     }
 
     /// Sends SIGHUP, which makes the node reload its files.
     pub fn hang_up(&self) {
-        self.run.as_ref().expect("the node is running").signal(Signal::HUP);
+        self.process.as_ref().expect("the node is running").signal(Signal::HUP);
     }
 
     /// Waits for the process to exit. Returns its status and the time waited.
     pub fn wait_for_exit(&mut self) -> (ExitStatus, Duration) {
-        self.run.take().expect("the node is running").wait_for_exit()
+        self.process.take().expect("the node is running").wait_for_exit()
     }
 
     /// Stops the node gracefully and restarts it.
@@ -174,7 +174,7 @@ impl Node {
     }
 
     fn is_ready_now(&mut self) -> bool {
-        if let Some(status) = self.run.as_mut().expect("the node was started").exit_status() {
+        if let Some(status) = self.process.as_mut().expect("the node was started").exit_status() {
             panic!("the node exited ({status}) before it was ready: {}", tail(&self.log(), LOG_LINES));
         }
         is_ready(&self.address())
@@ -183,7 +183,7 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
-        if self.run.is_some() {
+        if self.process.is_some() {
             self.kill();
         }
         if std::thread::panicking() {

@@ -254,8 +254,8 @@ impl LoadResult {
             eprintln!("{violation}");
         }
         if let Some(first) = verdict.violations.first() {
-            let about = history::about(&self.entries, first);
-            eprintln!("history entries for the first violation:\n{}", about.iter().map(|entry| format!("  {entry:?}\n")).collect::<String>());
+            let related = history::about(&self.entries, first);
+            eprintln!("history entries for the first violation:\n{}", related.iter().map(|entry| format!("  {entry:?}\n")).collect::<String>());
         }
         for open in self.unsettled.iter().take(SHOWN_MAX) {
             eprintln!("not settled: {open}");

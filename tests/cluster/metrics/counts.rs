@@ -39,7 +39,7 @@ async fn node_labels(cluster: &Cluster, index: NodeIndex) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_publish_is_counted_once_across_owner_changes() {
-    let mut cluster = Cluster::start(Plan::node_named(3).without_election_timeouts()).await;
+    let mut cluster = Cluster::start(Plan::of(3).without_election_timeouts()).await;
     cluster.until_balanced().await;
     for index in 0..3 {
         let text = cluster.member(index).admin().get("/metrics").await.text;
@@ -68,7 +68,7 @@ async fn each_publish_is_counted_once_across_owner_changes() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_labels_list_only_current_members() {
-    let mut cluster = Cluster::start(Plan::node_named(3).without_election_timeouts()).await;
+    let mut cluster = Cluster::start(Plan::of(3).without_election_timeouts()).await;
     cluster.until_balanced().await;
     // A node also labels the lag of its own replicas with its own name.
     for name in ["n2", "n3"] {
