@@ -1,5 +1,5 @@
-//! How often memory is asked for on the hot paths, counted: `cargo bench --bench allocations`. Fails where a path asks more often than it did when that was last thought about.
-#![allow(unsafe_code, reason = "an allocator that counts is one")]
+//! Counts allocations on the hot paths, and fails if a path exceeds its budget: `cargo bench --bench allocations`.
+#![allow(unsafe_code, reason = "a counting allocator must implement an unsafe trait")]
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
@@ -22,7 +22,7 @@ use engage::protocol::batch::Batch;
 use engage::protocol::frame;
 use engage::protocol::server_message::ServerMessage;
 
-struct Counting;
+struct CountingAllocator;
 
 thread_local! {
     static COUNT: Cell<u64> = const { Cell::new(0) };
@@ -35,38 +35,38 @@ fn count(bytes: usize) {
     BYTES.set(BYTES.get() + bytes as u64);
 }
 
-// SAFETY: all of it is the system's own allocator; a count of plain integers is kept beside it.
-unsafe impl GlobalAlloc for Counting {
+// SAFETY: every call is forwarded to the system allocator. The counters are plain integers and never allocate.
+unsafe impl GlobalAlloc for CountingAllocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         count(layout.size());
-        // SAFETY: what holds for the caller holds for this call.
+        // SAFETY: the caller upholds the same contract.
         unsafe { System.alloc(layout) }
     }
 
-    unsafe fn dealloc(&self, place: *mut u8, layout: Layout) {
+    unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
         FREED.set(FREED.get() + layout.size() as u64);
         // SAFETY: as above.
-        unsafe { System.dealloc(place, layout) }
+        unsafe { System.dealloc(pointer, layout) }
     }
 
-    unsafe fn realloc(&self, place: *mut u8, layout: Layout, bytes: usize) -> *mut u8 {
+    unsafe fn realloc(&self, pointer: *mut u8, layout: Layout, bytes: usize) -> *mut u8 {
         count(bytes.saturating_sub(layout.size()));
         FREED.set(FREED.get() + layout.size().saturating_sub(bytes) as u64);
         // SAFETY: as above.
-        unsafe { System.realloc(place, layout, bytes) }
+        unsafe { System.realloc(pointer, layout, bytes) }
     }
 }
 
 #[global_allocator]
-static ALLOCATOR: Counting = Counting;
+static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 const USERS: u64 = 1_000;
-const PEOPLE: u64 = 1_000_000;
+const CAMPAIGN_USERS: u64 = 1_000_000;
 const LIFETIME: Millis = Millis(366 * DAY);
 const DAY: u64 = 86_400_000;
 const ACK: &str = r#"{"type":"ack","id":"nps-2026","window":"w1l3kq9x0g","step":2,"data":{"q1":9,"q2":"fine"},"ref":7}"#;
 
-/// The mean of many runs; what is made for a run, and what becomes of its result, is not counted.
+/// The mean allocations of many runs. Creating the input and dropping the result are not counted.
 #[derive(Default)]
 struct Mean {
     runs: u64,
@@ -75,7 +75,7 @@ struct Mean {
 }
 
 impl Mean {
-    fn of<T>(&mut self, run: impl FnOnce() -> T) -> T {
+    fn measure<T>(&mut self, run: impl FnOnce() -> T) -> T {
         let before = (COUNT.get(), BYTES.get());
         let result = black_box(run());
         self.runs += 1;
@@ -84,23 +84,23 @@ impl Mean {
         result
     }
 
-    fn tell(&self, what: &str, most: f64) {
+    fn report(&self, path: &str, budget: f64) {
         let (count, bytes) = (self.count as f64 / self.runs as f64, self.bytes as f64 / self.runs as f64);
-        println!("{what:<58} {count:>6.2} {bytes:>8.0}");
-        assert!(count <= most, "{what}: {count:.2} allocations, and {most} are thought about");
+        println!("{path:<58} {count:>6.2} {bytes:>8.0}");
+        assert!(count <= budget, "{path}: {count:.2} allocations exceed the budget of {budget}");
     }
 }
 
-struct House {
+struct Fixture {
     ledger: Ledger,
     now: u64,
 }
 
-impl House {
-    fn new() -> House {
-        let mut house = House { ledger: Ledger::default(), now: 1_790_000_000_000 };
-        house.apply(Command::take_over(Settings::default()));
-        house
+impl Fixture {
+    fn new() -> Fixture {
+        let mut fixture = Fixture { ledger: Ledger::default(), now: 1_790_000_000_000 };
+        fixture.apply(Command::take_over(Settings::default()));
+        fixture
     }
 
     fn apply(&mut self, command: Command) -> Applied {
@@ -151,68 +151,68 @@ fn window(applied: &Applied) -> WindowId {
 }
 
 fn ledger() {
-    let mut house = House::new();
-    let [mut attached, mut offered, mut settled, mut again, mut detached, mut queued] = [(); 6].map(|()| Mean::default());
+    let mut fixture = Fixture::new();
+    let [mut attached, mut offered, mut settled, mut repeated, mut detached, mut queued] = [(); 6].map(|()| Mean::default());
     for number in 0..USERS {
         let command = attach(number);
-        attached.of(|| house.apply(command));
+        attached.measure(|| fixture.apply(command));
     }
     for number in 0..20 * USERS {
         let command = publish(number);
-        let published = offered.of(|| house.apply(command));
+        let published = offered.measure(|| fixture.apply(command));
         let command = ack(number, window(&published));
-        settled.of(|| house.apply(command));
+        settled.measure(|| fixture.apply(command));
         let command = ack(number, window(&published));
-        again.of(|| house.apply(command));
+        repeated.measure(|| fixture.apply(command));
     }
     for number in 0..USERS {
         let command =
             Command::Detach { user: user(number), device: device(), connection: connection(number), departure: Departure::Closed };
-        detached.of(|| house.apply(command));
+        detached.measure(|| fixture.apply(command));
     }
     for number in 20 * USERS..40 * USERS {
         let command = publish(number);
-        queued.of(|| house.apply(command));
+        queued.measure(|| fixture.apply(command));
     }
-    attached.tell("ledger: hello of a new user", 5.0);
-    offered.tell("ledger: publish to a connected user, with its offer", 9.0);
-    settled.tell("ledger: ack that settles", 2.0);
-    again.tell("ledger: ack of what is settled", 0.0);
-    detached.tell("ledger: connection closed", 0.0);
-    queued.tell("ledger: publish to an absent user", 2.0);
+    attached.report("ledger: hello of a new user", 5.0);
+    offered.report("ledger: publish to a connected user, with its offer", 9.0);
+    settled.report("ledger: ack that settles", 2.0);
+    repeated.report("ledger: ack of a settled delivery", 0.0);
+    detached.report("ledger: connection closed", 0.0);
+    queued.report("ledger: publish to an offline user", 2.0);
 }
 
-/// What people cost for whom a campaign is over.
-fn settled_people() {
-    let mut house = House::new();
+/// Measures the memory retained for each user who has completed a campaign.
+fn completed_campaign_memory() {
+    let mut fixture = Fixture::new();
     let engagement = Engagement { window: Some(LIFETIME), is_forever: true, ..Engagement::new(nps(), Payload(Bytes::from_static(b"{}"))) };
-    let wanted = Wanted::new(engagement, Audience::Everyone);
-    house.apply(Command::ChangeCampaign { id: nps(), change: Change::Put(Box::new(wanted)) });
+    let spec = Wanted::new(engagement, Audience::Everyone);
+    fixture.apply(Command::ChangeCampaign { id: nps(), change: Change::Put(Box::new(spec)) });
     let before = BYTES.get() - FREED.get();
-    for number in 0..PEOPLE {
+    for number in 0..CAMPAIGN_USERS {
         let user = UserId::parse(&format!("person-{number:07}")).expect("a valid id");
-        let attached = house.apply(Command::Attach { user: user.clone(), attach: Attach::new(device(), connection(number)) });
+        let attached = fixture.apply(Command::Attach { user: user.clone(), attach: Attach::new(device(), connection(number)) });
         let window = attached.effects.iter().find_map(|effect| match &effect.action {
             Action::Offer(offer) => Some(offer.window),
             _ => None,
         });
         let ack = Ack::new(nps(), window.expect("the campaign is offered"), 1, None);
         let by = By { connection: Some(connection(number)), ..By::posted(device()) };
-        house.apply(Command::Ack { user: user.clone(), by, ack });
-        house.apply(Command::Detach { user, device: device(), connection: connection(number), departure: Departure::Closed });
+        fixture.apply(Command::Ack { user: user.clone(), by, ack });
+        fixture.apply(Command::Detach { user, device: device(), connection: connection(number), departure: Departure::Closed });
     }
-    // What a window leaves behind is packed when it is over.
-    let (later, begun, mut longest) = (house.now + 3 * DAY, clock::monotonic(), Duration::ZERO);
-    while let Some(due) = house.ledger.next_due().filter(|due| due.0 <= later) {
-        house.now = house.now.max(due.0);
+    // The ledger compacts a window's state when the window closes.
+    let (later, started, mut longest) = (fixture.now + 3 * DAY, clock::monotonic(), Duration::ZERO);
+    while let Some(due) = fixture.ledger.next_due().filter(|due| due.0 <= later) {
+        fixture.now = fixture.now.max(due.0);
         let step = clock::monotonic();
-        house.apply(Command::Advance);
+        fixture.apply(Command::Advance);
         longest = longest.max(clock::monotonic() - step);
     }
-    let each = (clock::monotonic() - begun) / u32::try_from(PEOPLE).expect("a million is not much");
-    println!("their windows close all at once: {each:.1?} for each person; the longest step takes {longest:.1?}");
-    let held = (BYTES.get() - FREED.get() - before) as f64 / PEOPLE as f64;
-    println!("{:<58} {:>6} {held:>8.0}", "held for a person for whom a campaign is over", "");
+    let per_user = (clock::monotonic() - started) / u32::try_from(CAMPAIGN_USERS).expect("the count fits in a u32");
+    println!("closing all windows: {per_user:.1?} per user; longest step: {longest:.1?}");
+    let held = (BYTES.get() - FREED.get() - before) as f64 / CAMPAIGN_USERS as f64;
+    println!("{:<58} {:>6} {held:>8.0}", "retained per user after a completed campaign", "");
 }
 
 fn nps() -> EngagementId {
@@ -223,39 +223,39 @@ fn log() {
     let [mut written, mut read_publish, mut read_ack] = [(); 3].map(|()| Mean::default());
     for number in 0..USERS {
         let command = publish(number);
-        let bytes = written.of(|| postcard::to_allocvec(&command).expect("a command encodes"));
-        read_publish.of(|| postcard::from_bytes::<Command>(&bytes).expect("it decodes"));
+        let bytes = written.measure(|| postcard::to_allocvec(&command).expect("a command encodes"));
+        read_publish.measure(|| postcard::from_bytes::<Command>(&bytes).expect("the command decodes"));
         let bytes = postcard::to_allocvec(&ack(number, WindowId::next(WindowId::default(), LedgerTime(1)))).expect("a command encodes");
-        read_ack.of(|| postcard::from_bytes::<Command>(&bytes).expect("it decodes"));
+        read_ack.measure(|| postcard::from_bytes::<Command>(&bytes).expect("the command decodes"));
     }
-    written.tell("log: publish written", 5.0);
-    read_publish.tell("log: publish read", 3.0);
-    read_ack.tell("log: ack read", 0.0);
+    written.report("log: publish written", 5.0);
+    read_publish.report("log: publish read", 3.0);
+    read_ack.report("log: ack read", 0.0);
 }
 
 fn messages() {
-    let mut house = House::new();
+    let mut fixture = Fixture::new();
     let [mut read, mut offer_written] = [(); 2].map(|()| Mean::default());
-    house.apply(attach(0));
+    fixture.apply(attach(0));
     for number in 0..USERS {
-        drop(read.of(|| frame::parse(black_box(ACK))));
-        let published = house.apply(publish(number * USERS));
+        drop(read.measure(|| frame::parse(black_box(ACK))));
+        let published = fixture.apply(publish(number * USERS));
         let offers = published.effects.iter().filter_map(|effect| match &effect.action {
             Action::Offer(offer) => Some(offer),
             _ => None,
         });
         for offer in offers {
-            offer_written.of(|| Batch::of(&ServerMessage::Offer(offer)).into_text());
+            offer_written.measure(|| Batch::of(&ServerMessage::Offer(offer)).into_text());
         }
-        house.apply(ack(number * USERS, window(&published)));
+        fixture.apply(ack(number * USERS, window(&published)));
     }
-    read.tell("client: ack read", 2.0);
-    offer_written.tell("client: offer written", 2.0);
+    read.report("client: ack read", 2.0);
+    offer_written.report("client: offer written", 2.0);
 }
 
 fn main() {
     println!("{:<58} {:>6} {:>8}", "path", "times", "bytes");
-    settled_people();
+    completed_campaign_memory();
     ledger();
     log();
     messages();

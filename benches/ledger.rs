@@ -1,4 +1,4 @@
-//! What one command costs in the ledger, with 10,000 connected users: `cargo bench --bench ledger`.
+//! The cost of one ledger command, with 10,000 connected users: `cargo bench --bench ledger`.
 
 use bytes::Bytes;
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 const USERS: u64 = 10_000;
 
-/// A ledger whose users are all connected, and commands for them in turn.
+/// A ledger whose users are all connected. Commands cycle through the users.
 struct Bench {
     ledger: Ledger,
     users: Vec<UserId>,
@@ -24,7 +24,8 @@ struct Bench {
 
 fn engagement(number: u64) -> Arc<Engagement> {
     Arc::new(Engagement {
-        fingerprint: number, // Short: , so that settled deliveries are forgotten and the ledger stays as it is.
+        fingerprint: number,
+        // A short window lets the ledger drop settled deliveries, so that its size stays constant.
         window: Some(Millis(60_000)),
         ..Engagement::new(EngagementId::parse(&format!("e{number}")).expect("a valid id"), Payload(Bytes::from_static(&[b'1'; 200])))
     })

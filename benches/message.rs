@@ -1,4 +1,4 @@
-//! How long it takes to read a client's messages and to write the server's.
+//! The cost of parsing client messages and of serializing server messages.
 
 use bytes::Bytes;
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
@@ -30,8 +30,8 @@ fn read(criterion: &mut Criterion) {
 }
 
 fn write(criterion: &mut Criterion) {
-    let id = EngagementId::parse("nps-2026").expect("it is an id");
-    let window: WindowId = "w1l3kq9x0g".parse().expect("it is a window");
+    let id = EngagementId::parse("nps-2026").expect("a valid id");
+    let window: WindowId = "w1l3kq9x0g".parse().expect("a valid window id");
     let confirm = Confirm {
         id: id.clone(),
         window,

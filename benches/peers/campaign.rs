@@ -1,4 +1,4 @@
-//! The `campaign` job: one Socket.IO broadcast to all connected users. As in `engage bench campaign`, nobody acks it.
+//! The `campaign` job: one Socket.IO broadcast to all connected users. As in `engage bench campaign`, it is not acked.
 
 use std::io;
 use std::rc::Rc;
@@ -7,42 +7,42 @@ use engage::clock;
 use serde_json::Value;
 
 use crate::link::Publisher;
-use crate::scene::{Found, Scene, User};
+use crate::bench::{Report, Bench, User};
 use crate::socketio::SocketIo;
-use crate::speech::{Heard, bad, body};
+use crate::protocol::{Event, protocol_error, body};
 
-pub async fn run(scene: Rc<Scene>) -> io::Result<Value> {
-    let count = scene.options.user_count;
-    let publisher = Publisher::<SocketIo>::open(&scene.ground, |_| {}).await?;
-    for (mut user, mut link) in scene.connect((0..count).map(User::<SocketIo>::new).collect()).await {
-        let scene = Rc::clone(&scene);
+pub async fn run(bench: Rc<Bench>) -> io::Result<Value> {
+    let count = bench.options.user_count;
+    let publisher = Publisher::<SocketIo>::open(&bench.servers, |_| {}).await?;
+    for (mut user, mut link) in bench.connect((0..count).map(User::<SocketIo>::new).collect()).await {
+        let bench = Rc::clone(&bench);
         tokio::task::spawn_local(async move {
-            let mut heard = Vec::new();
+            let mut events = Vec::new();
             loop {
-                if let Err(error) = link.listen(&mut user.speech, &mut heard).await {
-                    return scene.error("connection", &error);
+                if let Err(error) = link.receive(&mut user.protocol, &mut events).await {
+                    return bench.error("connection", &error);
                 }
-                if let Some(sent) = scene.from.get().filter(|_| heard.contains(&Heard::Broadcast)) {
-                    scene.note(sent, |tally| &mut tally.reached);
+                if let Some(sent) = bench.from.get().filter(|_| events.contains(&Event::Broadcast)) {
+                    bench.record_latency(sent, |tally| &mut tally.reached);
                 }
-                heard.clear();
+                events.clear();
             }
         });
     }
-    tokio::time::sleep(scene.options.warm_up).await;
-    let cpu_before = scene.ground.cpu_seconds();
-    scene.from.set(Some(clock::monotonic()));
-    publisher.say(|_, out| SocketIo::broadcast(&body(0, scene.options.payload_bytes), out));
-    let reached_count = || scene.tally.borrow().reached.count();
-    if !scene.wait_until(|| reached_count() >= count as u64).await {
-        return Err(bad(format!("the broadcast reached only {} of {count} users", reached_count())));
+    tokio::time::sleep(bench.options.warm_up).await;
+    let cpu_before = bench.servers.cpu_seconds();
+    bench.from.set(Some(clock::monotonic()));
+    publisher.send_with(|_, out| SocketIo::broadcast(&body(0, bench.options.payload_bytes), out));
+    let reached_count = || bench.tally.borrow().reached.count();
+    if !bench.wait_until(|| reached_count() >= count as u64).await {
+        return Err(protocol_error(format!("the broadcast reached only {} of {count} users", reached_count())));
     }
 
-    let mut found = Found::default();
-    let tally = scene.tally.borrow();
-    found.add("users_reached", tally.reached.count() as f64);
-    found.add("all_reached_s", tally.reached.max_ms() / 1_000.0);
-    found.add("half_reached_s", tally.reached.quantile_ms(0.5) / 1_000.0);
-    found.add("server_cpu_s", scene.ground.cpu_seconds() - cpu_before);
-    Ok(found.end(&format!("campaign, {count} users"), &tally))
+    let mut report = Report::default();
+    let tally = bench.tally.borrow();
+    report.add("users_reached", tally.reached.count() as f64);
+    report.add("all_reached_s", tally.reached.max_ms() / 1_000.0);
+    report.add("half_reached_s", tally.reached.quantile_ms(0.5) / 1_000.0);
+    report.add("server_cpu_s", bench.servers.cpu_seconds() - cpu_before);
+    Ok(report.end(&format!("campaign, {count} users"), &tally))
 }

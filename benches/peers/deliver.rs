@@ -1,4 +1,5 @@
-//! The job `deliver`: publish → offer → ack → confirm, each user's next when the one before is done, or at a given rate. The same as `engage bench deliver` does.
+//! The `deliver` job: rounds of publish, offer, ack and confirm, as in `engage bench deliver`. Rounds start either in a
+//! closed loop or at a fixed rate.
 
 use std::cell::Cell;
 use std::io;
@@ -11,95 +12,95 @@ use engage::clock;
 use serde_json::Value;
 
 use crate::link::{Link, Publisher};
-use crate::scene::{Found, LOOK_EVERY, Scene, User, pace};
-use crate::speech::{Heard, Speech, To, body};
+use crate::bench::{Report, POLL_INTERVAL, Bench, User, pace};
+use crate::protocol::{Event, Protocol, MessageId, body};
 
-/// Rounds of one user that may be under way; what is due beyond is not begun, and counted.
+/// The maximum number of rounds in flight per user. Further rounds are skipped and counted.
 const ROUNDS_MAX: usize = 16;
-/// How long rounds that are under way at the end are waited for.
-const REST: Duration = Duration::from_secs(15);
+/// How long to wait at the end for rounds that are still in flight.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
 
-pub async fn run<S: Speech>(scene: Rc<Scene>) -> io::Result<Value> {
-    let count = scene.options.user_count;
-    S::prepare(&scene.ground, 0..count).await?;
-    let publisher: Rc<Publisher<S>> = Rc::new(Publisher::open(&scene.ground, |_| {}).await?);
-    let users = scene.connect((0..count).map(User::new).collect()).await;
+pub async fn run<S: Protocol>(bench: Rc<Bench>) -> io::Result<Value> {
+    let count = bench.options.user_count;
+    S::prepare(&bench.servers, 0..count).await?;
+    let publisher: Rc<Publisher<S>> = Rc::new(Publisher::open(&bench.servers, |_| {}).await?);
+    let users = bench.connect((0..count).map(User::new).collect()).await;
     for (user, link) in users {
-        tokio::task::spawn_local(live(Rc::clone(&scene), user, link, Rc::clone(&publisher)));
+        tokio::task::spawn_local(run_user(Rc::clone(&bench), user, link, Rc::clone(&publisher)));
     }
     let begun = clock::monotonic();
-    scene.from.set(Some(begun + scene.options.warm_up));
-    let (is_over, not_begun) = (Arc::new(AtomicBool::new(false)), Rc::new(Cell::new(0)));
-    match scene.options.rate {
-        None => (0..count).for_each(|user| begin(&scene, &publisher, user, begun)),
+    bench.from.set(Some(begun + bench.options.warm_up));
+    let (is_over, skipped) = (Arc::new(AtomicBool::new(false)), Rc::new(Cell::new(0)));
+    match bench.options.rate {
+        None => (0..count).for_each(|user| begin(&bench, &publisher, user, begun)),
         Some(rate) => {
             let due = pace(begun, Duration::from_secs_f64(1.0 / rate), Arc::clone(&is_over));
-            tokio::task::spawn_local(follow(Rc::clone(&scene), Rc::clone(&publisher), due, Rc::clone(&not_begun)));
+            tokio::task::spawn_local(start_scheduled_rounds(Rc::clone(&bench), Rc::clone(&publisher), due, Rc::clone(&skipped)));
         }
     }
-    tokio::time::sleep(scene.options.warm_up).await;
-    let (cpu_before, rounds_before, from) = (scene.ground.cpu_seconds(), scene.round_count.get(), clock::monotonic());
-    tokio::time::sleep(scene.options.span).await;
-    let (done, took) = (scene.round_count.get() - rounds_before, clock::monotonic() - from);
-    let cpu = scene.ground.cpu_seconds() - cpu_before;
+    tokio::time::sleep(bench.options.warm_up).await;
+    let (cpu_before, rounds_before, from) = (bench.servers.cpu_seconds(), bench.round_count.get(), clock::monotonic());
+    tokio::time::sleep(bench.options.span).await;
+    let (done, elapsed) = (bench.round_count.get() - rounds_before, clock::monotonic() - from);
+    let cpu = bench.servers.cpu_seconds() - cpu_before;
     let until = clock::monotonic();
-    scene.until.set(Some(until));
+    bench.until.set(Some(until));
     is_over.store(true, Ordering::Relaxed);
-    while clock::monotonic() < until + REST && scene.under_way_count() > 0 {
-        tokio::time::sleep(LOOK_EVERY).await;
+    while clock::monotonic() < until + DRAIN_TIMEOUT && bench.in_flight_count() > 0 {
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     publisher.check()?;
 
-    let mut found = Found::default();
-    let tally = scene.tally.borrow();
-    found.add("deliveries_per_second", done as f64 / took.as_secs_f64());
-    found.add("server_cpu_s_per_1000", cpu / (done.max(1) as f64) * 1_000.0);
-    found.add_waits("publish_to_offer", &tally.offered);
-    found.add_waits("publish_to_confirm", &tally.confirmed);
-    found.add("peak_mib", scene.ground.peak_bytes() as f64 / 1_048_576.0);
-    found.add("not_begun", f64::from(not_begun.get()));
-    found.add("unfinished", scene.under_way_count() as f64);
-    Ok(found.end(&format!("deliver, {count} users"), &tally))
+    let mut report = Report::default();
+    let tally = bench.tally.borrow();
+    report.add("deliveries_per_second", done as f64 / elapsed.as_secs_f64());
+    report.add("server_cpu_s_per_1000", cpu / (done.max(1) as f64) * 1_000.0);
+    report.add_latencies("publish_to_offer", &tally.offered);
+    report.add_latencies("publish_to_confirm", &tally.confirmed);
+    report.add("peak_mib", bench.servers.peak_bytes() as f64 / 1_048_576.0);
+    report.add("not_begun", f64::from(skipped.get()));
+    report.add("unfinished", bench.in_flight_count() as f64);
+    Ok(report.end(&format!("deliver, {count} users"), &tally))
 }
 
-fn begin<S: Speech>(scene: &Scene, publisher: &Publisher<S>, user: usize, intended: Instant) {
-    let number = scene.begin(user, intended);
-    publisher.publish(To { user, number }, &body(number, scene.options.payload_bytes));
+fn begin<S: Protocol>(bench: &Bench, publisher: &Publisher<S>, user: usize, intended: Instant) {
+    let number = bench.begin(user, intended);
+    publisher.publish(MessageId { user, number }, &body(number, bench.options.payload_bytes));
 }
 
-/// Begins rounds as they are due, the users in turn.
-async fn follow<S: Speech>(
-    scene: Rc<Scene>,
+/// Starts rounds as they become due, cycling through the users.
+async fn start_scheduled_rounds<S: Protocol>(
+    bench: Rc<Bench>,
     publisher: Rc<Publisher<S>>,
     mut due: tokio::sync::mpsc::Receiver<Instant>,
-    not_begun: Rc<Cell<u32>>,
+    skipped: Rc<Cell<u32>>,
 ) {
-    for user in (0..scene.options.user_count).cycle() {
+    for user in (0..bench.options.user_count).cycle() {
         let Some(intended) = due.recv().await else { return };
-        if !scene.goes_on() {
+        if !bench.is_running() {
             return;
         }
-        if scene.rounds.borrow()[user].begun.len() < ROUNDS_MAX {
-            begin(&scene, &publisher, user, intended);
+        if bench.rounds.borrow()[user].begun.len() < ROUNDS_MAX {
+            begin(&bench, &publisher, user, intended);
         } else {
-            not_begun.set(not_begun.get() + 1);
+            skipped.set(skipped.get() + 1);
         }
     }
 }
 
-/// Acks what comes, and in a closed loop begins the next.
-async fn live<S: Speech>(scene: Rc<Scene>, mut user: User<S>, mut link: Link, publisher: Rc<Publisher<S>>) {
-    let mut heard = Vec::new();
+/// Acks each offer. In a closed loop, starts the next round after each confirm.
+async fn run_user<S: Protocol>(bench: Rc<Bench>, mut user: User<S>, mut link: Link, publisher: Rc<Publisher<S>>) {
+    let mut events = Vec::new();
     loop {
-        if let Err(error) = link.listen(&mut user.speech, &mut heard).await {
-            scene.error("connection", &error);
+        if let Err(error) = link.receive(&mut user.protocol, &mut events).await {
+            bench.error("connection", &error);
             return;
         }
-        for word in heard.drain(..) {
-            let is_next = scene.heard(user.number, word) && scene.options.rate.is_none();
-            debug_assert!(!matches!(word, Heard::Taken(_)), "users publish nothing");
-            if is_next && scene.goes_on() {
-                begin(&scene, &publisher, user.number, clock::monotonic());
+        for event in events.drain(..) {
+            let is_next = bench.handle_event(user.number, event) && bench.options.rate.is_none();
+            debug_assert!(!matches!(event, Event::Accepted(_)), "users publish nothing");
+            if is_next && bench.is_running() {
+                begin(&bench, &publisher, user.number, clock::monotonic());
             }
         }
     }

@@ -1,4 +1,4 @@
-//! A user's connection, and a publisher's many. Both speak any of the protocols.
+//! Connections for users and publishers, generic over the protocol.
 
 use std::cell::{Cell, RefCell};
 use std::io;
@@ -7,85 +7,85 @@ use std::rc::Rc;
 
 use tokio::sync::Notify;
 
-use crate::ground::Ground;
-use crate::speech::{Heard, Speaker, Speech, To, bad};
-use crate::wire::{Inbox, Wire};
+use crate::servers::Servers;
+use crate::protocol::{Event, Role, Protocol, MessageId, protocol_error};
+use crate::socket::{ReadBuffer, Socket};
 
 /// A connection on which one task reads and writes.
 pub struct Link {
-    wire: Wire,
-    inbox: Inbox,
+    socket: Socket,
+    input: ReadBuffer,
 }
 
 impl Link {
-    /// Connects, says the greeting, and waits until it is answered.
-    pub async fn open<S: Speech>(speech: &mut S, ground: &Ground, speaker: Speaker) -> io::Result<Link> {
-        let door = match speaker {
-            Speaker::User(number) => ground.door(number),
-            Speaker::Publisher(number) => ground.publisher_door(number),
+    /// Connects and completes the protocol's handshake.
+    pub async fn open<S: Protocol>(protocol: &mut S, servers: &Servers, role: Role) -> io::Result<Link> {
+        let address = match role {
+            Role::User(number) => servers.address(number),
+            Role::Publisher(number) => servers.publisher_address(number),
         };
-        Link::open_at(speech, door, speaker, &mut Vec::new()).await
+        Link::open_at(protocol, address, role, &mut Vec::new()).await
     }
 
-    /// The same for a user for whom something may wait: what comes with the answer to the greeting.
-    pub async fn open_into<S: Speech>(speech: &mut S, ground: &Ground, number: usize, heard: &mut Vec<Heard>) -> io::Result<Link> {
-        Link::open_at(speech, ground.door(number), Speaker::User(number), heard).await
+    /// Like `open`, for a user who may have queued messages. Appends the events that arrive with the handshake.
+    pub async fn open_into<S: Protocol>(protocol: &mut S, servers: &Servers, number: usize, events: &mut Vec<Event>) -> io::Result<Link> {
+        Link::open_at(protocol, servers.address(number), Role::User(number), events).await
     }
 
-    async fn open_at<S: Speech>(speech: &mut S, door: SocketAddr, speaker: Speaker, heard: &mut Vec<Heard>) -> io::Result<Link> {
-        let (wire, inbox) = Wire::open(door, S::framing(speaker)).await?;
-        let mut link = Link { wire, inbox };
-        let mut greeting = Vec::new();
-        speech.greet(&mut greeting);
-        link.wire.write(&greeting).await?;
-        // What came with the upgrade is heard with what comes next: each server says more than its first word.
-        while !heard.contains(&Heard::Ready) {
-            link.listen(speech, heard).await?;
+    async fn open_at<S: Protocol>(protocol: &mut S, address: SocketAddr, role: Role, events: &mut Vec<Event>) -> io::Result<Link> {
+        let (socket, input) = Socket::open(address, S::framing(role)).await?;
+        let mut link = Link { socket, input };
+        let mut handshake = Vec::new();
+        protocol.handshake(&mut handshake);
+        link.socket.write(&handshake).await?;
+        // Data that arrived with the upgrade is decoded after the next read. Every server sends more after it.
+        while !events.contains(&Event::Ready) {
+            link.receive(protocol, events).await?;
         }
         Ok(link)
     }
 
-    /// Waits until the server said something, and answers what is to be answered.
-    pub async fn listen<S: Speech>(&mut self, speech: &mut S, heard: &mut Vec<Heard>) -> io::Result<()> {
-        self.wire.read(&mut self.inbox).await?;
+    /// Waits for data from the server, decodes it, and sends any replies that the protocol requires.
+    pub async fn receive<S: Protocol>(&mut self, protocol: &mut S, events: &mut Vec<Event>) -> io::Result<()> {
+        self.socket.read(&mut self.input).await?;
         let mut out = Vec::new();
-        let count = speech.hear(&self.inbox.plain, heard, &mut out)?;
-        self.inbox.consume(count);
-        self.wire.write(&out).await
+        let count = protocol.decode(&self.input.plain, events, &mut out)?;
+        self.input.consume(count);
+        self.socket.write(&out).await
     }
 
     /// Closes the connection in an orderly way.
     pub async fn close(self) -> io::Result<()> {
-        self.wire.close().await
+        self.socket.close().await
     }
 }
 
-/// One of a publisher's connections: many say things on it, one task writes them, one reads.
+/// One of a publisher's connections, with a shared output buffer, a writer task and a reader task.
 struct Lane<S> {
-    wire: Wire,
-    speech: RefCell<S>,
+    socket: Socket,
+    protocol: RefCell<S>,
     out: RefCell<Vec<u8>>,
     wake: Notify,
 }
 
-/// A publisher, or a writer.
+/// A pool of connections for publishing or writing.
 pub struct Publisher<S> {
     lanes: Vec<Rc<Lane<S>>>,
     failed: Rc<Cell<Option<&'static str>>>,
 }
 
-impl<S: Speech> Publisher<S> {
-    /// Connects. What is heard goes to `take`.
-    pub async fn open(ground: &Ground, take: impl Fn(Heard) + Clone + 'static) -> io::Result<Publisher<S>> {
+impl<S: Protocol> Publisher<S> {
+    /// Opens all connections. Calls `on_event` for each event that they receive.
+    pub async fn open(servers: &Servers, on_event: impl Fn(Event) + Clone + 'static) -> io::Result<Publisher<S>> {
         let mut lanes = Vec::new();
         let failed = Rc::new(Cell::new(None));
-        for number in 0..S::LANES {
-            let mut speech = S::new(Speaker::Publisher(number));
-            let Link { wire, inbox } = Link::open(&mut speech, ground, Speaker::Publisher(number)).await?;
-            let lane = Rc::new(Lane { wire, speech: RefCell::new(speech), out: RefCell::default(), wake: Notify::new() });
-            let (reader, take, failing) = (Rc::clone(&lane), take.clone(), Rc::clone(&failed));
+        for number in 0..S::PUBLISHER_CONNECTIONS {
+            let mut protocol = S::new(Role::Publisher(number));
+            let Link { socket, input } = Link::open(&mut protocol, servers, Role::Publisher(number)).await?;
+            let lane = Rc::new(Lane { socket, protocol: RefCell::new(protocol), out: RefCell::default(), wake: Notify::new() });
+            let (reader, on_event, failing) = (Rc::clone(&lane), on_event.clone(), Rc::clone(&failed));
             tokio::task::spawn_local(async move {
-                if let Err(error) = reader.read(inbox, take).await {
+                if let Err(error) = reader.read(input, on_event).await {
                     eprintln!("a publisher's connection ended: {error}");
                     failing.set(Some("a publisher's connection ended"));
                 }
@@ -97,43 +97,43 @@ impl<S: Speech> Publisher<S> {
         Ok(Publisher { lanes, failed })
     }
 
-    /// Publishes; the answer is heard later.
-    pub fn publish(&self, to: To, body: &[u8]) {
+    /// Queues a publish. The response arrives later as an event.
+    pub fn publish(&self, to: MessageId, body: &[u8]) {
         let lane = &self.lanes[to.user % self.lanes.len()];
-        lane.speech.borrow_mut().publish(to, body, &mut lane.out.borrow_mut());
+        lane.protocol.borrow_mut().publish(to, body, &mut lane.out.borrow_mut());
         lane.wake.notify_one();
     }
 
-    /// Says something of the protocol's own on one connection.
-    pub fn say(&self, say: impl FnOnce(&mut S, &mut Vec<u8>)) {
+    /// Sends a protocol-specific message on the first connection.
+    pub fn send_with(&self, encode: impl FnOnce(&mut S, &mut Vec<u8>)) {
         let lane = &self.lanes[0];
-        say(&mut lane.speech.borrow_mut(), &mut lane.out.borrow_mut());
+        encode(&mut lane.protocol.borrow_mut(), &mut lane.out.borrow_mut());
         lane.wake.notify_one();
     }
 
-    /// An error, once a connection was lost: none is opened anew.
+    /// Returns an error if a connection was lost. Lost connections are not reopened.
     pub fn check(&self) -> io::Result<()> {
-        self.failed.get().map_or(Ok(()), |why| Err(bad(why)))
+        self.failed.get().map_or(Ok(()), |why| Err(protocol_error(why)))
     }
 }
 
-impl<S: Speech> Lane<S> {
-    async fn read(&self, mut inbox: Inbox, take: impl Fn(Heard)) -> io::Result<()> {
-        let mut heard = Vec::new();
+impl<S: Protocol> Lane<S> {
+    async fn read(&self, mut input: ReadBuffer, on_event: impl Fn(Event)) -> io::Result<()> {
+        let mut events = Vec::new();
         loop {
-            self.wire.read(&mut inbox).await?;
-            let count = self.speech.borrow_mut().hear(&inbox.plain, &mut heard, &mut self.out.borrow_mut())?;
-            inbox.consume(count);
+            self.socket.read(&mut input).await?;
+            let count = self.protocol.borrow_mut().decode(&input.plain, &mut events, &mut self.out.borrow_mut())?;
+            input.consume(count);
             self.wake.notify_one();
-            heard.drain(..).for_each(&take);
+            events.drain(..).for_each(&on_event);
         }
     }
 
     async fn write(&self) -> io::Result<()> {
         loop {
             self.wake.notified().await;
-            let said = self.out.take();
-            self.wire.write(&said).await?;
+            let bytes = self.out.take();
+            self.socket.write(&bytes).await?;
         }
     }
 }

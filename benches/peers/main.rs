@@ -1,15 +1,19 @@
-//! Load on other servers, the same as `engage bench` puts on nodes: `benches/peers/run` starts them and calls this with their addresses and processes. Prints the figures as JSON.
+//! Puts the same load on other servers that `engage bench` puts on Engage, and prints the results as JSON.
+//! `benches/peers/run` starts the servers and passes their addresses and process IDs.
 //!
-//! The generator costs little: one thread, raw sockets, protocols by hand, as much of each as the jobs need. It judges nobody: what a server promises, and what it doesn't, stands
-//! with its protocol and in docs/operating/performance.md.
+//! To keep the generator cheap, it uses one thread, raw sockets and minimal protocol clients. It only measures. Each
+//! server's guarantees are described in its protocol module and in `docs/operating/performance.md`.
 //!
-//! `peers nats|mosquitto|mosquitto-web|socketio|etcd idle|deliver|recover|commit|page-views|campaign --door A:P … --pid N …`
+//! `peers SERVER JOB --door ADDRESS… --pid PID…`
+//!
+//! - Servers: `nats`, `mosquitto`, `mosquitto-web`, `socketio`, `etcd`.
+//! - Jobs: `idle`, `deliver`, `recover`, `commit`, `page-views`, `campaign`.
 
-mod ground;
-mod speech;
-mod wire;
+mod servers;
+mod protocol;
+mod socket;
 mod link;
-mod scene;
+mod bench;
 mod deliver;
 mod idle;
 mod recover;
@@ -26,23 +30,23 @@ use std::process::ExitCode;
 use std::rc::Rc;
 use std::time::Duration;
 
-use ground::{Ground, Options};
-use scene::Scene;
+use servers::{Servers, Options};
+use bench::Bench;
 use serde_json::Value;
-use speech::Speech;
+use protocol::Protocol;
 use tokio::task::LocalSet;
 
-/// What was asked for.
-struct Asked {
+/// The parsed command line.
+struct Arguments {
     server: String,
     job: String,
-    ground: Ground,
+    servers: Servers,
     options: Options,
 }
 
 fn main() -> ExitCode {
-    let asked = match Asked::from_arguments() {
-        Ok(Some(asked)) => asked,
+    let args = match Arguments::from_arguments() {
+        Ok(Some(args)) => args,
         Ok(None) => {
             println!("other servers are measured by benches/peers/run, which starts them");
             return ExitCode::SUCCESS;
@@ -52,10 +56,10 @@ fn main() -> ExitCode {
             return ExitCode::from(2);
         }
     };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
-    match LocalSet::new().block_on(&runtime, run(asked)) {
-        Ok(found) => {
-            println!("{found}");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("the runtime starts");
+    match LocalSet::new().block_on(&runtime, run(args)) {
+        Ok(report) => {
+            println!("{report}");
             ExitCode::SUCCESS
         }
         Err(error) => {
@@ -65,36 +69,36 @@ fn main() -> ExitCode {
     }
 }
 
-async fn run(asked: Asked) -> io::Result<Value> {
-    let scene = Scene::new(asked.ground, asked.options);
-    match asked.server.as_str() {
-        "nats" => job::<nats::Nats>(&asked.job, scene).await,
-        "mosquitto" => job::<mqtt::Mqtt<false>>(&asked.job, scene).await,
-        "mosquitto-web" => job::<mqtt::Mqtt<true>>(&asked.job, scene).await,
-        "socketio" if asked.job == "campaign" => campaign::run(scene).await,
-        "socketio" => job::<socketio::SocketIo>(&asked.job, scene).await,
-        "etcd" => job::<etcd::Etcd>(&asked.job, scene).await,
-        other => Err(speech::bad(format!("{other} is not known; hint: nats, mosquitto, mosquitto-web, socketio, etcd"))),
+async fn run(args: Arguments) -> io::Result<Value> {
+    let bench = Bench::new(args.servers, args.options);
+    match args.server.as_str() {
+        "nats" => job::<nats::Nats>(&args.job, bench).await,
+        "mosquitto" => job::<mqtt::Mqtt<false>>(&args.job, bench).await,
+        "mosquitto-web" => job::<mqtt::Mqtt<true>>(&args.job, bench).await,
+        "socketio" if args.job == "campaign" => campaign::run(bench).await,
+        "socketio" => job::<socketio::SocketIo>(&args.job, bench).await,
+        "etcd" => job::<etcd::Etcd>(&args.job, bench).await,
+        other => Err(protocol::protocol_error(format!("unknown server {other}; hint: nats, mosquitto, mosquitto-web, socketio, etcd"))),
     }
 }
 
-async fn job<S: Speech>(job: &str, scene: Rc<Scene>) -> io::Result<Value> {
+async fn job<S: Protocol>(job: &str, bench: Rc<Bench>) -> io::Result<Value> {
     match job {
-        "deliver" => deliver::run::<S>(scene).await,
-        "idle" => idle::run::<S>(scene).await,
-        "recover" => recover::run::<S>(scene).await,
-        "page-views" => page_views::run::<S>(scene).await,
-        "commit" => commit::run::<S>(scene).await,
-        other => Err(speech::bad(format!("{other} is no job; hint: idle, deliver, recover, commit, page-views, campaign (socketio only)"))),
+        "deliver" => deliver::run::<S>(bench).await,
+        "idle" => idle::run::<S>(bench).await,
+        "recover" => recover::run::<S>(bench).await,
+        "page-views" => page_views::run::<S>(bench).await,
+        "commit" => commit::run::<S>(bench).await,
+        other => Err(protocol::protocol_error(format!("unknown job {other}; hint: idle, deliver, recover, commit, page-views, campaign (socketio only)"))),
     }
 }
 
-impl Asked {
-    /// Nothing, where nothing was asked.
-    fn from_arguments() -> Result<Option<Asked>, String> {
+impl Arguments {
+    /// Parses the command line. Returns `None` if it names no server and job.
+    fn from_arguments() -> Result<Option<Arguments>, String> {
         let mut arguments = std::env::args().skip(1).filter(|argument| argument != "--bench");
         let Some((server, job)) = arguments.next().zip(arguments.next()) else { return Ok(None) };
-        let mut ground = Ground::default();
+        let mut servers = Servers::default();
         let mut options = Options {
             user_count: 1_000,
             span: Duration::from_secs(8),
@@ -103,15 +107,15 @@ impl Asked {
             payload_bytes: 200,
             waiting_count: 20,
             writer_count: 512,
-            patience: Duration::from_secs(100),
+            timeout: Duration::from_secs(100),
         };
         while let Some(argument) = arguments.next() {
             let value = arguments.next().ok_or(format!("{argument} needs a value"))?;
             let seconds = || parsed(&value).and_then(|seconds| Duration::try_from_secs_f64(seconds).map_err(|error| error.to_string()));
             match argument.as_str() {
-                "--door" => ground.doors.push(parsed(&value)?),
-                "--publisher-door" => ground.publisher_doors.push(parsed(&value)?),
-                "--pid" => ground.pids.push(parsed(&value)?),
+                "--door" => servers.addresses.push(parsed(&value)?),
+                "--publisher-door" => servers.publisher_addresses.push(parsed(&value)?),
+                "--pid" => servers.pids.push(parsed(&value)?),
                 "--users" => options.user_count = parsed(&value)?,
                 "--span" => options.span = seconds()?,
                 "--warm-up" => options.warm_up = seconds()?,
@@ -119,17 +123,17 @@ impl Asked {
                 "--payload" => options.payload_bytes = parsed(&value)?,
                 "--waiting" => options.waiting_count = parsed(&value)?,
                 "--writers" => options.writer_count = parsed(&value)?,
-                "--patience" => options.patience = seconds()?,
+                "--patience" => options.timeout = seconds()?,
                 other => return Err(format!("unknown argument {other}")),
             }
         }
-        match ground.doors.iter().chain(&ground.publisher_doors).all(|door| door.ip().is_loopback()) && !ground.doors.is_empty() {
-            true => Ok(Some(Asked { server, job, ground, options })),
-            false => Err("loads go to loopback only; hint: --door 127.0.0.1:1883".to_owned()),
+        match servers.addresses.iter().chain(&servers.publisher_addresses).all(|address| address.ip().is_loopback()) && !servers.addresses.is_empty() {
+            true => Ok(Some(Arguments { server, job, servers, options })),
+            false => Err("only loopback addresses are allowed; hint: --door 127.0.0.1:1883".to_owned()),
         }
     }
 }
 
 fn parsed<T: std::str::FromStr>(text: &str) -> Result<T, String> {
-    text.parse().map_err(|_| format!("{text} can't be read"))
+    text.parse().map_err(|_| format!("invalid value: {text}"))
 }

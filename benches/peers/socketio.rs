@@ -1,57 +1,57 @@
-//! socket.io, over engine.io over a WebSocket: packets of text, whose first digits tell their kind. Users keep what connection state recovery needs: the session's private id,
-//! and the offset of what came last.
+//! A minimal Socket.IO client over WebSocket. Packets are text, and their leading digits give the type. For connection
+//! state recovery, each user keeps the private session ID and the last offset.
 //!
-//! What is confirmed: an offer is an event, its ack an event of the client's, and its confirm the server's answer to that. The server of benches/peers/socketio keeps acks in
-//! memory, and knows by the client's offset alone what is to be sent again.
+//! An offer is a server event, its ack is a client event, and its confirm is the server's response to that event. The
+//! server in `benches/peers/socketio` keeps acks in memory, and uses only the client's offset to decide what to resend.
 
 use std::io;
 
-use crate::speech::{Framing, Heard, Speaker, Speech, To, bad, number, number_in};
+use crate::protocol::{Framing, Event, Role, Protocol, MessageId, protocol_error, number, number_in};
 
 const OFFER: &[u8] = br#"42["offer",""#;
-/// The number of a publish is its user and, in so many bits, which of theirs it is.
+/// The ID of a publish holds the user's index, followed by the message number in this many bits.
 const NUMBER_BITS: u32 = 24;
 
 pub struct SocketIo {
-    speaker: Speaker,
+    role: Role,
     pid: Option<String>,
     offset: Option<String>,
 }
 
-impl Speech for SocketIo {
-    const LANES: usize = 4;
+impl Protocol for SocketIo {
+    const PUBLISHER_CONNECTIONS: usize = 4;
 
-    fn framing(_: Speaker) -> Framing {
+    fn framing(_: Role) -> Framing {
         Framing::Lines { path: "/socket.io/?EIO=4&transport=websocket" }
     }
 
-    fn new(speaker: Speaker) -> SocketIo {
-        SocketIo { speaker, pid: None, offset: None }
+    fn new(role: Role) -> SocketIo {
+        SocketIo { role, pid: None, offset: None }
     }
 
-    /// engine.io's server speaks first, but takes this before it has.
-    fn greet(&mut self, out: &mut Vec<u8>) {
-        let who = match self.speaker {
-            Speaker::User(number) => format!(r#""user":"u{number}""#),
-            Speaker::Publisher(_) => r#""publisher":true"#.to_owned(),
+    /// An Engine.IO server normally sends the first packet, but it also accepts this one early.
+    fn handshake(&mut self, out: &mut Vec<u8>) {
+        let identity = match self.role {
+            Role::User(number) => format!(r#""user":"u{number}""#),
+            Role::Publisher(_) => r#""publisher":true"#.to_owned(),
         };
-        let back = match (&self.pid, &self.offset) {
+        let recovery = match (&self.pid, &self.offset) {
             (Some(pid), Some(offset)) => format!(r#","pid":"{pid}","offset":"{offset}""#),
             _ => String::new(),
         };
-        out.extend_from_slice(format!("40{{{who}{back}}}\n").as_bytes());
+        out.extend_from_slice(format!("40{{{identity}{recovery}}}\n").as_bytes());
     }
 
-    fn hear(&mut self, bytes: &[u8], heard: &mut Vec<Heard>, out: &mut Vec<u8>) -> io::Result<usize> {
+    fn decode(&mut self, bytes: &[u8], events: &mut Vec<Event>, out: &mut Vec<u8>) -> io::Result<usize> {
         let mut at = 0;
         while let Some(end) = bytes[at..].iter().position(|byte| *byte == b'\n') {
-            self.take(&bytes[at..at + end], heard, out)?;
+            self.handle_packet(&bytes[at..at + end], events, out)?;
             at += end + 1;
         }
         Ok(at)
     }
 
-    fn publish(&mut self, to: To, body: &[u8], out: &mut Vec<u8>) {
+    fn publish(&mut self, to: MessageId, body: &[u8], out: &mut Vec<u8>) {
         let id = (to.user as u64) << NUMBER_BITS | to.number;
         out.extend_from_slice(format!(r#"42{id}["publish","u{}",""#, to.user).as_bytes());
         out.extend_from_slice(body);
@@ -67,45 +67,45 @@ impl SocketIo {
         out.extend_from_slice(b"\"]\n");
     }
 
-    fn take(&mut self, packet: &[u8], heard: &mut Vec<Heard>, out: &mut Vec<u8>) -> io::Result<()> {
+    fn handle_packet(&mut self, packet: &[u8], events: &mut Vec<Event>, out: &mut Vec<u8>) -> io::Result<()> {
         match packet {
             [b'0', ..] => {}
             [b'2'] => out.extend_from_slice(b"3\n"),
             [b'4', b'0', ..] => {
                 let pid = text_after(packet, b"\"pid\":\"").map(str::to_owned);
                 if self.offset.is_some() && pid != self.pid {
-                    heard.push(Heard::Trouble("the session was not recovered"));
+                    events.push(Event::Warning("the session was not recovered"));
                 }
                 self.pid = pid;
-                heard.push(Heard::Ready);
+                events.push(Event::Ready);
             }
-            _ if packet.starts_with(br#"42["campaign","#) => heard.push(Heard::Broadcast),
+            _ if packet.starts_with(br#"42["campaign","#) => events.push(Event::Broadcast),
             [b'4', b'2', ..] => {
-                let body = packet.strip_prefix(OFFER).ok_or_else(|| bad(packet))?;
-                let number = number_in(body).ok_or_else(|| bad(packet))?;
+                let body = packet.strip_prefix(OFFER).ok_or_else(|| protocol_error(packet))?;
+                let number = number_in(body).ok_or_else(|| protocol_error(packet))?;
                 // With connection state recovery the last argument is the offset.
                 let last = packet.strip_suffix(b"\"]").and_then(|rest| Some(&rest[rest.iter().rposition(|byte| *byte == b'"')? + 1..]));
                 self.offset = last.and_then(|last| Some(std::str::from_utf8(last).ok()?.to_owned()));
                 out.extend_from_slice(format!("42{number}[\"ack\",{number}]\n").as_bytes());
-                heard.push(Heard::Offer(number));
+                events.push(Event::Offer(number));
             }
             [b'4', b'3', ..] => {
-                let id: u64 = packet[2..].split(|byte| *byte == b'[').next().and_then(number).ok_or_else(|| bad(packet))?;
-                heard.push(match self.speaker {
-                    Speaker::User(_) => Heard::Confirmed(id),
-                    Speaker::Publisher(_) => {
+                let id: u64 = packet[2..].split(|byte| *byte == b'[').next().and_then(number).ok_or_else(|| protocol_error(packet))?;
+                events.push(match self.role {
+                    Role::User(_) => Event::Confirmed(id),
+                    Role::Publisher(_) => {
                         let user = usize::try_from(id >> NUMBER_BITS).map_err(io::Error::other)?;
-                        Heard::Taken(To { user, number: id & ((1 << NUMBER_BITS) - 1) })
+                        Event::Accepted(MessageId { user, number: id & ((1 << NUMBER_BITS) - 1) })
                     }
                 });
             }
-            other => return Err(bad(other)),
+            other => return Err(protocol_error(other)),
         }
         Ok(())
     }
 }
 
-/// The text that follows, up to its quote.
+/// Returns the text between `key` and the next quote.
 fn text_after<'a>(packet: &'a [u8], key: &[u8]) -> Option<&'a str> {
     let start = packet.windows(key.len()).position(|window| window == key)? + key.len();
     let rest = &packet[start..];

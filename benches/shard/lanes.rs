@@ -23,8 +23,8 @@ struct Echo;
 impl Serve for Echo {
     fn told(&self, _: NodeId, _: Bytes) {}
 
-    fn asked(&self, _: NodeId, body: Bytes, answer: PeerAnswer) {
-        answer.send(body);
+    fn asked(&self, _: NodeId, body: Bytes, reply: PeerAnswer) {
+        reply.send(body);
     }
 }
 

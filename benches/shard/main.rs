@@ -1,7 +1,9 @@
-//! What a shard's commit path carries: acks in a closed loop through [`Shards`], in memory and on disk, with few and many at a time. Says nothing of sockets.
-//! With `snapshot` as its argument: how long commands wait while a shard of a million users is snapshot and moved to another node; with `idle`: what nodes take that
-//! have nothing to do.
-//! With `lanes`: heartbeat latency on a link that a snapshot saturates.
+//! Shard benchmarks. The default measures commit throughput: acks in a closed loop through [`Shards`], in memory and on
+//! disk, at several levels of concurrency and without sockets. An argument selects another benchmark:
+//!
+//! - `snapshot`: command latency while a shard with a million users takes a snapshot and moves to another node.
+//! - `idle`: the CPU use of idle nodes.
+//! - `lanes`: heartbeat latency on a link that a snapshot saturates.
 
 mod idle;
 mod lanes;
@@ -30,25 +32,25 @@ use tokio::sync::oneshot;
 
 const USERS: u64 = 10_000;
 
-pub struct Nobody;
+pub struct DiscardEffects;
 
-impl CarryOut for Nobody {
+impl CarryOut for DiscardEffects {
     fn carry_out(&self, _effects: Vec<Effect>) {}
     fn owned(&self, _shard: ShardId, _term: u64) {}
     fn disowned(&self, _shard: ShardId) {}
 }
 
-/// Users with one survey each that is never done, and acks for them.
+/// Users with one survey each, and an ack for each user that never completes it.
 struct Load {
     shards: Arc<Shards>,
     acks: Vec<Command>,
     next: AtomicU64,
-    left: AtomicU64,
+    remaining: AtomicU64,
     running: AtomicU64,
 }
 
 pub fn user(number: u64) -> UserId {
-    UserId::parse(&format!("user-{number}")).expect("it is an id")
+    UserId::parse(&format!("user-{number}")).expect("a valid id")
 }
 
 pub fn survey() -> Arc<Engagement> {
@@ -56,7 +58,7 @@ pub fn survey() -> Arc<Engagement> {
         fingerprint: 1,
         steps: 100,
         settle_on: SettleOn::Completed,
-        ..Engagement::new(EngagementId::parse("survey").expect("it is an id"), Payload(Bytes::from(vec![b'x'; 512])))
+        ..Engagement::new(EngagementId::parse("survey").expect("a valid id"), Payload(Bytes::from(vec![b'x'; 512])))
     })
 }
 
@@ -64,11 +66,11 @@ impl Load {
     async fn new(data_dir: Option<&Path>, shard_count: u16, runtime: &Runtime) -> Arc<Load> {
         let mut config = ShardsConfig::new(data_dir.map(Path::to_owned), "bench", Settings::default());
         config.shard_count = shard_count;
-        let home = Home::open(data_dir).expect("there is a folder");
-        home.found(shard_count).expect("it is a new cluster");
-        let shards = Shards::start(config, home, Seams::alone(Arc::new(Nobody)), runtime.handle().clone()).await.expect("the shards start");
-        shards.wait_until_led(Duration::from_secs(30)).await.expect("a node alone leads");
-        let (device, survey) = (DeviceId::parse("d1").expect("it is an id"), survey());
+        let home = Home::open(data_dir).expect("the data directory opens");
+        home.found(shard_count).expect("the cluster is created");
+        let shards = Shards::start(config, home, Seams::alone(Arc::new(DiscardEffects)), runtime.handle().clone()).await.expect("the shards start");
+        shards.wait_until_led(Duration::from_secs(30)).await.expect("a single node becomes leader");
+        let (device, survey) = (DeviceId::parse("d1").expect("a valid id"), survey());
         let mut acks = Vec::new();
         for number in 0..USERS {
             let (sender, receiver) = oneshot::channel();
@@ -77,47 +79,47 @@ impl Load {
                 sender.send(result).ok();
             };
             shards.propose(command, Box::new(done));
-            let applied = receiver.await.expect("it is answered").expect("it is applied");
-            let Reply::Publish(PublishReply::Queued { window, .. }) = applied.reply else { panic!("it is queued") };
+            let applied = receiver.await.expect("the shard responds").expect("the publish is applied");
+            let Reply::Publish(PublishReply::Queued { window, .. }) = applied.reply else { panic!("the publish was not queued") };
             let ack = Ack::new(survey.id.clone(), window, 1, Some(Payload(Bytes::from_static(b"{\"q1\":9}"))));
             acks.push(Command::Ack { user: user(number), by: By::posted(device.clone()), ack });
         }
         let zero = || AtomicU64::new(0);
-        Arc::new(Load { shards, acks, next: zero(), left: zero(), running: zero() })
+        Arc::new(Load { shards, acks, next: zero(), remaining: zero(), running: zero() })
     }
 
-    /// Sends one ack, and with its confirm the next, until none is left.
+    /// Sends acks one after another, each when the previous one is confirmed, until none remain.
     fn send(self: Arc<Self>, finished: Arc<dyn Fn() + Send + Sync>) {
-        let took_one = self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok();
+        let took_one = self.remaining.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |remaining| remaining.checked_sub(1)).is_ok();
         if !took_one {
             if self.running.fetch_sub(1, Ordering::AcqRel) == 1 {
                 finished();
             }
             return;
         }
-        let place = self.next.fetch_add(1, Ordering::Relaxed) % USERS;
-        let command = self.acks[usize::try_from(place).expect("it is a place")].clone();
+        let index = self.next.fetch_add(1, Ordering::Relaxed) % USERS;
+        let command = self.acks[usize::try_from(index).expect("the index fits in a usize")].clone();
         let load = self.clone();
         let done = move |result: Result<engage::ledger::Applied, _>| {
-            let applied = result.expect("it is applied");
+            let applied = result.expect("the ack is applied");
             assert!(matches!(applied.reply, Reply::Ack(AckReply::Confirm(_))));
             load.send(finished);
         };
         self.shards.propose(command, Box::new(done));
     }
 
-    /// The time for `count` acks, `at_a_time` of them under way at any time.
-    fn run(self: &Arc<Self>, count: u64, at_a_time: u64, runtime: &Runtime) -> Duration {
+    /// Returns the time taken by `count` acks, with `concurrency` of them in flight.
+    fn run(self: &Arc<Self>, count: u64, concurrency: u64, runtime: &Runtime) -> Duration {
         let (sender, receiver) = std::sync::mpsc::channel();
-        self.left.store(count, Ordering::Relaxed);
-        self.running.store(at_a_time, Ordering::Release);
-        let finished: Arc<dyn Fn() + Send + Sync> = Arc::new(move || sender.send(()).expect("it is waited for"));
+        self.remaining.store(count, Ordering::Relaxed);
+        self.running.store(concurrency, Ordering::Release);
+        let finished: Arc<dyn Fn() + Send + Sync> = Arc::new(move || sender.send(()).expect("the receiver is waiting"));
         let started: Instant = clock::monotonic();
-        for _ in 0..at_a_time {
+        for _ in 0..concurrency {
             let (load, finished) = (self.clone(), finished.clone());
             runtime.spawn(async move { load.send(finished) });
         }
-        receiver.recv().expect("the last one tells");
+        receiver.recv().expect("the last task signals completion");
         clock::monotonic().saturating_duration_since(started)
     }
 }
@@ -128,12 +130,12 @@ fn commits(criterion: &mut Criterion) {
     group.throughput(Throughput::Elements(1)).sample_size(10).measurement_time(Duration::from_secs(3));
     for shard_count in [1, 16] {
         for storage in ["memory", "disk"] {
-            let folder = tempfile::tempdir().expect("there is a folder for temporary files");
+            let folder = tempfile::tempdir().expect("a temporary directory");
             let load = runtime.block_on(Load::new((storage == "disk").then_some(folder.path()), shard_count, &runtime));
-            for at_a_time in [1, 64, 1_000] {
-                let id = BenchmarkId::new(format!("{storage}, shards {shard_count}"), at_a_time);
-                group.bench_with_input(id, &at_a_time, |bencher, at_a_time| {
-                    bencher.iter_custom(|count| load.run(count, *at_a_time, &runtime));
+            for concurrency in [1, 64, 1_000] {
+                let id = BenchmarkId::new(format!("{storage}, shards {shard_count}"), concurrency);
+                group.bench_with_input(id, &concurrency, |bencher, concurrency| {
+                    bencher.iter_custom(|count| load.run(count, *concurrency, &runtime));
                 });
             }
             runtime.block_on(load.shards.clone().stop());

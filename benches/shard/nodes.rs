@@ -1,4 +1,4 @@
-//! Nodes of one process, whose links are calls.
+//! Nodes in one process, linked by direct function calls.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -14,20 +14,20 @@ use engage::shard::{Home, Seams, Shards, ShardsConfig};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
-/// Links that are calls.
+/// The Raft service of each node.
 #[derive(Clone, Default)]
-pub struct Calls(Arc<Mutex<BTreeMap<NodeId, Arc<dyn Serve>>>>);
+pub struct InProcessLinks(Arc<Mutex<BTreeMap<NodeId, Arc<dyn Serve>>>>);
 
-struct End(Calls, NodeId);
+struct Endpoint(InProcessLinks, NodeId);
 
-impl Calls {
+impl InProcessLinks {
     fn service(&self, to: NodeId) -> Result<Arc<dyn Serve>, PeerError> {
-        self.0.lock().expect("no holder panics").get(&to).cloned().ok_or(PeerError::NotSent)
+        self.0.lock().expect("the lock is not poisoned").get(&to).cloned().ok_or(PeerError::NotSent)
     }
 }
 
 #[async_trait]
-impl Peers for End {
+impl Peers for Endpoint {
     fn tell(&self, to: NodeId, _: Lane, _: Service, body: Bytes) -> Result<(), PeerError> {
         self.0.service(to)?.told(self.1, body);
         Ok(())
@@ -43,27 +43,27 @@ impl Peers for End {
     }
 }
 
-/// Starts a node: the first of a cluster, or one that has joined it and is a member of no group yet.
+/// Starts a node. It creates a new cluster, or joins the cluster of `first` without becoming a member of any group.
 pub async fn start(
     id: NodeId,
     (data_dir, tune): (Option<&Path>, fn(&mut ShardsConfig)),
-    calls: &Calls,
+    links: &InProcessLinks,
     first: Option<&Shards>,
 ) -> Arc<Shards> {
     let data_dir = data_dir.map(|folder| folder.join(id.to_string()));
     let settings = Settings { ledger_bytes_max: u64::MAX, ..Settings::default() };
     let mut config = ShardsConfig::new(data_dir.clone(), "bench", settings);
     tune(&mut config);
-    let home = Home::open(data_dir.as_deref()).expect("there is a folder");
+    let home = Home::open(data_dir.as_deref()).expect("the data directory opens");
     match first {
-        None => drop(home.found(config.shard_count).expect("it is a new cluster")),
+        None => drop(home.found(config.shard_count).expect("the cluster is created")),
         Some(first) => {
-            home.prepare_join().expect("it is a new node");
-            home.joined(first.cluster_id(), id, config.shard_count).expect("it has joined");
+            home.prepare_join().expect("the data directory is empty");
+            home.joined(first.cluster_id(), id, config.shard_count).expect("the join is recorded");
         }
     }
-    let seams = Seams { peers: Arc::new(End(calls.clone(), id)), effects: Arc::new(super::Nobody), meta: Arc::new(Nothing) };
+    let seams = Seams { peers: Arc::new(Endpoint(links.clone(), id)), effects: Arc::new(super::DiscardEffects), meta: Arc::new(Nothing) };
     let shards = Shards::start(config, home, seams, Handle::current()).await.expect("the shards start");
-    calls.0.lock().expect("no holder panics").insert(id, shards.raft_service());
+    links.0.lock().expect("the lock is not poisoned").insert(id, shards.raft_service());
     shards
 }

@@ -1,4 +1,4 @@
-//! How long commands wait while a shard of a million users is snapshot, and moved to another node of the same process.
+//! Command latency while a shard with a million users takes a snapshot and moves to another node in the same process.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -14,21 +14,21 @@ use engage::shard::{Shards, ShardsConfig};
 use tokio::runtime::Builder;
 use tokio::sync::oneshot;
 
-use crate::nodes::{self, Calls};
+use crate::nodes::{self, InProcessLinks};
 
 const USERS: u64 = 1_000_000;
 const SHARD: ShardId = ShardId(0);
-const AT_A_TIME: u64 = 2_000;
+const CONCURRENCY: u64 = 2_000;
 
-/// Measures, and prints what it measured.
+/// Runs the benchmark and prints the results.
 pub fn run() {
     let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime starts");
     for storage in ["memory", "disk"] {
-        let folder = tempfile::tempdir().expect("there is a folder for temporary files");
+        let folder = tempfile::tempdir().expect("a temporary directory");
         println!("storage {storage}");
         let data_dir = (storage == "disk").then(|| folder.path().to_owned());
         runtime.block_on(async {
-            tokio::spawn(async move { measure(data_dir.as_deref()).await }).await.expect("it ends");
+            tokio::spawn(async move { measure(data_dir.as_deref()).await }).await.expect("the task does not panic");
         });
     }
 }
@@ -39,30 +39,30 @@ fn tune(config: &mut ShardsConfig) {
 }
 
 async fn measure(data_dir: Option<&Path>) {
-    let calls = Calls::default();
-    let first = nodes::start(NodeId(1), (data_dir, tune), &calls, None).await;
-    first.wait_until_led(Duration::from_secs(30)).await.expect("a node alone leads");
-    let second = nodes::start(NodeId(2), (data_dir, tune), &calls, Some(&first)).await;
+    let links = InProcessLinks::default();
+    let first = nodes::start(NodeId(1), (data_dir, tune), &links, None).await;
+    first.wait_until_led(Duration::from_secs(30)).await.expect("a single node becomes leader");
+    let second = nodes::start(NodeId(2), (data_dir, tune), &links, Some(&first)).await;
     fill(&first).await;
-    println!("  {USERS} users are there");
+    println!("  loaded {USERS} users");
 
-    let waits = Waits::default();
-    let probing = tokio::spawn(probe(first.clone(), waits.clone()));
+    let latencies = Latencies::default();
+    let probing = tokio::spawn(probe(first.clone(), latencies.clone()));
     tokio::time::sleep(Duration::from_secs(5)).await;
-    waits.tell("nothing else is done");
+    latencies.report("the shard is otherwise idle");
     let before = snapshot_index(&first);
     until(|| snapshot_index(&first) > before).await;
-    waits.tell("a snapshot is written");
+    latencies.report("a snapshot is written");
     let started = clock::monotonic();
-    first.add_learner(SHARD, NodeId(2), "n2").await.expect("it is added");
+    first.add_learner(SHARD, NodeId(2), "n2").await.expect("the learner is added");
     let lag = || first.members(SHARD).and_then(|members| members.follower(NodeId(2)).map(|follower| follower.lag));
     until(|| lag().is_some_and(|lag| lag < 16)).await;
     println!("  moved within {:?}", clock::monotonic().saturating_duration_since(started));
-    waits.tell("it is moved to another node");
-    first.set_voters(SHARD, &[NodeId(1), NodeId(2)]).await.expect("both vote");
-    first.transfer(SHARD, NodeId(2)).await.expect("the other takes the lead");
-    waits.is_over.store(true, Ordering::Release);
-    probing.await.expect("it ends");
+    latencies.report("the shard moves to another node");
+    first.set_voters(SHARD, &[NodeId(1), NodeId(2)]).await.expect("both nodes become voters");
+    first.transfer(SHARD, NodeId(2)).await.expect("the second node becomes leader");
+    latencies.is_over.store(true, Ordering::Release);
+    probing.await.expect("the task does not panic");
     println!("  users on the other node: {}", second.status()[0].counts.users);
     first.stop().await;
     second.stop().await;
@@ -72,8 +72,8 @@ fn snapshot_index(shards: &Shards) -> u64 {
     shards.status()[0].snapshot_index
 }
 
-async fn until(is_so: impl Fn() -> bool) {
-    while !is_so() {
+async fn until(condition: impl Fn() -> bool) {
+    while !condition() {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }
@@ -81,7 +81,7 @@ async fn until(is_so: impl Fn() -> bool) {
 async fn fill(shards: &Arc<Shards>) {
     let next = Arc::new(AtomicU64::new(0));
     let survey = super::survey();
-    let fillers = (0..AT_A_TIME).map(|_| {
+    let fillers = (0..CONCURRENCY).map(|_| {
         let (shards, next, survey) = (shards.clone(), next.clone(), survey.clone());
         tokio::spawn(async move {
             loop {
@@ -94,7 +94,7 @@ async fn fill(shards: &Arc<Shards>) {
         })
     });
     for filler in fillers.collect::<Vec<_>>() {
-        filler.await.expect("it ends");
+        filler.await.expect("the task does not panic");
     }
 }
 
@@ -107,36 +107,36 @@ async fn publish(shards: &Shards, command: Command) -> bool {
     receiver.await.unwrap_or(false)
 }
 
-/// How long commands waited, in µs.
+/// Command latencies in µs.
 #[derive(Clone, Default)]
-struct Waits {
+struct Latencies {
     all: Arc<Mutex<Vec<u64>>>,
     is_over: Arc<AtomicBool>,
 }
 
-impl Waits {
-    /// Prints those since the last time.
-    fn tell(&self, what: &str) {
-        let mut all = std::mem::take(&mut *self.all.lock().expect("no holder panics"));
+impl Latencies {
+    /// Prints and clears the latencies recorded so far.
+    fn report(&self, phase: &str) {
+        let mut all = std::mem::take(&mut *self.all.lock().expect("the lock is not poisoned"));
         all.sort_unstable();
-        let at = |part: usize| all.get(all.len() * part / 1_000).copied().unwrap_or(0);
+        let at = |permille: usize| all.get(all.len() * permille / 1_000).copied().unwrap_or(0);
         let max = all.last().copied().unwrap_or(0);
-        println!("  while {what}: {} commands, µs: median {}, 99 % {}, 99.9 % {}, max {max}", all.len(), at(500), at(990), at(999));
+        println!("  while {phase}: {} commands, µs: median {}, 99 % {}, 99.9 % {}, max {max}", all.len(), at(500), at(990), at(999));
     }
 }
 
-/// One command at a time, for users all over the ledger, until the lead is gone.
-async fn probe(shards: Arc<Shards>, waits: Waits) {
+/// Sends one command at a time, for users spread over the ledger, until it is stopped.
+async fn probe(shards: Arc<Shards>, latencies: Latencies) {
     let survey = super::survey();
     for number in 0_u64.. {
-        if waits.is_over.load(Ordering::Acquire) {
+        if latencies.is_over.load(Ordering::Acquire) {
             return;
         }
         let user = super::user(number.wrapping_mul(7_919) % USERS);
         let started = clock::monotonic();
         publish(&shards, Command::Publish { user, engagement: survey.clone() }).await;
-        let took = clock::monotonic().saturating_duration_since(started);
-        waits.all.lock().expect("no holder panics").push(u64::try_from(took.as_micros()).unwrap_or(u64::MAX));
+        let elapsed = clock::monotonic().saturating_duration_since(started);
+        latencies.all.lock().expect("the lock is not poisoned").push(u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX));
         tokio::time::sleep(Duration::from_micros(200)).await;
     }
 }

@@ -1,4 +1,4 @@
-//! The file of a backup. See the check for what must hold.
+//! Fuzzes the backup file format.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| engage_fuzz::shard::checks::backup(data));

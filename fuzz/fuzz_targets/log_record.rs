@@ -1,4 +1,4 @@
-//! The records of a log, as they may lie on a disk. See the check for what must hold.
+//! Fuzzes the recovery of a log from its records on disk.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| engage_fuzz::shard::checks::log_record(data));

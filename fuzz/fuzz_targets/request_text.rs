@@ -1,4 +1,4 @@
-//! What stands in a path, a query or a header: ids with their escapes, durations, cursors, tokens. See the check for what must hold.
+//! Fuzzes the values in paths, queries and headers: escaped IDs, durations, cursors and tokens.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| engage_fuzz::protocol::checks::request_text(data));

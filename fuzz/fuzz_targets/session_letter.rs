@@ -1,4 +1,4 @@
-//! What an edge and an owner say to each other. See the check for what must hold.
+//! Fuzzes the session messages between an edge and an owner.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| engage_fuzz::edge::checks::session_letter(data));

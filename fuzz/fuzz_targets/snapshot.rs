@@ -1,4 +1,4 @@
-//! A snapshot, as a file and as the chunks of a ledger. See the check for what must hold.
+//! Fuzzes snapshot files and ledger chunks.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| engage_fuzz::shard::checks::snapshot(data));

@@ -1,4 +1,4 @@
-//! What nodes say to each other, and what they need to know to say it.
+//! The messages between nodes, and the types that they depend on.
 
 #[path = "../../src/cluster/format.rs"]
 pub mod format;

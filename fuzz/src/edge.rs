@@ -1,4 +1,4 @@
-//! The edge, as far as it reads bytes.
+//! The decoders of the edge.
 
 #[path = "../../src/edge/wire.rs"]
 pub mod wire;

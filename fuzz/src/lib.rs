@@ -1,5 +1,7 @@
-//! The rooms under test, taken from the node's source file by file and nothing else of it, so that a build of the targets is quick: what reads bytes from outside needs
-//! neither sockets nor a database. What is checked of them stands in `checks`, which the node's own tests walk the corpus with.
+//! The modules under test, included file by file from the server's source. The decoders need neither sockets nor a
+//! database, and leaving those out keeps the build fast.
+//!
+//! The `checks` modules hold the invariants. The server's unit tests run the same checks over the committed corpus.
 #![allow(dead_code, unused_imports, unexpected_cfgs)]
 
 #[macro_use]
@@ -11,18 +13,18 @@ pub mod rng;
 pub mod blocking;
 #[path = "../../src/ledger/mod.rs"]
 pub mod ledger;
-/// A file that has others beside it is looked for from its own folder.
+/// Including the parent folder lets the module's own submodules resolve as they do in the server.
 #[path = "../../src"]
-mod beside {
+mod from_src {
     pub mod clock;
 }
-pub use beside::clock;
+pub use from_src::clock;
 #[path = "../../src/protocol/mod.rs"]
-pub mod protocol_room;
+pub mod server_protocol;
 
 pub mod ports;
 
-/// The names of metrics that are counted here.
+/// The metric names that the included modules use.
 pub mod telemetry {
     pub mod names {
         pub const OUTCOMES_TOTAL: &str = "engage_outcomes_total";

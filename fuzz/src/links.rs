@@ -20,7 +20,7 @@ pub mod refusal;
 pub mod checks;
 
 pub mod tls {
-    /// No connection is made here.
+    /// A stub, because the fuzz targets open no connections.
     #[derive(Clone, Debug)]
     pub struct LinkTls;
 }

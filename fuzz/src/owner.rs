@@ -1,4 +1,4 @@
-//! The owner, as far as it reads bytes.
+//! The decoders of the owner.
 
 #[path = "../../src/owner/payload_cache.rs"]
 pub mod payload_cache;

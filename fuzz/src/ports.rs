@@ -1,4 +1,4 @@
-//! The seams, as far as words of theirs are read from bytes.
+//! The interface types that appear in decoded messages.
 
 #[path = "../../src/ports/calls.rs"]
 pub mod calls;
@@ -13,7 +13,7 @@ pub mod peers;
 #[path = "../../src/ports/session.rs"]
 pub mod session;
 
-/// As the node's: nothing is proposed here.
+/// A stub of the server's type, because the fuzz targets propose no commands.
 pub enum ProposeError {
     Unavailable,
     Unknown,

@@ -1,5 +1,5 @@
-//! The wire, and what is checked of it.
+//! The client protocol and its checks.
 
-pub use super::protocol_room::*;
+pub use super::server_protocol::*;
 #[path = "../../tests/fuzz/checks/protocol.rs"]
 pub mod checks;

@@ -1,4 +1,4 @@
-//! What replicas say and keep, without a database.
+//! The replication messages and storage formats, without the database.
 
 #[path = "../../src/shard/types.rs"]
 pub mod types;

@@ -220,7 +220,7 @@ async fn revoked_key_loses_its_open_streams_and_long_polls() {
         within("the stream ends", stream.bytes()).await.expect_err("an aborted stream does not look complete");
     }
     let ended = within("the HTTP/1.0 stream ends", unchunked.read_to_end(&mut Vec::new())).await;
-    assert_eq!(ended.expect_err(reset.words()).kind(), ErrorKind::ConnectionReset);
+    assert_eq!(ended.expect_err(reset.text()).kind(), ErrorKind::ConnectionReset);
 
     Api::publisher(&node).queue_plain("ann", "after-reload").await;
     let mut events = String::new();

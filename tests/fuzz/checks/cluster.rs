@@ -1,5 +1,5 @@
-//! What nodes say to each other behind the frames, and what the meta group keeps. Whatever comes, it is read or refused, never a panic; what is read is read again as it was
-//! written.
+//! Fuzz checks for the messages between nodes and for the state of the metadata group. Decoding must never panic, and
+//! every decoded value must survive a round trip.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -15,60 +15,61 @@ use super::meta::group::Meta;
 use crate::ports::calls::CallError;
 use crate::shard::Replicated as _;
 
-/// Longest answer to a call, with its head.
-const ANSWER_MAX_BYTES: usize = 4 * 1024 * 1024;
+/// The maximum size of a response to a forwarded call, including its header.
+const RESPONSE_MAX_BYTES: usize = 4 * 1024 * 1024;
 
-/// Bodies of messages: the first byte says of which kind, the rest is the body.
+/// Checks a message body. The first byte selects the message type.
 pub fn node_message(data: &[u8]) {
     let Some((kind, body)) = data.split_first() else { return };
     match kind {
-        0 => again::<Call>(body),
+        0 => check_round_trip::<Call>(body),
         1 => {
-            if let Ok(answer) = format::decode::<Result<Found, CallError>>(body) {
-                assert!(encode_answer(answer).len() <= ANSWER_MAX_BYTES);
+            if let Ok(response) = format::decode::<Result<Found, CallError>>(body) {
+                assert!(encode_answer(response).len() <= RESPONSE_MAX_BYTES);
             }
-            again::<Result<Found, CallError>>(body);
+            check_round_trip::<Result<Found, CallError>>(body);
         }
-        2 => again::<Heartbeat>(body),
-        3 => again::<LeaderQuestion>(body),
-        4 => again::<Result<GroupMembers, OpError>>(body),
-        5 => again::<Request>(body),
-        6 => again::<Decision>(body),
+        2 => check_round_trip::<Heartbeat>(body),
+        3 => check_round_trip::<LeaderQuestion>(body),
+        4 => check_round_trip::<Result<GroupMembers, OpError>>(body),
+        5 => check_round_trip::<Request>(body),
+        6 => check_round_trip::<Decision>(body),
         7 => {
             if let Ok(request) = format::decode::<JoinRequest>(body) {
                 request.is_sound();
             }
-            again::<JoinRequest>(body);
+            check_round_trip::<JoinRequest>(body);
         }
-        8 => again::<JoinAnswer>(body),
-        9 => again::<Command>(body),
-        10 => again::<Reply>(body),
-        11 => again::<MetaState>(body),
+        8 => check_round_trip::<JoinAnswer>(body),
+        9 => check_round_trip::<Command>(body),
+        10 => check_round_trip::<Reply>(body),
+        11 => check_round_trip::<MetaState>(body),
         _ => commands(body),
     }
 }
 
-fn again<T: Serialize + DeserializeOwned>(body: &[u8]) {
+fn check_round_trip<T: Serialize + DeserializeOwned>(body: &[u8]) {
     if let Ok(message) = format::decode::<T>(body) {
         let bytes = format::encode(&message);
-        let second: T = format::decode(&bytes).expect("what was written is read");
+        let second: T = format::decode(&bytes).expect("an encoded message decodes");
         assert_eq!(format::encode(&second), bytes);
     }
 }
 
-/// Entries of the meta group's log, one behind the other, each with its length before it: applied on every node, so none may panic, and all nodes come to the same.
+/// Applies length-prefixed log entries to two replicas of the metadata group. Neither may panic, and both must reach
+/// the same state.
 fn commands(mut bytes: &[u8]) {
     let (one, other) = (Meta::default(), Meta::default());
     while let Some((length, rest)) = bytes.split_first() {
         let (command, rest) = rest.split_at(usize::from(*length).min(rest.len()));
         bytes = rest;
-        // A command of a newer version ends the process, on purpose.
+        // A command from a newer version deliberately ends the process.
         if !matches!(format::decode::<Command>(command), Err(Unreadable::Version { .. })) {
             assert_eq!(one.apply(command), other.apply(command));
         }
     }
     assert_eq!(one.save(), other.save());
-    other.restore(&one.save()).expect("what was saved is read");
+    other.restore(&one.save()).expect("a saved state can be restored");
     assert_eq!(one.state(), other.state());
 }
 
@@ -103,7 +104,7 @@ mod tests {
 
     fn calls() -> Vec<(&'static str, Vec<u8>)> {
         let (user, id) = (UserId::parse("u1").unwrap(), EngagementId::parse("nps").unwrap());
-        let call = |question: Asked| body(0, &Call::new(question, Duration::from_secs(5)));
+        let call = |request: Asked| body(0, &Call::new(request, Duration::from_secs(5)));
         let found = |found: Found| body(1, &Ok::<_, CallError>(found));
         vec![
             ("call_advance", call(Asked::Command(crate::ledger::Command::Withdraw { user: user.clone(), id: id.clone() }))),
@@ -116,7 +117,7 @@ mod tests {
         ]
     }
 
-    fn words() -> Vec<(&'static str, Vec<u8>)> {
+    fn control_messages() -> Vec<(&'static str, Vec<u8>)> {
         let members = GroupMembers {
             term: 3,
             voters: vec![NodeId(1), NodeId(2)],
@@ -147,20 +148,20 @@ mod tests {
         let placed = Placed { voters: vec![NodeId(1), NodeId(2)], leader: Some(NodeId(1)) };
         let placement =
             Command::SetPlacement { nodes_revision: 2, placement: BTreeMap::from([(ShardId(0), placed)]), meta_voters: vec![NodeId(1)] };
-        let founded = Command::Found { node: NodeId(1), introduction: introduction("n1", 1), settings: settings() };
+        let created = Command::Found { node: NodeId(1), introduction: introduction("n1", 1), settings: settings() };
         let added = Command::AddNode { introduction: introduction("n2", 2), settings: settings(), replaces: None };
         let removed = Command::Remove { node: NodeId(2), reach: Reach::Unreachable };
-        let life = [founded, added, placement.clone(), Command::Drain { node: NodeId(2) }, removed, Command::Gone { node: NodeId(2) }];
+        let lifecycle = [created, added, placement.clone(), Command::Drain { node: NodeId(2) }, removed, Command::Gone { node: NodeId(2) }];
         vec![
             ("command", body(9, &placement)),
             ("reply", body(10, &Reply::Refused(MetaRefusal::Stale))),
             ("state", body(11, meta_of(3).state().as_ref())),
-            ("life_of_a_cluster", log(&life)),
+            ("life_of_a_cluster", log(&lifecycle)),
         ]
     }
 
     #[test]
-    fn messages_between_nodes_of_the_corpus_are_read_or_refused() {
-        walk("node_message", [calls(), words(), meta()].concat(), node_message);
+    fn node_message_corpus_passes() {
+        walk("node_message", [calls(), control_messages(), meta()].concat(), node_message);
     }
 }

@@ -1,4 +1,4 @@
-//! What comes in on a WebSocket as bytes, and what edges and owners say to each other. Whatever comes, it is read or refused, never a panic.
+//! Fuzz checks for WebSocket frames, and for the session messages between edges and owners. Decoding must never panic.
 
 use bytes::BytesMut;
 
@@ -6,24 +6,24 @@ use super::assembler::{Assembler, Incoming};
 use super::wire;
 use crate::owner::session_message::SessionMessage;
 
-/// Longest message of a client, as it is here.
+/// The size limit for client messages in these checks.
 const MESSAGE_MAX_BYTES: usize = 4 * 1024;
 
-/// The bytes of a WebSocket: they give the same messages however they are cut, and none is longer than the bound.
+/// Checks that a WebSocket stream yields the same messages however it is chunked, and that none exceeds the limit.
 pub fn websocket_frame(data: &[u8]) {
-    let refusing = || Assembler::new(MESSAGE_MAX_BYTES);
-    let whole = read(refusing(), data, data.len().max(1));
-    for message in &whole {
+    let text_only = || Assembler::new(MESSAGE_MAX_BYTES);
+    let unchunked = read(text_only(), data, data.len().max(1));
+    for message in &unchunked {
         match message {
             Incoming::Text(text) => assert!(text.len() <= MESSAGE_MAX_BYTES),
-            Incoming::Binary(_) => panic!("none is taken"),
+            Incoming::Binary(_) => panic!("binary messages must be rejected"),
             Incoming::Ping(payload) => assert!(payload.len() <= 125),
             Incoming::Pong | Incoming::Close(_) | Incoming::Bad(_) => {}
         }
     }
-    let cut = usize::from(data.first().copied().unwrap_or(1)) % 13 + 1;
-    assert_eq!(read(refusing(), data, cut), whole);
-    for message in read(refusing().taking_binary(), data, cut) {
+    let chunk_bytes = usize::from(data.first().copied().unwrap_or(1)) % 13 + 1;
+    assert_eq!(read(text_only(), data, chunk_bytes), unchunked);
+    for message in read(text_only().taking_binary(), data, chunk_bytes) {
         assert!(!matches!(message, Incoming::Binary(bytes) if bytes.len() > MESSAGE_MAX_BYTES));
     }
 }
@@ -54,15 +54,15 @@ fn read(mut assembler: Assembler, data: &[u8], chunk_bytes: usize) -> Vec<Incomi
                 }
             }
         }
-        assert!(buffer.len() <= MESSAGE_MAX_BYTES + 14, "what waits is bounded");
+        assert!(buffer.len() <= MESSAGE_MAX_BYTES + 14, "the buffer must stay bounded");
     }
     messages
 }
 
-/// What an edge and an owner say to each other: what is read is read again as it was written.
+/// Checks that a decoded session message survives a round trip.
 pub fn session_letter(data: &[u8]) {
-    if let Ok(letter) = SessionMessage::decode(data) {
-        assert_eq!(SessionMessage::decode(&letter.encode()).as_ref(), Ok(&letter));
+    if let Ok(message) = SessionMessage::decode(data) {
+        assert_eq!(SessionMessage::decode(&message.encode()).as_ref(), Ok(&message));
     }
 }
 
@@ -79,7 +79,7 @@ mod tests {
     use crate::ports::session::{AttachRefused, Attempt, DeviceMessage, Item, ToEdge, ToOwner};
 
     #[test]
-    fn websocket_frames_of_the_corpus_are_read_or_refused() {
+    fn websocket_frame_corpus_passes() {
         let fragments =
             [masked(0x01, "\u{e4}".as_bytes()), masked(0x89, b"p"), masked(0x00, b"b"), masked(0x80, b"c"), masked(0x88, &[3, 232])];
         let samples = vec![
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn letters_of_the_corpus_are_read_or_refused() {
+    fn session_message_corpus_passes() {
         let attempt = Attempt { connection: connection(1), number: 2 };
         let mut with_data = ack("a");
         with_data.data = Some(Payload("{\"a\":1}".into()));

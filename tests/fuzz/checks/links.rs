@@ -1,5 +1,5 @@
-//! What comes in on the cluster port as bytes: the handshake, the frames of a link, the one frame of a guest. Whatever comes, it is read or refused, never a panic, and what
-//! a stranger claims sets no memory aside.
+//! Fuzz checks for the cluster port: the handshake, link frames, and the single frame of a joining node. Decoding must
+//! never panic, and must not allocate memory for a length that an unauthenticated peer claims.
 
 use std::io;
 use std::pin::Pin;
@@ -22,36 +22,37 @@ use super::refusal::LinkRefusal;
 use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::NodeId;
 
-/// Longest message of a link, as it is here.
+/// The size limit for link messages in these checks.
 const MESSAGE_MAX_BYTES: usize = 100_000;
 
-/// Frames behind the proof: they give the same messages however they are cut, and what is read is read again as it was written.
+/// Checks that the frames after the handshake yield the same messages however they are chunked, and that the messages
+/// survive a round trip.
 pub fn link_frame(data: &[u8]) {
-    let whole = messages(data, usize::MAX);
-    let cut = usize::from(data.first().copied().unwrap_or(1)) % 29 + 1;
-    assert_eq!(messages(data, cut), whole);
-    let mut again = Vec::new();
-    for (header, body) in &whole.0 {
-        let pieces: Vec<&[u8]> = if body.is_empty() { vec![&[]] } else { body.chunks(FRAGMENT_MAX_BYTES).collect() };
-        for (at, piece) in pieces.iter().enumerate() {
-            let rest = if at + 1 < pieces.len() { Rest::Follows } else { Rest::None };
-            Header { len_bytes: piece.len(), rest, ..*header }.write(piece, &mut again);
+    let unchunked = messages(data, usize::MAX);
+    let chunk_bytes = usize::from(data.first().copied().unwrap_or(1)) % 29 + 1;
+    assert_eq!(messages(data, chunk_bytes), unchunked);
+    let mut encoded = Vec::new();
+    for (header, body) in &unchunked.0 {
+        let fragments: Vec<&[u8]> = if body.is_empty() { vec![&[]] } else { body.chunks(FRAGMENT_MAX_BYTES).collect() };
+        for (at, fragment) in fragments.iter().enumerate() {
+            let rest = if at + 1 < fragments.len() { Rest::Follows } else { Rest::None };
+            Header { len_bytes: fragment.len(), rest, ..*header }.write(fragment, &mut encoded);
         }
     }
-    assert_eq!(messages(&again, usize::MAX).0, whole.0);
-    let mut guest = Script::of(data);
-    if let Ok((header, body)) = at_once(guest_frame::read(&mut guest)) {
+    assert_eq!(messages(&encoded, usize::MAX).0, unchunked.0);
+    let mut joining = ScriptedPeer::of(data);
+    if let Ok((header, body)) = poll_once(guest_frame::read(&mut joining)) {
         assert_eq!(header.len_bytes, body.len());
     }
 }
 
-/// All messages, and how it ends.
+/// Returns all messages in `data`, and the error that ended the stream.
 fn messages(data: &[u8], chunk_bytes: usize) -> (Vec<(Header, Vec<u8>)>, String) {
-    let mut inbox = Inbox::new(Script { chunk_bytes, ..Script::of(data) }, MESSAGE_MAX_BYTES);
-    let heard_ms = AtomicU64::new(0);
-    let mut taken = Vec::new();
+    let mut inbox = Inbox::new(ScriptedPeer { chunk_bytes, ..ScriptedPeer::of(data) }, MESSAGE_MAX_BYTES);
+    let last_received_ms = AtomicU64::new(0);
+    let mut decoded_messages = Vec::new();
     loop {
-        match at_once(inbox.next(&heard_ms)) {
+        match poll_once(inbox.next(&last_received_ms)) {
             Ok(message) => {
                 assert!(message.body.len() <= MESSAGE_MAX_BYTES);
                 let header = Header {
@@ -62,14 +63,14 @@ fn messages(data: &[u8], chunk_bytes: usize) -> (Vec<(Header, Vec<u8>)>, String)
                     len_bytes: 0,
                     rest: Rest::None,
                 };
-                taken.push((header, message.body.to_vec()));
+                decoded_messages.push((header, message.body.to_vec()));
             }
-            Err(end @ (InboxError::Closed | InboxError::Io(_) | InboxError::Frame(_))) => return (taken, end.to_string()),
+            Err(end @ (InboxError::Closed | InboxError::Io(_) | InboxError::Frame(_))) => return (decoded_messages, end.to_string()),
         }
     }
 }
 
-/// Both sides of a handshake, with and without a proof in the right place.
+/// Checks both sides of the handshake, with and without a valid proof from the peer.
 pub fn handshake(data: &[u8]) {
     read_parts(data);
     let secret = LinkSecret::new("the secret of the cluster");
@@ -77,17 +78,17 @@ pub fn handshake(data: &[u8]) {
         Identity { cluster_id: "c1", node: NodeId(1), uuid: "u1", run: EdgeId(5), name: "n1", postscript: HelloExtension::default() };
     let me = Me { identity, secret: &secret };
     for proves in [None, Some(Side::Dialer)] {
-        let mut stream = Script { proves, ..Script::of(data) };
-        match at_once(handshake::accept(&mut stream, &me, |_| Ok(()))) {
+        let mut stream = ScriptedPeer { proves, ..ScriptedPeer::of(data) };
+        match poll_once(handshake::accept(&mut stream, &me, |_| Ok(()))) {
             Ok((role, peer)) => assert!(proves.is_some() && !peer.name.is_empty() && (role != Role::Guest || peer.node == NodeId(0))),
             Err(error) => check_error(&error),
         }
         assert!(stream.written.len() <= CHALLENGE_BYTES + 4 + PROOF_BYTES + BODY_MAX_BYTES);
     }
     for proves in [None, Some(Side::Acceptor)] {
-        let mut stream = Script { proves, ..Script::of(data) };
-        let wish = DialRequest { role: Role::Member, to: NodeId(2) };
-        match at_once(handshake::dial(&mut stream, &me, wish, |_| Ok(()))) {
+        let mut stream = ScriptedPeer { proves, ..ScriptedPeer::of(data) };
+        let request = DialRequest { role: Role::Member, to: NodeId(2) };
+        match poll_once(handshake::dial(&mut stream, &me, request, |_| Ok(()))) {
             Ok(peer) => assert!(proves.is_some() && !peer.name.is_empty()),
             Err(error) => check_error(&error),
         }
@@ -107,13 +108,13 @@ fn read_parts(data: &[u8]) {
             let mut buffer = [0; PREFIX_BYTES + BODY_MAX_BYTES];
             match hello.write(&mut buffer) {
                 Ok(len) => {
-                    let again = Hello::read(&buffer[PREFIX_BYTES..len]).expect("it was just written");
-                    assert_eq!(again.from.postscript.sync_count, hello.from.postscript.sync_count);
-                    // Its addresses are left out where there is no room for them.
-                    let from = Identity { postscript: hello.from.postscript, ..again.from };
-                    assert_eq!(Hello { from, ..again }, hello);
+                    let decoded = Hello::read(&buffer[PREFIX_BYTES..len]).expect("an encoded hello decodes");
+                    assert_eq!(decoded.from.postscript.sync_count, hello.from.postscript.sync_count);
+                    // Addresses are omitted if they do not fit.
+                    let from = Identity { postscript: hello.from.postscript, ..decoded.from };
+                    assert_eq!(Hello { from, ..decoded }, hello);
                 }
-                Err(refusal) => assert_eq!(refusal, LinkRefusal::TooLong),
+                Err(rejection) => assert_eq!(rejection, LinkRefusal::TooLong),
             }
         }
     }
@@ -122,36 +123,36 @@ fn read_parts(data: &[u8]) {
     }
     if let Ok(identity) = read_identity(data) {
         let mut buffer = [0; BODY_MAX_BYTES];
-        let len = write_identity(&identity, &mut buffer).expect("what was read fits");
-        let again = read_identity(&buffer[..len]).expect("it was just written");
-        assert_eq!(Identity { postscript: identity.postscript, ..again }, identity);
+        let len = write_identity(&identity, &mut buffer).expect("a decoded identity fits");
+        let decoded = read_identity(&buffer[..len]).expect("an encoded identity decodes");
+        assert_eq!(Identity { postscript: identity.postscript, ..decoded }, identity);
     }
 }
 
-/// The other side: says what it was given, and ends. Where it proves, its proof stands where one belongs.
-struct Script<'d> {
+/// A fake peer that sends `data` and then closes. If `proves` is set, it inserts a valid proof at the right point.
+struct ScriptedPeer<'d> {
     data: &'d [u8],
-    said: Vec<u8>,
+    transcript: Vec<u8>,
     written: Vec<u8>,
     chunk_bytes: usize,
     proves: Option<Side>,
 }
 
-impl<'d> Script<'d> {
-    fn of(data: &'d [u8]) -> Script<'d> {
-        Script { data, said: Vec::new(), written: Vec::new(), chunk_bytes: usize::MAX, proves: None }
+impl<'d> ScriptedPeer<'d> {
+    fn of(data: &'d [u8]) -> ScriptedPeer<'d> {
+        ScriptedPeer { data, transcript: Vec::new(), written: Vec::new(), chunk_bytes: usize::MAX, proves: None }
     }
 
-    /// The proof, once everything that it is over was said.
+    /// Returns the proof, once all the bytes that it covers have been exchanged.
     fn proof(&self) -> Option<Vec<u8>> {
         let secret = LinkSecret::new("the secret of the cluster");
         match self.proves? {
             Side::Dialer if self.written.len() == CHALLENGE_BYTES => {
-                Some(prove(&secret, Side::Dialer, &[&self.said, &self.written]).to_vec())
+                Some(prove(&secret, Side::Dialer, &[&self.transcript, &self.written]).to_vec())
             }
             Side::Dialer => None,
             Side::Acceptor => {
-                let (challenge, head) = self.said.split_at_checked(CHALLENGE_BYTES).filter(|(_, head)| head.len() == 4)?;
+                let (challenge, head) = self.transcript.split_at_checked(CHALLENGE_BYTES).filter(|(_, head)| head.len() == 4)?;
                 let hello = self.written.get(..self.written.len().checked_sub(PROOF_BYTES)?)?;
                 let len = usize::from(u16::from_le_bytes([head[2], head[3]]));
                 let body = self.data.get(..len)?;
@@ -161,7 +162,7 @@ impl<'d> Script<'d> {
     }
 }
 
-impl AsyncRead for Script<'_> {
+impl AsyncRead for ScriptedPeer<'_> {
     fn poll_read(mut self: Pin<&mut Self>, _: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         if buffer.remaining() == PROOF_BYTES
             && let Some(proof) = self.proof()
@@ -173,13 +174,13 @@ impl AsyncRead for Script<'_> {
         let count = buffer.remaining().min(self.chunk_bytes).min(self.data.len());
         let (now, later) = self.data.split_at(count);
         buffer.put_slice(now);
-        self.said.extend_from_slice(now);
+        self.transcript.extend_from_slice(now);
         self.data = later;
         Poll::Ready(Ok(()))
     }
 }
 
-impl AsyncWrite for Script<'_> {
+impl AsyncWrite for ScriptedPeer<'_> {
     fn poll_write(mut self: Pin<&mut Self>, _: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         self.written.extend_from_slice(bytes);
         Poll::Ready(Ok(bytes.len()))
@@ -194,11 +195,11 @@ impl AsyncWrite for Script<'_> {
     }
 }
 
-/// What comes of a future that never waits.
-fn at_once<T>(future: impl Future<Output = T>) -> T {
+/// Returns the output of a future that must be ready on its first poll.
+fn poll_once<T>(future: impl Future<Output = T>) -> T {
     match std::pin::pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(value) => value,
-        Poll::Pending => panic!("it waits for something that never comes"),
+        Poll::Pending => panic!("the future is pending, but nothing can wake it"),
     }
 }
 
@@ -210,9 +211,9 @@ mod tests {
     use crate::fuzz_corpus::walk;
     use crate::ports::peers::Lane;
 
-    fn frame(header: Header, piece: &[u8]) -> Vec<u8> {
+    fn frame(header: Header, fragment: &[u8]) -> Vec<u8> {
         let mut out = Vec::new();
-        Header { len_bytes: piece.len(), ..header }.write(piece, &mut out);
+        Header { len_bytes: fragment.len(), ..header }.write(fragment, &mut out);
         out
     }
 
@@ -225,25 +226,25 @@ mod tests {
     }
 
     #[test]
-    fn frames_of_the_corpus_are_read_or_refused() {
-        let ask = Header { lane: Lane::Session, service: 4, ..Header::bare(Kind::Ask, 7) };
-        let first = frame(Header { rest: Rest::Follows, ..ask }, b"one ");
-        let other = frame(Header { lane: Lane::Raft, ..ask }, b"in between");
-        let last = frame(ask, b"two");
-        let mut claims = frame(Header::bare(Kind::Tell, 1), b"");
-        claims[..4].copy_from_slice(&u32::MAX.to_le_bytes());
+    fn link_frame_corpus_passes() {
+        let request = Header { lane: Lane::Session, service: 4, ..Header::bare(Kind::Ask, 7) };
+        let first = frame(Header { rest: Rest::Follows, ..request }, b"one ");
+        let other = frame(Header { lane: Lane::Raft, ..request }, b"in between");
+        let last = frame(request, b"two");
+        let mut oversized = frame(Header::bare(Kind::Tell, 1), b"");
+        oversized[..4].copy_from_slice(&u32::MAX.to_le_bytes());
         let samples = vec![
             ("fragments", [first.clone(), other, last].concat()),
             ("ping", frame(Header::bare(Kind::Ping, 3), b"")),
-            ("a_fragment_of_another_message", [first, frame(Header { id: 8, ..ask }, b"x")].concat()),
-            ("claims_four_gigabytes", claims),
+            ("a_fragment_of_another_message", [first, frame(Header { id: 8, ..request }, b"x")].concat()),
+            ("claims_four_gigabytes", oversized),
             ("goodbye", frame(Header::bare(Kind::Goodbye, 5), b"")),
         ];
         walk("link_frame", samples, link_frame);
     }
 
     #[test]
-    fn handshakes_of_the_corpus_are_read_or_refused() {
+    fn handshake_corpus_passes() {
         let mut identity = [0; BODY_MAX_BYTES];
         let from =
             Identity { cluster_id: "c1", node: NodeId(2), uuid: "u2", run: EdgeId(9), name: "n2", postscript: HelloExtension::default() };
@@ -262,8 +263,8 @@ mod tests {
         for (name, bytes) in &samples[..2] {
             let secret = LinkSecret::new("the secret of the cluster");
             let me = Me { identity: Identity { node: NodeId(1), name: "n1", uuid: "u1", ..from }, secret: &secret };
-            let mut stream = Script { proves: Some(Side::Dialer), ..Script::of(bytes) };
-            assert!(at_once(handshake::accept(&mut stream, &me, |_| Ok(()))).is_ok(), "{name}: the script does not prove");
+            let mut stream = ScriptedPeer { proves: Some(Side::Dialer), ..ScriptedPeer::of(bytes) };
+            assert!(poll_once(handshake::accept(&mut stream, &me, |_| Ok(()))).is_ok(), "{name}: the scripted peer's proof was rejected");
         }
         walk("handshake", samples, handshake);
     }

@@ -1,5 +1,5 @@
-//! What comes in from clients and publishers as text: frames of the client protocol, bodies of the API, and what stands in paths, queries and headers. Whatever comes, it is
-//! read or refused, never a panic; and what is read lies within the bounds of the contract.
+//! Fuzz checks for input from clients and publishers: protocol frames, API bodies, paths, queries and headers. Parsing
+//! must never panic, and every parsed value must be within the documented limits.
 
 use serde_json::Value;
 
@@ -18,20 +18,20 @@ use crate::ledger::model::engagement::{DATA_MAX_BYTES, Engagement, PAYLOAD_MAX_B
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::time::Millis;
 
-/// So long a publish lives that says nothing of it.
+/// The default window for a publish that specifies none.
 const WINDOW_LENGTH: Millis = Millis(duration::DAY);
 
-/// Frames of a WebSocket, and the body of `POST /v1/messages`.
+/// Checks the input as a WebSocket frame and as the body of `POST /v1/messages`.
 pub fn client_message(data: &[u8]) {
     if let Ok(text) = std::str::from_utf8(data) {
         match frame::parse(text) {
             Ok(messages) => check_messages(&messages),
-            Err(refusal) => check_refusal(&refusal),
+            Err(rejection) => check_rejection(&rejection),
         }
     }
     match post::parse(data) {
         Ok(post) => check_messages(&post.messages),
-        Err(refusal) => check_refusal(&refusal),
+        Err(rejection) => check_rejection(&rejection),
     }
 }
 
@@ -40,7 +40,7 @@ fn check_messages(messages: &Messages) {
     for message in messages {
         match message {
             Ok(message) => check_message(message),
-            Err(refusal) => check_refusal(refusal),
+            Err(rejection) => check_rejection(rejection),
         }
     }
 }
@@ -52,13 +52,13 @@ fn check_message(message: &ClientMessage) {
             assert!((1..=MAX_IN_FLIGHT_MAX).contains(&hello.max_in_flight));
             assert!(hello.acks.len() <= HELLO_KEYS_MAX && hello.open.len() <= HELLO_KEYS_MAX);
             hello.acks.iter().filter_map(|ack| ack.ack.as_ref().ok()).for_each(check_ack);
-            hello.acks.iter().filter_map(|ack| ack.ack.as_ref().err()).for_each(check_refusal);
+            hello.acks.iter().filter_map(|ack| ack.ack.as_ref().err()).for_each(check_rejection);
         }
         _ => {}
     }
 }
 
-/// Data is handed on as it came, so it must be whole JSON by itself.
+/// Ack data is forwarded verbatim, so it must be a complete JSON value.
 fn check_ack(ack: &Ack) {
     if let Some(data) = &ack.data {
         assert!(data.0.len() <= DATA_MAX_BYTES);
@@ -66,18 +66,18 @@ fn check_ack(ack: &Ack) {
     }
 }
 
-fn check_refusal(refusal: &Refusal) {
-    let meaning = refusal.code.meaning();
-    assert!((400..500).contains(&meaning.status), "what a client sends is never the server's fault");
-    assert!(!refusal.message.is_empty());
+fn check_rejection(rejection: &Refusal) {
+    let meaning = rejection.code.meaning();
+    assert!((400..500).contains(&meaning.status), "invalid input must give a 4xx status");
+    assert!(!rejection.message.is_empty());
 }
 
-/// The body of a publish to one and to many. What is read means the same when it is written in another form.
+/// Checks the input as the body of a single publish and of a bulk publish.
 pub fn publish_body(data: &[u8]) {
     match Publish::read(data, WINDOW_LENGTH) {
         Ok(publish) => {
             check_publish(&publish);
-            check_other_form(data, &publish);
+            check_normalized(data, &publish);
         }
         Err(error) => check_error(&error),
     }
@@ -104,7 +104,7 @@ fn check_many(many: Many) {
 fn check_publish(publish: &Publish) {
     let payload = match publish {
         Publish::Standard(engagement, _) => {
-            check_bounds(engagement);
+            check_limits(engagement);
             &engagement.payload
         }
         Publish::FireAndForget(notice) => &notice.payload,
@@ -113,7 +113,7 @@ fn check_publish(publish: &Publish) {
     serde_json::from_slice::<Value>(&payload.0).expect("a payload is JSON");
 }
 
-fn check_bounds(engagement: &Engagement) {
+fn check_limits(engagement: &Engagement) {
     assert!(STEPS.contains(&i64::from(engagement.steps)));
     assert!(PRIORITY.contains(&i64::from(engagement.priority)));
     assert!(engagement.window.is_none_or(|span| WINDOW.contains(&span)));
@@ -121,14 +121,14 @@ fn check_bounds(engagement: &Engagement) {
     assert!(engagement.snooze.is_none_or(|span| WAIT.contains(&span)));
 }
 
-/// The same body with its keys in order and no white space is the same publish, but for the text of the payload.
-fn check_other_form(data: &[u8], publish: &Publish) {
-    let value: Value = serde_json::from_slice(data).expect("a body that was read is JSON");
+/// Checks that sorting the keys and removing whitespace gives the same publish, apart from the payload's text.
+fn check_normalized(data: &[u8], publish: &Publish) {
+    let value: Value = serde_json::from_slice(data).expect("an accepted body is JSON");
     let other = Publish::read(value.to_string().as_bytes(), WINDOW_LENGTH);
     match (publish, other) {
         (Publish::Standard(one, _), Ok(Publish::Standard(other, _))) => assert_eq!(one.fingerprint, other.fingerprint),
         (Publish::FireAndForget(one), Ok(Publish::FireAndForget(other))) => assert_eq!((&one.id, one.targets), (&other.id, other.targets)),
-        // Another spelling may pass the bound of the payload's text (`\u0001` for a byte, `1.0e0` for `1e0`).
+        // Normalizing can lengthen the payload beyond its limit (`\u0001` for a byte, `1.0e0` for `1e0`).
         (_, Err(BodyError::TooLarge { .. })) => {}
         (one, other) => panic!("{one:?} became {other:?}"),
     }
@@ -140,7 +140,7 @@ fn check_error(error: &BodyError) {
     assert!(!error.to_string().is_empty());
 }
 
-/// What stands in a path, a query or a header: ids with their escapes, durations, cursors, tokens.
+/// Checks the input as a value in a path, query or header: an escaped ID, a duration, a cursor or a token.
 pub fn request_text(data: &[u8]) {
     let Ok(text) = std::str::from_utf8(data) else { return };
     if let Some(bytes) = percent::decoded(text) {
@@ -160,7 +160,7 @@ pub fn request_text(data: &[u8]) {
         }
     }
     let verifier = Verifier::from_secret(&[7; 32]).expect("the secret is long enough");
-    // Nobody can sign without the secret, and the corpus holds nothing that is signed with it.
+    // No input is signed with this secret, so every token must be rejected.
     assert!(verifier.verify(text, 0).is_err());
     Verifier::from_jwks(text).ok();
 }
@@ -172,23 +172,23 @@ mod tests {
     use crate::ledger::model::ids::ShardId;
 
     #[test]
-    fn client_messages_of_the_corpus_are_read_or_refused() {
+    fn client_message_corpus_passes() {
         walk("client_message", Vec::new(), client_message);
     }
 
     #[test]
-    fn publish_bodies_of_the_corpus_are_read_or_refused() {
+    fn publish_body_corpus_passes() {
         walk("publish_body", Vec::new(), publish_body);
     }
 
     #[test]
-    fn texts_of_requests_of_the_corpus_are_read_or_refused() {
+    fn request_text_corpus_passes() {
         let samples = vec![
             ("path", b"a%2Fb%C3%A4%20c".to_vec()),
             ("half_an_escape", b"a%2".to_vec()),
             ("duration", b"90s".to_vec()),
             ("cursor_of_one_shard", Cursor::new(ShardId(0), vec![300]).to_string().into_bytes()),
-            ("cursor_of_16_shards", Cursor::new(ShardId(15), (0..16).map(|place| 1 << (4 * place)).collect()).to_string().into_bytes()),
+            ("cursor_of_16_shards", Cursor::new(ShardId(15), (0..16).map(|index| 1 << (4 * index)).collect()).to_string().into_bytes()),
             ("cursor_at_the_end_of_numbers", Cursor::new(ShardId(0), vec![u64::MAX]).to_string().into_bytes()),
             (
                 "token",

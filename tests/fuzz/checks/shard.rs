@@ -1,5 +1,5 @@
-//! What replicas say to each other, and what lies on the disk: messages of Raft, records of the log, snapshots, backups. Whatever comes, it is read or refused, never a
-//! panic; what is read is read again as it was written.
+//! Fuzz checks for Raft messages, log records, snapshots and backups. Decoding must never panic, and every decoded
+//! value must survive a round trip.
 
 use std::io::Cursor;
 use std::path::Path;
@@ -26,21 +26,21 @@ use crate::ledger::Ledger;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::storage::snapshot::Restore;
 
-/// A question between replicas, or, behind a first byte of 255, an answer.
+/// Checks a request between replicas, or a response if the first byte is 255.
 pub fn raft_message(data: &[u8]) {
-    if let Some((255, answer)) = data.split_first() {
-        again::<WireAppendResponse>(answer);
-        again::<VoteResponse<TypeConfig>>(answer);
-        again::<Vote>(answer);
+    if let Some((255, response)) = data.split_first() {
+        check_response::<WireAppendResponse>(response);
+        check_response::<VoteResponse<TypeConfig>>(response);
+        check_response::<Vote>(response);
         return;
     }
     let Ok((group, kind, message)) = wire::parse(&Bytes::copy_from_slice(data)) else { return };
     match kind {
-        Kind::Append => asked::<AppendEntriesRequest<TypeConfig>>(group, kind, &message),
-        Kind::Vote | Kind::PreVote => asked::<WireVoteRequest>(group, kind, &message),
-        Kind::TransferLeader => asked::<TransferLeaderRequest<TypeConfig>>(group, kind, &message),
-        Kind::SnapshotBegin => asked::<SnapshotBegin>(group, kind, &message),
-        Kind::SnapshotEnd | Kind::SnapshotAbort => asked::<SnapshotEnd>(group, kind, &message),
+        Kind::Append => check_request::<AppendEntriesRequest<TypeConfig>>(group, kind, &message),
+        Kind::Vote | Kind::PreVote => check_request::<WireVoteRequest>(group, kind, &message),
+        Kind::TransferLeader => check_request::<TransferLeaderRequest<TypeConfig>>(group, kind, &message),
+        Kind::SnapshotBegin => check_request::<SnapshotBegin>(group, kind, &message),
+        Kind::SnapshotEnd | Kind::SnapshotAbort => check_request::<SnapshotEnd>(group, kind, &message),
         Kind::SnapshotChunk => {
             if let Ok(chunk) = SnapshotChunk::decode(&message) {
                 assert_eq!(SnapshotChunk::encode(group, chunk.id, chunk.offset_bytes, &chunk.bytes), data);
@@ -49,27 +49,28 @@ pub fn raft_message(data: &[u8]) {
     }
 }
 
-fn asked<T: Serialize + DeserializeOwned>(group: ShardId, kind: Kind, message: &[u8]) {
+fn check_request<T: Serialize + DeserializeOwned>(group: ShardId, kind: Kind, message: &[u8]) {
     let Ok(value) = wire::message::<T>(message) else { return };
     let body = wire::question(group, kind, &value);
-    let (group_again, kind_again, message) = wire::parse(&body).expect("what was written is read");
+    let (group_again, kind_again, message) = wire::parse(&body).expect("an encoded request parses");
     assert_eq!((group_again, kind_again), (group, kind));
-    let second: T = wire::message(&message).expect("what was written is read");
+    let second: T = wire::message(&message).expect("an encoded request decodes");
     assert_eq!(wire::question(group, kind, &second), body);
 }
 
-fn again<T: Serialize + DeserializeOwned>(answer: &[u8]) {
-    let Ok(value) = wire::parse_answer::<T>(answer) else { return };
+fn check_response<T: Serialize + DeserializeOwned>(response: &[u8]) {
+    let Ok(value) = wire::parse_answer::<T>(response) else { return };
     let body = wire::answer(&value);
-    let second: T = wire::parse_answer(&body).expect("what was written is read");
+    let second: T = wire::parse_answer(&body).expect("an encoded response decodes");
     assert_eq!(wire::answer(&second), body);
 }
 
-/// Records of a log, one behind the other: what it is, its length in two bytes, its bytes. Whether its checksum is right, the first byte says; else hardly any would be.
+/// The input of `log_record` is a sequence of records, each with a kind byte, a two-byte length and a body. This bit in
+/// the kind byte gives the record a valid checksum, which random input would almost never have.
 const IS_SEALED: u8 = 0x80;
 const SHARD: ShardId = ShardId(3);
 
-/// The records of a group's log, as they may lie on a disk: a log is made of them, or it is said which of them is damaged.
+/// Checks that recovery either builds a consistent log from the records, or reports which record is damaged.
 pub fn log_record(data: &[u8]) {
     let records = OnDisk::of(data);
     let recovery = Recovery { path: Path::new("log") };
@@ -90,7 +91,7 @@ fn check_log(loaded: Loaded, records: &OnDisk, keep_bytes: u64) {
     assert!(leftover.start <= leftover.end && leftover.end <= tail.next_index());
     let kept = tail.kept();
     let count = records.entries.iter().filter(|(index, _)| *index >= leftover.end).count();
-    assert_eq!(kept.end - kept.start, count as u64, "every entry is there");
+    assert_eq!(kept.end - kept.start, count as u64, "no entry may be lost");
     match tail.find(kept.clone(), u64::MAX) {
         Found::Here(entries) => {
             assert!(entries.iter().map(|entry| entry.log_id.index).eq(kept.clone()));
@@ -114,7 +115,7 @@ fn check_entry(entry: &Entry) {
 
 struct OnDisk {
     marks: [Option<Vec<u8>>; 3],
-    /// In order of their indexes.
+    /// Sorted by index.
     entries: Vec<(u64, Vec<u8>)>,
 }
 
@@ -135,15 +136,15 @@ impl OnDisk {
                 }
             };
             match kind & 7 {
-                place @ 0..=2 => {
-                    let kind = [MarkKind::Vote, MarkKind::Committed, MarkKind::Purged][usize::from(place)];
-                    found.marks[usize::from(place)] = Some(record(&kind.key(SHARD)));
+                slot @ 0..=2 => {
+                    let kind = [MarkKind::Vote, MarkKind::Committed, MarkKind::Purged][usize::from(slot)];
+                    found.marks[usize::from(slot)] = Some(record(&kind.key(SHARD)));
                 }
                 // The index of the first entry.
                 3 => next = bytes.first_chunk().map_or(next, |index| u64::from_le_bytes(*index).max(next)),
                 _ => {
                     found.entries.push((next, record(&entry_key(SHARD, next))));
-                    // One that is left out makes a gap.
+                    // Kind 7 skips an index, which creates a gap.
                     next = next.saturating_add(if kind & 7 == 7 { 2 } else { 1 });
                 }
             }
@@ -170,7 +171,8 @@ impl Records for OnDisk {
     }
 }
 
-/// A snapshot: its file as it stands, or, behind a first byte of 1, the chunks of a ledger, each with its length in two bytes; else no chunk would pass its checksum.
+/// Checks a snapshot file. If the first byte is 1, checks ledger chunks with two-byte lengths instead, because random
+/// chunks in a file would never pass their checksums.
 pub fn snapshot(data: &[u8]) {
     if let Some((1, chunks)) = data.split_first() {
         return ledger_chunks(chunks);
@@ -178,10 +180,10 @@ pub fn snapshot(data: &[u8]) {
     let verified = format::verify(&mut &*data, SHARD);
     match format::read(&mut &*data, SHARD, empty().rebuild()) {
         Ok((meta, DetachedState::Ledger(ledger))) => {
-            assert_eq!(verified.expect("what is read passes all checksums"), meta);
+            assert_eq!(verified.expect("a readable snapshot passes verification"), meta);
             check_ledger(&ledger, &meta);
         }
-        Ok((_, DetachedState::Opaque(_))) => panic!("a ledger was put together"),
+        Ok((_, DetachedState::Opaque(_))) => panic!("expected a ledger"),
         Err(error) => assert!(!error.to_string().is_empty()),
     }
 }
@@ -207,17 +209,17 @@ fn ledger_chunks(mut data: &[u8]) {
 fn check_ledger(ledger: &Ledger, meta: &SnapshotMeta) {
     let mut file = Vec::new();
     let header = Header { shard: SHARD, meta: meta.clone() };
-    let length = format::write(&mut file, &header, ledger.view().chunks()).expect("memory takes it");
+    let length = format::write(&mut file, &header, ledger.view().chunks()).expect("writing to memory succeeds");
     assert_eq!(length, file.len() as u64);
-    let (meta_again, whole) = format::read(&mut &file[..], SHARD, empty().rebuild()).expect("what was written is read");
-    let DetachedState::Ledger(second) = whole else { panic!("a ledger was put together") };
+    let (meta_again, state) = format::read(&mut &file[..], SHARD, empty().rebuild()).expect("a written snapshot can be read");
+    let DetachedState::Ledger(second) = state else { panic!("expected a ledger") };
     assert_eq!(meta_again, *meta);
     assert!(second.view().chunks().eq(ledger.view().chunks()), "the same ledger gives the same bytes");
     assert_eq!(second.counts(), ledger.counts());
     assert!(matches!(format::verify(&mut &file[..], ShardId(4)), Err(ReadError::OtherShard(_))));
 }
 
-/// The file of a backup.
+/// Checks a backup file.
 pub fn backup(data: &[u8]) {
     let Ok((mut reader, header)) = BackupReader::begin(Cursor::new(data)) else { return };
     let mut shards = Vec::new();
@@ -231,19 +233,19 @@ pub fn backup(data: &[u8]) {
         shards.push(bytes);
     }
     if reader.end().is_ok() {
-        let mut writer = Writer::begin(Vec::new(), &header).expect("memory takes it");
+        let mut writer = Writer::begin(Vec::new(), &header).expect("writing to memory succeeds");
         for shard in &shards {
-            writer.piece(shard).and_then(|()| writer.end_shard()).expect("memory takes it");
+            writer.piece(shard).and_then(|()| writer.end_shard()).expect("writing to memory succeeds");
         }
-        let file = writer.finish().expect("memory takes it");
-        let (mut reader, again) = BackupReader::begin(Cursor::new(&file[..])).expect("what was written is read");
+        let file = writer.finish().expect("writing to memory succeeds");
+        let (mut reader, again) = BackupReader::begin(Cursor::new(&file[..])).expect("a written backup can be read");
         assert_eq!(again, header);
         for shard in shards {
             let mut bytes = Vec::new();
-            std::io::Read::read_to_end(&mut reader.shard(), &mut bytes).expect("what was written is read");
+            std::io::Read::read_to_end(&mut reader.shard(), &mut bytes).expect("a written backup can be read");
             assert_eq!(bytes, shard);
         }
-        reader.end().expect("what was written is read");
+        reader.end().expect("a written backup can be read");
     }
 }
 

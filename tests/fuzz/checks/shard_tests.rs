@@ -1,4 +1,4 @@
-//! The samples of what replicas say and keep, made by the code itself.
+//! Generates the corpus samples for Raft messages, log records, snapshots and backups.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -59,18 +59,18 @@ fn membership(index: u64) -> Entry {
 }
 
 fn meta() -> SnapshotMeta {
-    let EntryPayload::Membership(members) = membership(4).payload else { panic!("it is one") };
+    let EntryPayload::Membership(members) = membership(4).payload else { panic!("expected a membership entry") };
     SnapshotMeta { last_log_id: Some(id(9)), last_membership: Membership::new(Some(id(4)), members) }
 }
 
-/// A ledger in which most things that can be are.
+/// Returns a ledger with deliveries in many different states.
 fn ledger() -> Ledger {
     let mut ledger = Ledger::default();
     let at = LedgerTime(1_700_000_000_000);
     let mut window = None;
     for command in [publish("a", 1), publish("b", 2), publish("c", 3), attach(), publish("d", 4)] {
-        if let Reply::Publish(PublishReply::Queued { window: of_it, .. }) = ledger.apply(command, at).reply {
-            window.get_or_insert(of_it);
+        if let Reply::Publish(PublishReply::Queued { window: queued_window, .. }) = ledger.apply(command, at).reply {
+            window.get_or_insert(queued_window);
         }
     }
     let (name, window) = (EngagementId::parse("a").unwrap(), window.unwrap());
@@ -83,29 +83,29 @@ fn ledger() -> Ledger {
 }
 
 #[test]
-fn raft_messages_of_the_corpus_are_read_or_refused() {
+fn raft_message_corpus_passes() {
     let vote = Vote::new_committed(2, 1);
     let entries = vec![entry(7, vec![publish("a", 1), attach()]), Entry::new_blank(id(8)), membership(9)];
     let append = AppendEntriesRequest::<TypeConfig> { vote, prev_log_id: Some(id(6)), entries, leader_commit: Some(id(6)) };
-    let asks = WireVoteRequest::from(VoteRequest::<TypeConfig>::new(Vote::new(3, 2), Some(id(6))));
+    let vote_request = WireVoteRequest::from(VoteRequest::<TypeConfig>::new(Vote::new(3, 2), Some(id(6))));
     let begin = SnapshotBegin { id: 5, vote, meta: meta(), length_bytes: 1_000 };
-    let answer = |bytes: Bytes| [&[255], &bytes[..]].concat();
+    let response = |bytes: Bytes| [&[255], &bytes[..]].concat();
     let samples = vec![
         ("append", wire::question(SHARD, Kind::Append, &append).to_vec()),
-        ("vote", wire::question(SHARD, Kind::Vote, &asks).to_vec()),
-        ("pre_vote", wire::question(SHARD, Kind::PreVote, &asks).to_vec()),
+        ("vote", wire::question(SHARD, Kind::Vote, &vote_request).to_vec()),
+        ("pre_vote", wire::question(SHARD, Kind::PreVote, &vote_request).to_vec()),
         ("transfer", wire::question(SHARD, Kind::TransferLeader, &TransferLeaderRequest::<TypeConfig>::new(vote, 2, Some(id(6)))).to_vec()),
         ("snapshot_begin", wire::question(SHARD, Kind::SnapshotBegin, &begin).to_vec()),
         ("snapshot_chunk", SnapshotChunk::encode(SHARD, 5, 100, b"some bytes").to_vec()),
         ("snapshot_end", wire::question(SHARD, Kind::SnapshotEnd, &SnapshotEnd { id: 5 }).to_vec()),
-        ("appended", answer(wire::answer(&WireAppendResponse::Conflict))),
-        ("voted", answer(wire::answer(&VoteResponse::<TypeConfig>::new(Vote::new(3, 2), Some(id(6)), true)))),
-        ("refused", answer(wire::refuse(wire::GroupRefusal::Busy))),
+        ("appended", response(wire::answer(&WireAppendResponse::Conflict))),
+        ("voted", response(wire::answer(&VoteResponse::<TypeConfig>::new(Vote::new(3, 2), Some(id(6)), true)))),
+        ("refused", response(wire::refuse(wire::GroupRefusal::Busy))),
     ];
     walk("raft_message", samples, raft_message);
 }
 
-/// A record as the input of the target holds it.
+/// Encodes a record in the input format of `log_record`.
 fn on_disk(kind: u8, body: &[u8]) -> Vec<u8> {
     let [low, high] = u16::try_from(body.len()).unwrap().to_le_bytes();
     [&[kind, low, high], body].concat()
@@ -117,20 +117,20 @@ fn sealed(kind: u8, value: &impl Serialize) -> Vec<u8> {
 }
 
 #[test]
-fn records_of_the_corpus_make_a_log_or_are_refused() {
+fn log_record_corpus_passes() {
     let vote = sealed(0, &Vote::new_committed(2, 1));
     let first = |index: u64| on_disk(3, &index.to_le_bytes());
     let entries = |range: std::ops::Range<u64>| range.flat_map(|index| sealed(4, &entry(index, vec![publish("a", 1)]))).collect::<Vec<_>>();
-    let whole = [vote.clone(), sealed(1, &id(7)), sealed(2, &id(4)), first(5), entries(5..9)].concat();
+    let intact = [vote.clone(), sealed(1, &id(7)), sealed(2, &id(4)), first(5), entries(5..9)].concat();
     let with_gap = [vote.clone(), entries(0..1), sealed(7, &Entry::new_blank(id(1))), entries(3..4)].concat();
     let last = Entry::new_blank(id(u64::MAX));
     let samples = vec![
-        ("whole", whole.clone()),
+        ("whole", intact.clone()),
         ("from_the_first_entry", [vote.clone(), first(0), sealed(4, &membership(0)), entries(1..4)].concat()),
         ("committed_and_gone", [vote.clone(), sealed(1, &id(7)), entries(0..3)].concat()),
         ("a_vote_older_than_the_entries", entries(0..3)),
         ("gap", with_gap),
-        ("bent", [&whole[..], &on_disk(4, b"no record of ours")].concat()),
+        ("bent", [&intact[..], &on_disk(4, b"no record of ours")].concat()),
         ("purged_up_to_the_end_of_numbers", sealed(2, &id(u64::MAX))),
         ("entry_at_the_end_of_numbers", [first(u64::MAX), sealed(4, &last)].concat()),
         ("leftover", [vote, sealed(2, &id(6)), first(3), entries(3..9)].concat()),
@@ -139,17 +139,17 @@ fn records_of_the_corpus_make_a_log_or_are_refused() {
 }
 
 #[test]
-fn snapshots_of_the_corpus_are_read_or_refused() {
+fn snapshot_corpus_passes() {
     let ledger = ledger();
     let mut file = Vec::new();
     format::write(&mut file, &Header { shard: SHARD, meta: meta() }, ledger.view().chunks()).unwrap();
     let chunk = |bytes: &[u8]| [&u16::try_from(bytes.len()).unwrap().to_le_bytes(), bytes].concat();
     let chunks = ledger.view().chunks().flat_map(|bytes| chunk(&bytes)).collect::<Vec<_>>();
-    let mut nothing = Vec::new();
-    format::write(&mut nothing, &Header { shard: SHARD, meta: SnapshotMeta::default() }, Ledger::default().view().chunks()).unwrap();
+    let mut empty_file = Vec::new();
+    format::write(&mut empty_file, &Header { shard: SHARD, meta: SnapshotMeta::default() }, Ledger::default().view().chunks()).unwrap();
     let samples = vec![
         ("file", file.clone()),
-        ("file_of_nothing", nothing),
+        ("file_of_nothing", empty_file),
         ("chunks", [vec![1], chunks.clone()].concat()),
         ("chunks_cut_short", [vec![1], chunks[..chunks.len() / 2].to_vec()].concat()),
         ("file_cut_short", file[..file.len() / 2].to_vec()),
@@ -158,7 +158,7 @@ fn snapshots_of_the_corpus_are_read_or_refused() {
 }
 
 #[test]
-fn backups_of_the_corpus_are_read_or_refused() {
+fn backup_corpus_passes() {
     let header = file::BackupHeader { cluster_id: "c1".to_owned(), shards: 2, made_at_ms: 7 };
     let mut shard = Vec::new();
     format::write(&mut shard, &Header { shard: ShardId(0), meta: meta() }, ledger().view().chunks()).unwrap();

@@ -1,5 +1,5 @@
-//! A server that says back what it hears on `/v1/connect`, for WebSocket test suites, which talk to echo servers only. The server, the handshake, the reading, the
-//! closing and the writing are the node's own; the actor on top is this one instead of the node's connection, and takes binary messages, which the client protocol has not.
+//! An echo server on `/v1/connect`, for WebSocket conformance suites. It uses the node's own HTTP server and WebSocket
+//! implementation. Only the actor differs: it echoes messages, and also accepts binary ones.
 
 use std::io::Read as _;
 use std::sync::Arc;
@@ -39,7 +39,7 @@ impl Actor for Echo {
     type Context = WebsocketContext<Self>;
 
     fn started(&mut self, context: &mut Self::Context) {
-        // It is greeted by the first byte: a suite knows no hello.
+        // Conformance suites send no hello, so skip that step.
         self.open.queue.greeted();
         if let Some(received) = self.received.take() {
             context.add_stream(Frames::new(received, MESSAGE_MAX_BYTES).taking_binary());
@@ -105,7 +105,7 @@ async fn connect(request: HttpRequest, connections: web::Data<Arc<Connections>>)
     upgrade(&request, |received| Echo { open, received: Some(received) })
 }
 
-/// Serves until standard input closes, which it does when whoever started this ends.
+/// Serves until standard input closes, which happens when the parent process exits.
 pub async fn run() -> Failures {
     let limits = Limits::default();
     let connections = Connections::new(EdgeId(1), Arc::new(limits.clone()));
@@ -124,10 +124,10 @@ pub async fn run() -> Failures {
         app.app_data(data.clone()).route("/v1/connect", web::get().to(connect));
     };
     let listener = bind("127.0.0.1:0".parse().expect("an address")).expect("a port is free");
-    let server = Server::start(listener, settings, Site::new(routes, on_connect(&limits))).await.expect("it starts");
+    let server = Server::start(listener, settings, Site::new(routes, on_connect(&limits))).await.expect("the server starts");
     tokio::spawn(Connections::sweep(Arc::downgrade(&connections)));
     println!("{}", server.address());
-    // What comes is thrown away; an error is an end too.
+    // Discard the input. An error also stops the server.
     let _ = tokio::task::spawn_blocking(|| std::io::stdin().read_to_end(&mut Vec::new())).await;
     server.stop().await;
     Failures::new()

@@ -1,9 +1,9 @@
-//! What the runner in `tests/outside` needs besides the tools that others wrote: a server that says back what it hears, and crowds of clients. One job, with its numbers:
-//! `cargo bench --bench outside -- never-read --clients 1000`. Every job prints one line of figures, and ends with 1 where one of them is not as it must be.
+//! An echo server and load generators for `tests/outside/run`. Run one job at a time, for example `cargo bench --bench
+//! outside -- never-read --clients 1000`. A load job prints one line of results, and exits with 1 if a check fails.
 //!
-//! - `echo`: the node's own way of reading and writing a WebSocket, under an actor that echoes; prints its address and serves until its standard input closes.
-//! - `never-read`: clients that say hello and read nothing ever, with messages for them; what does it cost the node, and do others notice?
-//! - `storm`: connected clients on three nodes, and a node is killed; are they all back in time, and did the cluster keep its promises to each of them?
+//! - `echo`: serves WebSocket echo with the node's implementation. Prints its address and runs until stdin closes.
+//! - `never-read`: measures the effect of clients that never read on the node's memory and on other clients.
+//! - `storm`: kills one of three nodes, and checks that its clients reconnect in time and that all guarantees hold.
 
 mod echo;
 mod never_read;
@@ -19,38 +19,38 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// What a run is asked for.
+/// The options of a run.
 #[derive(Clone, Debug)]
 pub struct Options {
     job: String,
     pub clients: usize,
-    /// How long the crowd stays, where the job doesn't know by itself.
-    pub during: Duration,
+    /// How long `never-read` keeps its clients connected.
+    pub duration: Duration,
     pub seed: u64,
 }
 
-/// Said of a run that did not show what it had to.
+/// The failed checks of a run.
 pub type Failures = Vec<String>;
 
 impl Options {
     fn from_arguments() -> Result<Options, String> {
-        let mut options = Options { job: String::new(), clients: 1_000, during: Duration::from_secs(40), seed: 1 };
+        let mut options = Options { job: String::new(), clients: 1_000, duration: Duration::from_secs(40), seed: 1 };
         let mut arguments = std::env::args().skip(1).filter(|argument| argument != "--bench");
         while let Some(argument) = arguments.next() {
             let mut number = || -> Result<u64, String> {
                 let text = arguments.next().ok_or(format!("{argument} needs a value"))?;
-                text.parse().map_err(|_| format!("{text} is no number"))
+                text.parse().map_err(|_| format!("{text} is not a number"))
             };
             match argument.as_str() {
                 "echo" | "never-read" | "storm" => options.job = argument,
                 "--clients" => options.clients = usize::try_from(number()?).unwrap_or(usize::MAX).clamp(1, 10_000),
-                "--seconds" => options.during = Duration::from_secs(number()?.clamp(2, 600)),
+                "--seconds" => options.duration = Duration::from_secs(number()?.clamp(2, 600)),
                 "--seed" => options.seed = number()?,
                 other => return Err(format!("unknown argument {other}; hint: echo | never-read | storm, --clients, --seconds, --seed")),
             }
         }
         if options.job.is_empty() {
-            return Err("no job is named; hint: echo | never-read | storm".to_owned());
+            return Err("missing job; hint: echo | never-read | storm".to_owned());
         }
         Ok(options)
     }
@@ -65,7 +65,7 @@ fn main() -> ExitCode {
         }
     };
     raise_open_files();
-    let runtime = tokio::runtime::Runtime::new().expect("a runtime can be made");
+    let runtime = tokio::runtime::Runtime::new().expect("the runtime starts");
     let failures = match options.job.as_str() {
         "echo" => runtime.block_on(echo::run()),
         "never-read" => runtime.block_on(never_read::run(&options)),
@@ -75,17 +75,17 @@ fn main() -> ExitCode {
     ExitCode::from(u8::from(!failures.is_empty()))
 }
 
-/// A crowd of 10,000 needs more open files than most shells allow at first.
+/// Raises the limit on open files. The default in most shells is too low for 10,000 clients.
 fn raise_open_files() {
     let limit = getrlimit(Resource::Nofile);
     let raised = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum });
-    raised.expect("a process may have as many open files as its hard limit says");
+    raised.expect("the soft limit can be raised to the hard limit");
 }
 
-pub fn quantile_ms(waits: &mut [Duration], part: f64) -> f64 {
-    waits.sort_unstable();
-    let at = ((waits.len() as f64 * part) as usize).min(waits.len().saturating_sub(1));
-    waits.get(at).map_or(f64::NAN, |wait| wait.as_secs_f64() * 1_000.0)
+pub fn quantile_ms(latencies: &mut [Duration], quantile: f64) -> f64 {
+    latencies.sort_unstable();
+    let at = ((latencies.len() as f64 * quantile) as usize).min(latencies.len().saturating_sub(1));
+    latencies.get(at).map_or(f64::NAN, |latency| latency.as_secs_f64() * 1_000.0)
 }
 
 pub fn now() -> Instant {

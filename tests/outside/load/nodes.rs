@@ -1,4 +1,4 @@
-//! Three nodes as processes of their own, the first one founding the cluster and the others joining it.
+//! A cluster of three node processes. The first node creates it, and the others join.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -10,13 +10,13 @@ use crate::server::{Server, Storage, free_address};
 pub const NODES: usize = 3;
 const REPLICAS: usize = 3;
 
-/// A whole cluster. It ends with this value.
+/// A running cluster. Dropping it kills the nodes.
 pub struct Nodes {
     pub servers: Vec<Server>,
 }
 
 impl Nodes {
-    /// Starts them, and waits until every shard is held by all and the leaders are spread.
+    /// Starts the nodes, and waits until every shard is fully replicated and the leaders are balanced.
     pub async fn start(storage: Storage) -> Nodes {
         let listens: Vec<SocketAddr> = (0..NODES).map(|_| free_address()).collect();
         let peer = listens[0].to_string();
@@ -29,28 +29,28 @@ impl Nodes {
             server.wait_until_ready().await;
             nodes.servers.push(server);
         }
-        nodes.wait_until_whole().await;
+        nodes.wait_until_balanced().await;
         nodes
     }
 
-    async fn wait_until_whole(&self) {
+    async fn wait_until_balanced(&self) {
         for _ in 0..600 {
             if let Ok(view) = self.servers[0].get("/v1/cluster").await
-                && is_whole(&view)
+                && is_balanced(&view)
             {
                 return;
             }
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
-        panic!("the cluster is not whole after 60 s");
+        panic!("the cluster is not balanced after 60 s");
     }
 }
 
-fn is_whole(view: &Value) -> bool {
+fn is_balanced(view: &Value) -> bool {
     let count = |value: &Value| value.as_array().map_or(0, Vec::len);
     let shards = view["shards"].as_array().map(Vec::as_slice).unwrap_or_default();
-    let is_held = |shard: &Value| shard["leader"].is_string() && count(&shard["voters"]) == REPLICAS && count(&shard["learners"]) == 0;
+    let is_replicated = |shard: &Value| shard["leader"].is_string() && count(&shard["voters"]) == REPLICAS && count(&shard["learners"]) == 0;
     let leaders: Vec<u64> = view["nodes"].as_array().into_iter().flatten().filter_map(|node| node["leaders"].as_u64()).collect();
     let is_spread = leaders.iter().max().zip(leaders.iter().min()).is_some_and(|(most, least)| most - least <= 1);
-    !shards.is_empty() && shards.iter().all(is_held) && leaders.len() == NODES && is_spread
+    !shards.is_empty() && shards.iter().all(is_replicated) && leaders.len() == NODES && is_spread
 }

@@ -1,5 +1,5 @@
-//! The publisher of the storm: a thousand deliveries a second at an even pace, at every node in turn, the one that dies included. What is not accepted is published again
-//! elsewhere until `request_timeout` has passed, as the contract allows a publisher to expect.
+//! The publisher of the `storm` job. It publishes 1,000 deliveries per second, rotating through all nodes, including
+//! the one that is killed. A failed publish is retried on another node until `request_timeout` has passed.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -10,40 +10,40 @@ use engage::history::record::{Key, Publish, Targets, What};
 use serde_json::{Value, json};
 
 use crate::now;
-use crate::server::Caller;
+use crate::server::ApiClient;
 use crate::user::{Shared, TOUR, TOUR_STEPS};
 
-/// Users of one publish to many.
-const AT_ONCE: usize = 100;
-const EVERY: Duration = Duration::from_millis(100);
+/// The number of users in one bulk publish.
+const BATCH_SIZE: usize = 100;
+const INTERVAL: Duration = Duration::from_millis(100);
 pub const REQUEST_TIMEOUT_MS: u64 = 5_000;
-const BETWEEN_TRIES: Duration = Duration::from_millis(100);
-/// A try that has no answer by then is made at another node.
-const TRY_TIMEOUT: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
+/// An attempt without a response after this time is retried on another node.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// See the head of the file.
+/// Publishes to all users in turn, and records each call in the history.
 pub struct Publisher {
-    pub callers: Vec<Caller>,
+    pub apis: Vec<ApiClient>,
     pub users: Arc<Vec<String>>,
     pub shared: Arc<Shared>,
     pub round: usize,
 }
 
 impl Publisher {
-    /// What stands on everybody's screen from the beginning.
+    /// Publishes the tour, which every user displays for the whole run.
     pub async fn publish_tour(&self) {
         for users in self.users.chunks(1_000) {
             self.publish(users.to_vec(), TOUR, TOUR_STEPS, 0).await;
         }
     }
 
-    /// Publishes until everybody is to finish.
-    pub async fn live(mut self) {
-        let mut ticks = tokio::time::interval(EVERY);
-        while !self.shared.attentive.load(Ordering::Relaxed) {
+    /// Publishes until the run starts draining.
+    pub async fn run(mut self) {
+        let mut ticks = tokio::time::interval(INTERVAL);
+        while !self.shared.draining.load(Ordering::Relaxed) {
             ticks.tick().await;
-            let from = self.round * AT_ONCE % self.users.len();
-            let users: Vec<String> = self.users.iter().cycle().skip(from).take(AT_ONCE.min(self.users.len())).cloned().collect();
+            let from = self.round * BATCH_SIZE % self.users.len();
+            let users: Vec<String> = self.users.iter().cycle().skip(from).take(BATCH_SIZE.min(self.users.len())).cloned().collect();
             self.publish(users, &format!("d{}", self.round), 1, self.round).await;
             self.round += 1;
         }
@@ -66,14 +66,14 @@ impl Publisher {
             calls.insert(user, call);
         }
         let started = now();
-        for try_number in 0.. {
-            let caller = &self.callers[(first + try_number) % self.callers.len()];
+        for attempt in 0.. {
+            let api = &self.apis[(first + attempt) % self.apis.len()];
             let users: Vec<&String> = calls.keys().collect();
             let body = json!({"users": users, "engagement": {"id": id, "payload": payload, "steps": steps}});
-            match tokio::time::timeout(TRY_TIMEOUT, caller.try_publish_body(&body)).await {
-                Ok(Ok(answer)) => self.answered(&answer, &mut calls),
-                Ok(Err(error)) => self.unanswered(&calls, &error.to_string()),
-                Err(_) => self.unanswered(&calls, "no answer in time"),
+            match tokio::time::timeout(ATTEMPT_TIMEOUT, api.try_publish_body(&body)).await {
+                Ok(Ok(response)) => self.record_response(&response, &mut calls),
+                Ok(Err(error)) => self.record_failure(&calls, &error.to_string()),
+                Err(_) => self.record_failure(&calls, "no answer in time"),
             }
             if calls.is_empty() {
                 return;
@@ -81,14 +81,14 @@ impl Publisher {
             if started.elapsed() > Duration::from_millis(REQUEST_TIMEOUT_MS) {
                 break;
             }
-            tokio::time::sleep(BETWEEN_TRIES).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
         calls.values().for_each(|call| self.shared.history.note(What::GaveUp { call: *call, why: "refused for too long".to_owned() }));
     }
 
-    /// Takes those that were accepted out of what is to be tried again.
-    fn answered(&self, answer: &Value, calls: &mut HashMap<String, u64>) {
-        let Some(results) = answer["results"].as_array() else { return self.unanswered(calls, &answer.to_string()) };
+    /// Records the response, and removes the accepted publishes from `calls`.
+    fn record_response(&self, response: &Value, calls: &mut HashMap<String, u64>) {
+        let Some(results) = response["results"].as_array() else { return self.record_failure(calls, &response.to_string()) };
         for result in results {
             let user = result["user"].as_str().expect("a result names its user");
             let status = match result["status"].as_str() {
@@ -99,14 +99,14 @@ impl Publisher {
                     continue;
                 }
             };
-            let call = calls.remove(user).expect("a result answers a call");
+            let call = calls.remove(user).expect("each result belongs to a call");
             let state = result["state"].as_str().map(str::to_owned);
             let key = Key::of(user, result);
             self.shared.history.note(What::Published { call, status, key, state, step: result["step"].as_u64(), closes_at: None });
         }
     }
 
-    fn unanswered(&self, calls: &HashMap<String, u64>, why: &str) {
+    fn record_failure(&self, calls: &HashMap<String, u64>, why: &str) {
         calls.values().for_each(|call| self.shared.history.note(What::Unanswered { call: *call, why: why.to_owned() }));
     }
 }

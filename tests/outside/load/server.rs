@@ -1,4 +1,4 @@
-//! The node under test: the binary that was built with the bench, as a process of its own, and what the system says of it.
+//! The node under test, running as a separate process.
 
 use std::fmt;
 use std::net::{SocketAddr, TcpListener};
@@ -24,11 +24,11 @@ impl fmt::Display for Storage {
     }
 }
 
-/// A running node; it ends with this value.
+/// A running node. Dropping it kills the process.
 pub struct Server {
     pub address: SocketAddr,
     process: Child,
-    pub caller: Caller,
+    pub api: ApiClient,
     _data: TempDir,
 }
 
@@ -38,16 +38,16 @@ impl Drop for Server {
     }
 }
 
-/// An address on loopback that nobody has.
+/// Returns an unused loopback address.
 pub fn free_address() -> SocketAddr {
     TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr()).expect("a port is free")
 }
 
 impl Server {
-    /// Starts a node by any arguments, with settings besides those that all have.
+    /// Starts a node with these arguments. `settings` adds environment variables to the common ones.
     pub fn launch(storage: Storage, arguments: &[&str], settings: &[(&str, &str)]) -> Server {
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
-        let data = tempfile::tempdir().expect("a folder can be made");
+        let data = tempfile::tempdir().expect("a temporary directory");
         let address = free_address();
         let binary = std::env::var("ENGAGE_BIN").unwrap_or_else(|_| env!("CARGO_BIN_EXE_engage").to_owned());
         let process = Command::new(binary)
@@ -65,20 +65,20 @@ impl Server {
             .stdout(Stdio::null())
             .spawn()
             .expect("the node starts");
-        Server { address, process, caller: Caller { address, http: reqwest::Client::new() }, _data: data }
+        Server { address, process, api: ApiClient { address, http: reqwest::Client::new() }, _data: data }
     }
 
-    /// Ends it at once, as a crash does.
+    /// Kills the process, to simulate a crash.
     pub fn kill(&mut self) {
         let _ = self.process.kill();
         let _ = self.process.wait();
     }
 
-    /// Waits until it says of itself that it is ready.
+    /// Waits until `/readyz` succeeds.
     pub async fn wait_until_ready(&self) {
         for _ in 0..400 {
-            let answer = self.caller.http.get(format!("http://{}/readyz", self.address)).send().await;
-            if answer.is_ok_and(|answer| answer.status().is_success()) {
+            let response = self.api.http.get(format!("http://{}/readyz", self.address)).send().await;
+            if response.is_ok_and(|response| response.status().is_success()) {
                 return;
             }
             tokio::time::sleep(Duration::from_millis(50)).await;
@@ -86,53 +86,53 @@ impl Server {
         panic!("the node is not ready after 20 s");
     }
 
-    /// Publishes one engagement to all; the window of each.
+    /// Publishes one engagement to `users`. Returns the window ID for each user.
     pub async fn publish(&self, users: &[String], id: &str, steps: u32) -> Vec<String> {
-        let answer = self.try_publish(users, id, steps).await.expect("the node answers");
-        let results = answer["results"].as_array().unwrap_or_else(|| panic!("{answer}"));
+        let response = self.try_publish(users, id, steps).await.expect("the node responds");
+        let results = response["results"].as_array().unwrap_or_else(|| panic!("{response}"));
         let windows = results.iter().map(|result| result["window"].as_str().unwrap_or_else(|| panic!("{result}")).to_string());
         windows.collect()
     }
 
-    /// The same, of a node that may be gone; the answer as it came.
+    /// Like `publish`, but returns the raw response or the transport error.
     pub async fn try_publish(&self, users: &[String], id: &str, steps: u32) -> Result<Value, reqwest::Error> {
         let body = json!({"users": users, "engagement": {"id": id, "payload": {"text": "x".repeat(200)}, "steps": steps}});
-        self.caller.try_publish_body(&body).await
+        self.api.try_publish_body(&body).await
     }
 
-    /// What it answers to a GET.
+    /// Sends a GET request and parses the response as JSON.
     pub async fn get(&self, path: &str) -> Result<Value, reqwest::Error> {
-        self.caller.get(path).await?.json().await
+        self.api.get(path).await?.json().await
     }
 
-    /// The text of what it answers.
+    /// Sends a GET request and returns the response as text.
     pub async fn get_text(&self, path: &str) -> Result<String, reqwest::Error> {
-        self.caller.get(path).await?.text().await
+        self.api.get(path).await?.text().await
     }
 
     pub fn token(&self, user: &str) -> String {
         let user = UserId::parse(user).expect("a valid id");
         let expires_at_s = engage::clock::wall_ms() / 1_000 + 3_600;
-        engage::protocol::token::mint_hs256(SECRET.as_bytes(), &user, None::<&DeviceId>, expires_at_s).expect("a token can be made")
+        engage::protocol::token::mint_hs256(SECRET.as_bytes(), &user, None::<&DeviceId>, expires_at_s).expect("the token is signed")
     }
 
     /// Resident memory of the process.
     pub fn resident_bytes(&self) -> u64 {
-        let status = std::fs::read_to_string(format!("/proc/{}/status", self.process.id())).expect("the process lives");
-        let line = status.lines().find(|line| line.starts_with("VmRSS:")).expect("the kernel tells it");
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.process.id())).expect("the process is running");
+        let line = status.lines().find(|line| line.starts_with("VmRSS:")).expect("the status has a VmRSS line");
         line.split_whitespace().nth(1).and_then(|kib| kib.parse::<u64>().ok()).expect("a number") * 1024
     }
 }
 
-/// Calls the node's API. A task may have one of its own.
+/// A client for the node's HTTP API, which tasks can clone.
 #[derive(Clone)]
-pub struct Caller {
+pub struct ApiClient {
     address: SocketAddr,
     http: reqwest::Client,
 }
 
-impl Caller {
-    /// Publishes to many, whatever it is.
+impl ApiClient {
+    /// Sends `body` as a bulk publish.
     pub async fn try_publish_body(&self, body: &Value) -> Result<Value, reqwest::Error> {
         let request = self.http.post(format!("http://{}/v1/engagements", self.address)).bearer_auth(KEY).json(body);
         request.send().await?.json().await

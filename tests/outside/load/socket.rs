@@ -1,4 +1,4 @@
-//! A WebSocket client that costs little: frames put together by hand, answers counted rather than parsed.
+//! A lightweight WebSocket client. It builds frames directly, and searches responses instead of parsing them.
 
 use std::io;
 use std::net::SocketAddr;
@@ -6,15 +6,15 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-/// One connection that said hello.
+/// A WebSocket connection to a node.
 pub struct Socket {
     stream: TcpStream,
-    /// What was read and not yet taken apart.
+    /// Received bytes that are not decoded yet.
     read: Vec<u8>,
     out: Vec<u8>,
-    /// All that it waited through the last time, for who wants to look.
-    pub said: String,
-    /// The code of the node's Close frame, once there was one.
+    /// All text received during the last `wait_for`.
+    pub received: String,
+    /// The code of the node's Close frame, if one has arrived.
     pub closed: Option<u16>,
 }
 
@@ -26,7 +26,7 @@ impl Socket {
         Socket::try_connect(address, token).await.unwrap_or_else(|error| panic!("{user} can't connect: {error}"))
     }
 
-    /// The same, to a node that may be gone.
+    /// Connects and sends a hello.
     pub async fn try_connect(address: SocketAddr, token: &str) -> io::Result<Socket> {
         let mut socket = Socket::open(TcpStream::connect(address).await?).await?;
         let hello = format!(r#"{{"type":"hello","token":"{token}","device":"phone","max_in_flight":16}}"#);
@@ -34,11 +34,11 @@ impl Socket {
         Ok(socket)
     }
 
-    /// Makes a WebSocket of a stream, and says nothing yet.
+    /// Upgrades `stream` to a WebSocket, without sending a hello.
     pub async fn open(stream: TcpStream) -> io::Result<Socket> {
         stream.set_nodelay(true)?;
         let address = stream.peer_addr()?;
-        let mut socket = Socket { stream, read: Vec::new(), out: Vec::new(), said: String::new(), closed: None };
+        let mut socket = Socket { stream, read: Vec::new(), out: Vec::new(), received: String::new(), closed: None };
         let upgrade = format!(
             "GET /v1/connect HTTP/1.1\r\nHost: {address}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n\
              Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: engage.v1.json\r\n\r\n"
@@ -57,7 +57,7 @@ impl Socket {
         Ok(socket)
     }
 
-    /// Sends one message to a node that may be gone.
+    /// Sends one text message.
     pub async fn send(&mut self, text: &str) -> io::Result<()> {
         self.push(text);
         let sent = self.stream.write_all(&self.out).await;
@@ -65,7 +65,7 @@ impl Socket {
         sent
     }
 
-    /// The text of the next frame, of a node that may be gone. May be let go of at any time: nothing is lost by it.
+    /// Returns the text of the next frame. This method is cancel safe.
     pub async fn next_text(&mut self) -> io::Result<String> {
         loop {
             if let Some(text) = self.take_frame() {
@@ -75,31 +75,31 @@ impl Socket {
         }
     }
 
-    /// Reads frames until `pattern` was in them at least `count` times; how often it was.
+    /// Reads frames until `pattern` has occurred at least `count` times. Returns the number of occurrences.
     pub async fn wait_for(&mut self, pattern: &str, count: usize) -> usize {
         let mut found = 0;
-        self.said.clear();
+        self.received.clear();
         loop {
             while let Some(text) = self.take_frame() {
                 assert!(!text.contains(r#""type":"error""#) && !text.contains(r#""type":"bye""#), "{text}");
                 found += text.matches(pattern).count();
-                self.said.push_str(&text);
+                self.received.push_str(&text);
             }
             if found >= count {
                 return found;
             }
-            tokio::time::timeout(Duration::from_secs(30), self.fill()).await.expect("the node answers within 30 s");
+            tokio::time::timeout(Duration::from_secs(30), self.fill()).await.expect("the node responds within 30 s");
         }
     }
 
-    /// A masked text frame. The mask is 0, which leaves the text as it is.
+    /// Appends a masked text frame to the output. The mask is zero, so the text is unchanged.
     fn push(&mut self, text: &str) {
         self.out.push(0x81);
         match text.len() {
             short @ 0..=125 => self.out.push(0x80 | short as u8),
             long => {
                 self.out.push(0x80 | 126);
-                self.out.extend_from_slice(&u16::try_from(long).expect("a frame of the bench is short").to_be_bytes());
+                self.out.extend_from_slice(&u16::try_from(long).expect("the length fits in a u16").to_be_bytes());
             }
         }
         self.out.extend_from_slice(&[0; 4]);
@@ -117,7 +117,7 @@ impl Socket {
         }
     }
 
-    /// The next whole frame's text; other frames are passed over.
+    /// Returns the next complete text frame in the buffer, skipping other frames.
     fn take_frame(&mut self) -> Option<String> {
         loop {
             let (head, length) = match *self.read.get(1)? {

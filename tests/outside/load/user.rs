@@ -1,5 +1,5 @@
-//! A connected user of the storm: does what it is offered, keeps what it has no confirm for, and comes back when its connection ends, as the contract asks clients to: after
-//! a random time that grows with every failure. All that it sees and says goes into the history.
+//! A simulated user in the `storm` job. It acks its offers, resends unconfirmed acks (G9), and reconnects with
+//! exponential backoff and jitter. It records everything that it sends and receives in the history.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -18,48 +18,48 @@ use tokio::net::TcpStream;
 use crate::now;
 use crate::socket::Socket;
 
-/// The engagement that stands on the screen all the time, and that a step is acked of now and then.
+/// The engagement that is displayed for the whole run. Users ack its steps periodically.
 pub const TOUR: &str = "tour";
 pub const TOUR_STEPS: u64 = 100;
 
 const BACK_OFF_MS: u64 = 250;
 const BACK_OFF_MAX_MS: u64 = 30_000;
-/// A connection that isn't open by then is tried elsewhere.
+/// A connection attempt that takes longer is retried on another node.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// How often a user looks up when nothing comes.
-const LOOK_UP: Duration = Duration::from_secs(1);
-/// A step of the tour, in ms.
+/// How often an idle user checks whether it has something to send.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The range of pauses between steps of the tour.
 const TOUR_PAUSE_MS: std::ops::Range<u64> = 3_000..6_000;
 
-/// What all users share.
+/// State shared by all users.
 pub struct Shared {
     pub history: Recorder,
     /// Name and address of every node.
     pub nodes: Vec<(String, SocketAddr)>,
-    /// How many are welcomed and connected.
+    /// The number of connected users that have received a welcome.
     pub connected: AtomicUsize,
     pub killed: OnceLock<Instant>,
-    /// Everybody finishes what is on the screen.
-    pub attentive: AtomicBool,
-    pub over: AtomicBool,
+    /// Signals all users to complete the engagements that they display.
+    pub draining: AtomicBool,
+    pub stop: AtomicBool,
 }
 
-/// What became of a user after the kill.
+/// How a user recovered from the kill.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Story {
-    /// Its connection ended.
+pub struct Recovery {
+    /// Whether the user lost the connection.
     pub was_lost: bool,
-    /// How long after the kill it was caught up on another one.
-    pub back: Option<Duration>,
-    /// How long after the kill an ack that it sent after it was confirmed.
-    pub served: Option<Duration>,
+    /// The time from the kill until the user caught up on a new connection.
+    pub reconnected_after: Option<Duration>,
+    /// The time from the kill until the first confirm of an ack that was sent after the kill.
+    pub served_after: Option<Duration>,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Pending {
     step: u64,
     sent: Instant,
-    is_refused: bool,
+    should_retry: bool,
 }
 
 /// One user with one device.
@@ -67,19 +67,19 @@ pub struct User {
     name: String,
     token: String,
     shared: Arc<Shared>,
-    random: StdRng,
-    /// The node that it is connected to, or tries next.
-    place: usize,
-    /// The next step of each, and how many there are.
-    screen: BTreeMap<Key, (u64, u64)>,
+    rng: StdRng,
+    /// The index of the node that the user is connected to, or tries next.
+    node_index: usize,
+    /// The displayed engagements, each with its next step and its total number of steps.
+    displayed: BTreeMap<Key, (u64, u64)>,
     pending: BTreeMap<Key, Pending>,
     next_reference: i64,
     next_tour_at: Instant,
-    story: Story,
+    recovery: Recovery,
 }
 
 #[derive(Deserialize)]
-struct Said {
+struct ServerMessage {
     #[serde(rename = "type")]
     kind: String,
     #[serde(default)]
@@ -111,77 +111,77 @@ struct Said {
     #[serde(default)]
     payload: Value,
     #[serde(default)]
-    acks: Vec<Said>,
+    acks: Vec<ServerMessage>,
 }
 
 #[derive(Deserialize)]
 #[serde(untagged)]
 enum Frame {
-    Many(Vec<Said>),
-    One(Box<Said>),
+    Many(Vec<ServerMessage>),
+    One(Box<ServerMessage>),
 }
 
 impl User {
-    pub fn new((name, token): (String, String), place: usize, shared: Arc<Shared>, random: StdRng) -> User {
+    pub fn new((name, token): (String, String), node_index: usize, shared: Arc<Shared>, rng: StdRng) -> User {
         User {
             name,
             token,
             shared,
-            random,
-            place,
-            screen: BTreeMap::new(),
+            rng,
+            node_index,
+            displayed: BTreeMap::new(),
             pending: BTreeMap::new(),
             next_reference: 0,
             next_tour_at: now(),
-            story: Story::default(),
+            recovery: Recovery::default(),
         }
     }
 
-    /// Lives until it is over.
-    pub async fn live(mut self) -> Story {
+    /// Connects and reconnects until the run ends.
+    pub async fn run(mut self) -> Recovery {
         let mut failures = 0_u32;
-        while !self.shared.over.load(Ordering::Relaxed) {
-            let (node, address) = self.shared.nodes[self.place].clone();
+        while !self.shared.stop.load(Ordering::Relaxed) {
+            let (node, address) = self.shared.nodes[self.node_index].clone();
             let opened = async { Socket::open(TcpStream::connect(address).await?).await };
             if let Ok(Ok(socket)) = tokio::time::timeout(CONNECT_TIMEOUT, opened).await {
-                let was_welcomed = self.connected(&node, socket).await;
+                let was_welcomed = self.run_connection(&node, socket).await;
                 failures = if was_welcomed { 0 } else { failures + 1 };
             } else {
                 failures += 1;
             }
-            // As behind a balancer: anywhere, but not where it has just failed.
-            self.place = (self.place + self.random.random_range(1..self.shared.nodes.len())) % self.shared.nodes.len();
-            let most_ms = (BACK_OFF_MS << failures.min(10)).min(BACK_OFF_MAX_MS);
-            tokio::time::sleep(Duration::from_millis(self.random.random_range(0..most_ms))).await;
+            // Like a load balancer, pick any node except the one that just failed.
+            self.node_index = (self.node_index + self.rng.random_range(1..self.shared.nodes.len())) % self.shared.nodes.len();
+            let backoff_ms = (BACK_OFF_MS << failures.min(10)).min(BACK_OFF_MAX_MS);
+            tokio::time::sleep(Duration::from_millis(self.rng.random_range(0..backoff_ms))).await;
         }
-        self.story
+        self.recovery
     }
 
-    /// One connection, to its end; whether it was welcomed on it.
-    async fn connected(&mut self, node: &str, mut socket: Socket) -> bool {
+    /// Runs one connection until it ends. Returns whether the node sent a welcome.
+    async fn run_connection(&mut self, node: &str, mut socket: Socket) -> bool {
         let session = self.shared.history.next_session();
         let hello = self.hello(session, node);
-        let mut talk = Talk { user: self, session, is_welcomed: false };
-        let left = match socket.send(&hello).await {
-            Ok(()) => talk.go_on(&mut socket).await.is_ok(),
+        let mut connection = Connection { user: self, session, is_welcomed: false };
+        let ended_normally = match socket.send(&hello).await {
+            Ok(()) => connection.run(&mut socket).await.is_ok(),
             Err(_) => false,
         };
-        let is_welcomed = talk.is_welcomed;
+        let is_welcomed = connection.is_welcomed;
         if is_welcomed {
             self.shared.connected.fetch_sub(1, Ordering::Relaxed);
         }
-        if !left {
+        if !ended_normally {
             self.shared.history.note(What::Ended { session, code: socket.closed });
-            if self.shared.killed.get().is_some() && !self.story.was_lost {
-                self.story.was_lost = true;
+            if self.shared.killed.get().is_some() && !self.recovery.was_lost {
+                self.recovery.was_lost = true;
             }
         }
         is_welcomed
     }
 
-    /// The hello, with all that there is no confirm for.
+    /// Builds the hello, including all unconfirmed acks.
     fn hello(&mut self, session: Session, node: &str) -> String {
-        let open: Vec<Key> = self.screen.keys().cloned().collect();
+        let open: Vec<Key> = self.displayed.keys().cloned().collect();
         let shown: Vec<Value> = open.iter().map(|key| json!({"id": key.id, "window": key.window})).collect();
         self.shared.history.note(What::Hello {
             session,
@@ -197,7 +197,7 @@ impl User {
         for (key, pending) in &mut self.pending {
             let data = json!({"step": pending.step});
             acks.push(json!({"id": key.id, "window": key.window, "step": pending.step, "data": data}));
-            (pending.sent, pending.is_refused) = (now(), false);
+            (pending.sent, pending.should_retry) = (now(), false);
             self.shared.history.note(What::Ack {
                 session,
                 key: key.clone(),
@@ -211,33 +211,33 @@ impl User {
     }
 }
 
-/// What is said on one connection.
-struct Talk<'a> {
+/// The state of one connection.
+struct Connection<'a> {
     user: &'a mut User,
     session: Session,
     is_welcomed: bool,
 }
 
-impl Talk<'_> {
-    /// Until it is over, or until the other side ends it, which is an error.
-    async fn go_on(&mut self, socket: &mut Socket) -> std::io::Result<()> {
+impl Connection<'_> {
+    /// Handles messages until the run ends. Returns an error if the connection ends first.
+    async fn run(&mut self, socket: &mut Socket) -> std::io::Result<()> {
         loop {
-            let text = match tokio::time::timeout(LOOK_UP, socket.next_text()).await {
+            let text = match tokio::time::timeout(POLL_INTERVAL, socket.next_text()).await {
                 Ok(text) => Some(text?),
                 Err(_) => None,
             };
             if let Some(text) = text {
                 match serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}: {text}")) {
-                    Frame::Many(said) => said.into_iter().for_each(|said| self.take(said)),
-                    Frame::One(said) => self.take(*said),
+                    Frame::Many(batch) => batch.into_iter().for_each(|message| self.handle(message)),
+                    Frame::One(message) => self.handle(*message),
                 }
             }
-            if self.user.shared.over.load(Ordering::Relaxed) {
+            if self.user.shared.stop.load(Ordering::Relaxed) {
                 self.note(What::End { session: self.session, leave: engage::history::record::Leave::Lost });
                 return Ok(());
             }
             if self.is_welcomed {
-                let messages = self.acts();
+                let messages = self.due_acks();
                 if !messages.is_empty() {
                     socket.send(&Value::from(messages).to_string()).await?;
                 }
@@ -249,36 +249,36 @@ impl Talk<'_> {
         self.user.shared.history.note(what);
     }
 
-    fn take(&mut self, said: Said) {
+    fn handle(&mut self, message: ServerMessage) {
         let session = self.session;
-        let key = || Key::new(&self.user.name, &said.id, said.window.as_str().unwrap_or_default());
-        match said.kind.as_str() {
+        let key = || Key::new(&self.user.name, &message.id, message.window.as_str().unwrap_or_default());
+        match message.kind.as_str() {
             "welcome" => {
                 self.note(What::Welcome { session, window: None });
                 self.is_welcomed = true;
                 self.user.shared.connected.fetch_add(1, Ordering::Relaxed);
-                said.acks.into_iter().for_each(|answer| self.take(answer));
+                message.acks.into_iter().for_each(|response| self.handle(response));
             }
             "caught_up" => {
                 self.note(What::CaughtUp { session });
                 self.caught_up();
             }
             "offer" => {
-                let (key, Said { offer, step, steps, at, data, payload, .. }) = (key(), said);
-                self.user.screen.insert(key.clone(), (step, steps));
+                let (key, ServerMessage { offer, step, steps, at, data, payload, .. }) = (key(), message);
+                self.user.displayed.insert(key.clone(), (step, steps));
                 self.note(What::Offer { session, key, offer, step, at, data, payload });
             }
-            "confirm" => self.confirmed(key(), &said),
+            "confirm" => self.handle_confirm(key(), &message),
             "withdraw" => {
                 let key = key();
-                self.user.screen.remove(&key);
-                self.note(What::Withdraw { session, key, reason: said.reason, at: said.at });
+                self.user.displayed.remove(&key);
+                self.note(What::Withdraw { session, key, reason: message.reason, at: message.at });
             }
             "error" => {
                 let key = key();
-                self.note(What::Error { session, code: said.code, retry: said.retry, reference: said.reference });
+                self.note(What::Error { session, code: message.code, retry: message.retry, reference: message.reference });
                 match self.user.pending.get_mut(&key) {
-                    Some(pending) if said.retry => pending.is_refused = true,
+                    Some(pending) if message.retry => pending.should_retry = true,
                     _ => drop(self.user.pending.remove(&key)),
                 }
             }
@@ -288,43 +288,43 @@ impl Talk<'_> {
 
     fn caught_up(&mut self) {
         let Some(killed) = self.user.shared.killed.get() else { return };
-        if self.user.story.was_lost && self.user.story.back.is_none() {
-            self.user.story.back = Some(killed.elapsed());
+        if self.user.recovery.was_lost && self.user.recovery.reconnected_after.is_none() {
+            self.user.recovery.reconnected_after = Some(killed.elapsed());
         }
     }
 
-    fn confirmed(&mut self, key: Key, said: &Said) {
+    fn handle_confirm(&mut self, key: Key, message: &ServerMessage) {
         let user = &mut *self.user;
-        let is_answered = |pending: &Pending| is_settled(&said.state) || pending.step <= said.step;
-        if let Some(pending) = user.pending.get(&key).copied().filter(is_answered) {
+        let is_confirmed = |pending: &Pending| is_settled(&message.state) || pending.step <= message.step;
+        if let Some(pending) = user.pending.get(&key).copied().filter(is_confirmed) {
             user.pending.remove(&key);
             let killed = user.shared.killed.get().filter(|killed| pending.sent > **killed);
             if let Some(killed) = killed {
-                user.story.served.get_or_insert(killed.elapsed());
+                user.recovery.served_after.get_or_insert(killed.elapsed());
             }
         }
-        if is_settled(&said.state) {
-            user.screen.remove(&key);
-        } else if let Some((step, _)) = user.screen.get_mut(&key) {
-            *step = (*step).max(said.step + 1);
+        if is_settled(&message.state) {
+            user.displayed.remove(&key);
+        } else if let Some((step, _)) = user.displayed.get_mut(&key) {
+            *step = (*step).max(message.step + 1);
         }
-        let Said { step, yours, at, reference, .. } = *said;
-        self.note(What::Confirm { session: self.session, key, step, state: said.state.clone(), yours, at, reference, stored: None });
+        let ServerMessage { step, yours, at, reference, .. } = *message;
+        self.note(What::Confirm { session: self.session, key, step, state: message.state.clone(), yours, at, reference, stored: None });
     }
 
-    /// What there is to say now.
-    fn acts(&mut self) -> Vec<Value> {
-        let is_attentive = self.user.shared.attentive.load(Ordering::Relaxed);
+    /// Returns the acks that are due.
+    fn due_acks(&mut self) -> Vec<Value> {
+        let is_draining = self.user.shared.draining.load(Ordering::Relaxed);
         let is_tour_due = now() >= self.user.next_tour_at;
-        let is_free = |user: &User, key: &Key| user.pending.get(key).is_none_or(|pending| pending.is_refused);
-        let wants = |key: &Key, (step, steps): (u64, u64)| match key.id.as_str() {
-            TOUR if is_attentive => Some(steps),
+        let is_free = |user: &User, key: &Key| user.pending.get(key).is_none_or(|pending| pending.should_retry);
+        let step_to_ack = |key: &Key, (step, steps): (u64, u64)| match key.id.as_str() {
+            TOUR if is_draining => Some(steps),
             TOUR => is_tour_due.then_some(step).filter(|step| *step < steps),
             _ => Some(step),
         };
-        let due: Vec<(Key, u64)> = (self.user.screen.iter())
+        let due: Vec<(Key, u64)> = (self.user.displayed.iter())
             .filter(|(key, _)| is_free(self.user, key))
-            .filter_map(|(key, shown)| Some((key.clone(), wants(key, *shown)?)))
+            .filter_map(|(key, shown)| Some((key.clone(), step_to_ack(key, *shown)?)))
             .collect();
         due.into_iter().map(|(key, step)| self.ack(key, step)).collect()
     }
@@ -333,10 +333,10 @@ impl Talk<'_> {
         let user = &mut *self.user;
         user.next_reference += 1;
         if key.id == TOUR {
-            user.next_tour_at = now() + Duration::from_millis(user.random.random_range(TOUR_PAUSE_MS));
+            user.next_tour_at = now() + Duration::from_millis(user.rng.random_range(TOUR_PAUSE_MS));
         }
         let reference = user.next_reference;
-        user.pending.insert(key.clone(), Pending { step, sent: now(), is_refused: false });
+        user.pending.insert(key.clone(), Pending { step, sent: now(), should_retry: false });
         let data = json!({"step": step});
         let message = json!({"type": "ack", "id": key.id, "window": key.window, "step": step, "data": data, "ref": reference});
         self.note(What::Ack { session: self.session, key, step: Some(step), data, reference: Some(reference), data_step: 0 });

@@ -1,4 +1,4 @@
-//! What the jobs share: the rounds of each user, when the run begins and ends, and what is counted.
+//! State that all jobs share: each user's rounds, the measurement period and the results.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,23 +14,23 @@ use serde_json::{Map, Value, json};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::ground::{Ground, Options};
+use crate::servers::{Servers, Options};
 use crate::link::Link;
-use crate::speech::{Heard, Speaker, Speech};
+use crate::protocol::{Event, Role, Protocol};
 
-/// Sockets that are opened at once, where not all come at once.
+/// The maximum number of concurrent connection attempts outside a reconnect storm.
 pub const OPENING_MAX: usize = 64;
-pub const LOOK_EVERY: Duration = Duration::from_millis(20);
-/// A user that can't connect tries it so often.
+pub const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// Connection attempts per user.
 const ATTEMPTS: usize = 10;
-const AGAIN_AFTER: Duration = Duration::from_millis(200);
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 
-/// What the jobs share.
-pub struct Scene {
-    pub ground: Ground,
+/// The state of one benchmark run.
+pub struct Bench {
+    pub servers: Servers,
     pub options: Options,
     pub tally: RefCell<Tally>,
-    /// From when on waits are measured, and until when rounds begin.
+    /// Latencies are recorded for rounds that start between `from` and `until`.
     pub from: Cell<Option<Instant>>,
     pub until: Cell<Option<Instant>>,
     pub over: watch::Sender<bool>,
@@ -43,7 +43,7 @@ pub struct Scene {
 #[derive(Default)]
 pub struct Rounds {
     pub next: u64,
-    /// When those under way should have begun.
+    /// The intended start time of each round in flight.
     pub begun: BTreeMap<u64, Instant>,
     seen: BTreeSet<u64>,
     confirmed: BTreeSet<u64>,
@@ -52,24 +52,24 @@ pub struct Rounds {
 /// A user with one device.
 pub struct User<S> {
     pub number: usize,
-    pub speech: S,
+    pub protocol: S,
 }
 
-impl<S: Speech> User<S> {
+impl<S: Protocol> User<S> {
     pub fn new(number: usize) -> User<S> {
-        User { number, speech: S::new(Speaker::User(number)) }
+        User { number, protocol: S::new(Role::User(number)) }
     }
 
-    pub async fn connect(&mut self, scene: &Scene) -> io::Result<Link> {
-        Link::open(&mut self.speech, &scene.ground, Speaker::User(self.number)).await
+    pub async fn connect(&mut self, bench: &Bench) -> io::Result<Link> {
+        Link::open(&mut self.protocol, &bench.servers, Role::User(self.number)).await
     }
 }
 
-impl Scene {
-    pub fn new(ground: Ground, options: Options) -> Rc<Scene> {
+impl Bench {
+    pub fn new(servers: Servers, options: Options) -> Rc<Bench> {
         let rounds = std::iter::repeat_with(Rounds::default).take(options.user_count).collect();
-        Rc::new(Scene {
-            ground,
+        Rc::new(Bench {
+            servers,
             options,
             tally: RefCell::default(),
             from: Cell::default(),
@@ -81,27 +81,27 @@ impl Scene {
         })
     }
 
-    /// Whether rounds still begin.
-    pub fn goes_on(&self) -> bool {
+    /// Returns whether new rounds may still start.
+    pub fn is_running(&self) -> bool {
         self.until.get().is_none_or(|until| clock::monotonic() < until)
     }
 
-    /// Rounds that are begun and not done.
-    pub fn under_way_count(&self) -> usize {
+    /// Returns the number of rounds that have started but not finished.
+    pub fn in_flight_count(&self) -> usize {
         self.rounds.borrow().iter().map(|rounds| rounds.begun.len()).sum()
     }
 
-    /// Notes a wait that ends now, if it belongs to the time that is measured.
-    pub fn note(&self, intended: Instant, which: impl Fn(&mut Tally) -> &mut Waits) {
+    /// Records the time since `intended`, if `intended` is within the measurement period.
+    pub fn record_latency(&self, intended: Instant, histogram: impl Fn(&mut Tally) -> &mut Waits) {
         let Some(from) = self.from.get().filter(|from| *from <= intended) else { return };
         if self.until.get().is_some_and(|until| intended >= until) {
             return;
         }
         let now = clock::monotonic();
-        which(&mut self.tally.borrow_mut()).note(now.saturating_duration_since(from), now.saturating_duration_since(intended));
+        histogram(&mut self.tally.borrow_mut()).note(now.saturating_duration_since(from), now.saturating_duration_since(intended));
     }
 
-    /// Begins a user's next round, whose number is returned.
+    /// Starts a user's next round, and returns its number.
     pub fn begin(&self, user: usize, intended: Instant) -> u64 {
         let mut rounds = self.rounds.borrow_mut();
         let rounds = &mut rounds[user];
@@ -110,12 +110,12 @@ impl Scene {
         rounds.next
     }
 
-    /// Takes what a user heard. Whether a round of theirs is done now.
-    pub fn heard(&self, user: usize, heard: Heard) -> bool {
+    /// Records an event for a user. Returns whether it completed a round.
+    pub fn handle_event(&self, user: usize, event: Event) -> bool {
         let mut all = self.rounds.borrow_mut();
         let rounds = &mut all[user];
-        match heard {
-            Heard::Offer(number) => {
+        match event {
+            Event::Offer(number) => {
                 let mut tally = self.tally.borrow_mut();
                 if rounds.confirmed.contains(&number) {
                     tally.again_after_confirm += 1;
@@ -124,44 +124,44 @@ impl Scene {
                 }
                 drop(tally);
                 if let Some(intended) = rounds.begun.get(&number) {
-                    self.note(*intended, |tally| &mut tally.offered);
+                    self.record_latency(*intended, |tally| &mut tally.offered);
                 }
                 false
             }
-            Heard::Confirmed(number) => {
+            Event::Confirmed(number) => {
                 rounds.confirmed.insert(number);
                 let Some(intended) = rounds.begun.remove(&number) else { return false };
                 self.round_count.set(self.round_count.get() + 1);
-                self.note(intended, |tally| &mut tally.confirmed);
+                self.record_latency(intended, |tally| &mut tally.confirmed);
                 true
             }
-            Heard::Trouble(what) => {
+            Event::Warning(what) => {
                 self.tally.borrow_mut().error(what);
                 false
             }
-            Heard::Ready | Heard::Broadcast | Heard::Taken(_) => false,
+            Event::Ready | Event::Broadcast | Event::Accepted(_) => false,
         }
     }
 
-    /// Connects users, not too many at once.
-    pub async fn connect<S: Speech>(self: &Rc<Scene>, users: Vec<User<S>>) -> Vec<(User<S>, Link)> {
+    /// Connects the users, at most `OPENING_MAX` at a time.
+    pub async fn connect<S: Protocol>(self: &Rc<Bench>, users: Vec<User<S>>) -> Vec<(User<S>, Link)> {
         let mut connected = Vec::new();
         let mut tasks = JoinSet::new();
         for mut user in users {
             if tasks.len() >= OPENING_MAX {
                 connected.extend(tasks.join_next().await.and_then(Result::ok).flatten());
             }
-            let scene = Rc::clone(self);
+            let bench = Rc::clone(self);
             tasks.spawn_local(async move {
                 for _ in 0..ATTEMPTS {
-                    match user.connect(&scene).await {
+                    match user.connect(&bench).await {
                         Ok(link) => {
-                            scene.connected_count.set(scene.connected_count.get() + 1);
+                            bench.connected_count.set(bench.connected_count.get() + 1);
                             return Some((user, link));
                         }
-                        Err(error) => scene.error("connect", &error),
+                        Err(error) => bench.error("connect", &error),
                     }
-                    tokio::time::sleep(AGAIN_AFTER).await;
+                    tokio::time::sleep(RETRY_DELAY).await;
                 }
                 None
             });
@@ -177,36 +177,36 @@ impl Scene {
         self.tally.borrow_mut().error(format!("{what}: {text}"));
     }
 
-    /// Waits until it is so, at most for as long as the run has patience. Whether it is.
-    pub async fn wait_until(&self, is_so: impl Fn() -> bool) -> bool {
-        let give_up = clock::monotonic() + self.options.patience;
-        while !is_so() {
-            if clock::monotonic() >= give_up {
+    /// Waits until `condition` holds. Returns `false` on timeout.
+    pub async fn wait_until(&self, condition: impl Fn() -> bool) -> bool {
+        let deadline = clock::monotonic() + self.options.timeout;
+        while !condition() {
+            if clock::monotonic() >= deadline {
                 return false;
             }
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         true
     }
 }
 
-/// What a run found, for programs.
+/// The machine-readable results of a run.
 #[derive(Default)]
-pub struct Found(Map<String, Value>);
+pub struct Report(Map<String, Value>);
 
-impl Found {
+impl Report {
     pub fn add(&mut self, key: &str, value: f64) {
         self.0.insert(key.to_owned(), json!(value));
     }
 
-    pub fn add_waits(&mut self, key: &str, waits: &Waits) {
-        for (word, part) in [("p50", 0.5), ("p99", 0.99), ("p999", 0.999)] {
-            self.add(&format!("{key}_{word}_ms"), waits.quantile_ms(part));
+    pub fn add_latencies(&mut self, key: &str, waits: &Waits) {
+        for (label, quantile) in [("p50", 0.5), ("p99", 0.99), ("p999", 0.999)] {
+            self.add(&format!("{key}_{label}_ms"), waits.quantile_ms(quantile));
         }
         self.add(&format!("{key}_max_ms"), waits.max_ms());
     }
 
-    /// The whole, with what every job tells.
+    /// Adds the counters that all jobs report, and returns the report as JSON.
     pub fn end(mut self, title: &str, tally: &Tally) -> Value {
         self.add("offered_again_after_confirm", tally.again_after_confirm as f64);
         self.add("offered_again_before_confirm", tally.again_before_confirm as f64);
@@ -215,7 +215,8 @@ impl Found {
     }
 }
 
-/// Deals out moments, one every so often, from a thread of its own: timers of a runtime are a millisecond wide, and must not wait behind the work.
+/// Sends the scheduled start times at a fixed interval. Uses its own thread, because the runtime's timers have
+/// millisecond resolution and would be delayed by the load.
 pub fn pace(start: Instant, every: Duration, is_over: Arc<std::sync::atomic::AtomicBool>) -> tokio::sync::mpsc::Receiver<Instant> {
     let (sender, receiver) = tokio::sync::mpsc::channel(4_096);
     std::thread::spawn(move || {

@@ -1,4 +1,4 @@
-//! A connection that costs little, over TCP or a WebSocket. Knows nothing of what is said.
+//! A lightweight TCP or WebSocket connection, independent of the protocol on top.
 
 use std::cell::RefCell;
 use std::io;
@@ -7,11 +7,11 @@ use std::net::SocketAddr;
 use engage::bench::frames::{self, Frame};
 use tokio::net::TcpStream;
 
-use crate::speech::{Framing, bad};
+use crate::protocol::{Framing, protocol_error};
 
-/// What one read takes at most.
+/// The size of the shared read buffer.
 const READ_BYTES: usize = 64 * 1024;
-/// What the answer to the upgrade may be long.
+/// The maximum size of the response to the upgrade.
 const HEAD_MAX_BYTES: usize = 8 * 1024;
 
 thread_local! {
@@ -19,22 +19,22 @@ thread_local! {
 }
 
 /// One connection. Its reader and its writer may be two tasks.
-pub struct Wire {
+pub struct Socket {
     stream: TcpStream,
     framing: Framing,
 }
 
-/// What was read and not yet understood.
+/// Received data that is not decoded yet.
 #[derive(Default)]
-pub struct Inbox {
-    /// The beginning of a frame whose end hasn't come.
+pub struct ReadBuffer {
+    /// The start of an incomplete frame.
     raw: Vec<u8>,
-    /// The beginning of a message whose end hasn't come.
+    /// The start of an incomplete message.
     pub plain: Vec<u8>,
 }
 
-impl Inbox {
-    /// Lets go of messages that were understood. An idle connection holds no memory.
+impl ReadBuffer {
+    /// Discards `count` decoded bytes. Frees the buffer if it is empty, so that idle connections hold no memory.
     pub fn consume(&mut self, count: usize) {
         self.plain.drain(..count);
         if self.plain.is_empty() {
@@ -43,21 +43,21 @@ impl Inbox {
     }
 }
 
-impl Wire {
-    pub async fn open(address: SocketAddr, framing: Framing) -> io::Result<(Wire, Inbox)> {
+impl Socket {
+    pub async fn open(address: SocketAddr, framing: Framing) -> io::Result<(Socket, ReadBuffer)> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
-        let wire = Wire { stream, framing };
-        let mut inbox = Inbox::default();
+        let socket = Socket { stream, framing };
+        let mut input = ReadBuffer::default();
         match framing {
             Framing::Stream => {}
-            Framing::Bytes { path, protocol } => wire.upgrade(&mut inbox, address, (path, protocol)).await?,
-            Framing::Lines { path } => wire.upgrade(&mut inbox, address, (path, None)).await?,
+            Framing::Bytes { path, protocol } => socket.upgrade(&mut input, address, (path, protocol)).await?,
+            Framing::Lines { path } => socket.upgrade(&mut input, address, (path, None)).await?,
         }
-        Ok((wire, inbox))
+        Ok((socket, input))
     }
 
-    async fn upgrade(&self, inbox: &mut Inbox, address: SocketAddr, (path, protocol): (&str, Option<&str>)) -> io::Result<()> {
+    async fn upgrade(&self, input: &mut ReadBuffer, address: SocketAddr, (path, protocol): (&str, Option<&str>)) -> io::Result<()> {
         let protocol = protocol.map_or_else(String::new, |protocol| format!("Sec-WebSocket-Protocol: {protocol}\r\n"));
         let upgrade = format!(
             "GET {path} HTTP/1.1\r\nHost: {address}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n\
@@ -65,38 +65,38 @@ impl Wire {
         );
         self.write_all(upgrade.as_bytes()).await?;
         let end = loop {
-            if let Some(at) = inbox.raw.windows(4).position(|four| four == b"\r\n\r\n") {
+            if let Some(at) = input.raw.windows(4).position(|four| four == b"\r\n\r\n") {
                 break at + 4;
             }
-            if inbox.raw.len() > HEAD_MAX_BYTES {
-                return Err(bad("the answer to the upgrade has no end"));
+            if input.raw.len() > HEAD_MAX_BYTES {
+                return Err(protocol_error("the response to the upgrade is too long"));
             }
-            self.fill(&mut inbox.raw).await?;
+            self.fill(&mut input.raw).await?;
         };
-        if !inbox.raw.starts_with(b"HTTP/1.1 101") {
-            return Err(bad(&inbox.raw));
+        if !input.raw.starts_with(b"HTTP/1.1 101") {
+            return Err(protocol_error(&input.raw));
         }
-        inbox.raw.drain(..end);
-        // The server may have spoken in the same breath.
-        self.unframe(inbox).await?;
+        input.raw.drain(..end);
+        // Frames may have arrived together with the response.
+        self.unframe(input).await?;
         Ok(())
     }
 
-    /// Sends what was said.
-    pub async fn write(&self, said: &[u8]) -> io::Result<()> {
-        if said.is_empty() {
+    /// Sends `bytes` with the connection's framing.
+    pub async fn write(&self, bytes: &[u8]) -> io::Result<()> {
+        if bytes.is_empty() {
             return Ok(());
         }
         match self.framing {
-            Framing::Stream => self.write_all(said).await,
+            Framing::Stream => self.write_all(bytes).await,
             Framing::Bytes { .. } => {
-                let mut frame = Vec::with_capacity(said.len() + frames::HEAD_BYTES);
-                frames::write_bytes(&mut frame, said);
+                let mut frame = Vec::with_capacity(bytes.len() + frames::HEAD_BYTES);
+                frames::write_bytes(&mut frame, bytes);
                 self.write_all(&frame).await
             }
             Framing::Lines { .. } => {
-                let mut all = Vec::with_capacity(said.len() + frames::HEAD_BYTES);
-                for line in said.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
+                let mut all = Vec::with_capacity(bytes.len() + frames::HEAD_BYTES);
+                for line in bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
                     frames::write_text(&mut all, std::str::from_utf8(line).map_err(io::Error::other)?);
                 }
                 self.write_all(&all).await
@@ -104,15 +104,15 @@ impl Wire {
         }
     }
 
-    /// Waits until the server said something more. May be let go of while it waits.
-    pub async fn read(&self, inbox: &mut Inbox) -> io::Result<()> {
+    /// Waits for more data from the server. May be cancelled while it waits.
+    pub async fn read(&self, input: &mut ReadBuffer) -> io::Result<()> {
         if self.framing == Framing::Stream {
-            return self.fill(&mut inbox.plain).await;
+            return self.fill(&mut input.plain).await;
         }
-        let before = inbox.plain.len();
-        while inbox.plain.len() == before {
-            self.fill(&mut inbox.raw).await?;
-            self.unframe(inbox).await?;
+        let before = input.plain.len();
+        while input.plain.len() == before {
+            self.fill(&mut input.raw).await?;
+            self.unframe(input).await?;
         }
         Ok(())
     }
@@ -128,25 +128,25 @@ impl Wire {
         self.fill(&mut Vec::new()).await
     }
 
-    async fn unframe(&self, inbox: &mut Inbox) -> io::Result<()> {
+    async fn unframe(&self, input: &mut ReadBuffer) -> io::Result<()> {
         let mut pongs = Vec::new();
         let mut at = 0;
-        while let Some((frame, length)) = frames::first(&inbox.raw[at..])? {
+        while let Some((frame, length)) = frames::first(&input.raw[at..])? {
             match frame {
                 Frame::Text(text) => {
-                    inbox.plain.extend_from_slice(text.as_bytes());
-                    inbox.plain.push(b'\n');
+                    input.plain.extend_from_slice(text.as_bytes());
+                    input.plain.push(b'\n');
                 }
-                Frame::Bytes(bytes) => inbox.plain.extend_from_slice(bytes),
+                Frame::Bytes(bytes) => input.plain.extend_from_slice(bytes),
                 Frame::Ping(payload) => frames::write_pong(&mut pongs, payload),
-                Frame::Close(code) => return Err(bad(format!("the server closed it with {code:?}"))),
+                Frame::Close(code) => return Err(protocol_error(format!("the server closed the connection with {code:?}"))),
                 Frame::Other => {}
             }
             at += length;
         }
-        inbox.raw.drain(..at);
-        if inbox.raw.is_empty() {
-            inbox.raw = Vec::new();
+        input.raw.drain(..at);
+        if input.raw.is_empty() {
+            input.raw = Vec::new();
         }
         self.write_all(&pongs).await
     }
