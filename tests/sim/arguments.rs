@@ -6,92 +6,91 @@ use clap::Parser;
 
 use crate::plan::Plan;
 use crate::plan::fault::Kind;
-use crate::planted::Planted;
+use crate::planted::PlantedViolation;
 use crate::seeds::Seeds;
 
-/// Runs simulated clusters, one for each seed, and checks what their clients saw against the contract.
+/// Runs one simulated cluster per seed, and checks what the clients observed against the guarantees.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "engage-sim", version)]
 pub struct Arguments {
-    /// Which seeds to run: a range with both ends (1..200), a list (3,7,9), or those that once found something (found)
+    /// Seeds to run: an inclusive range (1..200), a list (3,7,9), or the regression seeds (found)
     #[arg(long, default_value = "1..200,found")]
     pub seeds: Seeds,
-    /// Runs one seed
+    /// Run a single seed
     #[arg(long, conflicts_with = "seeds")]
     pub seed: Option<u64>,
-    /// Runs so many seeds that nobody has run, says which, and goes on after a failure
+    /// Run this many new random seeds, print their range, and continue after a failure
     #[arg(long, conflicts_with_all = ["seeds", "seed"], value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     pub new: Option<u64>,
-    /// Ends after so many wall-clock seconds; seeds that are not over by then don't count
+    /// Stop after this many wall-clock seconds; unfinished seeds are ignored
     #[arg(long)]
     pub within: Option<u64>,
-    /// How many seeds run at a time [default: one on each core]
+    /// Number of seeds to run in parallel [default: one per core]
     #[arg(long)]
     pub jobs: Option<usize>,
     /// Wall-clock seconds without progress in virtual time after which a seed counts as hung
     #[arg(long, default_value_t = 120)]
     pub limit: u64,
-    /// Goes on after a seed has failed
+    /// Continue after a seed has failed
     #[arg(long)]
     pub keep_going: bool,
-    /// Makes faults of these kinds only; all else of the plans stays as it is
+    /// Inject only these kinds of faults; the rest of each plan is unchanged
     #[arg(long, value_delimiter = ',', conflicts_with = "without")]
     pub only: Vec<Kind>,
-    /// Makes no faults of these kinds
+    /// Do not inject these kinds of faults
     #[arg(long, value_delimiter = ',')]
     pub without: Vec<Kind>,
-    /// Writes what the nodes log to stderr; `ENGAGE_SIM_LOG` filters it (one seed)
+    /// Write the nodes' logs to stderr, filtered by `ENGAGE_SIM_LOG` (one seed)
     #[arg(long, visible_alias = "verbose")]
     pub log: bool,
-    /// Writes the history of the seed to this file, as JSONL (one seed)
+    /// Write the history to this file as JSONL (one seed)
     #[arg(long)]
     pub history: Option<PathBuf>,
-    /// Prints the hash of each seed's trace
+    /// Print the hash of each seed's trace
     #[arg(long)]
     pub trace: bool,
-    /// Keeps the trace in this file, a line for each event: two of them show where two runs part (one seed)
+    /// Write the trace to this file, one line per event; diff two files to see where runs diverge (one seed)
     #[arg(long)]
     pub trace_file: Option<PathBuf>,
-    /// Prints the plans, and runs nothing
+    /// Print the plans without running them
     #[arg(long)]
     pub plan: bool,
-    /// Runs this seed in this process, and reports in a line of JSON. The binary starts itself so for each seed
+    /// Run this seed in this process and print a JSON report; used to start the child processes
     #[arg(long, hide = true)]
     pub child: Option<u64>,
-    /// Breaks a promise in the history, so that the checker must find it
+    /// Insert a violation into the history, to test the checker
     #[arg(long, hide = true)]
-    pub plant: Option<Planted>,
-    /// Shows what this process draws for the seed of `--child`
+    pub plant: Option<PlantedViolation>,
+    /// Print samples of the random sources for the seed of `--child`
     #[arg(long, hide = true)]
     pub draws: bool,
 }
 
 impl Arguments {
-    /// The seeds to run, in order.
+    /// Returns the seeds to run, in order.
     pub fn seeds(&self) -> Vec<u64> {
         match (self.seed, self.new) {
             (Some(seed), _) => vec![seed],
             (None, None) => self.seeds.0.clone(),
             (None, Some(count)) => {
-                let new = Seeds::fresh(count).expect("the system has random numbers");
-                println!("seeds that nobody has run: --seeds {}..{}", new.start(), new.end());
+                let new = Seeds::fresh(count).expect("failed to read /dev/urandom");
+                println!("new seeds: --seeds {}..{}", new.start(), new.end());
                 new.collect()
             }
         }
     }
 
-    /// Whether a failure ends nothing.
-    pub fn goes_on(&self) -> bool {
+    pub fn continues_after_failure(&self) -> bool {
         self.keep_going || self.new.is_some()
     }
 
-    /// The plan of a seed, with the faults that are wanted.
-    pub fn plan_of(&self, seed: u64) -> Plan {
-        Plan::of(seed).keeping(|kind| !self.without.contains(&kind) && (self.only.is_empty() || self.only.contains(&kind)))
+    /// Returns the plan of a seed, with its faults filtered by `--only` and `--without`.
+    pub fn plan_for(&self, seed: u64) -> Plan {
+        Plan::of(seed).retain_faults(|kind| !self.without.contains(&kind) && (self.only.is_empty() || self.only.contains(&kind)))
     }
 
-    /// What makes a seed run as it does, to be given on to its process and to be shown with a failure.
-    pub fn of_the_run(&self) -> Vec<String> {
+    /// Returns the flags that affect a run. They are passed to the child process and printed with a failure.
+    pub fn run_flags(&self) -> Vec<String> {
         let list = |kinds: &[Kind]| kinds.iter().map(Kind::to_string).collect::<Vec<_>>().join(",");
         let mut arguments = Vec::new();
         for (name, kinds) in [("--only", &self.only), ("--without", &self.without)] {
@@ -106,7 +105,7 @@ impl Arguments {
     }
 }
 
-/// The seed that `--child` names, without the help of anything that might draw.
+/// Returns the value of `--child`. Avoids clap, which might draw random numbers before the seed is set.
 pub fn child_seed(arguments: impl Iterator<Item = String>) -> Option<u64> {
     arguments.skip_while(|argument| argument != "--child").nth(1)?.parse().ok()
 }

@@ -17,17 +17,17 @@ use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
-use crate::calls::{Caller, get, json_of, lines_of};
-use crate::campaigner::path_of;
+use crate::caller::{Caller, get, parse_json, parse_json_lines};
+use crate::campaigns::campaign_path;
+use crate::client_net::{ADMIN_KEY, JWT_SECRET, Request};
+use crate::context::{Context, sleep_ms};
 use crate::coverage;
-use crate::crowd::{Crowd, pass_ms};
+use crate::machines::{WALL_MS, temp_root};
+use crate::message::{Address, Message};
 use crate::net::Net;
-use crate::node::{self, Birth, Handler, Status};
-use crate::outside::{ADMIN_KEY, JWT_SECRET, Request};
-use crate::places::{WALL_MS, shm};
+use crate::node::{self, NodeSpec, Handler, Status};
 use crate::plan::Plan;
-use crate::post::{Address, Letter};
-use crate::posted::PostedAck;
+use crate::posted_ack::PostedAck;
 
 const ID: &str = "backed-up";
 const RESPONDENTS: usize = 3;
@@ -39,13 +39,13 @@ const BETWEEN_MERGES_MS: std::ops::Range<u64> = 0..100;
 const SETTLE_MS: u64 = 10_000;
 
 /// Starts the workload. The task ends when all its users are erased.
-pub fn start(crowd: &Crowd, plan: &Plan) -> JoinHandle<()> {
-    tokio::task::spawn_local(run(crowd.clone(), plan.clone()))
+pub fn start(context: &Context, plan: &Plan) -> JoinHandle<()> {
+    tokio::task::spawn_local(run(context.clone(), plan.clone()))
 }
 
-async fn run(crowd: Crowd, plan: Plan) {
-    let mut random = StdRng::seed_from_u64(plan.seed ^ 0x6261_636b);
-    let (mut caller, mut merger) = (Worker::new(&crowd, random.random()), Worker::new(&crowd, random.random()));
+async fn run(context: Context, plan: Plan) {
+    let mut rng = StdRng::seed_from_u64(plan.seed ^ 0x6261_636b);
+    let (mut caller, mut merger) = (Worker::new(&context, rng.random()), Worker::new(&context, rng.random()));
     if !caller.put_campaign(0).await {
         return;
     }
@@ -55,8 +55,8 @@ async fn run(crowd: Crowd, plan: Plan) {
         confirmed.extend(caller.respond(user).await);
     }
     let (mut taken, mut merges) = (0, 0);
-    while taken < BACKUPS_MAX && crowd.is_lively() {
-        pass_ms(random.random_range(500..3_000)).await;
+    while taken < BACKUPS_MAX && context.is_active() {
+        sleep_ms(rng.random_range(500..3_000)).await;
         let is_done = Cell::new(false);
         let backing_up = async {
             let file = caller.back_up(plan.cluster.shards).await;
@@ -73,74 +73,74 @@ async fn run(crowd: Crowd, plan: Plan) {
             taken += 1;
             match check_restore(&file, &plan, &confirmed).await {
                 Ok(()) => coverage::count("backup_restored"),
-                Err(violation) => crowd.trouble(format!("after a restore, {violation}")),
+                Err(violation) => context.report_violation(format!("after a restore, {violation}")),
             }
         }
     }
     for user in users {
-        crowd.note(What::Erase { user: user.clone() });
-        if caller.caller.insist(&Request { method: "DELETE", path: format!("/v1/users/{user}"), body: None }).await {
-            crowd.note(What::Erased { user });
+        context.record(What::Erase { user: user.clone() });
+        if caller.caller.retry_until_success(&Request { method: "DELETE", path: format!("/v1/users/{user}"), body: None }).await {
+            context.record(What::Erased { user });
         }
     }
 }
 
 struct Worker {
-    crowd: Crowd,
+    context: Context,
     caller: Caller,
-    random: StdRng,
+    rng: StdRng,
 }
 
 impl Worker {
-    fn new(crowd: &Crowd, seed: u64) -> Worker {
+    fn new(context: &Context, seed: u64) -> Worker {
         Worker {
-            crowd: crowd.clone(),
-            caller: Caller::new(crowd.clone(), StdRng::seed_from_u64(!seed)),
-            random: StdRng::seed_from_u64(seed),
+            context: context.clone(),
+            caller: Caller::new(context.clone(), StdRng::seed_from_u64(!seed)),
+            rng: StdRng::seed_from_u64(seed),
         }
     }
 
     async fn put_campaign(&mut self, priority: usize) -> bool {
         let body = json!({"audience": "listed", "engagement": {"payload": {"campaign": ID}, "priority": priority}});
-        self.caller.insist(&Request { method: "PUT", path: path_of(ID), body: Some(body) }).await
+        self.caller.retry_until_success(&Request { method: "PUT", path: campaign_path(ID), body: Some(body) }).await
     }
 
     /// Completes the campaign as `user`, and returns the answer if it was confirmed.
     async fn respond(&mut self, user: &str) -> Option<Value> {
-        self.caller.insist(&Request { method: "POST", path: format!("{}/users", path_of(ID)), body: Some(json!({"users": [user]})) }).await;
+        self.caller.retry_until_success(&Request { method: "POST", path: format!("{}/users", campaign_path(ID)), body: Some(json!({"users": [user]})) }).await;
         let delivery = self.caller.read(&get(&format!("/v1/users/{user}/engagements/{ID}"))).await?;
-        let ack = PostedAck { key: Key::of(user, &json_of(&delivery))?, step: Some(1), data: json!({"by": user}) };
-        let response = ack.post(&self.crowd, &mut self.caller).await.ok()?;
-        (json_of(&response)[0]["state"] == "completed").then_some(ack.data)
+        let ack = PostedAck { key: Key::of(user, &parse_json(&delivery))?, step: Some(1), data: json!({"by": user}) };
+        let response = ack.post(&self.context, &mut self.caller).await.ok()?;
+        (parse_json(&response)[0]["state"] == "completed").then_some(ack.data)
     }
 
     /// Merges a user into a new ID, and sometimes edits the campaign.
     async fn merge(&mut self, user: &mut String, number: usize) {
         let from = std::mem::replace(user, format!("backed-up-merged-{number}"));
-        self.crowd.note(What::Merge { user: user.clone(), from: from.clone() });
-        self.caller.insist(&Request { method: "POST", path: format!("/v1/users/{user}/merge"), body: Some(json!({"from": from})) }).await;
-        if self.random.random_bool(0.25) {
+        self.context.record(What::Merge { user: user.clone(), from: from.clone() });
+        self.caller.retry_until_success(&Request { method: "POST", path: format!("/v1/users/{user}/merge"), body: Some(json!({"from": from})) }).await;
+        if self.rng.random_bool(0.25) {
             self.put_campaign(number).await;
         }
-        pass_ms(self.random.random_range(BETWEEN_MERGES_MS)).await;
+        sleep_ms(self.rng.random_range(BETWEEN_MERGES_MS)).await;
     }
 
     /// Makes one attempt at a backup, as the CLI does.
     async fn back_up(&mut self, shards: u16) -> Option<Vec<u8>> {
         let header = BackupHeader { cluster_id: "simulated".to_owned(), shards, made_at_ms: WALL_MS.cast_unsigned() };
-        let (mut writer, cut) = (Writer::begin(Vec::new(), &header).expect("a buffer accepts writes"), self.random.random::<u64>());
+        let (mut writer, cut) = (Writer::begin(Vec::new(), &header).expect("a buffer accepts writes"), self.rng.random::<u64>());
         for shard in 0..shards {
             let bytes = self.fetch(&get(&format!("/v1/cluster/backup?shard={shard}&cut={cut}"))).await?;
             writer.piece(&bytes).and_then(|()| writer.end_shard()).expect("a buffer accepts writes");
-            pass_ms(self.random.random_range(BETWEEN_SHARDS_MS)).await;
+            sleep_ms(self.rng.random_range(BETWEEN_SHARDS_MS)).await;
         }
         Some(writer.finish().expect("a buffer accepts writes"))
     }
 
     /// Asks every node in turn, because only the shard's owner responds with the data.
     async fn fetch(&mut self, request: &Request) -> Option<Vec<u8>> {
-        for node in 0..self.crowd.outside().node_count() {
-            if let Some(response) = self.caller.once_at(node, request).await.ok().filter(|response| response.status == 200) {
+        for node in 0..self.context.client_net().node_count() {
+            if let Some(response) = self.caller.attempt_at(node, request).await.ok().filter(|response| response.status == 200) {
                 return Some(response.body);
             }
         }
@@ -150,7 +150,7 @@ impl Worker {
 
 /// Restores a backup, and starts it as a single node on a network of its own.
 async fn check_restore(file: &[u8], plan: &Plan, confirmed: &[Value]) -> Result<(), String> {
-    let folder = tempfile::tempdir_in(shm()).expect("a temporary folder");
+    let folder = tempfile::tempdir_in(temp_root()).expect("a temporary folder");
     let mut config = Config::default();
     (config.node.name, config.node.data_dir, config.cluster.shards) =
         ("restored".to_owned(), folder.path().join("data"), plan.cluster.shards);
@@ -162,23 +162,23 @@ async fn check_restore(file: &[u8], plan: &Plan, confirmed: &[Value]) -> Result<
     backup::restore(&path, &config, |_| {}).map_err(|error| error.to_string())?;
 
     let (status, net) = (Rc::new(RefCell::new(Status::default())), Net::new(plan.cluster.link.clone(), plan.seed));
-    let (address, disk) = (Address { place: 0, run: 1 }, RamDisk::default());
-    let birth = Birth { address, config, disk, joins: false, keep_log_bytes: 0, net, status: Rc::clone(&status) };
-    let (inbox, letters) = tokio::sync::mpsc::unbounded_channel();
-    let running = tokio::task::spawn_local(node::live(birth, letters));
+    let (address, disk) = (Address { machine: 0, run: 1 }, RamDisk::default());
+    let spec = NodeSpec { address, config, disk, joins: false, keep_log_bytes: 0, net, status: Rc::clone(&status) };
+    let (inbox, messages) = tokio::sync::mpsc::unbounded_channel();
+    let running = tokio::task::spawn_local(node::run(spec, messages));
     let mut result = Err("the node did not start".to_owned());
     for _ in 0..SETTLE_MS / 250 {
-        pass_ms(250).await;
+        sleep_ms(250).await;
         let Some(inner) = status.borrow().inner.clone() else { continue };
-        result = check_responses(node::handler_of(&inner).await.as_ref(), confirmed).await;
+        result = check_responses(node::http_handler(&inner).await.as_ref(), confirmed).await;
         if result.is_ok() {
             break;
         }
     }
     // The node is gone already if it failed to start.
-    inbox.send(Letter::Stop).ok();
+    inbox.send(Message::Stop).ok();
     running.await.expect("the restored node does not panic");
-    result.map_err(|violation| format!("{violation}; the node ended with {:?}", status.borrow().ended))
+    result.map_err(|violation| format!("{violation}; the node ended with {:?}", status.borrow().exit))
 }
 
 async fn check_responses(node: &dyn Handler, confirmed: &[Value]) -> Result<(), String> {
@@ -187,13 +187,13 @@ async fn check_responses(node: &dyn Handler, confirmed: &[Value]) -> Result<(), 
         response.clone().filter(|response| response.status == 200).ok_or_else(|| format!("GET {path} returned {response:?}"))
     };
     let mut users_by_answer: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for line in lines_of(&read(format!("{}/responses", path_of(ID))).await?.body) {
+    for line in parse_json_lines(&read(format!("{}/responses", campaign_path(ID))).await?.body) {
         users_by_answer.entry(line["data"].to_string()).or_default().extend(line["user"].as_str().map(str::to_owned));
     }
     for answer in confirmed {
         let users = users_by_answer.remove(&answer.to_string()).unwrap_or_default();
         let [user] = users.as_slice() else { return Err(format!("G11: the answer {answer} is stored for {users:?}")) };
-        let delivery = json_of(&read(format!("/v1/users/{user}/engagements/{ID}")).await?);
+        let delivery = parse_json(&read(format!("/v1/users/{user}/engagements/{ID}")).await?);
         if delivery["state"] != "completed" {
             return Err(format!("G1: {user} has answered, but the delivery is {delivery}"));
         }

@@ -1,4 +1,5 @@
-//! A process for one seed: this binary, started again. A run that panics, hangs or eats its memory harms no other, and nothing of one run is left in the next.
+//! Runs a seed in a child process of this binary. A run that panics, hangs or exhausts its memory cannot affect other
+//! runs, and no state leaks from one run to the next.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Command, Stdio};
@@ -13,23 +14,23 @@ use crate::arguments::Arguments;
 use crate::watchdog::Watchdog;
 use crate::world::Report;
 
-/// How often is looked whether a run has ended.
-const LOOK: Duration = Duration::from_millis(5);
-/// How much of what a run wrote to stderr is shown when it failed.
-const SHOWN_LINES: usize = 30;
+/// The interval at which the parent checks whether the child has exited.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// The number of stderr lines that are shown for a failed run.
+const EXCERPT_LINES: usize = 30;
 
-/// What became of a seed.
+/// The result of a seed.
 #[derive(Debug)]
-pub struct Finished {
+pub struct SeedResult {
     pub seed: u64,
     pub report: Report,
     pub wall_ms: u64,
-    /// The last lines that it wrote to stderr.
+    /// An excerpt of the child's stderr.
     pub stderr: String,
 }
 
-/// Runs a seed to its end; none, where that did not come until then.
-pub fn run(arguments: &Arguments, seed: u64, until: Option<Instant>) -> Option<Finished> {
+/// Runs a seed to completion. Returns `None`, and kills the child, if `deadline` passes first.
+pub fn run(arguments: &Arguments, seed: u64, deadline: Option<Instant>) -> Option<SeedResult> {
     let start = clock::monotonic();
     let elapsed_ms = || u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
     let mut child = start_child(arguments, seed);
@@ -39,44 +40,44 @@ pub fn run(arguments: &Arguments, seed: u64, until: Option<Instant>) -> Option<F
     let stderr = drain(child.stderr.take());
     let mut has_hung = false;
     let status = loop {
-        if let Some(status) = child.try_wait().expect("a child of ours can be waited for") {
+        if let Some(status) = child.try_wait().expect("failed to wait for the child") {
             break status;
         }
-        if until.is_some_and(|until| clock::monotonic() > until) {
-            child.kill().expect("a child of ours can be ended");
-            child.wait().expect("a child of ours can be waited for");
+        if deadline.is_some_and(|deadline| clock::monotonic() > deadline) {
+            child.kill().expect("failed to kill the child");
+            child.wait().expect("failed to wait for the child");
             return None;
         }
         if watchdog.is_stalled(progress.load(Ordering::Relaxed), elapsed_ms()) && !has_hung {
             has_hung = true;
-            child.kill().expect("a child of ours can be ended");
+            child.kill().expect("failed to kill the child");
         }
-        thread::sleep(LOOK);
+        thread::sleep(POLL_INTERVAL);
     };
-    let (stdout, stderr) = (text_of(stdout), text_of(stderr));
+    let (stdout, stderr) = (join_reader(stdout), join_reader(stderr));
     let report = match serde_json::from_str::<Report>(&stdout) {
-        _ if has_hung => failed(format!("the run hung: virtual time did not advance for {} s", arguments.limit)),
+        _ if has_hung => failure_report(format!("the run hung: virtual time did not advance for {} s", arguments.limit)),
         Ok(report) if status.success() => report,
-        _ => failed(format!("it ended without a report, {status}")),
+        _ => failure_report(format!("the run exited without a report: {status}")),
     };
-    Some(Finished { seed, report, wall_ms: elapsed_ms(), stderr: shown(&stderr) })
+    Some(SeedResult { seed, report, wall_ms: elapsed_ms(), stderr: excerpt(&stderr) })
 }
 
-/// From the last panic on, or else what was written last.
-fn shown(stderr: &str) -> String {
+/// Returns the lines from the last panic onward, or the last lines if there was no panic.
+fn excerpt(stderr: &str) -> String {
     let lines: Vec<&str> = stderr.lines().collect();
     let panicked = lines.iter().rposition(|line| line.contains("panicked at"));
-    let from = panicked.unwrap_or(lines.len().saturating_sub(SHOWN_LINES));
-    lines[from..].iter().take(SHOWN_LINES).copied().collect::<Vec<_>>().join("\n")
+    let from = panicked.unwrap_or(lines.len().saturating_sub(EXCERPT_LINES));
+    lines[from..].iter().take(EXCERPT_LINES).copied().collect::<Vec<_>>().join("\n")
 }
 
-fn failed(violation: String) -> Report {
+fn failure_report(violation: String) -> Report {
     Report { violations: vec![violation], ..Report::default() }
 }
 
 fn start_child(arguments: &Arguments, seed: u64) -> Child {
-    let mut command = Command::new(std::env::current_exe().expect("this binary has a path"));
-    command.arg("--child").arg(seed.to_string()).args(arguments.of_the_run());
+    let mut command = Command::new(std::env::current_exe().expect("failed to locate the current executable"));
+    command.arg("--child").arg(seed.to_string()).args(arguments.run_flags());
     if arguments.log {
         command.arg("--log");
     }
@@ -86,7 +87,7 @@ fn start_child(arguments: &Arguments, seed: u64) -> Child {
         }
     }
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(if arguments.log { Stdio::inherit() } else { Stdio::piped() });
-    command.spawn().expect("this binary can be started again")
+    command.spawn().expect("failed to start the child")
 }
 
 /// Signals to the parent process that virtual time has advanced, by writing an empty line to stdout.
@@ -109,18 +110,18 @@ fn read_report<R: Read + Send + 'static>(pipe: Option<R>, progress: Arc<AtomicUs
     Some(thread::spawn(read))
 }
 
-/// Reads in a thread of its own, since a pipe that nobody empties stops the one who writes.
+/// Reads a pipe on a separate thread, because a full pipe would block the child.
 fn drain<R: Read + Send + 'static>(pipe: Option<R>) -> Option<thread::JoinHandle<String>> {
     let mut pipe = pipe?;
     let read = move || {
         let mut bytes = Vec::new();
-        // What was read before an error is still of use.
+        // Output that was read before an error is still useful.
         let _ = pipe.read_to_end(&mut bytes);
         String::from_utf8_lossy(&bytes).into_owned()
     };
     Some(thread::spawn(read))
 }
 
-fn text_of(reader: Option<thread::JoinHandle<String>>) -> String {
-    reader.map_or_else(String::new, |reader| reader.join().expect("a reader doesn't panic"))
+fn join_reader(reader: Option<thread::JoinHandle<String>>) -> String {
+    reader.map_or_else(String::new, |reader| reader.join().expect("the reader thread panicked"))
 }

@@ -1,12 +1,14 @@
-//! What happened in the runs, as counters, and what must have happened at least once in many of them: a run that never saw a failover has shown nothing about failovers.
+//! Coverage counters. A run without a failover proves nothing about failovers, so [`gates`] requires each interesting
+//! path to occur across many seeds.
 //!
-//! What feeds the counters, in this order of preference: the history ([`history`]), what the product counts ([`meters`]) and logs ([`lines`]) by itself, and calls of
-//! [`count`] in the simulated world. A counter whose name ends in `_max_ms` holds the greatest value, all others are sums.
+//! The counters have four sources, in order of preference: the [`history`], the product's [`metrics`](self::metrics),
+//! its [`logs`], and calls to [`count`] in the simulation. A counter whose name ends in `_max_ms` holds a maximum. All
+//! others are sums.
 
 pub mod gates;
 pub mod history;
-pub mod lines;
-pub mod meters;
+pub mod logs;
+pub mod metrics;
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -16,28 +18,28 @@ pub type Counts = BTreeMap<String, u64>;
 
 static COUNTS: Mutex<Counts> = Mutex::new(Counts::new());
 
-/// Counts one.
+/// Increments a counter.
 pub fn count(name: &str) {
     add(name, 1);
 }
 
-/// Counts several at once, or, where the name ends so, keeps the greatest.
+/// Adds `value` to a counter, or updates the maximum of a `_max_ms` counter.
 pub fn add(name: &str, value: u64) {
-    note(&mut COUNTS.lock().expect("invariant: nobody panics while counting"), name, value);
+    accumulate(&mut COUNTS.lock().expect("lock poisoned"), name, value);
 }
 
-/// All that was counted in this process, which begins anew.
+/// Returns the counters of this process and resets them.
 pub fn take() -> Counts {
-    std::mem::take(&mut COUNTS.lock().expect("invariant: nobody panics while counting"))
+    std::mem::take(&mut COUNTS.lock().expect("lock poisoned"))
 }
 
-/// Adds up the counters of many runs.
+/// Merges `counts` into `into`.
 pub fn sum(into: &mut Counts, counts: &Counts) {
-    counts.iter().for_each(|(name, value)| note(into, name, *value));
+    counts.iter().for_each(|(name, value)| accumulate(into, name, *value));
 }
 
-fn note(counts: &mut Counts, name: &str, value: u64) {
+fn accumulate(counts: &mut Counts, name: &str, value: u64) {
     let counter = counts.entry(name.to_owned()).or_default();
-    // A counter that something was asked of is there, also at 0.
+    // A value of 0 still creates the counter, so that it appears in the summary.
     *counter = if name.ends_with("_max_ms") { value.max(*counter) } else { *counter + value };
 }

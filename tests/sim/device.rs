@@ -1,5 +1,5 @@
-//! One device of one person: connects again and again, to any node, says hello with what it remembers, and stays for a while. It obeys close codes and stays away as
-//! the contract has it.
+//! A simulated device. It repeatedly connects to a random node, sends a hello with its saved state, and stays for a
+//! while. It follows the protocol's rules for close codes and backoff.
 
 use engage::history::key::Key;
 use engage::history::record::{Transport, What};
@@ -7,134 +7,134 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 
-use crate::connection::{Connection, Left};
+use crate::client_net::{Request, Socket, token};
+use crate::connection::{Connection, Disconnect};
+use crate::context::{Context, Phase, sleep_ms};
 use crate::coverage;
-use crate::crowd::{Crowd, Phase, pass_ms};
-use crate::memory::{Memory, Pending};
-use crate::outside::{Request, Wire, token};
-use crate::overhear;
-use crate::population::around;
+use crate::device_state::{DeviceState, Pending};
+use crate::population::random_duration_ms;
+use crate::record;
 
-/// The back-off of the contract, but that nobody stays away longer than a short run can bear.
-const BACK_OFF_FIRST_MS: u64 = 250;
-const BACK_OFF_MOST_MS: u64 = 4_000;
-/// After a close that a client must not answer by connecting again, its person does something, sooner or later.
-const TURN_TO_IT_MS: std::ops::Range<u64> = 1_000..8_000;
+/// The protocol's reconnect backoff, with a maximum that suits a short run.
+const BACKOFF_INITIAL_MS: u64 = 250;
+const BACKOFF_MAX_MS: u64 = 4_000;
+/// After a close code that forbids automatic reconnects, the user reconnects manually with this delay.
+const MANUAL_RECONNECT_MS: std::ops::Range<u64> = 1_000..8_000;
 /// The chance that a device with something on its screen goes offline, and for how long. This outlasts most leases.
-const GOES_OFFLINE: f64 = 0.3;
+const OFFLINE_CHANCE: f64 = 0.3;
 const OFFLINE_MS: std::ops::Range<u64> = 2_000..20_000;
-/// Nobody's first hello comes at once.
-const FIRST_MS: u64 = 3_000;
+/// The first connections are spread over this period.
+const FIRST_CONNECT_MAX_MS: u64 = 3_000;
 
-/// See the head of the file.
 pub struct Device {
-    pub crowd: Crowd,
+    pub context: Context,
     pub user: String,
     pub name: String,
-    pub random: StdRng,
-    pub memory: Memory,
-    /// It acks what it is offered before it shows it.
+    pub rng: StdRng,
+    pub state: DeviceState,
+    /// Whether the device acks an offer immediately, before it renders it.
     pub claims: bool,
-    /// Where it was connected last.
+    /// The node of the last connection attempt.
     node: Option<usize>,
-    /// How many times in a row it did not come to a welcome.
+    /// The number of consecutive attempts that got no welcome.
     failures: u32,
 }
 
 impl Device {
-    pub fn new(crowd: Crowd, user: String, name: String, seed: u64) -> Device {
-        let mut random = StdRng::seed_from_u64(seed);
-        let claims = random.random_bool(crowd.population().manners.claims);
-        Device { crowd, user, name, random, memory: Memory::default(), claims, node: None, failures: 0 }
+    pub fn new(context: Context, user: String, name: String, seed: u64) -> Device {
+        let mut rng = StdRng::seed_from_u64(seed);
+        let claims = rng.random_bool(context.population().behavior.claims);
+        Device { context, user, name, rng, state: DeviceState::default(), claims, node: None, failures: 0 }
     }
 
-    /// Lives until it is over.
-    pub async fn live(mut self) {
-        let first_ms = self.random.random_range(0..FIRST_MS);
-        pass_ms(first_ms).await;
-        while self.crowd.phase() != Phase::Over {
-            let left = self.come().await;
-            let away_ms = self.away_ms(&left);
-            if !self.memory.screen.is_empty() && self.likes(GOES_OFFLINE) {
+    /// Connects and reconnects until the run is finished.
+    pub async fn run(mut self) {
+        let first_ms = self.rng.random_range(0..FIRST_CONNECT_MAX_MS);
+        sleep_ms(first_ms).await;
+        while self.context.phase() != Phase::Finished {
+            let disconnect = self.connect_and_run().await;
+            let reconnect_delay_ms = self.reconnect_delay_ms(&disconnect);
+            if !self.state.screen.is_empty() && self.chance_while_active(OFFLINE_CHANCE) {
                 self.answer_offline().await;
             }
-            if self.is_posting(&left) {
-                self.post(&left).await;
+            if self.should_post(&disconnect) {
+                self.post_outbox(&disconnect).await;
             }
-            pass_ms(away_ms).await;
+            sleep_ms(reconnect_delay_ms).await;
         }
     }
 
     /// Answers or dismisses everything on screen without a connection, and stays offline while other devices continue.
     async fn answer_offline(&mut self) {
-        for (key, shown) in self.memory.screen.clone() {
-            let reached = self.random.random_range(shown.step.min(shown.steps)..=shown.steps);
-            let (step, data_step) = if self.chooses(0.3) { (None, reached - 1) } else { (Some(reached), 0) };
-            let reference = self.memory.next_reference();
+        for (key, shown) in self.state.screen.clone() {
+            let reached = self.rng.random_range(shown.step.min(shown.steps)..=shown.steps);
+            let (step, data_step) = if self.chance(0.3) { (None, reached - 1) } else { (Some(reached), 0) };
+            let reference = self.state.next_reference();
             let data = json!({"step": step, "by": self.name, "n": reference});
-            self.memory.sent(Pending { key, step, data, data_step, reference, session: 0, sent_us: 0, again_us: None });
+            self.state.on_sent(Pending { key, step, data, data_step, reference, session: 0, sent_us: 0, retry_at_us: None });
             coverage::count("answered_offline");
         }
-        let online_us = self.crowd.now_us() + self.random.random_range(OFFLINE_MS) * 1_000;
-        while self.crowd.is_lively() && self.crowd.now_us() < online_us {
-            pass_ms(500).await;
+        let online_us = self.context.now_us() + self.rng.random_range(OFFLINE_MS) * 1_000;
+        while self.context.is_active() && self.context.now_us() < online_us {
+            sleep_ms(500).await;
         }
     }
 
-    pub fn chooses(&mut self, chance: f64) -> bool {
-        self.random.random_bool(chance)
+    /// Returns true with this probability.
+    pub fn chance(&mut self, probability: f64) -> bool {
+        self.rng.random_bool(probability)
     }
 
-    /// Chooses so only while everybody may do as he likes.
-    pub fn likes(&mut self, chance: f64) -> bool {
-        self.crowd.is_lively() && self.chooses(chance)
+    /// Returns true with this probability during the active phase, and false afterwards.
+    pub fn chance_while_active(&mut self, probability: f64) -> bool {
+        self.context.is_active() && self.chance(probability)
     }
 
-    async fn come(&mut self) -> Left {
-        // As behind a balancer: anywhere, but mostly not where it has just failed.
+    async fn connect_and_run(&mut self) -> Disconnect {
+        // Act like a load balancer, which picks any node except one that has just failed.
         let avoid = self.node.filter(|_| self.failures > 0);
-        let node = self.crowd.somewhere(&mut self.random, avoid);
+        let node = self.context.random_node(&mut self.rng, avoid);
         self.node = Some(node);
-        let Some(wire) = self.crowd.outside().connect(node).await else {
+        let Some(socket) = self.context.client_net().connect(node).await else {
             coverage::count("connect_failed");
-            return Left::default();
+            return Disconnect::default();
         };
-        let node = self.crowd.outside().name(node);
-        let mut left = self.one_connection(&node, wire).await;
-        while let Some(old) = left.stays_open.take() {
-            left = self.overlap(old, left).await;
+        let node = self.context.client_net().name(node);
+        let mut disconnect = self.run_connection(&node, socket).await;
+        while let Some(old) = disconnect.open_socket.take() {
+            disconnect = self.overlap(old, disconnect).await;
         }
-        left
+        disconnect
     }
 
-    /// Comes a second time while the first connection is open.
-    async fn overlap(&mut self, old: Wire, left: Left) -> Left {
-        let node = self.crowd.somewhere(&mut self.random, None);
+    /// Opens a second connection while the first is still open.
+    async fn overlap(&mut self, old: Socket, disconnect: Disconnect) -> Disconnect {
+        let node = self.context.random_node(&mut self.rng, None);
         self.node = Some(node);
-        // A client hears the first one while it opens the second, which takes long where a node has just stopped.
-        let (crowd, user, device, session) = (self.crowd.clone(), self.user.clone(), self.name.clone(), left.session);
-        tokio::task::spawn_local(async move { overhear::until_it_ends(&crowd, (&user, &device), session, old).await });
-        let Some(wire) = self.crowd.outside().connect(node).await else { return Left { stays_open: None, ..left } };
+        // Keep reading the first connection, because opening the second is slow if its node has just stopped.
+        let (context, user, device, session) = (self.context.clone(), self.user.clone(), self.name.clone(), disconnect.session);
+        tokio::task::spawn_local(async move { record::until_closed(&context, (&user, &device), session, old).await });
+        let Some(socket) = self.context.client_net().connect(node).await else { return Disconnect { open_socket: None, ..disconnect } };
         coverage::count("overlapped");
-        let node = self.crowd.outside().name(node);
-        self.one_connection(&node, wire).await
+        let node = self.context.client_net().name(node);
+        self.run_connection(&node, socket).await
     }
 
-    async fn one_connection(&mut self, node: &str, wire: Wire) -> Left {
-        let manners = self.crowd.population().manners.clone();
-        if self.likes(manners.reinstalls) {
-            self.memory.forget();
+    async fn run_connection(&mut self, node: &str, socket: Socket) -> Disconnect {
+        let behavior = self.context.population().behavior.clone();
+        if self.chance_while_active(behavior.reinstalls) {
+            self.state.reset();
             coverage::count("reinstalled");
-        } else if self.likes(manners.reloads) {
-            self.memory.screen.clear();
+        } else if self.chance_while_active(behavior.reloads) {
+            self.state.screen.clear();
             coverage::count("reloaded");
         }
-        let is_visible = !self.likes(manners.hides);
-        let most = if self.crowd.is_lively() { self.crowd.population().in_flight_max } else { 16 };
-        let max_in_flight = self.random.random_range(1..=most);
-        let session = self.crowd.history().next_session();
-        let open: Vec<Key> = self.memory.screen.keys().cloned().collect();
-        self.crowd.note(What::Hello {
+        let is_visible = !self.chance_while_active(behavior.hides);
+        let max = if self.context.is_active() { self.context.population().in_flight_max } else { 16 };
+        let max_in_flight = self.rng.random_range(1..=max);
+        let session = self.context.history().next_session();
+        let open: Vec<Key> = self.state.screen.keys().cloned().collect();
+        self.context.record(What::Hello {
             session,
             user: self.user.clone(),
             device: self.name.clone(),
@@ -151,72 +151,72 @@ impl Device {
             "type": "hello", "token": token(&self.user), "device": self.name, "visible": is_visible, "max_in_flight": max_in_flight,
             "acks": acks, "dismissals": dismissals, "open": open, "client": "engage-sim",
         });
-        wire.say(hello.to_string());
-        Connection::new(self, wire, session, is_visible).live().await
+        socket.send_text(hello.to_string());
+        Connection::new(self, socket, session, is_visible).run().await
     }
 
     /// Returns the unconfirmed acks, followed by the dismisses. Sometimes they are kept for the next hello instead.
     fn outbox_for_hello(&mut self, session: u64) -> Vec<Value> {
-        if self.memory.outbox.is_empty() {
+        if self.state.outbox.is_empty() {
             return Vec::new();
         }
-        if self.likes(self.crowd.population().manners.withholds) {
+        if self.chance_while_active(self.context.population().behavior.withholds) {
             coverage::count("outbox_withheld");
             return Vec::new();
         }
         coverage::count("outbox_in_hello");
-        let now_us = self.crowd.now_us();
-        self.memory.outbox.sort_by_key(|pending| pending.step.is_none());
-        for pending in &mut self.memory.outbox {
-            (pending.session, pending.sent_us, pending.again_us) = (session, now_us, None);
+        let now_us = self.context.now_us();
+        self.state.outbox.sort_by_key(|pending| pending.step.is_none());
+        for pending in &mut self.state.outbox {
+            (pending.session, pending.sent_us, pending.retry_at_us) = (session, now_us, None);
             coverage::add("dismissal_in_hello", u64::from(pending.step.is_none()));
-            self.crowd.note(pending.entry(session, None));
+            self.context.record(pending.entry(session, None));
         }
-        self.memory.outbox.iter().map(Pending::message).collect()
+        self.state.outbox.iter().map(Pending::message).collect()
     }
 
-    /// How long it stays away after that.
-    fn away_ms(&mut self, left: &Left) -> u64 {
-        self.failures = if left.was_welcomed { 0 } else { self.failures + 1 };
-        if matches!(left.code, Some(4400 | 4403)) {
-            self.crowd.trouble(format!("{} of {} was sent away with {:?}", self.name, self.user, left.code));
+    /// Returns the delay before the next connection attempt.
+    fn reconnect_delay_ms(&mut self, disconnect: &Disconnect) -> u64 {
+        self.failures = if disconnect.was_welcomed { 0 } else { self.failures + 1 };
+        if matches!(disconnect.code, Some(4400 | 4403)) {
+            self.context.report_violation(format!("{} of {} was disconnected with code {:?}", self.name, self.user, disconnect.code));
         }
-        if matches!(left.code, Some(4400 | 4401 | 4403 | 4409)) {
-            return self.random.random_range(TURN_TO_IT_MS);
+        if matches!(disconnect.code, Some(4400 | 4401 | 4403 | 4409)) {
+            return self.rng.random_range(MANUAL_RECONNECT_MS);
         }
-        if left.was_own_wish {
-            let most = self.crowd.population().away_max_ms;
-            return around(&mut self.random, most / 2).min(most);
+        if disconnect.was_voluntary {
+            let max = self.context.population().away_max_ms;
+            return random_duration_ms(&mut self.rng, max / 2).min(max);
         }
-        let most = (BACK_OFF_FIRST_MS << self.failures.min(8)).min(BACK_OFF_MOST_MS);
-        self.random.random_range(0..=most).max(left.after_ms.min(BACK_OFF_MOST_MS))
+        let max = (BACKOFF_INITIAL_MS << self.failures.min(8)).min(BACKOFF_MAX_MS);
+        self.rng.random_range(0..=max).max(disconnect.after_ms.min(BACKOFF_MAX_MS))
     }
 
-    fn is_posting(&mut self, left: &Left) -> bool {
-        let posts = self.crowd.population().manners.posts;
-        left.session > 0 && !self.memory.outbox.is_empty() && self.likes(posts)
+    fn should_post(&mut self, disconnect: &Disconnect) -> bool {
+        let posts = self.context.population().behavior.posts;
+        disconnect.session > 0 && !self.state.outbox.is_empty() && self.chance_while_active(posts)
     }
 
-    /// What a page does as it unloads: it sends what waits for a confirm, and may never learn what came of it.
-    async fn post(&mut self, left: &Left) {
-        let session = left.session;
+    /// Posts the unconfirmed acks over HTTP, as a page does when it unloads. The response may never arrive.
+    async fn post_outbox(&mut self, disconnect: &Disconnect) {
+        let session = disconnect.session;
         coverage::count("posted");
-        self.memory.outbox.iter().for_each(|pending| self.crowd.note(pending.entry(session, None)));
-        let messages: Vec<Value> = self.memory.outbox.iter().map(Pending::message).collect();
+        self.state.outbox.iter().for_each(|pending| self.context.record(pending.entry(session, None)));
+        let messages: Vec<Value> = self.state.outbox.iter().map(Pending::message).collect();
         let body = json!({"token": token(&self.user), "device": self.name, "messages": messages});
-        let node = self.crowd.somewhere(&mut self.random, None);
+        let node = self.context.random_node(&mut self.rng, None);
         let request = Request { method: "POST", path: "/v1/messages".to_owned(), body: Some(body) };
-        let Ok(answer) = self.crowd.outside().call(node, request).await else { return };
-        if answer.status != 200 {
+        let Ok(response) = self.context.client_net().call(node, request).await else { return };
+        if response.status != 200 {
             coverage::count("post_refused");
             return;
         }
-        let answers: Vec<Value> = serde_json::from_slice(&answer.body).expect("it is a list");
-        for answer in &answers {
+        let replies: Vec<Value> = serde_json::from_slice(&response.body).expect("the response is a JSON array");
+        for reply in &replies {
             coverage::count("post_answered");
-            // Without numbers: those stand for what is asked on a connection.
-            if answer["type"] == "confirm" {
-                overhear::confirmed(&self.crowd, (&self.user, &self.name), session, answer).settle(&mut self.memory);
+            // Posted acks have no reference, because references belong to a connection.
+            if reply["type"] == "confirm" {
+                record::confirm(&self.context, (&self.user, &self.name), session, reply).apply(&mut self.state);
             }
         }
     }

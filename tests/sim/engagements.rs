@@ -1,81 +1,80 @@
-//! What a publisher may publish: engagements of all kinds, by the mix of the run. Pure.
+//! Generates random engagements according to the run's [`PublishMix`].
 
 use engage::history::record::{Publish, Scope, Targets};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use serde_json::{Value, json};
 
-use crate::population::Mix;
+use crate::population::PublishMix;
 
-/// Most steps of an engagement.
 const STEPS_MAX: u64 = 5;
 
-/// One that was made, for one user; it may be published again.
+/// A generated engagement for one user. It may be published more than once.
 #[derive(Clone, Debug)]
-pub struct Made {
+pub struct Engagement {
     pub user: String,
     pub id: String,
     pub body: Value,
 }
 
-/// Makes one. `ledger_ms` is the time of the user's ledger, as somebody was told it.
-pub fn draw(random: &mut StdRng, mix: &Mix, (user, id): (&str, &str), ledger_ms: Option<u64>) -> Made {
+/// Generates an engagement. `ledger_ms` is the last observed time of the user's ledger.
+pub fn draw(rng: &mut StdRng, mix: &PublishMix, (user, id): (&str, &str), ledger_ms: Option<u64>) -> Engagement {
     let mut body = json!({
         "id": id,
-        "payload": {"for": user, "named": id, "text": "x".repeat(random.random_range(0..200))},
-        "steps": if random.random_bool(0.4) { 1 } else { random.random_range(1..=STEPS_MAX) },
-        "priority": random.random_range(-1..=1),
+        "payload": {"for": user, "named": id, "text": "x".repeat(rng.random_range(0..200))},
+        "steps": if rng.random_bool(0.4) { 1 } else { rng.random_range(1..=STEPS_MAX) },
+        "priority": rng.random_range(-1..=1),
     });
     let mut set = |field: &str, value: Value| body[field] = value;
-    if crate::crowd::is_for_each_device(id) {
+    if crate::context::is_for_each_device(id) {
         set("scope", json!("device"));
-    } else if random.random_bool(mix.all_devices) {
+    } else if rng.random_bool(mix.all_devices) {
         set("targets", json!("all"));
     }
-    if random.random_bool(0.2) {
-        set("settle_on", json!(if random.random_bool(0.5) { "shown" } else { "completed" }));
+    if rng.random_bool(0.2) {
+        set("settle_on", json!(if rng.random_bool(0.5) { "shown" } else { "completed" }));
     }
-    if random.random_bool(mix.own_window) {
-        set("window", span(random, 2_000..30_000));
+    if rng.random_bool(mix.own_window) {
+        set("window", draw_span(rng, 2_000..30_000));
     }
-    if random.random_bool(mix.ttl) {
-        set("ttl", span(random, 500..15_000));
+    if rng.random_bool(mix.ttl) {
+        set("ttl", draw_span(rng, 500..15_000));
     }
-    if random.random_bool(mix.snooze) {
-        set("snooze", span(random, 1_000..8_000));
+    if rng.random_bool(mix.snooze) {
+        set("snooze", draw_span(rng, 1_000..8_000));
     }
-    if random.random_bool(mix.max_offers) {
-        set("max_offers", json!(random.random_range(1..=4)));
+    if rng.random_bool(mix.max_offers) {
+        set("max_offers", json!(rng.random_range(1..=4)));
     }
-    if let Some(ledger_ms) = ledger_ms.filter(|_| random.random_bool(mix.not_before)) {
-        set("not_before", json!(ledger_ms + random.random_range(0..8_000)));
+    if let Some(ledger_ms) = ledger_ms.filter(|_| rng.random_bool(mix.not_before)) {
+        set("not_before", json!(ledger_ms + rng.random_range(0..8_000)));
     }
-    Made { user: user.to_owned(), id: id.to_owned(), body }
+    Engagement { user: user.to_owned(), id: id.to_owned(), body }
 }
 
-fn span(random: &mut StdRng, ms: std::ops::Range<u64>) -> Value {
-    json!(format!("{}ms", random.random_range(ms)))
+fn draw_span(rng: &mut StdRng, ms: std::ops::Range<u64>) -> Value {
+    json!(format!("{}ms", rng.random_range(ms)))
 }
 
-impl Made {
-    /// The same key with other content, which must not win.
-    pub fn otherwise(mut self) -> Made {
+impl Engagement {
+    /// Returns the same ID with different content, which must not replace the original.
+    pub fn with_conflicting_payload(mut self) -> Engagement {
         self.body["payload"]["named"] = json!("something else");
         self
     }
 
-    /// For another user, whose ledger may have another time.
-    pub fn to(&self, user: &str) -> Made {
+    /// Returns a copy for `user`. Drops `not_before` if that is another user, whose ledger may have a different time.
+    pub fn for_user(&self, user: &str) -> Engagement {
         let mut body = self.body.clone();
         if user != self.user {
-            body.as_object_mut().expect("a body is an object").remove("not_before");
+            body.as_object_mut().expect("the body is a JSON object").remove("not_before");
         }
         body["payload"]["for"] = json!(user);
-        Made { user: user.to_owned(), id: self.id.clone(), body }
+        Engagement { user: user.to_owned(), id: self.id.clone(), body }
     }
 
-    /// As the history has it.
-    pub fn call(&self, call: u64) -> Publish {
+    /// Returns the history record of publishing this engagement as call number `call`.
+    pub fn to_record(&self, call: u64) -> Publish {
         let ms = |field: &str| self.body[field].as_str().map(|span| span.trim_end_matches("ms").parse().expect("all spans are in ms"));
         Publish {
             call,
@@ -90,13 +89,13 @@ impl Made {
         }
     }
 
-    /// Where it is published.
-    pub fn path(&self) -> String {
+    /// Returns the path to which the engagement is published.
+    pub fn publish_path(&self) -> String {
         format!("/v1/users/{}/engagements", self.user)
     }
 
-    /// Where it is found.
-    pub fn own_path(&self) -> String {
+    /// Returns the path of the published engagement.
+    pub fn resource_path(&self) -> String {
         format!("/v1/users/{}/engagements/{}", self.user, self.id)
     }
 }

@@ -3,23 +3,23 @@
 use engage::history::key::Key;
 use engage::history::record::What;
 
-use crate::calls::{Caller, get, lines_of};
-use crate::campaigner;
-use crate::crowd::Crowd;
-use crate::overhear::{number, text};
+use crate::caller::{Caller, get, parse_json_lines};
+use crate::campaigns;
+use crate::context::Context;
+use crate::record::{number, text};
 
 /// Exports a campaign. Returns false if the cluster was unavailable.
-pub async fn attempt(crowd: &Crowd, caller: &mut Caller, id: &str) -> bool {
-    let path = format!("{}/responses", campaigner::path_of(id));
-    crowd.note(What::Export { id: id.to_owned() });
-    let Some(answer) = caller.read(&get(&path)).await else { return false };
-    if answer.status != 200 {
-        crowd.trouble(format!("{path} returned {} {}", answer.status, String::from_utf8_lossy(&answer.body)));
+pub async fn attempt(context: &Context, caller: &mut Caller, id: &str) -> bool {
+    let path = format!("{}/responses", campaigns::campaign_path(id));
+    context.record(What::Export { id: id.to_owned() });
+    let Some(response) = caller.read(&get(&path)).await else { return false };
+    if response.status != 200 {
+        context.report_violation(format!("{path} returned {} {}", response.status, String::from_utf8_lossy(&response.body)));
         return true;
     }
-    for line in lines_of(&answer.body) {
+    for line in parse_json_lines(&response.body) {
         let key = Key::new(text(&line, "user"), id, text(&line, "window"));
-        crowd.note(What::Response {
+        context.record(What::Response {
             key,
             state: text(&line, "state").to_owned(),
             step: number(&line, "step"),
@@ -27,15 +27,15 @@ pub async fn attempt(crowd: &Crowd, caller: &mut Caller, id: &str) -> bool {
             late: line["late"] == true,
         });
     }
-    crowd.note(What::Exported { id: id.to_owned() });
+    context.record(What::Exported { id: id.to_owned() });
     true
 }
 
 /// Exports a campaign after the faults have ended. Fails the run if the cluster stays unavailable.
-pub async fn require(crowd: &Crowd, caller: &mut Caller, id: &str) {
-    while !attempt(crowd, caller, id).await {
-        if crowd.has_failed() {
-            return crowd.trouble(format!("the responses of campaign {id} could not be read"));
+pub async fn require(context: &Context, caller: &mut Caller, id: &str) {
+    while !attempt(context, caller, id).await {
+        if context.is_past_deadline() {
+            return context.report_violation(format!("the responses of campaign {id} could not be read"));
         }
     }
 }

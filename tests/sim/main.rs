@@ -1,48 +1,62 @@
-//! `engage-sim`: runs simulated clusters, a process for each seed, and judges what their clients saw. Starts, collects and reports; what happens in a run is the world's part.
+//! `engage-sim` runs simulated clusters in virtual time, injects faults, and checks what the clients observed.
+//!
+//! The nodes run production code. Disks, links, clocks and clients are simulated, and a seed determines the whole run.
+//! Each seed runs in its own process. Start reading at [`world`].
+//!
+//! - Runner: [`arguments`], [`seeds`], [`child`], [`watchdog`], [`summary`].
+//! - Determinism: [`randomness`], [`random_probe`], [`time`], [`trace`].
+//! - Inputs that are derived from the seed: [`plan`], [`population`].
+//! - Cluster: [`world`], [`machines`], [`host`], [`node`], [`fault_injector`], [`operator`].
+//! - Network: [`net`], [`message`], [`peers`], [`client_net`], [`pending`].
+//! - Users: [`users`], [`device`], [`device_state`], [`connection`], [`record`].
+//! - API workloads: [`publisher`], [`campaigns`], [`visitors`], [`survey`], [`triggers`], [`backups`], [`webhook`].
+//! - Workload helpers: [`context`], [`caller`], [`engagements`], [`posted_ack`], [`export`].
+//! - Checks: [`final_checks`], [`majority`], [`zone_spread`], [`coverage`], [`planted`].
 
 mod arguments;
-mod asked;
 mod backups;
-mod calls;
-mod campaigner;
+mod caller;
+mod campaigns;
 mod child;
-mod closing;
+mod client_net;
 mod connection;
+mod context;
 mod coverage;
-mod crowd;
 mod device;
-mod draws;
+mod device_state;
 mod engagements;
 mod export;
-mod faults;
+mod fault_injector;
+mod final_checks;
 mod host;
+mod machines;
 mod majority;
-mod memory;
+mod message;
 mod net;
 mod node;
 mod operator;
-mod outside;
-mod overhear;
 mod peers;
-mod person;
-mod places;
+mod pending;
 mod plan;
 mod planted;
 mod population;
-mod post;
-mod posted;
+mod posted_ack;
 mod publisher;
+mod random_probe;
 mod randomness;
-mod receiver;
+mod record;
 mod seeds;
-mod spread;
 mod summary;
 mod survey;
+mod time;
 mod trace;
 mod triggers;
-mod visitor;
+mod users;
+mod visitors;
 mod watchdog;
+mod webhook;
 mod world;
+mod zone_spread;
 
 use std::io::Write;
 use std::process::ExitCode;
@@ -63,17 +77,17 @@ use summary::Summary;
 use world::Options;
 
 fn main() -> ExitCode {
-    // Before anything else: the first map that is made anywhere draws its keys.
+    // This must come first, because creating any `HashMap` draws random keys.
     if let Some(seed) = arguments::child_seed(std::env::args()) {
         randomness::seed(seed);
     }
     let arguments = Arguments::parse();
     match arguments.child {
-        Some(_) if arguments.draws => print!("{}", draws::show()),
+        Some(_) if arguments.draws => print!("{}", random_probe::sample()),
         Some(seed) => {
-            begin_log(&arguments);
-            // A thread has draws of its own: what was drawn for the arguments and for a log changes nothing in the run.
-            thread::scope(|scope| scope.spawn(|| run_here(&arguments, seed)).join()).expect("a run that panics ends its process");
+            init_logging(&arguments);
+            // Each thread has its own random stream, so argument parsing and log setup cannot affect the run.
+            thread::scope(|scope| scope.spawn(|| run_seed(&arguments, seed)).join()).expect("the simulation thread panicked");
         }
         None if arguments.plan => print_plans(&arguments),
         None => return run_all(&arguments),
@@ -81,79 +95,79 @@ fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-fn begin_log(arguments: &Arguments) {
-    let counted = tracing_subscriber::registry().with(coverage::lines::layer());
-    // Not a layer that may be `None`: with one, every span of every library is made, though nobody wants it, which takes nearly a third of a run.
+fn init_logging(arguments: &Arguments) {
+    let registry = tracing_subscriber::registry().with(coverage::logs::layer());
+    // Avoid an `Option` layer here. It enables every span of every library, which costs nearly a third of the run time.
     if arguments.log {
         let filter = EnvFilter::try_from_env("ENGAGE_SIM_LOG").unwrap_or_else(|_| EnvFilter::new("engage=debug,info"));
-        counted.with(fmt::layer().with_writer(std::io::stderr).with_timer(trace::Moment).with_filter(filter)).init();
+        registry.with(fmt::layer().with_writer(std::io::stderr).with_timer(trace::VirtualTime).with_filter(filter)).init();
     } else {
-        counted.init();
+        registry.init();
     }
 }
 
-/// One seed, in this process, on a thread that has done nothing else.
-fn run_here(arguments: &Arguments, seed: u64) {
+/// Runs one seed in this process and prints its report. Must be called on a new thread.
+fn run_seed(arguments: &Arguments, seed: u64) {
     if let Some(path) = &arguments.trace_file {
-        trace::keep(path);
+        trace::write_to(path);
     }
-    let _meters = coverage::meters::begin();
+    let _metrics = coverage::metrics::install();
     count_panics();
     let options = Options { history: arguments.history.clone(), planted: arguments.plant };
-    let mut report = world::run(arguments.plan_of(seed), options);
-    // What was counted on the way down of the world counts too.
+    let mut report = world::run(arguments.plan_for(seed), options);
+    // Include the counts from the shutdown of the world.
     coverage::sum(&mut report.counts, &coverage::take());
-    report.violations.extend(gates::broken(&report.counts));
-    let line = serde_json::to_string(&report).expect("a report is representable as JSON");
-    // Nobody to report to means nobody who waits.
+    report.violations.extend(gates::violations(&report.counts));
+    let line = serde_json::to_string(&report).expect("a report serializes to JSON");
+    // The write fails only if the parent is gone.
     let _ = writeln!(std::io::stdout(), "{line}");
 }
 
-/// A panic in a task is kept by its handle, and would go unseen.
+/// Counts panics. A panic in a task is stored in its join handle and could otherwise go unnoticed.
 fn count_panics() {
-    let show = std::panic::take_hook();
+    let previous_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         coverage::count(gates::PANICS);
-        show(panic);
+        previous_hook(panic);
     }));
 }
 
 fn print_plans(arguments: &Arguments) {
     for seed in arguments.seeds() {
-        println!("{}", serde_json::to_string_pretty(&arguments.plan_of(seed)).expect("a plan is representable as JSON"));
+        println!("{}", serde_json::to_string_pretty(&arguments.plan_for(seed)).expect("a plan serializes to JSON"));
     }
 }
 
-/// All seeds, some at a time.
+/// Runs all seeds in child processes, `--jobs` at a time.
 fn run_all(arguments: &Arguments) -> ExitCode {
     let seeds = arguments.seeds();
     let cores = thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let jobs = arguments.jobs.unwrap_or(cores).clamp(1, seeds.len());
     let next = AtomicUsize::new(0);
-    let until = arguments.within.map(|within_s| clock::monotonic() + Duration::from_secs(within_s));
+    let deadline = arguments.within.map(|within_s| clock::monotonic() + Duration::from_secs(within_s));
     let mut summary = Summary::new(seeds.len());
-    let (done, finished) = mpsc::channel();
+    let (sender, results) = mpsc::channel();
     thread::scope(|scope| {
         for _ in 0..jobs {
-            let (done, seeds, next) = (done.clone(), &seeds, &next);
+            let (sender, seeds, next) = (sender.clone(), &seeds, &next);
             scope.spawn(move || {
                 while let Some(seed) = seeds.get(next.fetch_add(1, Ordering::Relaxed)) {
-                    // None: the time is up.
-                    let Some(finished) = child::run(arguments, *seed, until) else { break };
-                    if done.send(finished).is_err() {
+                    // `None` means that the time limit of `--within` has passed.
+                    let Some(result) = child::run(arguments, *seed, deadline) else { break };
+                    if sender.send(result).is_err() {
                         break;
                     }
                 }
             });
         }
-        drop(done);
-        for finished in finished {
-            summary.add(finished, arguments);
-            if summary.has_failed() && !arguments.goes_on() {
-                // Those that run are waited for; no others are begun.
+        drop(sender);
+        for result in results {
+            summary.add(result, arguments);
+            if summary.has_failed() && !arguments.continues_after_failure() {
+                // Let the running seeds finish, but start no more.
                 next.store(seeds.len(), Ordering::Relaxed);
             }
         }
     });
-    if summary.end(arguments) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    if summary.finish(arguments) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }

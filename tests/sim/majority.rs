@@ -1,4 +1,4 @@
-//! Whether every shard has a majority of its voters: what a history excuses errors by. Who votes is asked of the nodes that run, and remembered for when those who knew are gone.
+//! Tracks whether every shard has a healthy majority of voters. The checker tolerates errors while one does not.
 
 use std::collections::BTreeMap;
 
@@ -6,21 +6,21 @@ use engage::ledger::ids::ShardId;
 use engage::ports::peers::NodeId;
 use engage::shard::Members;
 
-/// See the head of the file.
+/// The voters of each shard. They are read from running nodes, and remembered for when those nodes are down.
 #[derive(Default)]
 pub struct Majorities(BTreeMap<ShardId, Voters>);
 
-/// The voters of a shard, by the word of the newest leader.
+/// The voters of a shard, according to the leader with the highest term.
 struct Voters {
     term: u64,
     nodes: Vec<NodeId>,
-    /// They are not being changed.
+    /// Whether no membership change is in progress.
     is_settled: bool,
 }
 
 impl Majorities {
-    /// What a node that runs knows of a shard. Only leaders are heard: others may be far behind.
-    pub fn hear(&mut self, shard: ShardId, members: &Members) {
+    /// Updates a shard's voters from a node's view. Ignores followers, whose view may be stale.
+    pub fn observe(&mut self, shard: ShardId, members: &Members) {
         let is_newer = self.0.get(&shard).is_none_or(|known| known.term <= members.term);
         if members.is_leader && is_newer {
             let voters = Voters { term: members.term, nodes: members.voters.clone(), is_settled: members.is_settled };
@@ -33,11 +33,12 @@ impl Majorities {
         self.0.get(&shard).filter(|voters| voters.is_settled).map(|voters| voters.nodes.as_slice())
     }
 
-    /// Whether more than half of the voters of each shard are well. While voters are being changed, those of before and those of after must agree: then all of them have to be.
-    pub fn are_well(&self, is_well: impl Fn(NodeId) -> bool) -> bool {
+    /// Returns whether every shard has a healthy majority. A membership change needs a majority of both the old and the
+    /// new voters, so during a change this requires all voters to be healthy.
+    pub fn all_have_majority(&self, is_healthy: impl Fn(NodeId) -> bool) -> bool {
         let has_majority = |voters: &Voters| {
-            let well_count = voters.nodes.iter().filter(|node| is_well(**node)).count();
-            if voters.is_settled { 2 * well_count > voters.nodes.len() } else { well_count == voters.nodes.len() }
+            let healthy_count = voters.nodes.iter().filter(|node| is_healthy(**node)).count();
+            if voters.is_settled { 2 * healthy_count > voters.nodes.len() } else { healthy_count == voters.nodes.len() }
         };
         self.0.values().all(has_majority)
     }
@@ -47,7 +48,7 @@ impl Majorities {
 mod tests {
     use super::*;
 
-    fn led(term: u64, voters: &[u64], is_settled: bool) -> Members {
+    fn leader_view(term: u64, voters: &[u64], is_settled: bool) -> Members {
         Members {
             leader: None,
             is_leader: true,
@@ -64,18 +65,18 @@ mod tests {
     }
 
     #[test]
-    fn a_majority_is_one_of_voters_and_not_of_nodes() {
+    fn majority_counts_voters_not_nodes() {
         let mut majorities = Majorities::default();
-        majorities.hear(ShardId(0), &led(2, &[1, 2, 3], true));
-        majorities.hear(ShardId(1), &led(2, &[1, 2], true));
-        assert!(majorities.are_well(|node| node != NodeId(3)));
-        assert!(!majorities.are_well(|node| node != NodeId(2)), "one of two is none");
-        majorities.hear(ShardId(1), &led(1, &[1], true));
-        assert!(!majorities.are_well(|node| node != NodeId(2)), "an old leader is not heard");
-        majorities.hear(ShardId(1), &led(2, &[1, 2, 3], false));
-        assert!(!majorities.are_well(|node| node != NodeId(2)), "two memberships have to agree");
+        majorities.observe(ShardId(0), &leader_view(2, &[1, 2, 3], true));
+        majorities.observe(ShardId(1), &leader_view(2, &[1, 2], true));
+        assert!(majorities.all_have_majority(|node| node != NodeId(3)));
+        assert!(!majorities.all_have_majority(|node| node != NodeId(2)), "one of two voters is not a majority");
+        majorities.observe(ShardId(1), &leader_view(1, &[1], true));
+        assert!(!majorities.all_have_majority(|node| node != NodeId(2)), "a stale leader must be ignored");
+        majorities.observe(ShardId(1), &leader_view(2, &[1, 2, 3], false));
+        assert!(!majorities.all_have_majority(|node| node != NodeId(2)), "a membership change needs all voters");
         assert_eq!((majorities.settled_voters(ShardId(0)).map(<[_]>::len), majorities.settled_voters(ShardId(1))), (Some(3), None));
-        majorities.hear(ShardId(1), &led(3, &[1, 2, 3], true));
-        assert!(majorities.are_well(|node| node != NodeId(2)));
+        majorities.observe(ShardId(1), &leader_view(3, &[1, 2, 3], true));
+        assert!(majorities.all_have_majority(|node| node != NodeId(2)));
     }
 }

@@ -1,4 +1,5 @@
-//! One run of a simulated node: the real node without its sockets, with the HTTP handlers and conversations with clients around it, fed from its letter box.
+//! One process of a simulated node. It runs the production node, HTTP handlers and client sessions, but takes its input
+//! from an inbox instead of sockets.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -32,63 +33,63 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 
-use crate::asked::Asked;
+use crate::client_net::{ADMIN_KEY, Response, SocketEvent, Request};
+use crate::message::{Address, Message, CLIENT_HOST, SocketId};
 use crate::net::Net;
-use crate::outside::{ADMIN_KEY, Answer, Heard, Request};
 use crate::peers::SimPeers;
-use crate::post::{Address, Letter, OUTSIDE, WireId};
-use crate::receiver::SimPost;
+use crate::pending::PendingRequests;
+use crate::webhook::SimWebhookClient;
 
-/// A client that was told of the end has that long to say goodbye.
-const GOODBYE: Duration = Duration::from_millis(500);
-/// How often a node looks whether one of its groups has failed.
-/// And so many entries, which are fewer than a run makes.
+/// How long the node waits for the client's reply to a Close frame.
+const CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
+/// The number of log entries that are kept after a snapshot. A run writes more than this.
 const KEEP_LOG_ENTRIES: u64 = 500;
-const LOOK: Duration = Duration::from_millis(250);
+/// The interval at which a node checks whether one of its Raft groups has failed.
+const HEALTH_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
-/// What a run of a node starts with.
-pub struct Birth {
+/// The inputs of a node's process.
+pub struct NodeSpec {
     pub address: Address,
     pub config: Config,
     pub disk: RamDisk,
-    /// Asks to be taken in, unless it is a member already.
+    /// Whether to join an existing cluster, unless the node is already a member.
     pub joins: bool,
-    /// What of the log stays behind a snapshot.
+    /// The amount of log that is kept after a snapshot.
     pub keep_log_bytes: u64,
     pub net: Net,
     pub status: Rc<RefCell<Status>>,
 }
 
-/// How a run of a node goes on.
+/// The state of a process, as the world sees it.
 #[derive(Default)]
 pub struct Status {
     pub inner: Option<Rc<Inner>>,
-    pub ended: Option<Ended>,
+    pub exit: Option<Exit>,
 }
 
-/// How it ended.
+/// The reason why a process exited. Its `Debug` output is part of the trace.
 #[derive(Clone, Debug)]
-pub enum Ended {
-    /// It was told to.
+pub enum Exit {
+    /// The node was stopped gracefully.
     Stopped,
-    /// It was taken out of its cluster.
+    /// The node was removed from its cluster.
     Removed,
-    /// The other members do not hear it.
+    /// The other members rejected the process.
     Unheard(Unheard),
-    /// It did not start, or a part of it failed.
+    /// The node failed to start, or one of its Raft groups failed.
     Failed(String),
 }
 
-/// What the letters of a node lead to.
+/// Routes incoming messages to the parts of the node.
 struct Node {
     address: Address,
     net: Net,
     peers: RefCell<Option<Arc<SimPeers>>>,
-    guests: Arc<SimGuest>,
-    post: Arc<SimPost>,
+    join_client: Arc<SimJoinClient>,
+    webhook_client: Arc<SimWebhookClient>,
     app: RefCell<Option<Rc<dyn Handler>>>,
     inner: RefCell<Option<Rc<Inner>>>,
-    clients: RefCell<BTreeMap<WireId, UnboundedSender<FromClient>>>,
+    clients: RefCell<BTreeMap<SocketId, UnboundedSender<FromClient>>>,
     stop: RefCell<Option<oneshot::Sender<()>>>,
 }
 
@@ -97,9 +98,9 @@ enum FromClient {
     Gone { is_closed: bool },
 }
 
-/// The HTTP handlers, whatever their type.
+/// A type-erased HTTP service.
 pub trait Handler {
-    fn handle(&self, request: Request) -> LocalBoxFuture<'static, Option<Answer>>;
+    fn handle(&self, request: Request) -> LocalBoxFuture<'static, Option<Response>>;
 }
 
 impl<S, B> Handler for Rc<S>
@@ -107,23 +108,23 @@ where
     S: Service<actix_http::Request, Response = ServiceResponse<B>, Error = actix_web::Error> + 'static,
     B: body::MessageBody + 'static,
 {
-    fn handle(&self, request: Request) -> LocalBoxFuture<'static, Option<Answer>> {
+    fn handle(&self, request: Request) -> LocalBoxFuture<'static, Option<Response>> {
         let service = Rc::clone(self);
         Box::pin(async move {
-            let method = request.method.parse().expect("a method of HTTP");
-            let call = test::TestRequest::with_uri(&request.path).method(method).peer_addr(SocketAddr::from(([127, 0, 0, 1], 9)));
-            // What a client posts brings its token in its body.
+            let method = request.method.parse().expect("a valid HTTP method");
+            let builder = test::TestRequest::with_uri(&request.path).method(method).peer_addr(SocketAddr::from(([127, 0, 0, 1], 9)));
+            // This route takes the user's token in the body instead of an API key.
             let is_client = request.path == "/v1/messages";
-            let call = if is_client { call } else { call.insert_header(("authorization", format!("Bearer {ADMIN_KEY}"))) };
-            let call = match &request.body {
-                Some(body) => call.set_json(body),
-                None => call,
+            let builder = if is_client { builder } else { builder.insert_header(("authorization", format!("Bearer {ADMIN_KEY}"))) };
+            let builder = match &request.body {
+                Some(body) => builder.set_json(body),
+                None => builder,
             };
-            match service.call(call.to_request()).await {
-                Ok(response) => answer_of(response.status().as_u16(), response.into_body()).await,
+            match service.call(builder.to_request()).await {
+                Ok(response) => read_response(response.status().as_u16(), response.into_body()).await,
                 Err(error) => {
                     let response = error.error_response();
-                    answer_of(response.status().as_u16(), response.into_body()).await
+                    read_response(response.status().as_u16(), response.into_body()).await
                 }
             }
         })
@@ -131,32 +132,32 @@ where
 }
 
 /// Reads a whole response. Returns `None` if the stream fails, because a real server then aborts the connection.
-async fn answer_of(status: u16, body: impl body::MessageBody) -> Option<Answer> {
-    Some(Answer { status, body: body::to_bytes(body).await.ok()?.to_vec() })
+async fn read_response(status: u16, body: impl body::MessageBody) -> Option<Response> {
+    Some(Response { status, body: body::to_bytes(body).await.ok()?.to_vec() })
 }
 
-/// Asks a member to be taken in.
-struct SimGuest {
+/// Sends join requests to a random member.
+struct SimJoinClient {
     net: Net,
     address: Address,
-    asked: Asked<Bytes>,
+    pending: PendingRequests<Bytes>,
 }
 
 #[async_trait]
-impl Guest for SimGuest {
+impl Guest for SimJoinClient {
     async fn ask(&self, _: &str, body: Bytes) -> Result<Bytes, GuestError> {
         let unreachable = || GuestError::Unreachable { address: "any".to_owned(), error: io::Error::other("nobody is there") };
-        let member = self.net.any_but(self.address.place).ok_or_else(unreachable)?;
-        let ask = |id| self.net.send_loose((self.address, member), Letter::GuestAsks { from: self.address, id, body });
-        let answered = self.asked.ask(ask, Duration::from_secs(5)).await;
-        answered.ok_or_else(|| GuestError::NoAnswer { address: "any".to_owned() })
+        let member = self.net.random_peer_except(self.address.machine).ok_or_else(unreachable)?;
+        let send = |id| self.net.send_unordered((self.address, member), Message::JoinRequest { from: self.address, id, body });
+        let response = self.pending.request(send, Duration::from_secs(5)).await;
+        response.ok_or_else(|| GuestError::NoAnswer { address: "any".to_owned() })
     }
 }
 
-/// Where the actors of a simulated node run.
-struct Here(UnboundedSender<Box<dyn FnOnce() + Send>>);
+/// Runs the node's actors on the host's thread.
+struct LocalActorThread(UnboundedSender<Box<dyn FnOnce() + Send>>);
 
-impl ActorThread for Here {
+impl ActorThread for LocalActorThread {
     fn start(&self, start: Box<dyn FnOnce() + Send>) {
         let _ = self.0.send(start);
     }
@@ -166,50 +167,50 @@ impl ActorThread for Here {
     }
 }
 
-fn here() -> Here {
+fn spawn_actor_thread() -> LocalActorThread {
     let (sender, mut starts) = unbounded_channel::<Box<dyn FnOnce() + Send>>();
     tokio::task::spawn_local(async move {
         while let Some(start) = starts.recv().await {
             start();
         }
     });
-    Here(sender)
+    LocalActorThread(sender)
 }
 
-/// Lives until the node ends; what became of it stands in its status.
-pub async fn live(birth: Birth, letters: UnboundedReceiver<Letter>) {
-    let status = Rc::clone(&birth.status);
-    let ended = match run(birth, letters).await {
-        Ok(ended) => ended,
-        Err(NodeError::Removed { .. }) => Ended::Removed,
-        Err(error) => Ended::Failed(error.to_string()),
+/// Runs the node until it exits, and stores the reason in its status.
+pub async fn run(spec: NodeSpec, messages: UnboundedReceiver<Message>) {
+    let status = Rc::clone(&spec.status);
+    let exit = match start_and_serve(spec, messages).await {
+        Ok(exit) => exit,
+        Err(NodeError::Removed { .. }) => Exit::Removed,
+        Err(error) => Exit::Failed(error.to_string()),
     };
     let mut status = status.borrow_mut();
     status.inner = None;
-    status.ended = Some(ended);
+    status.exit = Some(exit);
 }
 
-async fn run(birth: Birth, letters: UnboundedReceiver<Letter>) -> Result<Ended, NodeError> {
-    let Birth { address, config, disk, joins, keep_log_bytes, net, status } = birth;
-    let guests = Arc::new(SimGuest { net: net.clone(), address, asked: Asked::default() });
-    let post = SimPost::new(net.clone(), address);
+async fn start_and_serve(spec: NodeSpec, messages: UnboundedReceiver<Message>) -> Result<Exit, NodeError> {
+    let NodeSpec { address, config, disk, joins, keep_log_bytes, net, status } = spec;
+    let join_client = Arc::new(SimJoinClient { net: net.clone(), address, pending: PendingRequests::default() });
+    let post = SimWebhookClient::new(net.clone(), address);
     let (stop, is_stopped) = oneshot::channel();
     let node = Rc::new(Node {
         address,
         net: net.clone(),
         peers: RefCell::default(),
-        guests: Arc::clone(&guests),
-        post: Arc::clone(&post),
+        join_client: Arc::clone(&join_client),
+        webhook_client: Arc::clone(&post),
         app: RefCell::default(),
         inner: RefCell::default(),
         clients: RefCell::default(),
         stop: RefCell::new(Some(stop)),
     });
-    tokio::task::spawn_local(Rc::clone(&node).read(letters));
-    let joining = joins.then(|| Joining { peer: "any".to_owned(), progress: Arc::new(|_| {}), guest: guests.clone() });
+    tokio::task::spawn_local(Rc::clone(&node).dispatch(messages));
+    let joining = joins.then(|| Joining { peer: "any".to_owned(), progress: Arc::new(|_| {}), guest: join_client.clone() });
     let home = match config.node.storage {
         Storage::Disk => {
-            std::fs::create_dir_all(&config.node.data_dir).expect("there is room for a folder");
+            std::fs::create_dir_all(&config.node.data_dir).expect("failed to create a directory");
             Home::simulated(&config.node.data_dir, disk)?
         }
         Storage::Memory => Home::open(None)?,
@@ -218,14 +219,14 @@ async fn run(birth: Birth, letters: UnboundedReceiver<Letter>) -> Result<Ended, 
     let foundation = Foundation {
         config: &config,
         run,
-        http: address_of(10_000, address.place),
-        cluster: address_of(20_000, address.place),
+        http: socket_address(10_000, address.machine),
+        cluster: socket_address(20_000, address.machine),
         home,
         post,
         runtime: Handle::current(),
         network: &mut |identity, disks| {
             net.register(identity.node_id, address, (run, config.node.name.clone(), Arc::clone(disks)));
-            let peers = SimPeers::new(net.clone(), (identity.node_id, address.place));
+            let peers = SimPeers::new(net.clone(), (identity.node_id, address.machine));
             *node.peers.borrow_mut() = Some(Arc::clone(&peers));
             Ok(peers)
         },
@@ -235,69 +236,69 @@ async fn run(birth: Birth, letters: UnboundedReceiver<Letter>) -> Result<Ended, 
         },
     };
     let inner = Rc::new(Inner::start(foundation, joining.as_ref()).await?);
-    if let Err(why) = net.until_heard((inner.shards.node_id(), address.place), inner.unheard()).await {
+    if let Err(reason) = net.wait_until_accepted((inner.shards.node_id(), address.machine), inner.unheard()).await {
         Arc::clone(&inner.shards).stop().await;
-        return Ok(Ended::Unheard(why));
+        return Ok(Exit::Unheard(reason));
     }
-    inner.place(here());
-    let app = handler_of(&inner).await;
+    inner.place(spawn_actor_thread());
+    let app = http_handler(&inner).await;
     *node.app.borrow_mut() = Some(app);
     *node.inner.borrow_mut() = Some(Rc::clone(&inner));
     status.borrow_mut().inner = Some(Rc::clone(&inner));
-    Ok(until_the_end(&inner, &config, is_stopped).await)
+    Ok(serve_until_exit(&inner, &config, is_stopped).await)
 }
 
 /// Creates a node's HTTP handlers.
-pub async fn handler_of(inner: &Inner) -> Rc<dyn Handler> {
+pub async fn http_handler(inner: &Inner) -> Rc<dyn Handler> {
     Rc::new(Rc::new(test::init_service(App::new().configure(inner.served())).await))
 }
 
-async fn until_the_end(inner: &Inner, config: &Config, is_stopped: oneshot::Receiver<()>) -> Ended {
-    let (mut removed, mut unheard) = (inner.obey(&config.limits), inner.unheard());
+async fn serve_until_exit(inner: &Inner, config: &Config, is_stopped: oneshot::Receiver<()>) -> Exit {
+    let (mut removed, mut rejection) = (inner.obey(&config.limits), inner.unheard());
     let failed = async {
         while inner.shards.is_sound() {
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(HEALTH_CHECK_INTERVAL).await;
         }
     };
-    let ended = tokio::select! {
+    let exit = tokio::select! {
         biased;
-        _ = is_stopped => Ended::Stopped,
-        Ok(_) = removed.wait_for(|removed| *removed) => Ended::Removed,
-        () = failed => return Ended::Failed("a group has failed for good".to_owned()),
-        Ok(why) = unheard.wait_for(Option::is_some) => return Ended::Unheard(why.clone().expect("it was just waited for")),
+        _ = is_stopped => Exit::Stopped,
+        Ok(_) = removed.wait_for(|removed| *removed) => Exit::Removed,
+        () = failed => return Exit::Failed("a group has failed for good".to_owned()),
+        Ok(reason) = rejection.wait_for(Option::is_some) => return Exit::Unheard(reason.clone().expect("the value was awaited above")),
     };
     inner.give_away().await;
     inner.send_away(&config.limits).await;
     Arc::clone(&inner.shards).stop().await;
-    ended
+    exit
 }
 
-fn address_of(base: u16, place: usize) -> SocketAddr {
-    SocketAddr::from(([127, 0, 0, 1], base + u16::try_from(place).expect("places are few")))
+fn socket_address(base: u16, machine: usize) -> SocketAddr {
+    SocketAddr::from(([127, 0, 0, 1], base + u16::try_from(machine).expect("the machine index fits in a port number")))
 }
 
-/// Where a node keeps what is not its log.
-pub fn folder_of(root: &std::path::Path, place: usize) -> PathBuf {
-    root.join(format!("place-{place}"))
+/// Returns a machine's data directory, which holds everything except the log.
+pub fn data_dir(root: &std::path::Path, machine: usize) -> PathBuf {
+    root.join(format!("place-{machine}"))
 }
 
 impl Node {
-    async fn read(self: Rc<Self>, mut letters: UnboundedReceiver<Letter>) {
-        while let Some(letter) = letters.recv().await {
-            self.take(letter);
+    async fn dispatch(self: Rc<Self>, mut messages: UnboundedReceiver<Message>) {
+        while let Some(message) = messages.recv().await {
+            self.handle(message);
         }
     }
 
-    fn take(self: &Rc<Self>, letter: Letter) {
-        match letter {
-            Letter::GuestAsks { from, id, body } => self.guest_asks(from, id, body),
-            Letter::GuestAnswer { id, body } => self.guests.asked.answered(id, body),
-            Letter::HookAnswer { id, received } => self.post.answered(id, received),
-            Letter::Call { id, request } => self.call(id, request),
-            Letter::Open { wire } => self.open(wire),
-            Letter::Say { wire, text } => self.pass_on(wire, FromClient::Text(text)),
-            Letter::Hang { wire, is_closed } => self.pass_on(wire, FromClient::Gone { is_closed }),
-            Letter::Stop => {
+    fn handle(self: &Rc<Self>, message: Message) {
+        match message {
+            Message::JoinRequest { from, id, body } => self.handle_join_request(from, id, body),
+            Message::JoinResponse { id, body } => self.join_client.pending.complete(id, body),
+            Message::WebhookResponse { id, received } => self.webhook_client.complete(id, received),
+            Message::HttpRequest { id, request } => self.handle_http(id, request),
+            Message::Open { socket } => self.open(socket),
+            Message::ClientFrame { socket, text } => self.forward_to_session(socket, FromClient::Text(text)),
+            Message::ClientGone { socket, is_closed } => self.forward_to_session(socket, FromClient::Gone { is_closed }),
+            Message::Stop => {
                 if let Some(stop) = self.stop.borrow_mut().take() {
                     let _ = stop.send(());
                 }
@@ -305,89 +306,89 @@ impl Node {
             other => {
                 let peers = self.peers.borrow().clone();
                 if let Some(peers) = peers {
-                    peers.take(other);
+                    peers.handle(other);
                 }
             }
         }
     }
 
-    fn guest_asks(&self, from: Address, id: u64, body: Bytes) {
+    fn handle_join_request(&self, from: Address, id: u64, body: Bytes) {
         let Some(peers) = self.peers.borrow().clone() else { return };
         let (net, me) = (self.net.clone(), self.address);
-        let answer = PeerAnswer::new(move |body| net.send_loose((me, from), Letter::GuestAnswer { id, body }));
-        peers.guest_asks(body, answer);
+        let responder = PeerAnswer::new(move |body| net.send_unordered((me, from), Message::JoinResponse { id, body }));
+        peers.handle_join_request(body, responder);
     }
 
-    fn call(self: &Rc<Self>, id: u64, request: Request) {
+    fn handle_http(self: &Rc<Self>, id: u64, request: Request) {
         let app = self.app.borrow().clone();
         let node = Rc::clone(self);
         tokio::task::spawn_local(async move {
-            // Before it serves, nobody listens.
-            let answer = match app {
+            // The request fails if the node is not serving yet.
+            let response = match app {
                 Some(app) => app.handle(request).await,
                 None => None,
             };
-            node.net.send_loose((node.address, OUTSIDE), Letter::Answer { id, answer });
+            node.net.send_unordered((node.address, CLIENT_HOST), Message::HttpResponse { id, response });
         });
     }
 
-    fn pass_on(&self, wire: WireId, words: FromClient) {
-        let sender = self.clients.borrow().get(&wire).cloned();
+    fn forward_to_session(&self, socket: SocketId, event: FromClient) {
+        let sender = self.clients.borrow().get(&socket).cloned();
         if let Some(sender) = sender {
-            let _ = sender.send(words);
+            let _ = sender.send(event);
         }
     }
 
-    fn to_client(&self, wire: WireId, letter: Letter) {
-        self.net.send_on_wire(wire, (self.address, OUTSIDE), letter);
+    fn send_to_client(&self, socket: SocketId, message: Message) {
+        self.net.send_on_socket(socket, (self.address, CLIENT_HOST), message);
     }
 
-    fn open(self: &Rc<Self>, wire: WireId) {
+    fn open(self: &Rc<Self>, socket: SocketId) {
         let inner = self.inner.borrow().clone();
         let opened = inner.and_then(|inner| Some((inner.edge.connections.open(Kind::WebSocket, None).ok()?, Arc::clone(&inner.edge))));
-        self.to_client(wire, Letter::Opened { wire, is_open: opened.is_some() });
-        let Some((open, edge)) = opened else { return self.net.end_wire(wire) };
-        let (sender, said) = unbounded_channel();
-        self.clients.borrow_mut().insert(wire, sender);
+        self.send_to_client(socket, Message::Opened { socket, is_open: opened.is_some() });
+        let Some((open, edge)) = opened else { return self.net.close_socket(socket) };
+        let (sender, incoming) = unbounded_channel();
+        self.clients.borrow_mut().insert(socket, sender);
         let node = Rc::clone(self);
         tokio::task::spawn_local(async move {
-            node.converse(wire, Conversation::new(edge, open, None), said).await;
-            node.clients.borrow_mut().remove(&wire);
-            node.net.end_wire(wire);
+            node.run_session(socket, Conversation::new(edge, open, None), incoming).await;
+            node.clients.borrow_mut().remove(&socket);
+            node.net.close_socket(socket);
         });
     }
 
-    /// Carries the frames of one client both ways, until the connection ends.
-    async fn converse(&self, wire: WireId, mut conversation: Conversation, mut said: UnboundedReceiver<FromClient>) {
+    /// Relays a client's frames in both directions until the connection ends.
+    async fn run_session(&self, socket: SocketId, mut conversation: Conversation, mut incoming: UnboundedReceiver<FromClient>) {
         enum Next {
-            Said(Option<FromClient>),
-            Goes(Outgoing),
+            Incoming(Option<FromClient>),
+            Outgoing(Outgoing),
         }
         loop {
             let next = tokio::select! {
                 biased;
-                said = said.recv() => Next::Said(said),
-                goes = poll_fn(|task| conversation.poll_next(task)) => Next::Goes(goes),
+                incoming = incoming.recv() => Next::Incoming(incoming),
+                outgoing = poll_fn(|task| conversation.poll_next(task)) => Next::Outgoing(outgoing),
             };
             match next {
-                Next::Said(Some(FromClient::Text(text))) => conversation.text(&text),
-                Next::Said(Some(FromClient::Gone { is_closed: true })) => {
+                Next::Incoming(Some(FromClient::Text(text))) => conversation.text(&text),
+                Next::Incoming(Some(FromClient::Gone { is_closed: true })) => {
                     if conversation.closed_by_client() == Closing::Client {
-                        self.to_client(wire, Letter::Hear { wire, heard: Heard::Closed(1000) });
+                        self.send_to_client(socket, Message::ToClient { socket, event: SocketEvent::Closed(1000) });
                     }
                     return;
                 }
-                Next::Said(_) => return,
-                Next::Goes(Outgoing::Frame(text)) => self.to_client(wire, Letter::Hear { wire, heard: Heard::Text(text.to_string()) }),
-                // A client's browser answers by itself.
-                Next::Goes(Outgoing::Ping) => conversation.heard(),
-                Next::Goes(Outgoing::End(ending)) => {
-                    self.to_client(wire, Letter::Hear { wire, heard: Heard::Closed(ending.close) });
-                    let _ = tokio::time::timeout(GOODBYE, said.recv()).await;
+                Next::Incoming(_) => return,
+                Next::Outgoing(Outgoing::Frame(text)) => self.send_to_client(socket, Message::ToClient { socket, event: SocketEvent::Text(text.to_string()) }),
+                // Browsers reply to pings automatically.
+                Next::Outgoing(Outgoing::Ping) => conversation.heard(),
+                Next::Outgoing(Outgoing::End(ending)) => {
+                    self.send_to_client(socket, Message::ToClient { socket, event: SocketEvent::Closed(ending.close) });
+                    let _ = tokio::time::timeout(CLOSE_TIMEOUT, incoming.recv()).await;
                     return;
                 }
-                Next::Goes(Outgoing::Cut) => {
-                    self.to_client(wire, Letter::Hear { wire, heard: Heard::Lost });
+                Next::Outgoing(Outgoing::Cut) => {
+                    self.send_to_client(socket, Message::ToClient { socket, event: SocketEvent::Lost });
                     return;
                 }
             }

@@ -1,47 +1,47 @@
-//! Who drains and removes nodes: by the API, ever again until it is done, as a person at a terminal would.
+//! A simulated operator, who drains and removes nodes through the API and retries until it works.
 
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::outside::{Outside, Request};
+use crate::client_net::{ClientNet, Request};
 
-const PAUSE: Duration = Duration::from_millis(700);
+const RETRY_DELAY: Duration = Duration::from_millis(700);
 
-/// Has a node give its leaders and connections away. Goes on until the cluster has taken it.
-pub async fn drain(outside: Outside, name: String, until: Rc<dyn Fn() -> bool>) {
-    while !until() {
-        if let Some(200..=299 | 404) = ask(&outside, "POST", &format!("/v1/cluster/nodes/{name}/drain"), &name).await {
+/// Drains a node. Retries until the cluster accepts the request or `should_stop` returns true.
+pub async fn drain(client_net: ClientNet, name: String, should_stop: Rc<dyn Fn() -> bool>) {
+    while !should_stop() {
+        if let Some(200..=299 | 404) = send_to_any(&client_net, "POST", &format!("/v1/cluster/nodes/{name}/drain"), &name).await {
             return;
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
 }
 
-/// Takes a node out for good. Goes on until that is done; one that lives is drained first.
-pub async fn remove(outside: Outside, name: String, until: Rc<dyn Fn() -> bool>) {
-    while !until() {
-        match ask(&outside, "DELETE", &format!("/v1/cluster/nodes/{name}"), &name).await {
+/// Removes a node, and drains it first if the cluster requires that. Retries like [`drain`].
+pub async fn remove(client_net: ClientNet, name: String, should_stop: Rc<dyn Fn() -> bool>) {
+    while !should_stop() {
+        match send_to_any(&client_net, "DELETE", &format!("/v1/cluster/nodes/{name}"), &name).await {
             Some(200..=299 | 404) => return,
             Some(409) => {
-                ask(&outside, "POST", &format!("/v1/cluster/nodes/{name}/drain"), &name).await;
+                send_to_any(&client_net, "POST", &format!("/v1/cluster/nodes/{name}/drain"), &name).await;
             }
             _ => {}
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
 }
 
-/// Asks each node but that one, until one answers.
-async fn ask(outside: &Outside, method: &'static str, path: &str, but: &str) -> Option<u16> {
-    for place in 0..outside.node_count() {
-        if outside.name(place) == but || outside.address(place).is_none() {
+/// Tries each serving node other than `except`, and returns the first status below 500.
+async fn send_to_any(client_net: &ClientNet, method: &'static str, path: &str, except: &str) -> Option<u16> {
+    for machine in 0..client_net.node_count() {
+        if client_net.name(machine) == except || client_net.address(machine).is_none() {
             continue;
         }
         let request = Request { method, path: path.to_owned(), body: None };
-        if let Ok(answer) = outside.call(place, request).await
-            && answer.status < 500
+        if let Ok(response) = client_net.call(machine, request).await
+            && response.status < 500
         {
-            return Some(answer.status);
+            return Some(response.status);
         }
     }
     None

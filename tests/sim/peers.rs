@@ -1,4 +1,4 @@
-//! The links of one simulated node: what it plugs in where a real one has TCP.
+//! The simulated implementation of a node's peer links, which replaces TCP.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -10,85 +10,83 @@ use engage::ports::network::{LinkWatch, Network, Unheard};
 use engage::ports::peers::{Lane, NodeId, PeerAnswer, PeerError, Peers, Serve, Service};
 use tokio::sync::{oneshot, watch};
 
+use crate::message::{Message, PeerMessage};
 use crate::net::{Net, Process};
-use crate::post::{Letter, Words};
 
-/// See the head of the file.
 pub struct SimPeers {
     net: Net,
     me: Process,
     inner: Mutex<Inner>,
     removed: watch::Sender<bool>,
-    unheard: watch::Sender<Option<Unheard>>,
+    rejection: watch::Sender<Option<Unheard>>,
 }
 
 #[derive(Default)]
 struct Inner {
     services: BTreeMap<Service, Arc<dyn Serve>>,
     watchers: Vec<Arc<dyn LinkWatch>>,
-    asked: BTreeMap<u64, (NodeId, oneshot::Sender<Bytes>)>,
-    next_ask: u64,
+    pending: BTreeMap<u64, (NodeId, oneshot::Sender<Bytes>)>,
+    last_request_id: u64,
     is_stopped: bool,
 }
 
 impl SimPeers {
     pub fn new(net: Net, me: Process) -> Arc<SimPeers> {
-        Arc::new(SimPeers { net, me, inner: Mutex::default(), removed: watch::Sender::new(false), unheard: watch::Sender::new(None) })
+        Arc::new(SimPeers { net, me, inner: Mutex::default(), removed: watch::Sender::new(false), rejection: watch::Sender::new(None) })
     }
 
     fn inner(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().expect("nobody panics over the links of a node")
+        self.inner.lock().expect("lock poisoned")
     }
 
     fn service(&self, service: Service) -> Option<Arc<dyn Serve>> {
         self.inner().services.get(&service).cloned()
     }
 
-    /// What arrived over the links, or of them.
-    pub fn take(&self, letter: Letter) {
+    /// Handles a peer message or a link event.
+    pub fn handle(&self, message: Message) {
         if self.inner().is_stopped {
             return;
         }
-        match letter {
-            Letter::Peer { link, from, words } if self.net.stands(self.me, from, link) => self.hear(from, link, words),
-            Letter::LinkUp(up) => self.watchers().iter().for_each(|watcher| watcher.up(up.clone())),
-            Letter::LinkDown { node, link } => {
-                self.inner().asked.retain(|_, (asked, _)| *asked != node);
+        match message {
+            Message::Peer { link, from, payload } if self.net.is_link_current(self.me, from, link) => self.receive(from, link, payload),
+            Message::LinkUp(up) => self.watchers().iter().for_each(|watcher| watcher.up(up.clone())),
+            Message::LinkDown { node, link } => {
+                self.inner().pending.retain(|_, (target, _)| *target != node);
                 self.watchers().iter().for_each(|watcher| watcher.down(node, link));
             }
-            Letter::Ended { node } => self.watchers().iter().for_each(|watcher| watcher.ended(node)),
-            Letter::Removed => drop(self.removed.send_replace(true)),
-            Letter::Unheard(why) => drop(self.unheard.send_replace(Some(why))),
+            Message::ProcessExited { node } => self.watchers().iter().for_each(|watcher| watcher.ended(node)),
+            Message::Removed => drop(self.removed.send_replace(true)),
+            Message::Rejected(reason) => drop(self.rejection.send_replace(Some(reason))),
             _ => {}
         }
     }
 
-    /// A guest asks to be taken in.
-    pub fn guest_asks(&self, body: Bytes, answer: PeerAnswer) {
+    pub fn handle_join_request(&self, body: Bytes, responder: PeerAnswer) {
         if let Some(join) = self.service(Service::Join) {
-            join.asked(NodeId(0), body, answer);
+            join.asked(NodeId(0), body, responder);
         }
     }
 
-    fn hear(&self, from: NodeId, link: u64, words: Words) {
-        match words {
-            Words::Tell { service, body } => {
+    fn receive(&self, from: NodeId, link: u64, payload: PeerMessage) {
+        match payload {
+            PeerMessage::OneWay { service, body } => {
                 if let Some(service) = self.service(service) {
                     service.told(from, body);
                 }
             }
-            Words::Ask { service, id, body } => {
+            PeerMessage::Request { service, id, body } => {
                 let (net, me) = (self.net.clone(), self.me);
-                let answer = PeerAnswer::new(move |body| net.answer((me, from), link, Words::Answer { id, body }));
+                let responder = PeerAnswer::new(move |body| net.respond((me, from), link, PeerMessage::Response { id, body }));
                 if let Some(service) = self.service(service) {
-                    service.asked(from, body, answer);
+                    service.asked(from, body, responder);
                 }
             }
-            Words::Answer { id, body } => {
-                let asked = self.inner().asked.remove(&id);
-                // Who does not wait any more needs no answer.
-                if let Some((_, answer)) = asked {
-                    let _ = answer.send(body);
+            PeerMessage::Response { id, body } => {
+                let pending = self.inner().pending.remove(&id);
+                // The caller may have timed out.
+                if let Some((_, sender)) = pending {
+                    let _ = sender.send(body);
                 }
             }
         }
@@ -102,27 +100,27 @@ impl SimPeers {
 #[async_trait]
 impl Peers for SimPeers {
     fn tell(&self, to: NodeId, lane: Lane, service: Service, body: Bytes) -> Result<(), PeerError> {
-        self.net.send((self.me, to), lane, Words::Tell { service, body }).map(drop)
+        self.net.send((self.me, to), lane, PeerMessage::OneWay { service, body }).map(drop)
     }
 
     async fn ask(&self, to: NodeId, lane: Lane, service: Service, body: Bytes, timeout: Duration) -> Result<Bytes, PeerError> {
-        let (answer, answered) = oneshot::channel();
+        let (sender, receiver) = oneshot::channel();
         let id = {
             let mut inner = self.inner();
-            inner.next_ask += 1;
-            let id = inner.next_ask;
-            inner.asked.insert(id, (to, answer));
+            inner.last_request_id += 1;
+            let id = inner.last_request_id;
+            inner.pending.insert(id, (to, sender));
             id
         };
-        let sent = self.net.send((self.me, to), lane, Words::Ask { service, id, body });
+        let sent = self.net.send((self.me, to), lane, PeerMessage::Request { service, id, body });
         let result = match sent {
-            Ok(_) => match tokio::time::timeout(timeout, answered).await {
+            Ok(_) => match tokio::time::timeout(timeout, receiver).await {
                 Ok(Ok(body)) => Ok(body),
                 Ok(Err(_)) | Err(_) => Err(PeerError::NoAnswer),
             },
             Err(error) => Err(error),
         };
-        self.inner().asked.remove(&id);
+        self.inner().pending.remove(&id);
         result
     }
 }
@@ -138,11 +136,11 @@ impl Network for SimPeers {
     }
 
     fn know(&self, node: NodeId, _: String) {
-        self.net.know(self.me, node);
+        self.net.add_known_node(self.me, node);
     }
 
     fn forget(&self, node: NodeId) {
-        self.net.forget(self.me, node);
+        self.net.remove_known_node(self.me, node);
     }
 
     fn refused_as_removed(&self) -> watch::Receiver<bool> {
@@ -150,11 +148,11 @@ impl Network for SimPeers {
     }
 
     fn is_heard(&self) -> bool {
-        self.net.state().is_heard(self.me)
+        self.net.state().is_accepted(self.me)
     }
 
     fn unheard(&self) -> watch::Receiver<Option<Unheard>> {
-        self.unheard.subscribe()
+        self.rejection.subscribe()
     }
 
     async fn stop(&self) {

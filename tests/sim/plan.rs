@@ -1,7 +1,7 @@
-//! What happens in a run: a seed gives the sizes of the cluster, the people, the publishers and a schedule of faults. Data only: nothing here acts, and no draw of a run
-//! changes a plan, so that a seed means the same run for as long as these files stay as they are.
+//! The plan of a run: the cluster, the users, the workloads and the fault schedule, all derived from the seed. A plan
+//! is plain data that nothing in a run changes, so a seed keeps its plan as long as the generator is unchanged.
 //!
-//! Each part of a plan draws from a stream of its own: a change in how people are drawn leaves the faults of all seeds as they were.
+//! Each part uses its own random stream. For example, a change to the user generator does not affect any seed's faults.
 
 pub mod cluster;
 pub mod fault;
@@ -17,16 +17,16 @@ use serde::Serialize;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use cluster::ClusterPlan;
-use fault::{Fault, Kind, Timed};
+use fault::{Fault, Kind, TimedFault};
 use responses::ResponsePlan;
 use triggers::TriggerPlan;
 
 use crate::population::Population;
 
-/// Where buffers are tight, publishers do something at least so often, on average.
+/// The maximum average interval between publishes in runs with a tight buffer.
 const TIGHT_EVERY_MS: u64 = 300;
 
-/// A run, before it runs.
+/// The inputs of a run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Plan {
     pub seed: u64,
@@ -34,14 +34,15 @@ pub struct Plan {
     pub population: Population,
     pub responses: ResponsePlan,
     pub trigger: Option<TriggerPlan>,
-    /// How long faults are made, in virtual time. When it is over all of them end, and everything that was accepted must settle.
+    /// The length of the safety phase, in which faults are injected. Afterwards all faults are healed, and every
+    /// accepted delivery must settle.
     pub safety_ms: u64,
-    /// In the order of time. `node` in a fault is a place: see [`fault::Place`].
-    pub faults: Vec<Timed>,
+    /// Sorted by start time. Faults identify nodes by [`fault::MachineIndex`].
+    pub faults: Vec<TimedFault>,
 }
 
 impl Plan {
-    /// The plan of a seed.
+    /// Generates the plan of a seed.
     #[must_use]
     pub fn of(seed: u64) -> Plan {
         let commit_delay_ms = cluster::draw_commit_delay_ms(&mut stream(seed, "delay"));
@@ -50,13 +51,13 @@ impl Plan {
         let safety_ms = cluster::draw_safety_ms(&mut stream(seed, "safety"));
         let faults = schedule::draw(&mut stream(seed, "faults"), &cluster, safety_ms);
         let faults =
-            if cluster.zones.has_zones { faults } else { schedule::add_disks(&mut stream(seed, "disks"), &cluster, (safety_ms, faults)) };
-        let population = populate(seed, &cluster);
+            if cluster.zones.has_zones { faults } else { schedule::add_disk_faults(&mut stream(seed, "disks"), &cluster, (safety_ms, faults)) };
+        let population = draw_population(seed, &cluster);
         let responses = responses::draw(&mut stream(seed, "responses"), seed);
         let trigger = triggers::draw(&mut stream(seed, "triggers"), population.users, responses);
         let plan = Plan { seed, cluster, population, responses, trigger, safety_ms, faults };
-        if let Err(broken) = rules::hold(&plan) {
-            panic!("invariant: a plan keeps the rules: seed {seed}: {broken}");
+        if let Err(error) = rules::check(&plan) {
+            panic!("the plan of seed {seed} breaks a rule: {error}");
         }
         plan
     }
@@ -66,24 +67,25 @@ impl Plan {
     #[must_use]
     pub fn not_before_lead_ms(&self) -> i64 {
         const LEAD_MS: i64 = 30_000;
-        let backward_ms = |timed: &Timed| if let Fault::ClockJump { by_ms, .. } = timed.fault { by_ms.min(0) } else { 0 };
+        let backward_ms = |timed: &TimedFault| if let Fault::ClockJump { by_ms, .. } = timed.fault { by_ms.min(0) } else { 0 };
         LEAD_MS + self.faults.iter().map(backward_ms).sum::<i64>()
     }
 
-    /// The plan with some kinds of faults only. All else stays as it is, which is what makes it of use in finding out which fault it takes.
+    /// Keeps only some kinds of faults and leaves the rest of the plan unchanged. This helps to find the fault that
+    /// causes a failure.
     #[must_use]
-    pub fn keeping(mut self, keeps: impl Fn(Kind) -> bool) -> Plan {
-        self.faults.retain(|timed| keeps(timed.fault.kind()));
-        // A place that is not opened any more can have no faults.
-        let opened = self.faults.iter().filter(|timed| timed.fault.kind() == Kind::Join).count();
-        let places = self.cluster.nodes.len() + opened;
-        self.faults.retain(|timed| timed.fault.places().iter().all(|place| *place < places));
+    pub fn retain_faults(mut self, keep: impl Fn(Kind) -> bool) -> Plan {
+        self.faults.retain(|timed| keep(timed.fault.kind()));
+        // Drop the faults of machines whose `Join` was removed.
+        let joined = self.faults.iter().filter(|timed| timed.fault.kind() == Kind::Join).count();
+        let machine_count = self.cluster.nodes.len() + joined;
+        self.faults.retain(|timed| timed.fault.machines().iter().all(|machine| *machine < machine_count));
         self
     }
 }
 
-/// Who takes part. A tight buffer is filled in time only by those who publish much.
-fn populate(seed: u64, cluster: &ClusterPlan) -> Population {
+/// Generates the population. A tight buffer fills up during a run only if the publish rate is high.
+fn draw_population(seed: u64, cluster: &ClusterPlan) -> Population {
     let mut population = Population::draw(&mut stream(seed, "people"));
     if cluster.has_tight_buffer() {
         population.publish_every_ms = population.publish_every_ms.min(TIGHT_EVERY_MS);
@@ -91,7 +93,7 @@ fn populate(seed: u64, cluster: &ClusterPlan) -> Population {
     population
 }
 
-/// The generator of a part of the plan, or of one actor in the run.
+/// Returns the random stream with the name `part`.
 #[must_use]
 pub fn stream(seed: u64, part: &str) -> StdRng {
     StdRng::seed_from_u64(xxh3_64_with_seed(part.as_bytes(), seed))

@@ -1,71 +1,71 @@
-//! The plans of 10,000 seeds: they keep the rules, and between them nothing is left out. The rules are checked here by walking through a plan, not by the code that the
-//! generator asks.
+//! Checks that the plans of 10,000 seeds follow the rules and cover every kind of fault. The rules are implemented
+//! again here, independently of the generator.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::plan::Plan;
 use crate::plan::cluster::Storage;
-use crate::plan::fault::{Fault, Kind, Timed};
+use crate::plan::fault::{Fault, Kind, TimedFault};
 
 const SEEDS: u64 = 10_000;
 
-/// What is left of a cluster as a schedule goes on.
-struct Walk<'a> {
+/// Tracks the state of a cluster while stepping through its fault schedule.
+struct ScheduleChecker<'a> {
     plan: &'a Plan,
-    /// Places that are not empty, and since when.
+    /// The machines in the cluster, and when each joined.
     members: BTreeMap<usize, u64>,
-    opened: usize,
+    machines_added: usize,
     destroyed_ms: Vec<u64>,
-    /// Until when a place is being stopped and started.
+    /// The end of the last fault that stops each machine.
     busy_ms: BTreeMap<usize, u64>,
 }
 
-impl Walk<'_> {
-    fn of(plan: &Plan) -> Walk<'_> {
-        let opened = plan.cluster.nodes.len();
-        Walk { plan, members: (0..opened).map(|place| (place, 0)).collect(), opened, destroyed_ms: Vec::new(), busy_ms: BTreeMap::new() }
+impl ScheduleChecker<'_> {
+    fn new(plan: &Plan) -> ScheduleChecker<'_> {
+        let machines_added = plan.cluster.nodes.len();
+        ScheduleChecker { plan, members: (0..machines_added).map(|machine| (machine, 0)).collect(), machines_added, destroyed_ms: Vec::new(), busy_ms: BTreeMap::new() }
     }
 
-    fn all(mut self) {
+    fn check(mut self) {
         let mut last_ms = 0;
         for timed in &self.plan.faults {
             let (at_ms, ends_ms) = (timed.at_ms, timed.ends_ms());
-            assert!(at_ms >= last_ms && ends_ms <= self.plan.safety_ms, "{timed:?} in {}", self.plan.seed);
+            assert!(at_ms >= last_ms && ends_ms <= self.plan.safety_ms, "{timed:?} is out of order or ends too late in seed {}", self.plan.seed);
             last_ms = at_ms;
-            for place in timed.fault.places() {
-                assert!(self.members.contains_key(&place), "{timed:?} names an empty place in {}", self.plan.seed);
+            for machine in timed.fault.machines() {
+                assert!(self.members.contains_key(&machine), "{timed:?} names a missing machine in seed {}", self.plan.seed);
             }
-            self.busy(&timed.fault, at_ms, ends_ms);
-            self.change(&timed.fault, at_ms, ends_ms);
+            self.check_no_overlap(&timed.fault, at_ms, ends_ms);
+            self.check_disk_loss(&timed.fault, at_ms, ends_ms);
         }
     }
 
-    /// A node that is being started is not stopped by another fault.
-    fn busy(&mut self, fault: &Fault, at_ms: u64, ends_ms: u64) {
-        let places: Vec<usize> = match fault.kind() {
+    /// Asserts that faults which stop a node do not overlap.
+    fn check_no_overlap(&mut self, fault: &Fault, at_ms: u64, ends_ms: u64) {
+        let machines: Vec<usize> = match fault.kind() {
             Kind::Crash | Kind::Pause | Kind::Drain | Kind::Wipe | Kind::Remove | Kind::RollBack | Kind::Twin | Kind::ZoneLoss => {
-                fault.places()
+                fault.machines()
             }
             Kind::CrashAll | Kind::Rolling => self.members.keys().copied().collect(),
             _ => Vec::new(),
         };
-        for place in places {
-            let busy_ms = self.busy_ms.insert(place, ends_ms).unwrap_or(0);
-            assert!(busy_ms <= at_ms, "{fault:?} at {at_ms} stops a node twice in {}", self.plan.seed);
+        for machine in machines {
+            let busy_ms = self.busy_ms.insert(machine, ends_ms).unwrap_or(0);
+            assert!(busy_ms <= at_ms, "{fault:?} at {at_ms} stops a node twice in seed {}", self.plan.seed);
         }
     }
 
-    fn change(&mut self, fault: &Fault, at_ms: u64, ends_ms: u64) {
-        let grown = |walk: &Self| walk.members.values().filter(|since_ms| **since_ms == 0 || **since_ms + 8_000 <= at_ms).count();
-        let in_memory = |place: &usize| self.plan.cluster.nodes.get(*place).is_some_and(|node| node.storage == Storage::Memory);
+    fn check_disk_loss(&mut self, fault: &Fault, at_ms: u64, ends_ms: u64) {
+        let established = |checker: &Self| checker.members.values().filter(|since_ms| **since_ms == 0 || **since_ms + 8_000 <= at_ms).count();
+        let in_memory = |machine: &usize| self.plan.cluster.nodes.get(*machine).is_some_and(|node| node.storage == Storage::Memory);
         let loses_a_disk = match fault {
             Fault::Join => {
-                self.members.insert(self.opened, at_ms);
-                self.opened += 1;
+                self.members.insert(self.machines_added, at_ms);
+                self.machines_added += 1;
                 false
             }
             Fault::Remove { node } => {
-                assert!(grown(self) >= 4, "{fault:?} at {at_ms} leaves too few in {}", self.plan.seed);
+                assert!(established(self) >= 4, "{fault:?} at {at_ms} leaves too few nodes in seed {}", self.plan.seed);
                 self.members.remove(node);
                 true
             }
@@ -75,23 +75,23 @@ impl Walk<'_> {
             _ => false,
         };
         if loses_a_disk {
-            assert!(grown(self) + usize::from(matches!(fault, Fault::Remove { .. })) >= 3, "{fault:?} at {at_ms} in {}", self.plan.seed);
+            assert!(established(self) + usize::from(matches!(fault, Fault::Remove { .. })) >= 3, "{fault:?} at {at_ms} loses a disk with too few nodes in seed {}", self.plan.seed);
             let is_repaired = self.destroyed_ms.last().is_none_or(|last_ms| last_ms + 16_000 <= at_ms);
-            assert!(is_repaired && self.destroyed_ms.len() < 2, "{fault:?} at {at_ms} is too much in {}", self.plan.seed);
+            assert!(is_repaired && self.destroyed_ms.len() < 2, "{fault:?} at {at_ms} loses a disk too soon or too often in seed {}", self.plan.seed);
             self.destroyed_ms.push(ends_ms);
         }
     }
 }
 
 #[test]
-fn ten_thousand_plans_keep_the_rules() {
+fn plans_follow_the_rules() {
     for seed in 0..SEEDS {
-        Walk::of(&Plan::of(seed)).all();
+        ScheduleChecker::new(&Plan::of(seed)).check();
     }
 }
 
 #[test]
-fn ten_thousand_plans_leave_nothing_out() {
+fn plans_cover_all_faults_and_cluster_sizes() {
     let mut kinds: BTreeMap<Kind, u64> = BTreeMap::new();
     let (mut overlaps, mut nodes, mut shards, mut empty) = (0, BTreeSet::new(), BTreeSet::new(), 0);
     for seed in 0..SEEDS {
@@ -106,7 +106,7 @@ fn ten_thousand_plans_leave_nothing_out() {
         assert!((20_000..=60_000).contains(&plan.safety_ms) && plan.cluster.lease_ms > 2 * plan.cluster.election_max_ms, "{seed}");
     }
     for kind in Kind::ALL {
-        // Often enough that 50 seeds have it.
+        // Frequent enough to occur in any run of 50 seeds.
         assert!(kinds.get(&kind).is_some_and(|count| *count > SEEDS / 10), "{kind}: {kinds:?}");
     }
     assert!(overlaps > SEEDS / 2, "only {overlaps} plans have faults that overlap");
@@ -115,21 +115,21 @@ fn ten_thousand_plans_leave_nothing_out() {
 }
 
 #[test]
-fn a_plan_without_some_kinds_is_otherwise_the_same() {
+fn fault_filter_leaves_rest_of_plan_unchanged() {
     for seed in 0..200 {
-        let whole = Plan::of(seed);
-        let tame = Plan::of(seed).keeping(|kind| kind != Kind::Crash && kind != Kind::Join);
-        assert!(tame.faults.iter().all(|timed| whole.faults.contains(timed)), "{seed}");
-        let places = whole.cluster.nodes.len();
-        assert!(tame.faults.iter().all(|timed| timed.fault.places().iter().all(|place| *place < places)), "{seed}");
-        assert_eq!(Plan { faults: Vec::new(), ..whole }, Plan { faults: Vec::new(), ..tame });
+        let full = Plan::of(seed);
+        let filtered = Plan::of(seed).retain_faults(|kind| kind != Kind::Crash && kind != Kind::Join);
+        assert!(filtered.faults.iter().all(|timed| full.faults.contains(timed)), "{seed}");
+        let machine_count = full.cluster.nodes.len();
+        assert!(filtered.faults.iter().all(|timed| timed.fault.machines().iter().all(|machine| *machine < machine_count)), "{seed}");
+        assert_eq!(Plan { faults: Vec::new(), ..full }, Plan { faults: Vec::new(), ..filtered });
     }
 }
 
 #[test]
 fn not_before_is_due_soon_on_a_clock_that_was_set_back() {
     let lead_ms = |jumps: &[i64]| {
-        let faults = jumps.iter().map(|&by_ms| Timed { at_ms: 9_000, fault: Fault::ClockJump { node: 0, by_ms } }).collect();
+        let faults = jumps.iter().map(|&by_ms| TimedFault { at_ms: 9_000, fault: Fault::ClockJump { node: 0, by_ms } }).collect();
         Plan { faults, ..Plan::of(1) }.not_before_lead_ms()
     };
     assert_eq!(lead_ms(&[40_000]), lead_ms(&[]));

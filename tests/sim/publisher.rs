@@ -1,5 +1,5 @@
-//! A publisher: publishes to the users again and again, the same once more, other content under the same id, takes back, asks what became of it. Each call is made by a
-//! task of its own, so that a slow one keeps nobody waiting.
+//! The publisher workload. It publishes new, duplicate and conflicting engagements, withdraws them, and reads their
+//! status. Each operation runs in its own task, so that a slow one does not block the others.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -11,178 +11,177 @@ use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
-use crate::calls::{Caller, json_of};
+use crate::caller::{Caller, parse_json};
+use crate::client_net::Request;
+use crate::context::{Context, engagement_id, delivery_key, sleep_ms};
 use crate::coverage;
-use crate::crowd::{Crowd, id_for, key_on, pass_ms};
-use crate::engagements::{self, Made};
-use crate::outside::Request;
-use crate::population::around;
+use crate::engagements::{self, Engagement};
+use crate::population::random_duration_ms;
 
-/// So many of its own publishes does a publisher remember.
+/// The number of recent publishes that a publisher remembers.
 const REMEMBERED_MAX: usize = 64;
-/// So many calls does it have under way at once; it does nothing new while they are.
-const UNDER_WAY_MAX: usize = 8;
+/// The maximum number of concurrent operations per publisher.
+const IN_FLIGHT_MAX: usize = 8;
 
-/// One that was answered, with the window it was said to be in.
+/// An accepted engagement, with the window ID from the response.
 #[derive(Clone)]
-struct Known {
-    made: Made,
+struct Accepted {
+    engagement: Engagement,
     window: Option<String>,
 }
 
-/// One publisher.
 #[derive(Clone)]
 pub struct Publisher {
-    crowd: Crowd,
+    context: Context,
     number: u32,
-    under_way: Rc<Cell<usize>>,
-    known: Rc<RefCell<Vec<Known>>>,
+    in_flight: Rc<Cell<usize>>,
+    accepted: Rc<RefCell<Vec<Accepted>>>,
 }
 
-/// Brings all publishers to life; they end when nothing new is to be published and all that they called was answered.
-pub fn live(crowd: &Crowd, seed: u64) -> Vec<JoinHandle<()>> {
-    let mut random = StdRng::seed_from_u64(seed);
-    let publisher = |number| Publisher { crowd: crowd.clone(), number, under_way: Rc::default(), known: Rc::default() };
-    let publishers = 0..crowd.population().publishers;
-    publishers.map(|number| tokio::task::spawn_local(publisher(number).live(StdRng::seed_from_u64(random.random())))).collect()
+/// Starts the publishers. Each task ends after the active phase, when its operations have finished.
+pub fn start(context: &Context, seed: u64) -> Vec<JoinHandle<()>> {
+    let mut rng = StdRng::seed_from_u64(seed);
+    let publisher = |number| Publisher { context: context.clone(), number, in_flight: Rc::default(), accepted: Rc::default() };
+    let publishers = 0..context.population().publishers;
+    publishers.map(|number| tokio::task::spawn_local(publisher(number).run(StdRng::seed_from_u64(rng.random())))).collect()
 }
 
 impl Publisher {
-    async fn live(self, mut random: StdRng) {
-        let every_ms = self.crowd.population().publish_every_ms;
+    async fn run(self, mut rng: StdRng) {
+        let every_ms = self.context.population().publish_every_ms;
         let mut count = 0;
-        while self.crowd.is_lively() {
-            let pause_ms = around(&mut random, every_ms);
-            pass_ms(pause_ms).await;
-            if self.under_way.get() < UNDER_WAY_MAX && self.crowd.is_lively() {
+        while self.context.is_active() {
+            let pause_ms = random_duration_ms(&mut rng, every_ms);
+            sleep_ms(pause_ms).await;
+            if self.in_flight.get() < IN_FLIGHT_MAX && self.context.is_active() {
                 count += 1;
-                self.start(count, &mut random);
+                self.spawn_operation(count, &mut rng);
             }
         }
-        while self.under_way.get() > 0 {
-            pass_ms(20).await;
+        while self.in_flight.get() > 0 {
+            sleep_ms(20).await;
         }
     }
 
-    /// Does something or other, on a task of its own.
-    fn start(&self, count: u32, random: &mut StdRng) {
-        let mix = self.crowd.population().mix.clone();
-        let own = StdRng::seed_from_u64(random.random());
-        let (publisher, mut caller) = (self.clone(), Caller::new(self.crowd.clone(), own));
-        let under_way = Rc::clone(&self.under_way);
-        let known = self.some_known(random);
-        let choice: f64 = random.random();
-        let edges = [mix.again, mix.otherwise, mix.take_back, mix.status, mix.notice, mix.many];
-        let place = place_of(choice, &edges);
-        let make = |random: &mut StdRng| publisher.make(count, random);
-        let (fresh, others) = (make(random), self.some_users(random));
-        under_way.set(under_way.get() + 1);
+    /// Starts a random operation in a new task.
+    fn spawn_operation(&self, count: u32, rng: &mut StdRng) {
+        let mix = self.context.population().mix.clone();
+        let caller_rng = StdRng::seed_from_u64(rng.random());
+        let (publisher, mut caller) = (self.clone(), Caller::new(self.context.clone(), caller_rng));
+        let in_flight = Rc::clone(&self.in_flight);
+        let accepted = self.pick_accepted(rng);
+        let choice: f64 = rng.random();
+        let weights = [mix.duplicate, mix.conflict, mix.withdraw, mix.status, mix.notice, mix.many];
+        let operation = weighted_index(choice, &weights);
+        let generate = |rng: &mut StdRng| publisher.generate(count, rng);
+        let (fresh, others) = (generate(rng), self.pick_users(rng));
+        in_flight.set(in_flight.get() + 1);
         let task = async move {
-            match (place, known) {
-                (Some(0), Some(known)) => publisher.publish(&mut caller, known.made).await,
-                (Some(1), Some(known)) => publisher.publish(&mut caller, known.made.otherwise()).await,
-                (Some(2), Some(known)) => publisher.take_back(&mut caller, &known.made).await,
-                (Some(3), Some(known)) => publisher.ask(&mut caller, known).await,
-                (Some(4), _) => publisher.notice(&mut caller, &fresh).await,
+            match (operation, accepted) {
+                (Some(0), Some(accepted)) => publisher.publish(&mut caller, accepted.engagement).await,
+                (Some(1), Some(accepted)) => publisher.publish(&mut caller, accepted.engagement.with_conflicting_payload()).await,
+                (Some(2), Some(accepted)) => publisher.withdraw(&mut caller, &accepted.engagement).await,
+                (Some(3), Some(accepted)) => publisher.read_status(&mut caller, accepted).await,
+                (Some(4), _) => publisher.publish_notice(&mut caller, &fresh).await,
                 (Some(5), _) => publisher.publish_many(&mut caller, &fresh, &others).await,
                 _ => publisher.publish(&mut caller, fresh).await,
             }
-            under_way.set(under_way.get() - 1);
+            in_flight.set(in_flight.get() - 1);
         };
         drop(tokio::task::spawn_local(task));
     }
 
-    fn make(&self, count: u32, random: &mut StdRng) -> Made {
-        let mix = &self.crowd.population().mix;
-        let id = id_for(self.number, count, random.random_bool(mix.each_device));
-        let users = self.crowd.users();
-        let user = &users[random.random_range(0..users.len())];
-        engagements::draw(random, mix, (user, &id), self.crowd.ledger_ms(user))
+    fn generate(&self, count: u32, rng: &mut StdRng) -> Engagement {
+        let mix = &self.context.population().mix;
+        let id = engagement_id(self.number, count, rng.random_bool(mix.each_device));
+        let users = self.context.users();
+        let user = &users[rng.random_range(0..users.len())];
+        engagements::draw(rng, mix, (user, &id), self.context.ledger_ms(user))
     }
 
-    fn some_users(&self, random: &mut StdRng) -> Vec<String> {
-        self.crowd.users().into_iter().filter(|_| random.random_bool(0.5)).collect()
+    fn pick_users(&self, rng: &mut StdRng) -> Vec<String> {
+        self.context.users().into_iter().filter(|_| rng.random_bool(0.5)).collect()
     }
 
-    fn some_known(&self, random: &mut StdRng) -> Option<Known> {
-        let known = self.known.borrow();
-        (!known.is_empty()).then(|| known[random.random_range(0..known.len())].clone())
+    fn pick_accepted(&self, rng: &mut StdRng) -> Option<Accepted> {
+        let accepted = self.accepted.borrow();
+        (!accepted.is_empty()).then(|| accepted[rng.random_range(0..accepted.len())].clone())
     }
 
-    fn remember(&self, known: Known) {
-        let mut all = self.known.borrow_mut();
-        all.retain(|other| (&other.made.user, &other.made.id) != (&known.made.user, &known.made.id));
-        if all.len() == REMEMBERED_MAX {
-            all.remove(0);
+    fn remember(&self, accepted: Accepted) {
+        let mut remembered = self.accepted.borrow_mut();
+        remembered.retain(|other| (&other.engagement.user, &other.engagement.id) != (&accepted.engagement.user, &accepted.engagement.id));
+        if remembered.len() == REMEMBERED_MAX {
+            remembered.remove(0);
         }
-        all.push(known);
+        remembered.push(accepted);
     }
 
-    async fn publish(&self, caller: &mut Caller, made: Made) {
-        let call = self.crowd.history().next_call();
-        self.crowd.note(What::Publish(made.call(call)));
-        let request = Request { method: "POST", path: made.path(), body: Some(made.body.clone()) };
-        let Some(answer) = caller.call(call, &request).await else { return };
-        self.published(call, &made, (answer.status, &json_of(&answer)));
+    async fn publish(&self, caller: &mut Caller, engagement: Engagement) {
+        let call = self.context.history().next_call();
+        self.context.record(What::Publish(engagement.to_record(call)));
+        let request = Request { method: "POST", path: engagement.publish_path(), body: Some(engagement.body.clone()) };
+        let Some(response) = caller.call(call, &request).await else { return };
+        self.record_response(call, &engagement, (response.status, &parse_json(&response)));
     }
 
-    /// Notes what a publish was answered; the window of the delivery.
-    fn published(&self, call: u64, made: &Made, (status, body): (u16, &Value)) -> Option<String> {
+    /// Records the response to a publish. Returns the delivery's window ID if it was accepted.
+    fn record_response(&self, call: u64, engagement: &Engagement, (status, body): (u16, &Value)) -> Option<String> {
         match status {
             200 | 201 => {}
             409 => {
                 coverage::count("different");
-                self.crowd.note(What::Published { call, status, key: None, state: None, step: None, closes_at: None });
+                self.context.record(What::Published { call, status, key: None, state: None, step: None, closes_at: None });
                 return None;
             }
             507 => {
                 coverage::count("buffer_full");
-                self.crowd.note(What::Refused { call, code: body["code"].as_str().unwrap_or_default().to_owned() });
+                self.context.record(What::Refused { call, code: body["code"].as_str().unwrap_or_default().to_owned() });
                 return None;
             }
-            // Its time had come too near to the end of its window; a try before this one may have been taken.
-            400 if made.body["not_before"].is_u64() && body.to_string().contains("not_before") => {
+            // `not_before` is now too close to the end of the window. An earlier attempt may still have been accepted.
+            400 if engagement.body["not_before"].is_u64() && body.to_string().contains("not_before") => {
                 coverage::count("not_before_too_late");
-                self.crowd.note(What::Unanswered { call, why: "its not_before was refused".to_owned() });
+                self.context.record(What::Unanswered { call, why: "its not_before was refused".to_owned() });
                 return None;
             }
             _ => {
-                self.crowd.trouble(format!("publish {call} of {made:?} was answered {status} {body}"));
+                self.context.report_violation(format!("publish {call} of {engagement:?} returned {status} {body}"));
                 return None;
             }
         }
-        let key = Key::of(&made.user, body).unwrap_or_else(|| panic!("no key in {body}"));
+        let key = Key::of(&engagement.user, body).unwrap_or_else(|| panic!("no key in {body}"));
         let window = key.window.clone();
         let (state, step, closes_at) = (body["state"].as_str().map(str::to_owned), body["step"].as_u64(), body["closes_at"].as_u64());
-        self.crowd.note(What::Published { call, status, key: Some(key), state, step, closes_at });
+        self.context.record(What::Published { call, status, key: Some(key), state, step, closes_at });
         coverage::count(if status == 201 { "created" } else { "duplicate" });
-        if made.body["payload"]["named"] != "something else" {
-            self.remember(Known { made: made.clone(), window: Some(window.clone()) });
+        if engagement.body["payload"]["named"] != "something else" {
+            self.remember(Accepted { engagement: engagement.clone(), window: Some(window.clone()) });
         }
         Some(window)
     }
 
-    /// To several users in one call; what fails in it is tried again by itself.
-    async fn publish_many(&self, caller: &mut Caller, made: &Made, users: &[String]) {
+    /// Publishes to several users in one request, and retries the failed items individually.
+    async fn publish_many(&self, caller: &mut Caller, engagement: &Engagement, users: &[String]) {
         if users.is_empty() {
             return;
         }
-        let items: Vec<Made> = users.iter().map(|user| made.to(user)).collect();
-        let calls: Vec<u64> = items.iter().map(|_| self.crowd.history().next_call()).collect();
+        let items: Vec<Engagement> = users.iter().map(|user| engagement.for_user(user)).collect();
+        let calls: Vec<u64> = items.iter().map(|_| self.context.history().next_call()).collect();
         for (item, call) in items.iter().zip(&calls) {
-            self.crowd.note(What::Publish(item.call(*call)));
+            self.context.record(What::Publish(item.to_record(*call)));
         }
-        let with_user = |item: &Made| {
+        let with_user = |item: &Engagement| {
             let mut body = item.body.clone();
             body["user"] = json!(item.user);
             body
         };
         let body = json!({"items": items.iter().map(with_user).collect::<Vec<_>>()});
         coverage::count("many");
-        let answer = caller.once(&Request { method: "POST", path: "/v1/engagements".to_owned(), body: Some(body) }).await;
-        let results = answer.ok().filter(|answer| answer.status == 200).map(|answer| json_of(&answer));
-        for (place, (item, call)) in items.iter().zip(calls).enumerate() {
-            let result = results.as_ref().map_or(&Value::Null, |results| &results["results"][place]);
+        let response = caller.attempt(&Request { method: "POST", path: "/v1/engagements".to_owned(), body: Some(body) }).await;
+        let results = response.ok().filter(|response| response.status == 200).map(|response| parse_json(&response));
+        for (index, (item, call)) in items.iter().zip(calls).enumerate() {
+            let result = results.as_ref().map_or(&Value::Null, |results| &results["results"][index]);
             let status = match (result["status"].as_str(), result["code"].as_str()) {
                 (Some("queued"), _) => 201,
                 (Some("duplicate"), _) => 200,
@@ -191,79 +190,80 @@ impl Publisher {
                 _ => 0,
             };
             if status > 0 {
-                self.published(call, item, (status, result));
+                self.record_response(call, item, (status, result));
                 continue;
             }
-            self.crowd.note(What::Unanswered { call, why: format!("in a call for many: {result}") });
-            let request = Request { method: "POST", path: item.path(), body: Some(item.body.clone()) };
-            if let Some(answer) = caller.call(call, &request).await {
-                self.published(call, item, (answer.status, &json_of(&answer)));
+            self.context.record(What::Unanswered { call, why: format!("in a call for many: {result}") });
+            let request = Request { method: "POST", path: item.publish_path(), body: Some(item.body.clone()) };
+            if let Some(response) = caller.call(call, &request).await {
+                self.record_response(call, item, (response.status, &parse_json(&response)));
             }
         }
     }
 
-    /// What was taken back is not published again by this publisher.
-    async fn take_back(&self, caller: &mut Caller, made: &Made) {
-        self.known.borrow_mut().retain(|other| (&other.made.user, &other.made.id) != (&made.user, &made.id));
-        let call = self.crowd.history().next_call();
-        let (user, id) = (made.user.clone(), made.id.clone());
-        self.crowd.note(What::TakeBack { call, user: user.clone(), id: id.clone() });
-        let request = Request { method: "DELETE", path: made.own_path(), body: None };
-        let Some(answer) = caller.call(call, &request).await else { return };
-        match answer.status {
+    /// Withdraws an engagement. The publisher does not publish it again.
+    async fn withdraw(&self, caller: &mut Caller, engagement: &Engagement) {
+        self.accepted.borrow_mut().retain(|other| (&other.engagement.user, &other.engagement.id) != (&engagement.user, &engagement.id));
+        let call = self.context.history().next_call();
+        let (user, id) = (engagement.user.clone(), engagement.id.clone());
+        self.context.record(What::TakeBack { call, user: user.clone(), id: id.clone() });
+        let request = Request { method: "DELETE", path: engagement.resource_path(), body: None };
+        let Some(response) = caller.call(call, &request).await else { return };
+        match response.status {
             200 => {
-                let state = json_of(&answer)["state"].as_str().expect("a state").to_owned();
+                let state = parse_json(&response)["state"].as_str().expect("the response has a state").to_owned();
                 coverage::count("taken_back");
-                self.crowd.note(What::TakenBack { call, user, id, state });
+                self.context.record(What::TakenBack { call, user, id, state });
             }
             404 => coverage::count("take_back_unknown"),
-            status => self.crowd.trouble(format!("take-back {call} was answered {status}")),
+            status => self.context.report_violation(format!("withdrawal {call} returned {status}")),
         }
     }
 
-    /// Reads its own write: what was accepted is known, until its window is over. That it isn't, another publish of the same proves.
-    async fn ask(&self, caller: &mut Caller, known: Known) {
-        let request = Request { method: "GET", path: known.made.own_path(), body: None };
-        let Some(answer) = caller.read(&request).await else { return };
+    /// Checks read-your-writes: an accepted engagement must be readable until its window closes. After a 404,
+    /// publishing it again shows whether that window is still open.
+    async fn read_status(&self, caller: &mut Caller, accepted: Accepted) {
+        let request = Request { method: "GET", path: accepted.engagement.resource_path(), body: None };
+        let Some(response) = caller.read(&request).await else { return };
         coverage::count("status");
-        if answer.status == 200 {
-            let body = json_of(&answer);
-            let key = key_on(&known.made.user, body["device"].as_str().unwrap_or_default(), &body);
+        if response.status == 200 {
+            let body = parse_json(&response);
+            let key = delivery_key(&accepted.engagement.user, body["device"].as_str().unwrap_or_default(), &body);
             let state = body["state"].as_str().unwrap_or_default();
             if let Some(key) = key.filter(|key| is_settled(state) && key.device.is_none()) {
-                self.crowd.note(What::Last { key, state: state.to_owned() });
+                self.context.record(What::Last { key, state: state.to_owned() });
             }
             return;
         }
-        if answer.status != 404 {
-            return self.crowd.trouble(format!("{} was answered {}", request.path, answer.status));
+        if response.status != 404 {
+            return self.context.report_violation(format!("{} returned {}", request.path, response.status));
         }
-        let call = self.crowd.history().next_call();
-        self.crowd.note(What::Publish(known.made.call(call)));
-        let publish = Request { method: "POST", path: known.made.path(), body: Some(known.made.body.clone()) };
-        let Some(answer) = caller.call(call, &publish).await else { return };
-        let window = self.published(call, &known.made, (answer.status, &json_of(&answer)));
-        if answer.status == 200 && window == known.window {
-            self.crowd.trouble(format!("{} was 404 between two publishes that were told window {window:?}", request.path));
+        let call = self.context.history().next_call();
+        self.context.record(What::Publish(accepted.engagement.to_record(call)));
+        let publish = Request { method: "POST", path: accepted.engagement.publish_path(), body: Some(accepted.engagement.body.clone()) };
+        let Some(response) = caller.call(call, &publish).await else { return };
+        let window = self.record_response(call, &accepted.engagement, (response.status, &parse_json(&response)));
+        if response.status == 200 && window == accepted.window {
+            self.context.report_violation(format!("{} returned 404 between two publishes that both returned window {window:?}", request.path));
         }
     }
 
-    /// Sent once, to whoever is there.
-    async fn notice(&self, caller: &mut Caller, made: &Made) {
-        let body = json!({"id": format!("{}-notice", made.id), "payload": {"flash": made.id}, "mode": "fire_and_forget", "targets": "all"});
-        match caller.once(&Request { method: "POST", path: made.path(), body: Some(body) }).await {
-            Ok(answer) if matches!(answer.status, 202 | 429 | 503) => coverage::count("notice_published"),
-            Ok(answer) => self.crowd.trouble(format!("a notice was answered {} {}", answer.status, json_of(&answer))),
+    /// Publishes a fire-and-forget notice, without retries.
+    async fn publish_notice(&self, caller: &mut Caller, engagement: &Engagement) {
+        let body = json!({"id": format!("{}-notice", engagement.id), "payload": {"flash": engagement.id}, "mode": "fire_and_forget", "targets": "all"});
+        match caller.attempt(&Request { method: "POST", path: engagement.publish_path(), body: Some(body) }).await {
+            Ok(response) if matches!(response.status, 202 | 429 | 503) => coverage::count("notice_published"),
+            Ok(response) => self.context.report_violation(format!("a notice returned {} {}", response.status, parse_json(&response))),
             Err(_) => {}
         }
     }
 }
 
-/// In which of the spans, laid end to end from 0, a number lies.
-fn place_of(number: f64, spans: &[f64]) -> Option<usize> {
+/// Lays `weights` end to end from 0, and returns the index of the one that contains `number`.
+fn weighted_index(number: f64, weights: &[f64]) -> Option<usize> {
     let mut end = 0.0;
-    spans.iter().position(|span| {
-        end += span;
+    weights.iter().position(|weight| {
+        end += weight;
         number < end
     })
 }

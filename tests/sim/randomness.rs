@@ -1,11 +1,14 @@
-//! Makes what this process draws from the operating system a function of its seed. std asks the function `getrandom` for the keys of its `RandomState`, which decides the
-//! order of every `HashMap` and, through it, the branches that tokio's `select!` takes; the crates that offer random numbers find the same function. So a function of
-//! that name in this binary takes the place of the C library's, for all of them. No secret may ever be made in this binary.
+//! Makes the operating system's randomness deterministic, by overriding two functions of the C library.
 //!
-//! So it is with `sched_getaffinity`, from which std counts the cores: dashmap makes more parts for more of them, and goes through its entries in another order.
+//! `getrandom` supplies the keys of std's `RandomState`. They determine the iteration order of every `HashMap` and the
+//! branch that Tokio's `select!` takes. The random number crates call it too. This binary must therefore never generate
+//! a secret.
+//!
+//! `sched_getaffinity` is how std counts the cores. The count determines how many shards dashmap uses, and thus its
+//! iteration order.
 #![expect(
     unsafe_code,
-    reason = "a symbol that C code and std look for can only be given by an unsafe attribute, and writes where a pointer says"
+    reason = "overriding a C function needs an unsafe attribute and writes through a raw pointer"
 )]
 
 use std::cell::Cell;
@@ -17,22 +20,22 @@ use rustix::thread::CpuSet;
 static SEED: AtomicU64 = AtomicU64::new(0);
 static IS_SEEDED: AtomicBool = AtomicBool::new(false);
 static HAS_DRAWN: AtomicBool = AtomicBool::new(false);
-/// Those of this machine. Where the system doesn't tell, there are none, and std takes another way.
+/// The real cores. The set is empty if the system call fails, and std then falls back to another method.
 static CORES: LazyLock<CpuSet> = LazyLock::new(|| rustix::thread::sched_getaffinity(None).unwrap_or_default());
 
 thread_local! {
-    /// How many words this thread has drawn. Threads don't share a stream, so that their turns don't matter.
+    /// The number of words that this thread has drawn. Each thread has its own stream, so scheduling has no effect.
     static DRAWN: Cell<u64> = const { Cell::new(0) };
 }
 
-/// Sets the seed. To be called before anything else: what was drawn before would be the same for all seeds.
+/// Sets the seed. Must be called first, because any earlier draw would be the same for all seeds.
 pub fn seed(seed: u64) {
-    assert!(!HAS_DRAWN.load(Ordering::Relaxed), "something was drawn before the seed was known");
+    assert!(!HAS_DRAWN.load(Ordering::Relaxed), "random numbers were drawn before the seed was set");
     SEED.store(seed, Ordering::Relaxed);
     IS_SEEDED.store(true, Ordering::Relaxed);
 }
 
-/// SplitMix64: any seed and any position will do.
+/// Returns the word at `position` of a seed's stream, using SplitMix64.
 fn word(seed: u64, position: u64) -> u64 {
     let mut z = seed.wrapping_mul(0xD1B5_4A32_D192_ED03).wrapping_add(position.wrapping_mul(0x9E37_79B9_7F4A_7C15));
     z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
@@ -40,15 +43,15 @@ fn word(seed: u64, position: u64) -> u64 {
     z ^ (z >> 31)
 }
 
-/// In place of the C library's: fills the buffer, always wholly.
+/// Overrides the C library's function. Always fills the whole buffer.
 ///
 /// # Safety
 ///
-/// `buffer` points to `length` bytes that may be written.
+/// `buffer` must point to `length` writable bytes.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn getrandom(buffer: *mut u8, length: usize, _flags: u32) -> isize {
     HAS_DRAWN.store(true, Ordering::Relaxed);
-    // Safety: the caller says so, and a null pointer with no length is made a slice of nothing.
+    // Safety: the caller guarantees that the buffer is writable. An empty buffer may be null, so it is not used.
     let bytes = if length == 0 { &mut [][..] } else { unsafe { std::slice::from_raw_parts_mut(buffer, length) } };
     let seed = SEED.load(Ordering::Relaxed);
     for chunk in bytes.chunks_mut(8) {
@@ -59,17 +62,17 @@ pub unsafe extern "C" fn getrandom(buffer: *mut u8, length: usize, _flags: u32) 
     length.cast_signed()
 }
 
-/// In place of the C library's: a seeded run has one core, wherever it runs. Who starts the runs has the true ones.
+/// Overrides the C library's function. A seeded run always sees one core. The parent process sees the real cores.
 ///
 /// # Safety
 ///
-/// `set` points to `size` bytes that may be written.
+/// `set` must point to `size` writable bytes.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn sched_getaffinity(_thread: i32, size: usize, set: *mut u8) -> i32 {
     if set.is_null() {
         return -1;
     }
-    // Safety: the caller says so.
+    // Safety: the caller guarantees that `set` points to `size` writable bytes.
     let bytes = unsafe { std::slice::from_raw_parts_mut(set, size) };
     bytes.fill(0);
     let may_run_on = |core: usize| {

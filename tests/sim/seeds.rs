@@ -1,15 +1,16 @@
-//! Which seeds to run: those that were named, those that once found something, or some that nobody has run.
+//! Selects the seeds to run: explicit seeds, regression seeds, or new random seeds.
 
 use std::fs::File;
 use std::io::{self, Read};
 use std::ops::{Range, RangeInclusive};
 use std::str::FromStr;
 
-/// Seeds that found something, a line each: the seed, and what it was.
+/// The regression seeds. Each line has a seed and the bug that it found.
 const FOUND: &str = include_str!("seeds.txt");
-/// So many can be named at once.
+/// The maximum length of a range.
 const SEEDS_MAX: u64 = 1_000_000;
-/// Where new seeds come from. Lists that anybody writes down lie below; and it is so wide that no two draws meet.
+/// The range of new seeds. It starts above the seeds that are chosen by hand, and is wide enough that two draws are
+/// unlikely to overlap.
 const NEW: Range<u64> = 1_000_000..1_000_000_000_000;
 
 /// A list of seeds.
@@ -17,22 +18,23 @@ const NEW: Range<u64> = 1_000_000..1_000_000_000_000;
 pub struct Seeds(pub Vec<u64>);
 
 impl Seeds {
-    /// Some in a row that nobody has run, on whichever machine. By the system's own random numbers: those of this binary follow from a seed.
+    /// Returns `count` consecutive new seeds. Reads `/dev/urandom` directly, because this binary's `getrandom` is
+    /// deterministic.
     pub fn fresh(count: u64) -> io::Result<RangeInclusive<u64>> {
         let mut bytes = [0; 8];
         File::open("/dev/urandom")?.read_exact(&mut bytes)?;
-        Ok(from(u64::from_le_bytes(bytes), count))
+        Ok(new_range(u64::from_le_bytes(bytes), count))
     }
 
-    /// Those that once found something.
+    /// Returns the regression seeds, which have found a bug before.
     pub fn found() -> Vec<u64> {
-        let of = |line: &str| line.split_whitespace().next().map(|seed| seed.parse().expect("a line of seeds.txt begins with a seed"));
-        FOUND.lines().filter(|line| !line.starts_with('#')).filter_map(of).collect()
+        let parse_line = |line: &str| line.split_whitespace().next().map(|seed| seed.parse().expect("each line of seeds.txt must start with a seed"));
+        FOUND.lines().filter(|line| !line.starts_with('#')).filter_map(parse_line).collect()
     }
 }
 
-fn from(random: u64, count: u64) -> RangeInclusive<u64> {
-    let first = NEW.start + random % (NEW.end - NEW.start);
+fn new_range(entropy: u64, count: u64) -> RangeInclusive<u64> {
+    let first = NEW.start + entropy % (NEW.end - NEW.start);
     first..=first + count - 1
 }
 
@@ -40,7 +42,7 @@ impl FromStr for Seeds {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Seeds, String> {
-        let number = |text: &str| text.trim().parse::<u64>().map_err(|_| format!("{text:?} is no seed; hint: 1..200, 3,7,9, or found"));
+        let number = |text: &str| text.trim().parse::<u64>().map_err(|_| format!("{text:?} is not a seed; hint: 1..200, 3,7,9, or found"));
         let mut seeds = Vec::new();
         for part in text.split(',') {
             if part.trim() == "found" {
@@ -52,11 +54,11 @@ impl FromStr for Seeds {
                 None => number(part)?..=number(part)?,
             };
             if range.end().saturating_sub(*range.start()) >= SEEDS_MAX {
-                return Err(format!("{part:?} are more than {SEEDS_MAX} seeds"));
+                return Err(format!("{part:?} has more than {SEEDS_MAX} seeds"));
             }
             seeds.extend(range);
         }
-        if seeds.is_empty() { Err(format!("{text:?} holds no seed")) } else { Ok(Seeds(seeds)) }
+        if seeds.is_empty() { Err(format!("{text:?} contains no seeds")) } else { Ok(Seeds(seeds)) }
     }
 }
 
@@ -65,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_names_ranges_seeds_and_those_that_found_something() {
+    fn list_accepts_ranges_single_seeds_and_found() {
         let parse = |text: &str| text.parse::<Seeds>().map(|seeds| seeds.0);
         assert_eq!(parse("1..3, 9"), Ok(vec![1, 2, 3, 9]));
         let found = Seeds::found();
@@ -74,9 +76,9 @@ mod tests {
     }
 
     #[test]
-    fn new_seeds_are_none_that_anybody_has_written_down() {
-        for random in [0, 1, u64::MAX] {
-            let seeds = from(random, 1_000);
+    fn new_seeds_are_random_and_above_hand_picked_ones() {
+        for entropy in [0, 1, u64::MAX] {
+            let seeds = new_range(entropy, 1_000);
             assert!(*seeds.start() >= 1_000_000 && seeds.count() == 1_000);
         }
         assert_ne!(Seeds::fresh(1).unwrap(), Seeds::fresh(1).unwrap());

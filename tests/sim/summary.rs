@@ -1,81 +1,81 @@
-//! What is said of many runs: a line now and then while they go on, and a table at the end.
+//! Aggregates the results of all seeds. Prints progress while they run, and a table at the end.
 
 use std::fmt::Write;
 
 use engage::clock;
 
 use crate::arguments::Arguments;
-use crate::child::Finished;
+use crate::child::SeedResult;
 use crate::coverage::{self, Counts, gates};
 
-/// Between two lines of progress.
+/// The interval between progress lines.
 const PROGRESS_MS: u64 = 10_000;
-/// Violations of one seed that are shown.
-const SHOWN: usize = 8;
+/// The maximum number of violations that are printed per seed.
+const VIOLATIONS_SHOWN_MAX: usize = 8;
 
-/// What is known so far.
+/// The totals of the seeds that have finished.
 pub struct Summary {
-    wanted: usize,
+    total: usize,
     counts: Counts,
     done: usize,
-    failed: Vec<Finished>,
+    failed: Vec<SeedResult>,
     virtual_ms: u64,
     events: u64,
     slowest: Option<(u64, u64)>,
     start: std::time::Instant,
-    said: std::time::Instant,
+    last_progress: std::time::Instant,
 }
 
 impl Summary {
-    pub fn new(wanted: usize) -> Summary {
+    pub fn new(total: usize) -> Summary {
         let now = clock::monotonic();
         let counts = Counts::new();
-        Summary { wanted, counts, done: 0, failed: Vec::new(), virtual_ms: 0, events: 0, slowest: None, start: now, said: now }
+        Summary { total, counts, done: 0, failed: Vec::new(), virtual_ms: 0, events: 0, slowest: None, start: now, last_progress: now }
     }
 
     pub fn has_failed(&self) -> bool {
         !self.failed.is_empty()
     }
 
-    /// Takes a seed in.
-    pub fn add(&mut self, finished: Finished, arguments: &Arguments) {
+    /// Adds a seed's result, and prints its violations.
+    pub fn add(&mut self, result: SeedResult, arguments: &Arguments) {
         self.done += 1;
-        coverage::sum(&mut self.counts, &finished.report.counts);
-        self.virtual_ms += finished.report.virtual_ms;
-        self.events += finished.report.events;
-        self.slowest = self.slowest.max(Some((finished.wall_ms, finished.seed)));
+        coverage::sum(&mut self.counts, &result.report.counts);
+        self.virtual_ms += result.report.virtual_ms;
+        self.events += result.report.events;
+        self.slowest = self.slowest.max(Some((result.wall_ms, result.seed)));
         if arguments.trace {
-            println!("seed {} trace {:016x} events {}", finished.seed, finished.report.trace_hash, finished.report.events);
+            println!("seed {} trace {:016x} events {}", result.seed, result.report.trace_hash, result.report.events);
         }
-        if !finished.report.violations.is_empty() {
-            eprint!("{}", failure(&finished, arguments));
-            self.failed.push(finished);
+        if !result.report.violations.is_empty() {
+            eprint!("{}", format_failure(&result, arguments));
+            self.failed.push(result);
         }
-        if self.said.elapsed().as_millis() >= u128::from(PROGRESS_MS) {
-            self.said = clock::monotonic();
-            eprintln!("{} of {} seeds, {} failed", self.done, self.wanted, self.failed.len());
+        if self.last_progress.elapsed().as_millis() >= u128::from(PROGRESS_MS) {
+            self.last_progress = clock::monotonic();
+            eprintln!("{} of {} seeds, {} failed", self.done, self.total, self.failed.len());
         }
     }
 
-    /// Prints the table; whether all is well.
-    pub fn end(&self, arguments: &Arguments) -> bool {
-        let missed = self.missed(arguments);
+    /// Prints the table. Returns whether all seeds and coverage gates passed.
+    pub fn finish(&self, arguments: &Arguments) -> bool {
+        let missed = self.missed_gates(arguments);
         print!("{}", self.table());
         for gate in &missed {
             eprintln!("missed: {gate}");
         }
         if !self.failed.is_empty() {
-            let seeds: Vec<String> = self.failed.iter().map(|finished| finished.seed.to_string()).collect();
+            let seeds: Vec<String> = self.failed.iter().map(|result| result.seed.to_string()).collect();
             eprintln!("failed: {} of {} seeds: {}", seeds.len(), self.done, seeds.join(","));
         }
         missed.is_empty() && self.failed.is_empty()
     }
 
-    /// Gates are for whole plans, and for many.
-    fn missed(&self, arguments: &Arguments) -> Vec<String> {
-        let is_whole = arguments.only.is_empty() && arguments.without.is_empty() && (arguments.goes_on() || !self.has_failed());
-        let is_whole = is_whole && self.done >= gates::SEEDS_MIN;
-        if is_whole { gates::missed(&self.counts) } else { Vec::new() }
+    /// Returns the missed coverage gates. They apply only if enough seeds ran, with all their faults.
+    fn missed_gates(&self, arguments: &Arguments) -> Vec<String> {
+        let gates_apply = arguments.only.is_empty() && arguments.without.is_empty() && (arguments.continues_after_failure() || !self.has_failed());
+        let gates_apply = gates_apply && self.done >= gates::SEEDS_MIN;
+        if gates_apply { gates::missed(&self.counts) } else { Vec::new() }
     }
 
     fn table(&self) -> String {
@@ -83,7 +83,7 @@ impl Summary {
         let (slowest_ms, slowest_seed) = self.slowest.unwrap_or_default();
         let outage_ms = self.counts.get("outage_max_ms").copied().unwrap_or(0);
         let mut table = String::new();
-        let mut row = |name: &str, value: String| writeln!(table, "{name:<28} {value:>14}").expect("text can be written to");
+        let mut row = |name: &str, value: String| writeln!(table, "{name:<28} {value:>14}").expect("writing to a string cannot fail");
         row("seeds", self.done.to_string());
         row("failed", self.failed.len().to_string());
         row("virtual hours", format!("{:.2}", self.virtual_ms as f64 / 3_600_000.0));
@@ -103,23 +103,23 @@ impl Summary {
     }
 }
 
-/// A seed that failed, and how to see it again.
-fn failure(finished: &Finished, arguments: &Arguments) -> String {
-    let mut text = format!("seed {} failed:\n", finished.seed);
-    for violation in finished.report.violations.iter().take(SHOWN) {
+/// Formats a seed's violations and the command that reproduces them.
+fn format_failure(result: &SeedResult, arguments: &Arguments) -> String {
+    let mut text = format!("seed {} failed:\n", result.seed);
+    for violation in result.report.violations.iter().take(VIOLATIONS_SHOWN_MAX) {
         let _ = writeln!(text, "  {violation}");
     }
-    if finished.report.violations.len() > SHOWN {
-        let _ = writeln!(text, "  and {} more", finished.report.violations.len() - SHOWN);
+    if result.report.violations.len() > VIOLATIONS_SHOWN_MAX {
+        let _ = writeln!(text, "  and {} more", result.report.violations.len() - VIOLATIONS_SHOWN_MAX);
     }
-    for line in finished.stderr.lines() {
+    for line in result.stderr.lines() {
         let _ = writeln!(text, "  | {line}");
     }
-    let run = arguments.of_the_run().iter().map(|argument| format!(" {argument}")).collect::<String>();
+    let flags = arguments.run_flags().iter().map(|argument| format!(" {argument}")).collect::<String>();
     let _ = writeln!(
         text,
-        "  repeat: cargo run --release --features simulation --bin engage-sim -- --seed {}{run} --log --history seed-{0}.jsonl",
-        finished.seed
+        "  repeat: cargo run --release --features simulation --bin engage-sim -- --seed {}{flags} --log --history seed-{0}.jsonl",
+        result.seed
     );
     text
 }

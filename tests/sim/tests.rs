@@ -1,12 +1,12 @@
-//! Tests of the simulation: that a seed is a run and always the same one, and that what is broken is found. The long runs over many seeds, and over those that once found
-//! something, are `engage-sim` itself. `ENGAGE_SIM_BIN` names another binary than the one that was built with this test.
+//! Tests of the simulator: a seed always produces the same run, and violations are detected. To run many seeds, use
+//! `engage-sim` directly. `ENGAGE_SIM_BIN` overrides the path of that binary.
 
+#[expect(dead_code, reason = "only its unit tests use the module here")]
+mod device_state;
 mod majority;
-#[expect(dead_code, reason = "only what it does by itself is tested")]
-mod memory;
 mod plan;
 mod plan_tests;
-#[expect(dead_code, reason = "a plan draws a population, and does nothing with it")]
+#[expect(dead_code, reason = "plans generate a population but do not read it")]
 mod population;
 mod seeds;
 mod watchdog;
@@ -18,49 +18,49 @@ use engage::history::file;
 use engage::history::record::{Transport, What};
 
 fn sim(arguments: &[&str]) -> Output {
-    // One that is built with optimisation is ten times as fast.
+    // An optimised build is ten times as fast.
     let binary = std::env::var("ENGAGE_SIM_BIN").unwrap_or_else(|_| env!("CARGO_BIN_EXE_engage-sim").to_owned());
-    Command::new(binary).args(arguments).output().expect("engage-sim can be started")
+    Command::new(binary).args(arguments).output().expect("failed to start engage-sim")
 }
 
 fn stdout(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-/// Runs seeds that must pass; the hash of each one's trace.
+/// Runs seeds that must pass, and returns the trace hash of each.
 fn traces(seeds: &str) -> BTreeMap<String, String> {
     let output = sim(&["--seeds", seeds, "--trace", "--keep-going"]);
     let text = stdout(&output);
     assert!(output.status.success(), "{text}\n{}", String::from_utf8_lossy(&output.stderr));
-    let of = |line: &str| {
+    let parse_line = |line: &str| {
         line.strip_prefix("seed ").and_then(|line| line.split_once(" trace ")).map(|(seed, trace)| (seed.to_owned(), trace.to_owned()))
     };
-    text.lines().filter_map(of).collect()
+    text.lines().filter_map(parse_line).collect()
 }
 
 #[test]
-fn all_that_a_process_draws_is_decided_by_its_seed() {
+fn seed_determines_all_random_sources() {
     let draws = |seed: &str| stdout(&sim(&["--child", seed, "--draws"]));
     let first = draws("7");
     assert_eq!(first.lines().count(), 3, "{first}");
     assert_eq!(first, draws("7"));
     let other = draws("8");
     for (one, other) in first.lines().zip(other.lines()) {
-        assert_ne!(one, other, "the seed doesn't reach this");
+        assert_ne!(one, other, "this random source does not depend on the seed");
     }
 }
 
 #[test]
-fn a_seed_is_a_run_and_always_the_same_one() {
+fn same_seed_produces_same_trace() {
     let first = traces("1..3");
     assert_eq!(first.len(), 3, "{first:?}");
     assert_eq!(first, traces("1..3"));
-    let different: std::collections::BTreeSet<&String> = first.values().collect();
-    assert_eq!(different.len(), 3, "{first:?}");
+    let distinct: std::collections::BTreeSet<&String> = first.values().collect();
+    assert_eq!(distinct.len(), 3, "{first:?}");
 }
 
 #[test]
-fn a_broken_promise_is_found_and_the_way_to_see_it_again_is_shown() {
+fn planted_violation_is_reported_with_repeat_command() {
     for planted in ["offered-again", "lost"] {
         let output = sim(&["--seed", "1", "--plant", planted]);
         let text = String::from_utf8_lossy(&output.stderr).into_owned();
@@ -70,7 +70,7 @@ fn a_broken_promise_is_found_and_the_way_to_see_it_again_is_shown() {
 }
 
 #[test]
-fn the_seeds_that_once_found_something_are_run_by_default() {
+fn regression_seeds_run_by_default() {
     let plans = stdout(&sim(&["--plan"]));
     for seed in seeds::Seeds::found().into_iter().chain([1, 200]) {
         assert!(plans.contains(&format!("\"seed\": {seed},")), "{seed} is not run");

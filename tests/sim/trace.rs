@@ -1,5 +1,5 @@
-//! The trace of a run: all that happened, in order, as one hash, so that two runs can be compared. Kept in a file it shows where they part. Also tells the log what time it
-//! is, and on which host.
+//! Hashes all events of a run in order, so that two runs can be compared. The trace can also be written to a file, to
+//! find where two runs diverge. It includes every message and every log line, so rewording either changes the hashes.
 
 use std::cell::RefCell;
 use std::fs::File;
@@ -24,13 +24,13 @@ struct Trace {
     file: Option<BufWriter<File>>,
 }
 
-/// Keeps every event of this run in a file too, a line each.
-pub fn keep(path: &Path) {
-    let file = File::create(path).unwrap_or_else(|error| panic!("{} can't be written: {error}", path.display()));
+/// Also writes the trace to a file, one line per event.
+pub fn write_to(path: &Path) {
+    let file = File::create(path).unwrap_or_else(|error| panic!("{} could not be written: {error}", path.display()));
     TRACE.with_borrow_mut(|trace| trace.file = Some(BufWriter::new(file)));
 }
 
-/// From now on it is that time, on that host: a node's name, or `outside`.
+/// Sets the time and the host for the following events and log lines.
 pub fn enter(now_us: u64, host: &str) {
     TRACE.with_borrow_mut(|trace| {
         trace.now_us = now_us;
@@ -40,36 +40,36 @@ pub fn enter(now_us: u64, host: &str) {
     });
 }
 
-/// Something happened: what kind of thing, and what it was.
-pub fn note(what: &str, content: &[u8]) {
+/// Adds an event.
+pub fn record(kind: &str, content: &[u8]) {
     TRACE.with_borrow_mut(|trace| {
         trace.events += 1;
         trace.hash.update(&trace.now_us.to_le_bytes());
         trace.hash.update(trace.host.as_bytes());
-        trace.hash.update(what.as_bytes());
+        trace.hash.update(kind.as_bytes());
         trace.hash.update(content);
         let (now_us, host) = (trace.now_us, &trace.host);
         if let Some(file) = &mut trace.file {
             let text = String::from_utf8_lossy(content);
-            writeln!(file, "{now_us} {host} {what} {text}").expect("the disk has room");
+            writeln!(file, "{now_us} {host} {kind} {text}").expect("failed to write the trace file");
         }
     });
 }
 
-/// The hash of all events, and how many there were.
-pub fn end() -> (u64, u64) {
+/// Flushes the file, and returns the hash and the number of events.
+pub fn finish() -> (u64, u64) {
     TRACE.with_borrow_mut(|trace| {
         if let Some(file) = &mut trace.file {
-            file.flush().expect("the disk has room");
+            file.flush().expect("failed to write the trace file");
         }
         (trace.hash.digest(), trace.events)
     })
 }
 
-/// Writes the virtual time and the host where a log has the time.
-pub struct Moment;
+/// Formats a log line's timestamp as the virtual time and the host.
+pub struct VirtualTime;
 
-impl FormatTime for Moment {
+impl FormatTime for VirtualTime {
     fn format_time(&self, writer: &mut Writer<'_>) -> std::fmt::Result {
         TRACE.with_borrow(|trace| write!(writer, "{:>12.6} {:<8}", trace.now_us as f64 / 1e6, trace.host))
     }

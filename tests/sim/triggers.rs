@@ -8,11 +8,11 @@ use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
-use crate::calls::Caller;
-use crate::campaigner::path_of;
+use crate::caller::Caller;
+use crate::campaigns::campaign_path;
+use crate::client_net::Request;
+use crate::context::{Context, sleep_ms};
 use crate::coverage;
-use crate::crowd::{Crowd, pass_ms};
-use crate::outside::Request;
 use crate::plan::triggers::TriggerPlan;
 
 const ID: &str = "campaign-triggered";
@@ -22,17 +22,17 @@ const THRESHOLD: u64 = 50;
 const BETWEEN_EVENTS_MS: std::ops::Range<u64> = 0..5_000;
 
 /// Starts the campaign. The task ends when all planned events are confirmed.
-pub fn start(crowd: &Crowd, plan: TriggerPlan, seed: u64) -> JoinHandle<()> {
-    let (crowd, mut random) = (crowd.clone(), StdRng::seed_from_u64(seed));
+pub fn start(context: &Context, plan: TriggerPlan, seed: u64) -> JoinHandle<()> {
+    let (context, mut rng) = (context.clone(), StdRng::seed_from_u64(seed));
     tokio::task::spawn_local(async move {
-        if !create(&crowd, &plan, &mut random).await {
+        if !create(&context, &plan, &mut rng).await {
             return;
         }
         let mut tasks = Vec::new();
-        for (user, events) in crowd.users().into_iter().zip(plan.events) {
+        for (user, events) in context.users().into_iter().zip(plan.events) {
             coverage::count(if events < plan.count { "trigger_one_short" } else { "trigger_reached" });
-            let caller = Caller::new(crowd.clone(), StdRng::seed_from_u64(random.random()));
-            let sender = Sender { crowd: crowd.clone(), caller, random: StdRng::seed_from_u64(random.random()), user };
+            let caller = Caller::new(context.clone(), StdRng::seed_from_u64(rng.random()));
+            let sender = Sender { context: context.clone(), caller, rng: StdRng::seed_from_u64(rng.random()), user };
             tasks.push(tokio::task::spawn_local(sender.run(events)));
         }
         for task in tasks {
@@ -42,18 +42,18 @@ pub fn start(crowd: &Crowd, plan: TriggerPlan, seed: u64) -> JoinHandle<()> {
 }
 
 /// Creates the campaign. Returns false if the request failed.
-async fn create(crowd: &Crowd, plan: &TriggerPlan, random: &mut StdRng) -> bool {
+async fn create(context: &Context, plan: &TriggerPlan, rng: &mut StdRng) -> bool {
     let payload = json!({"campaign": ID});
-    crowd.note(What::Campaign { id: ID.to_owned(), payload: payload.clone() });
+    context.record(What::Campaign { id: ID.to_owned(), payload: payload.clone() });
     // Clock jumps cannot add up to this expiry.
     let trigger = json!({
         "event": EVENT, "match": {"total": {"$gt": THRESHOLD}}, "count": plan.count, "delay": format!("{}s", plan.delay_s), "expires": "30d",
     });
-    let body = json!({"audience": "everyone", "trigger": trigger, "engagement": {"payload": payload, "steps": random.random_range(1..=3)}});
-    let mut caller = Caller::new(crowd.clone(), StdRng::seed_from_u64(random.random()));
-    let is_created = caller.insist(&Request { method: "PUT", path: path_of(ID), body: Some(body) }).await;
+    let body = json!({"audience": "everyone", "trigger": trigger, "engagement": {"payload": payload, "steps": rng.random_range(1..=3)}});
+    let mut caller = Caller::new(context.clone(), StdRng::seed_from_u64(rng.random()));
+    let is_created = caller.retry_until_success(&Request { method: "PUT", path: campaign_path(ID), body: Some(body) }).await;
     if is_created {
-        crowd.note(What::Trigger { campaign: ID.to_owned(), count: plan.count });
+        context.record(What::Trigger { campaign: ID.to_owned(), count: plan.count });
     }
     is_created
 }
@@ -77,23 +77,23 @@ impl Event {
 
 /// Sends the events of one user.
 struct Sender {
-    crowd: Crowd,
+    context: Context,
     caller: Caller,
-    random: StdRng,
+    rng: StdRng,
     user: String,
 }
 
 impl Sender {
     async fn run(mut self, events: usize) {
         for number in 1..=events {
-            if self.random.random_bool(0.4) {
-                let (name, total) = if self.random.random_bool(0.7) { (EVENT, THRESHOLD) } else { ("refund", THRESHOLD + 1) };
+            if self.rng.random_bool(0.4) {
+                let (name, total) = if self.rng.random_bool(0.7) { (EVENT, THRESHOLD) } else { ("refund", THRESHOLD + 1) };
                 self.send(Event { name, id: format!("other-{number}"), total }).await;
                 coverage::count("event_unmatched");
             }
             self.send(Event::matching(number)).await;
-            if number == events || self.random.random_bool(0.4) {
-                let earlier = self.random.random_range(1..=number);
+            if number == events || self.rng.random_bool(0.4) {
+                let earlier = self.rng.random_range(1..=number);
                 self.send(Event::matching(earlier)).await;
                 coverage::count("event_resent");
             }
@@ -101,18 +101,18 @@ impl Sender {
     }
 
     async fn send(&mut self, event: Event) {
-        if self.crowd.is_lively() {
-            pass_ms(self.random.random_range(BETWEEN_EVENTS_MS)).await;
+        if self.context.is_active() {
+            sleep_ms(self.rng.random_range(BETWEEN_EVENTS_MS)).await;
         }
         let (campaign, user, matches) = (ID.to_owned(), self.user.clone(), event.name == EVENT && event.total > THRESHOLD);
-        self.crowd.note(What::Track { campaign: campaign.clone(), user: user.clone(), id: event.id.clone(), matches });
+        self.context.record(What::Track { campaign: campaign.clone(), user: user.clone(), id: event.id.clone(), matches });
         let request = Request { method: "POST", path: format!("/v1/users/{user}/events"), body: Some(event.body()) };
-        if !self.caller.once(&request).await.is_ok_and(|response| response.status == 200) {
+        if !self.caller.attempt(&request).await.is_ok_and(|response| response.status == 200) {
             coverage::count("event_retried");
-            if !self.caller.insist(&request).await {
+            if !self.caller.retry_until_success(&request).await {
                 return;
             }
         }
-        self.crowd.note(What::Tracked { campaign, user, id: event.id });
+        self.context.record(What::Tracked { campaign, user, id: event.id });
     }
 }

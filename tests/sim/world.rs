@@ -1,5 +1,7 @@
-//! The world of a run: hosts, network, disks and clocks, and what the faults do to them. It lets each host run for a tick in turn, delivers what is due, and ends when all that
-//! was accepted is settled.
+//! The main loop of a run. On each tick it injects due faults, delivers due messages, and runs every host in turn.
+//!
+//! A run starts with the safety phase, in which faults are injected. Then all faults are healed, and every accepted
+//! delivery must settle. Finally the replicas are compared and the history is checked.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -17,51 +19,51 @@ use engage::ledger::limits;
 use serde::{Deserialize, Serialize};
 
 use crate::backups;
-use crate::campaigner;
+use crate::campaigns;
 use crate::child;
-use crate::closing::{self, Checks, Left};
+use crate::client_net::ClientNet;
+use crate::context::Context;
 use crate::coverage;
-use crate::crowd::Crowd;
-use crate::faults::Agenda;
+use crate::fault_injector::FaultInjector;
+use crate::final_checks::{self, Checks, Findings};
 use crate::host::Host;
+use crate::machines::Machines;
+use crate::message::CLIENT_HOST;
 use crate::net::Net;
-use crate::outside::Outside;
-use crate::person;
-use crate::places::Places;
 use crate::plan::Plan;
-use crate::planted::{self, Planted};
-use crate::post::OUTSIDE;
+use crate::planted::{self, PlantedViolation};
 use crate::publisher;
-use crate::receiver;
 use crate::survey;
 use crate::trace;
 use crate::triggers;
-use crate::visitor;
+use crate::users;
+use crate::visitors;
+use crate::webhook;
 
-/// A host runs that long before the next one's turn.
+/// The virtual time that each host runs per turn.
 const TICK: Duration = Duration::from_millis(2);
 const TICK_US: u64 = 2_000;
-/// How often the network looks after its links.
-const TEND_US: u64 = 10_000;
+/// The interval at which the network connects links and times out silent ones.
+const LINK_MAINTENANCE_US: u64 = 10_000;
 /// Virtual time between two progress reports to the parent process.
 const PROGRESS_US: u64 = 100_000;
-/// A run that is not over by then, in virtual time after its faults, does not settle.
-const CLOSING_MAX_US: u64 = 400_000_000;
-/// Replicas that are not level by then are compared as they are.
-const LEVEL_US: u64 = 20_000_000;
+/// A run fails if it has not finished this long after the safety phase.
+const FINISH_TIMEOUT_US: u64 = 400_000_000;
+/// The longest wait for replicas to catch up before they are compared.
+const CATCH_UP_TIMEOUT_US: u64 = 20_000_000;
 
 static PANICS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
-/// What a run is asked for beside its plan.
+/// Settings that are not part of the plan.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// Keeps the history in this file, as JSONL.
+    /// Write the history to this file as JSONL.
     pub history: Option<PathBuf>,
-    /// Breaks a promise in the history before it is judged.
-    pub planted: Option<Planted>,
+    /// Insert a violation into the history before it is checked.
+    pub planted: Option<PlantedViolation>,
 }
 
-/// What a run was.
+/// The result of a run.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Report {
     pub violations: Vec<String>,
@@ -77,23 +79,23 @@ pub fn run(plan: Plan, options: Options) -> Report {
         let at = panic.location().map(ToString::to_string).unwrap_or_default();
         let payload = panic.payload();
         let what = payload.downcast_ref::<String>().map(String::as_str).or_else(|| payload.downcast_ref::<&str>().copied());
-        let text = format!("a panic at {at}: {}", what.unwrap_or("without a text"));
+        let text = format!("panic at {at}: {}", what.unwrap_or("no message"));
         eprintln!("{text}\n{}", std::backtrace::Backtrace::capture());
-        PANICS.lock().expect("nobody panics over panics").push(text);
+        PANICS.lock().expect("lock poisoned").push(text);
     }));
     dice::simulate(plan.seed);
     let mut world = World::new(plan);
-    let left = world.play();
+    let findings = world.run_until_finished();
     world.compare_replicas();
-    world.report(left, &options)
+    world.report(findings, &options)
 }
 
-/// What is told to the people of a run, and by them.
+/// State shared between the main loop and the workloads.
 #[derive(Default)]
 struct Signals {
-    /// All faults are over.
-    is_calm: Cell<bool>,
-    left: RefCell<Option<Left>>,
+    /// Set by the main loop when the safety phase has ended.
+    is_healed: Cell<bool>,
+    findings: RefCell<Option<Findings>>,
 }
 
 struct World {
@@ -101,23 +103,23 @@ struct World {
     now_us: u64,
     net: Net,
     history: Recorder,
-    people: Host,
+    client_host: Host,
     signals: Rc<Signals>,
-    places: Places,
-    agenda: Agenda,
+    machines: Machines,
+    injector: FaultInjector,
 }
 
 impl World {
     fn new(plan: Plan) -> World {
         let net = Net::new(plan.cluster.link.clone(), plan.seed ^ 0x6e65_7477);
-        let outside = Outside::new(net.clone());
+        let client_net = ClientNet::new(net.clone());
         let cluster = &plan.cluster;
         let run = Run {
             lease_ms: cluster.lease_ms,
             request_timeout_ms: cluster.request_timeout_ms,
             seed: plan.seed,
-            wall_ms: u64::try_from(crate::places::WALL_MS).expect("it is after 1970"),
-            // Each node's wall clock is a little off from the start.
+            wall_ms: u64::try_from(crate::machines::WALL_MS).expect("the start time is after 1970"),
+            // Each node's wall clock is skewed from the start.
             clocks: Clocks::Apart,
             buffer_max: Some(u64::from(cluster.buffer_deliveries)),
             overflow: match cluster.overflow {
@@ -127,77 +129,77 @@ impl World {
             carry_ms: Some(cluster.carry_ms),
             ..Run::default()
         };
-        let history = Recorder::begin_at(run, crate::post::now_us);
-        let crowd = Crowd::new(outside.clone(), history.clone(), &plan);
+        let history = Recorder::begin_at(run, crate::time::now_us);
+        let context = Context::new(client_net.clone(), history.clone(), &plan);
         let signals = Rc::new(Signals::default());
-        let people = {
-            let (outside, signals, plan) = (outside.clone(), Rc::clone(&signals), plan.clone());
-            Host::start(OUTSIDE, ("outside", crate::places::WALL_MS), |mut letters| async move {
-                let reads = outside.clone();
+        let client_host = {
+            let (client_net, signals, plan) = (client_net.clone(), Rc::clone(&signals), plan.clone());
+            Host::start(CLIENT_HOST, ("outside", crate::machines::WALL_MS), |mut messages| async move {
+                let receiver = client_net.clone();
                 tokio::task::spawn_local(async move {
-                    while let Some(letter) = letters.recv().await {
-                        reads.take(letter);
+                    while let Some(message) = messages.recv().await {
+                        receiver.handle(message);
                     }
                 });
-                populate(crowd, signals, plan).await;
+                run_workloads(context, signals, plan).await;
             })
         };
-        let places = Places::new(&plan, net.clone(), outside.clone(), history.clone());
-        let agenda = Agenda::of(&plan, net.clone(), outside.clone());
-        World { safety_us: plan.safety_ms * 1_000, now_us: 0, net, history, people, signals, places, agenda }
+        let machines = Machines::new(&plan, net.clone(), client_net.clone(), history.clone());
+        let injector = FaultInjector::new(&plan, net.clone(), client_net.clone());
+        World { safety_us: plan.safety_ms * 1_000, now_us: 0, net, history, client_host, signals, machines, injector }
     }
 
-    /// Lets everything happen. None: it did not end.
-    fn play(&mut self) -> Option<Left> {
-        let mut calm_us = None;
+    /// Runs the main loop until the final checks are done. Returns `None` after a timeout or a panic.
+    fn run_until_finished(&mut self) -> Option<Findings> {
+        let mut healed_at_us = None;
         loop {
-            if self.now_us >= self.safety_us && calm_us.is_none() {
-                self.agenda.end_all(&mut self.places, self.now_us, &self.people);
-                calm_us = Some(self.now_us);
-                self.signals.is_calm.set(true);
+            if self.now_us >= self.safety_us && healed_at_us.is_none() {
+                self.injector.heal_all(&mut self.machines, self.now_us, &self.client_host);
+                healed_at_us = Some(self.now_us);
+                self.signals.is_healed.set(true);
             }
-            self.agenda.act(&mut self.places, self.now_us, &self.people);
+            self.injector.run_due(&mut self.machines, self.now_us, &self.client_host);
             self.tick();
-            let left = self.signals.left.borrow_mut().take();
-            if left.is_some() {
-                return left;
+            let findings = self.signals.findings.borrow_mut().take();
+            if findings.is_some() {
+                return findings;
             }
-            if calm_us.is_some_and(|calm_us| self.now_us > calm_us + CLOSING_MAX_US) || !PANICS.lock().expect("unpoisoned").is_empty() {
+            if healed_at_us.is_some_and(|healed_at_us| self.now_us > healed_at_us + FINISH_TIMEOUT_US) || !PANICS.lock().expect("lock poisoned").is_empty() {
                 return None;
             }
         }
     }
 
     fn tick(&mut self) {
-        while let Some((to, letter)) = { self.net.state().post.next_due(self.now_us) } {
+        while let Some((to, message)) = { self.net.state().queue.next_due(self.now_us) } {
             match to {
-                OUTSIDE => self.people.deliver(letter),
-                to => self.places.deliver(to, letter),
+                CLIENT_HOST => self.client_host.deliver(message),
+                to => self.machines.deliver(to, message),
             }
         }
-        self.people.run(self.now_us, TICK);
-        self.places.run(self.now_us, TICK);
+        self.client_host.run(self.now_us, TICK);
+        self.machines.run(self.now_us, TICK);
         self.now_us += TICK_US;
-        crate::post::set_now(self.now_us);
-        if self.now_us.is_multiple_of(TEND_US) {
-            self.net.tend();
+        crate::time::set_now(self.now_us);
+        if self.now_us.is_multiple_of(LINK_MAINTENANCE_US) {
+            self.net.maintain_links();
         }
         if self.now_us.is_multiple_of(PROGRESS_US) {
             child::report_progress();
         }
     }
 
-    /// Waits until the replicas of each shard are level, and notes what they hold.
+    /// Waits until the replicas of each shard have applied the same index, and records their state hashes.
     fn compare_replicas(&mut self) {
-        let until_us = self.now_us + LEVEL_US;
+        let until_us = self.now_us + CATCH_UP_TIMEOUT_US;
         loop {
-            let states = self.places.replicas();
+            let states = self.machines.replicas();
             let mut indexes: BTreeMap<ShardId, Vec<u64>> = BTreeMap::new();
             states.iter().for_each(|(_, state)| indexes.entry(state.shard).or_default().push(state.applied_index));
-            let is_level = indexes.values().all(|of_shard| of_shard.iter().all(|index| *index == of_shard[0]));
-            if (is_level && !states.is_empty()) || self.now_us > until_us || !PANICS.lock().expect("unpoisoned").is_empty() {
+            let is_caught_up = indexes.values().all(|shard_indexes| shard_indexes.iter().all(|index| *index == shard_indexes[0]));
+            if (is_caught_up && !states.is_empty()) || self.now_us > until_us || !PANICS.lock().expect("lock poisoned").is_empty() {
                 coverage::add("replicas_compared", states.len() as u64);
-                if !is_level {
+                if !is_caught_up {
                     coverage::count("replicas_not_level");
                 }
                 for (node, state) in states {
@@ -208,59 +210,59 @@ impl World {
                 return;
             }
             for _ in 0..50 {
-                self.agenda.act(&mut self.places, self.now_us, &self.people);
+                self.injector.run_due(&mut self.machines, self.now_us, &self.client_host);
                 self.tick();
             }
         }
     }
 
-    fn report(self, left: Option<Left>, options: &Options) -> Report {
+    fn report(self, findings: Option<Findings>, options: &Options) -> Report {
         let mut entries = self.history.entries();
         if let Some(planted) = options.planted {
             planted::plant(planted, &mut entries);
         }
         if let Some(path) = &options.history {
-            file::write(path, &entries).unwrap_or_else(|error| panic!("{} can't be written: {error}", path.display()));
+            file::write(path, &entries).unwrap_or_else(|error| panic!("{} could not be written: {error}", path.display()));
         }
         let mut violations: Vec<String> = judge(&entries).violations.iter().map(ToString::to_string).collect();
-        match left {
-            Some(left) => {
-                violations.extend(left.unsettled.into_iter().map(|what| format!("not settled: {what}")));
-                violations.extend(left.troubles);
+        match findings {
+            Some(findings) => {
+                violations.extend(findings.unsettled.into_iter().map(|what| format!("not settled: {what}")));
+                violations.extend(findings.violations);
             }
-            None => violations.push("the run did not come to its end".to_owned()),
+            None => violations.push("the run did not finish".to_owned()),
         }
-        violations.extend(self.places.troubles());
-        violations.extend(PANICS.lock().expect("unpoisoned").drain(..));
+        violations.extend(self.machines.violations());
+        violations.extend(PANICS.lock().expect("lock poisoned").drain(..));
         let mut counts = coverage::take();
         coverage::history::count(&entries, &mut counts);
-        let (trace_hash, events) = trace::end();
+        let (trace_hash, events) = trace::finish();
         Report { violations, counts, trace_hash, virtual_ms: self.now_us / 1_000, events }
     }
 }
 
-/// Brings people and publishers to life, and waits for the end.
-async fn populate(crowd: Crowd, signals: Rc<Signals>, plan: Plan) {
-    let Plan { seed, responses, trigger, .. } = plan;
-    let _people = person::live(&crowd, seed ^ 0x7065_6f70);
-    // Its messages and their commits take as long as all else of a run.
+/// Starts the users and the API workloads, and runs the final checks after the safety phase.
+async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan) {
+    let Plan { seed, responses, trigger, .. } = plan.clone();
+    let _devices = users::start(&context, seed ^ 0x7065_6f70);
+    // Only half of the seeds have a webhook, because its deliveries and commits double the run time.
     let has_webhook = seed.is_multiple_of(2);
     if has_webhook {
-        tokio::task::spawn_local(receiver::begin(crowd.clone(), seed ^ 0x686f_6f6b));
+        tokio::task::spawn_local(webhook::run(context.clone(), seed ^ 0x686f_6f6b));
     }
-    let mut publishers = publisher::live(&crowd, seed ^ 0x7075_626c);
-    publishers.push(campaigner::live(&crowd, seed ^ 0x6361_6d70));
-    publishers.push(visitor::live(&crowd, seed ^ 0x7669_7369));
+    let mut workloads = publisher::start(&context, seed ^ 0x7075_626c);
+    workloads.push(campaigns::start(&context, seed ^ 0x6361_6d70));
+    workloads.push(visitors::start(&context, seed ^ 0x7669_7369));
     if responses.has_survey {
-        publishers.push(survey::start(&crowd, seed ^ 0x7375_7276));
+        workloads.push(survey::start(&context, seed ^ 0x7375_7276));
     } else if seed % 2 == 1 {
-        publishers.push(backups::start(&crowd, &plan));
+        workloads.push(backups::start(&context, &plan));
     }
-    publishers.extend(trigger.map(|trigger| triggers::start(&crowd, trigger, seed ^ 0x7472_6967)));
-    while !signals.is_calm.get() {
+    workloads.extend(trigger.map(|trigger| triggers::start(&context, trigger, seed ^ 0x7472_6967)));
+    while !signals.is_healed.get() {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
     let checks = Checks { feed: responses.feed_bytes.is_none(), webhook: has_webhook };
-    let left = closing::close(&crowd, publishers, seed ^ 0x636c_6f73, checks).await;
-    *signals.left.borrow_mut() = Some(left);
+    let findings = final_checks::run(&context, workloads, seed ^ 0x636c_6f73, checks).await;
+    *signals.findings.borrow_mut() = Some(findings);
 }

@@ -1,23 +1,24 @@
-//! What must have happened at least once in a long run over many seeds. A gate that is missed fails the run, and is named: then the simulation has become too tame.
+//! The minimum coverage of a run over many seeds. A missed gate fails the run, because it means that the simulation no
+//! longer exercises that path.
 
 use super::Counts;
 use crate::plan::fault::Kind;
 
-/// Fewer seeds than this are not asked for all of it.
+/// The gates apply only to runs with at least this many seeds.
 pub const SEEDS_MIN: usize = 50;
 
-/// Panics on any thread, also those that a task's handle keeps.
+/// The counter for panics on any thread, including those that a task's join handle captures.
 pub const PANICS: &str = "panics";
 
-/// Paths, and the least number of times that they must have been seen in so many seeds.
+/// Counters and their minimum totals over all seeds.
 pub const PATHS: &[(&str, u64)] = &[
-    // Owners change, and old ones don't know it yet.
+    // Failovers and stale owners.
     ("failover", 20),
     ("stale_owner", 1),
     ("leader_transferred", 1),
     ("ran_for_ended", 5),
     ("log_truncated", 1),
-    // Clients live through it.
+    // Clients during faults.
     ("session_attaches_again", 20),
     ("leases_run_out", 1),
     ("withdraw_moved", 20),
@@ -35,7 +36,7 @@ pub const PATHS: &[(&str, u64)] = &[
     ("error_unavailable", 1),
     ("closed_1012", 1),
     ("closed_4409", 1),
-    // Publishers meet what may happen to them.
+    // Publishers' errors and retries.
     ("duplicate_after_unknown", 1),
     ("duplicate_of_settled", 5),
     ("carry_blocked", 1),
@@ -44,7 +45,7 @@ pub const PATHS: &[(&str, u64)] = &[
     ("call_unanswered", 5),
     ("proposals_unknown", 1),
     ("proposals_unavailable", 1),
-    // Deliveries end in every way.
+    // Every outcome of a delivery.
     ("window_rollover", 20),
     ("outcome_completed", 100),
     ("outcome_dismissed", 20),
@@ -55,7 +56,7 @@ pub const PATHS: &[(&str, u64)] = &[
     ("outcome_dropped_buffer_full", 1),
     ("snoozed", 5),
     ("snooze_over", 1),
-    // Replicas come and go.
+    // Membership changes.
     ("snapshots_installed", 1),
     ("learner_added", 1),
     ("voters_changed", 1),
@@ -64,7 +65,7 @@ pub const PATHS: &[(&str, u64)] = &[
     ("node_removed", 1),
     ("node_drained", 1),
     ("node_replaced", 1),
-    // Campaigns go to everybody, and what a node that died left half done is finished.
+    // Campaign changes, including those that a crash interrupted.
     ("campaign_made", 20),
     ("campaign_edited", 20),
     ("campaign_paused", 10),
@@ -92,37 +93,37 @@ pub const PATHS: &[(&str, u64)] = &[
     ("dismissal_in_hello", 20),
     ("outcome_late", 20),
     ("response_late", 5),
-    // Visitors sign in, and a merge that a node left half done is finished.
+    // Merges, including those that a crash interrupted.
     ("merged", 20),
     ("merged_ack_late", 3),
     ("merge_finished", 1),
-    // Webhooks are sent to whoever is there or not.
+    // Every behavior of the webhook receiver.
     ("hook_well", 100),
     ("hook_slow", 1),
     ("hook_mute", 1),
     ("hook_away", 1),
     ("hook_broken", 1),
     ("hook_busy", 1),
-    // The world's own.
+    // Effects of disk and clock faults.
     ("unsynced_lost", 5),
     ("clock_jump_of_an_owner", 1),
     ("old_disk_refused", 1),
     ("copy_refused", 1),
 ];
 
-/// The gates that were missed, in words.
+/// Returns a description of each missed gate.
 #[must_use]
 pub fn missed(counts: &Counts) -> Vec<String> {
     let faults = Kind::ALL.into_iter().map(|kind| (kind.counter(), 1));
-    let is_missed = |(name, least): &(&str, u64)| counts.get(*name).copied().unwrap_or(0) < *least;
-    let in_words = |(name, least): (&str, u64)| format!("{name} was seen {} times, not {least}", counts.get(name).copied().unwrap_or(0));
-    faults.chain(PATHS.iter().copied()).filter(is_missed).map(in_words).collect()
+    let is_missed = |(name, minimum): &(&str, u64)| counts.get(*name).copied().unwrap_or(0) < *minimum;
+    let describe = |(name, minimum): (&str, u64)| format!("{name} occurred {} times, expected at least {minimum}", counts.get(name).copied().unwrap_or(0));
+    faults.chain(PATHS.iter().copied()).filter(is_missed).map(describe).collect()
 }
 
-/// What the product counts that must never happen, where it happened.
+/// Returns a violation for each counter that must be zero but is not.
 #[must_use]
-pub fn broken(counts: &Counts) -> Vec<String> {
-    let must_not = [("redelivery_after_ack", "a node offered what it had confirmed as settled"), (PANICS, "a part of the run panicked")];
+pub fn violations(counts: &Counts) -> Vec<String> {
+    let forbidden = [("redelivery_after_ack", "a node offered a delivery after confirming it as settled"), (PANICS, "a thread or task panicked")];
     let has_happened = |(name, _): &(&str, &str)| counts.get(*name).is_some_and(|count| *count > 0);
-    must_not.into_iter().filter(has_happened).map(|(_, text)| text.to_owned()).collect()
+    forbidden.into_iter().filter(has_happened).map(|(_, text)| text.to_owned()).collect()
 }

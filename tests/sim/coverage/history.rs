@@ -1,39 +1,39 @@
-//! What a history shows of the paths that were taken.
+//! Derives coverage counters from the history.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use engage::history::record::{Entry, Key, Leave, Session, What, Window, is_settled};
 
-use super::{Counts, note};
+use super::{Counts, accumulate};
 
-/// Counts the paths of a history.
+/// Adds the paths that occur in `entries` to `counts`.
 pub fn count(entries: &[Entry], counts: &mut Counts) {
-    let mut seen = Seen::new(counts);
-    entries.iter().for_each(|entry| seen.look(entry));
-    let outage_ms = seen.outage_us / 1_000;
-    note(counts, "outage_max_ms", outage_ms);
+    let mut tracker = Tracker::new(counts);
+    entries.iter().for_each(|entry| tracker.observe(entry));
+    let outage_ms = tracker.outage_us / 1_000;
+    accumulate(counts, "outage_max_ms", outage_ms);
 }
 
-struct Seen<'a> {
+struct Tracker<'a> {
     counts: &'a mut Counts,
     users: BTreeMap<Session, String>,
-    /// The session window that a user was last told of, and all others before it.
+    /// Each user's current window ID and earlier window IDs.
     windows: BTreeMap<String, (String, BTreeSet<String>)>,
-    /// On which connection an ack was sent last.
+    /// The session on which each ack was last sent.
     acked: BTreeMap<(Key, Option<u64>), Session>,
     dismissed: BTreeSet<Key>,
     snoozed: BTreeSet<Key>,
     offered: BTreeMap<Key, Session>,
     lost: BTreeSet<Session>,
     unanswered: BTreeSet<u64>,
-    /// Since when nothing that was tried was answered.
-    tried_us: Option<u64>,
+    /// The time of the first publish attempt since the last response.
+    waiting_since_us: Option<u64>,
     outage_us: u64,
 }
 
-impl<'a> Seen<'a> {
-    fn new(counts: &'a mut Counts) -> Seen<'a> {
-        Seen {
+impl<'a> Tracker<'a> {
+    fn new(counts: &'a mut Counts) -> Tracker<'a> {
+        Tracker {
             counts,
             users: BTreeMap::new(),
             windows: BTreeMap::new(),
@@ -43,37 +43,37 @@ impl<'a> Seen<'a> {
             offered: BTreeMap::new(),
             lost: BTreeSet::new(),
             unanswered: BTreeSet::new(),
-            tried_us: None,
+            waiting_since_us: None,
             outage_us: 0,
         }
     }
 
-    fn look(&mut self, entry: &Entry) {
-        self.time(entry);
+    fn observe(&mut self, entry: &Entry) {
+        self.track_outage(entry);
         match &entry.what {
             What::Publish(_) | What::Published { .. } | What::Refused { .. } | What::Unanswered { .. } | What::GaveUp { .. } => {
-                self.publisher(&entry.what);
+                self.observe_publisher(&entry.what);
             }
             What::Hello { session, user, open, .. } => {
                 self.users.insert(*session, user.clone());
                 self.count_if(!open.is_empty(), "hello_with_open");
             }
-            What::Welcome { session, window: Some(window) } => self.window(*session, window),
+            What::Welcome { session, window: Some(window) } => self.observe_window(*session, window),
             What::Window { session, window } => {
                 self.count("window_told");
-                self.window(*session, window);
+                self.observe_window(*session, window);
             }
             What::Offer { session, key, offer, step, .. } => {
-                let before = self.offered.insert(key.clone(), *session);
+                let previous = self.offered.insert(key.clone(), *session);
                 self.count_if(*offer > 1, "offered_again");
                 self.count_if(*step > 1, "resumed");
-                self.count_if(before.is_some_and(|before| before != *session), "offered_elsewhere");
+                self.count_if(previous.is_some_and(|previous| previous != *session), "offered_elsewhere");
                 let was_snoozed = self.snoozed.remove(key);
                 self.count_if(was_snoozed, "snooze_over");
             }
             What::Withdraw { reason, .. } => self.count(&format!("withdraw_{reason}")),
-            What::Ack { session, key, step, reference, .. } => self.ack(*session, (key, *step), *reference),
-            What::Confirm { key, state, yours, .. } => self.confirm(key, state, *yours),
+            What::Ack { session, key, step, reference, .. } => self.observe_ack(*session, (key, *step), *reference),
+            What::Confirm { key, state, yours, .. } => self.observe_confirm(key, state, *yours),
             What::Error { code, .. } => self.count(&format!("error_{code}")),
             What::End { session, leave: Leave::Lost } | What::Ended { session, code: None } => {
                 self.lost.insert(*session);
@@ -96,7 +96,7 @@ impl<'a> Seen<'a> {
         }
     }
 
-    fn publisher(&mut self, what: &What) {
+    fn observe_publisher(&mut self, what: &What) {
         match what {
             What::Published { call, status, key, state, .. } => {
                 self.count(&format!("published_{status}"));
@@ -116,16 +116,16 @@ impl<'a> Seen<'a> {
         }
     }
 
-    fn ack(&mut self, session: Session, (key, step): (&Key, Option<u64>), reference: Option<i64>) {
-        let before = self.acked.insert((key.clone(), step), session);
+    fn observe_ack(&mut self, session: Session, (key, step): (&Key, Option<u64>), reference: Option<i64>) {
+        let previous = self.acked.insert((key.clone(), step), session);
         if step.is_none() {
             self.dismissed.insert(key.clone());
         }
         self.count_if(reference.is_none(), "ack_in_hello");
-        self.count_if(reference.is_none() && before.is_some_and(|before| self.lost.contains(&before)), "ack_again_after_loss");
+        self.count_if(reference.is_none() && previous.is_some_and(|previous| self.lost.contains(&previous)), "ack_again_after_loss");
     }
 
-    fn confirm(&mut self, key: &Key, state: &str, yours: bool) {
+    fn observe_confirm(&mut self, key: &Key, state: &str, yours: bool) {
         self.count(&format!("confirm_{state}"));
         self.count_if(is_settled(state) && !yours, "confirm_of_another");
         if !is_settled(state) && self.dismissed.remove(key) {
@@ -134,26 +134,26 @@ impl<'a> Seen<'a> {
         }
     }
 
-    fn window(&mut self, session: Session, window: &Window) {
+    fn observe_window(&mut self, session: Session, window: &Window) {
         let Some(user) = self.users.get(&session) else { return };
         let (current, old) = self.windows.entry(user.clone()).or_default();
         if *current != window.id {
-            let before = std::mem::replace(current, window.id.clone());
-            let is_first = before.is_empty();
-            old.insert(before);
+            let previous = std::mem::replace(current, window.id.clone());
+            let is_first = previous.is_empty();
+            old.insert(previous);
             self.count_if(!is_first, "window_rollover");
         }
     }
 
-    /// Something was tried, and nothing was answered since: that is an outage, for as long as it lasts.
-    fn time(&mut self, entry: &Entry) {
+    /// Tracks the longest outage: the time from a publish attempt to the next `Published` entry.
+    fn track_outage(&mut self, entry: &Entry) {
         match &entry.what {
             What::Publish(_) | What::Unanswered { .. } => {
-                let since = *self.tried_us.get_or_insert(entry.t);
+                let since = *self.waiting_since_us.get_or_insert(entry.t);
                 self.outage_us = self.outage_us.max(entry.t - since);
             }
             What::Published { .. } => {
-                if let Some(since) = self.tried_us.take() {
+                if let Some(since) = self.waiting_since_us.take() {
                     self.outage_us = self.outage_us.max(entry.t - since);
                 }
             }
@@ -162,10 +162,10 @@ impl<'a> Seen<'a> {
     }
 
     fn count(&mut self, name: &str) {
-        note(self.counts, name, 1);
+        accumulate(self.counts, name, 1);
     }
 
     fn count_if(&mut self, has_happened: bool, name: &str) {
-        note(self.counts, name, u64::from(has_happened));
+        accumulate(self.counts, name, u64::from(has_happened));
     }
 }

@@ -1,4 +1,4 @@
-//! How large the cluster of a run is, and how fast its parts are.
+//! The part of a plan that sets the cluster's size, configuration and latencies.
 
 use engage::config::COMMIT_DELAY_MAX_MS;
 use engage::ledger::limits::Overflow;
@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::zones::ZonePlan;
 
-/// Where a node keeps its ledger.
+/// The storage of a node's ledger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Storage {
@@ -16,18 +16,19 @@ pub enum Storage {
     Memory,
 }
 
-/// One node at the start.
+/// The hardware of one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct NodePlan {
     pub storage: Storage,
-    /// How far its wall clock is off. Its monotonic clock begins anywhere, which is the world's to draw.
+    /// The offset of the wall clock from the true time.
     pub wall_skew_ms: i64,
-    /// How long a sync of its disk takes at the least, and by how much longer at times.
+    /// The minimum duration of a disk sync.
     pub sync_us: u64,
+    /// Half of this is added to `sync_us` after a `SlowDisk` fault has ended.
     pub sync_jitter_us: u64,
 }
 
-/// The links, between nodes and to clients, one way.
+/// One-way latencies between nodes and to clients.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct LinkPlan {
     pub delay_us: u64,
@@ -36,7 +37,7 @@ pub struct LinkPlan {
     pub client_jitter_us: u64,
 }
 
-/// The cluster, and what its configuration says.
+/// The initial nodes and their configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct ClusterPlan {
     pub nodes: Vec<NodePlan>,
@@ -45,14 +46,14 @@ pub struct ClusterPlan {
     pub heartbeat_ms: u64,
     pub election_min_ms: u64,
     pub election_max_ms: u64,
-    /// Drawn apart: see [`draw_commit_delay_ms`].
+    /// Drawn from a separate stream by [`draw_commit_delay_ms`].
     pub commit_delay_ms: u64,
     pub lease_ms: u64,
     pub request_timeout_ms: u64,
     pub snapshot_log_bytes: u64,
-    /// Short ones make snapshots in a run.
+    /// A short interval causes snapshots during the run.
     pub snapshot_interval_ms: u64,
-    /// How much of the log stays behind a snapshot. A replica that lags by more than that is sent a snapshot.
+    /// The amount of log that is kept after a snapshot. A replica that lags further is sent a snapshot.
     pub keep_log_bytes: u64,
     pub window_ms: u64,
     pub carry_ms: u64,
@@ -64,22 +65,21 @@ pub struct ClusterPlan {
 }
 
 impl ClusterPlan {
-    /// So few deliveries fit into a user's replay buffer that it fills up.
+    /// Returns whether a user's replay buffer is small enough to fill up during a run.
     #[must_use]
     pub fn has_tight_buffer(&self) -> bool {
         self.buffer_deliveries < 20
     }
 }
 
-/// Windows that end while the run goes on are at most this long.
+/// The maximum length of a window that is meant to close during a run.
 pub const SHORT_WINDOW_MS: u64 = 60_000;
 
-/// Draws a cluster.
 pub fn draw(rng: &mut StdRng) -> ClusterPlan {
     let count = [1, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5][rng.random_range(0..12)];
     let memory = (count >= 3 && rng.random_ratio(1, 6)).then(|| rng.random_range(0..count));
-    let nodes = (0..count).map(|place| draw_node(rng, memory == Some(place))).collect();
-    // Leases below three elections would make every failover look like a lost edge.
+    let nodes = (0..count).map(|machine| draw_node(rng, memory == Some(machine))).collect();
+    // Elections must be much shorter than leases. Otherwise every failover would look like a lost edge.
     let (heartbeat_ms, election_min_ms, election_max_ms) =
         [(50, 150, 250), (100, 300, 500), (100, 300, 500), (150, 500, 800)][rng.random_range(0..4)];
     let is_short = rng.random_ratio(3, 4);
@@ -109,12 +109,12 @@ pub fn draw(rng: &mut StdRng) -> ClusterPlan {
     }
 }
 
-/// One cluster in four holds its commands back.
+/// One cluster in four delays its commits.
 pub fn draw_commit_delay_ms(rng: &mut StdRng) -> u64 {
     if rng.random_ratio(1, 4) { [5, 25, 25, COMMIT_DELAY_MAX_MS][rng.random_range(0..4)] } else { 0 }
 }
 
-/// How long the faults go on.
+/// Draws the length of the safety phase.
 pub fn draw_safety_ms(rng: &mut StdRng) -> u64 {
     rng.random_range(20_000..=60_000)
 }

@@ -1,91 +1,95 @@
-//! The faults there are. What each means is written here; that it is done is the world's part.
+//! The fault types. The fault injector implements them.
 
 use std::fmt;
 
 use serde::Serialize;
 
-/// Where a node stands, not which one it is: `0..nodes` at the start, and each `Join` opens the next place. Who comes back on an empty disk (after a `Wipe`, or a crash
-/// of a node with storage `memory`) is a new node in the same place. A place whose node was removed stays empty.
-pub type Place = usize;
+/// Identifies a machine. The initial machines are `0..nodes`, and each `Join` adds the next one.
+///
+/// A machine that restarts without its data runs a new node. That happens after a `Wipe`, and after any restart with
+/// `memory` storage. A machine whose node was removed stays off.
+pub type MachineIndex = usize;
 
-/// A fault, and when.
+/// A fault and its start time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Timed {
+pub struct TimedFault {
     pub at_ms: u64,
     pub fault: Fault,
 }
 
-impl Timed {
-    /// When it has ended. A fault without a length ends as it begins.
+impl TimedFault {
+    /// Returns the end time. An instantaneous fault ends when it starts.
     #[must_use]
     pub fn ends_ms(&self) -> u64 {
         self.at_ms + self.fault.length_ms()
     }
 }
 
-/// Which of the links of a node are cut.
+/// The traffic of a node that is blocked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Way {
-    /// It hears nobody, but is heard.
+pub enum Direction {
+    /// The node can send but not receive.
     In,
-    /// Nobody hears it, but it hears.
+    /// The node can receive but not send.
     Out,
     Both,
 }
 
-/// What is done. Lengths are in virtual ms; every fault ends by itself.
+/// A fault. Durations are in virtual milliseconds, and every fault heals automatically.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum Fault {
-    /// The node dies at once and is started again after `down_ms`. What was written but not synced is there again if `keeps_unsynced` (the process died), or is lost
-    /// (the power failed).
-    Crash { node: Place, down_ms: u64, keeps_unsynced: bool },
-    /// All nodes at once.
+    /// Kills the node and restarts it after `down_ms`. Unsynced writes survive if `keeps_unsynced` is set (a process
+    /// crash), and are lost otherwise (a power loss).
+    Crash { node: MachineIndex, down_ms: u64, keeps_unsynced: bool },
+    /// Crashes all nodes at the same time.
     CrashAll { down_ms: u64, keeps_unsynced: bool },
-    /// The node stands still, and its clocks leap when it goes on.
-    Pause { node: Place, ms: u64 },
-    /// What `from` says doesn't reach `to`; the other way is open.
-    Cut { from: Place, to: Place, ms: u64 },
-    /// Neither hears the other; both hear all others.
-    CutBoth { a: Place, b: Place, ms: u64 },
-    /// The nodes of `side` and all others don't hear each other.
-    Split { side: Vec<Place>, ms: u64 },
-    /// All hear the bridge, and nobody hears anybody else.
-    Partial { bridge: Place, ms: u64 },
-    /// A node is cut off from all others.
-    Isolate { node: Place, ms: u64, way: Way },
-    /// What goes from and to a node takes that much longer, between nothing and twice as much.
-    Delay { node: Place, ms: u64, delay_ms: u64 },
-    /// Links of a node break ever again, and with them is lost what was under way: of 1,000 messages, so many break theirs.
-    Loss { node: Place, ms: u64, per_mille: u32 },
-    /// The link between two nodes breaks once, and what was under way is lost.
-    BreakLink { a: Place, b: Place },
-    /// All clients of a node lose their connections, without a Close frame.
-    DropClients { node: Place },
-    /// A sync takes that long.
-    SlowDisk { node: Place, ms: u64, sync_ms: u64 },
-    /// The wall clock of a node jumps, and stays there. Monotonic time goes on.
-    ClockJump { node: Place, by_ms: i64 },
-    /// A new node joins, in the next place.
+    /// Freezes the node. Its clocks catch up when it resumes.
+    Pause { node: MachineIndex, ms: u64 },
+    /// Blocks traffic from `from` to `to`, but not in the other direction.
+    Cut { from: MachineIndex, to: MachineIndex, ms: u64 },
+    /// Blocks traffic between two nodes in both directions.
+    CutBoth { a: MachineIndex, b: MachineIndex, ms: u64 },
+    /// Partitions the cluster into `side` and the rest.
+    Split { side: Vec<MachineIndex>, ms: u64 },
+    /// Blocks all traffic between nodes, except to and from `bridge`.
+    Partial { bridge: MachineIndex, ms: u64 },
+    /// Cuts a node off from all other nodes.
+    Isolate { node: MachineIndex, ms: u64, way: Direction },
+    /// Adds between 0 and twice `delay_ms` of latency to a node's traffic.
+    Delay { node: MachineIndex, ms: u64, delay_ms: u64 },
+    /// Each message to or from the node breaks its link with a chance of `per_mille` in 1,000.
+    Loss { node: MachineIndex, ms: u64, per_mille: u32 },
+    /// Breaks the link between two nodes once. Messages in flight are lost.
+    BreakLink { a: MachineIndex, b: MachineIndex },
+    /// Drops all client connections of a node without a Close frame.
+    DropClients { node: MachineIndex },
+    /// Makes each disk sync take `sync_ms`.
+    SlowDisk { node: MachineIndex, ms: u64, sync_ms: u64 },
+    /// Permanently shifts the node's wall clock. Its monotonic clock is unaffected.
+    ClockJump { node: MachineIndex, by_ms: i64 },
+    /// Adds a machine, whose node joins the cluster.
     Join,
-    /// The node is asked to give its leaders and connections away; after `ms` it is stopped and started again, which ends the drain.
-    Drain { node: Place, ms: u64 },
-    /// The node is taken out for good, by the API's call; its place stays empty.
-    Remove { node: Place },
-    /// The node dies and its disk is gone. After `down_ms` a new node joins in its place, and the old one is removed.
-    Wipe { node: Place, down_ms: u64 },
-    /// The node dies, and its disk is put back as it was `age_ms` before. After `down_ms` it is started again; the others do not hear it, and a new node takes its place.
-    RollBack { node: Place, age_ms: u64, down_ms: u64 },
-    /// A copy of the node's disk is started beside it, and ended after `ms`.
-    Twin { node: Place, ms: u64 },
-    /// One node after the other is told to stop, and started again after `down_ms`; the next one when the last is ready again, or after `each_ms`.
+    /// Drains the node's leaderships and connections. After `ms` the node is restarted, which ends the drain.
+    Drain { node: MachineIndex, ms: u64 },
+    /// Removes the node through the API. Its machine stays off.
+    Remove { node: MachineIndex },
+    /// Kills the node and erases its disk. After `down_ms`, the machine joins as a new node and the old node is
+    /// removed.
+    Wipe { node: MachineIndex, down_ms: u64 },
+    /// Kills the node and restores its disk to the state of `age_ms` earlier. After `down_ms` the node restarts. The
+    /// other members reject it, and the machine joins as a new node.
+    RollBack { node: MachineIndex, age_ms: u64, down_ms: u64 },
+    /// Runs a second process on a copy of the node's disk for `ms`.
+    Twin { node: MachineIndex, ms: u64 },
+    /// Gracefully restarts the nodes one by one, `each_ms` apart. Each stays down for `down_ms`.
     Rolling { down_ms: u64, each_ms: u64, nodes: usize },
     /// All nodes of a zone lose their power, or are cut off from the other zones.
-    ZoneLoss { nodes: Vec<Place>, ms: u64, is_partition: bool },
+    ZoneLoss { nodes: Vec<MachineIndex>, ms: u64, is_partition: bool },
 }
 
-/// The kinds, for the counts and for the arguments `--only` and `--without`.
+/// The kind of a fault, for coverage counters and for `--only` and `--without`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, clap::ValueEnum)]
 #[serde(rename_all = "snake_case")]
 #[value(rename_all = "snake_case")]
@@ -115,7 +119,6 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// All kinds.
     pub const ALL: [Kind; 22] = [
         Kind::Crash,
         Kind::CrashAll,
@@ -141,7 +144,7 @@ impl Kind {
         Kind::ZoneLoss,
     ];
 
-    /// The name under which it is counted.
+    /// Returns the name of the coverage counter.
     #[must_use]
     pub fn counter(self) -> &'static str {
         match self {
@@ -206,7 +209,7 @@ impl Fault {
         }
     }
 
-    /// How long it lasts.
+    /// Returns the duration.
     #[must_use]
     pub fn length_ms(&self) -> u64 {
         match self {
@@ -231,9 +234,9 @@ impl Fault {
         }
     }
 
-    /// The places that it names.
+    /// Returns the machines that the fault names.
     #[must_use]
-    pub fn places(&self) -> Vec<Place> {
+    pub fn machines(&self) -> Vec<MachineIndex> {
         match self {
             Fault::Crash { node, .. }
             | Fault::Pause { node, .. }

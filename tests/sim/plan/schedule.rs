@@ -1,19 +1,19 @@
-//! Draws the schedule of faults. It draws, and keeps what the rules allow: what is allowed is written in one place only.
+//! Generates the fault schedule. It draws random faults and keeps those that [`rules`] allows.
 
 use rand::RngExt;
 use rand::rngs::StdRng;
 
 use super::cluster::ClusterPlan;
-use super::fault::{Fault, Kind, Place, Timed, Way};
+use super::fault::{Fault, Kind, MachineIndex, TimedFault, Direction};
 use super::rules::{self, FIRST_MS};
 use super::zones::zone_of;
 
-/// Tries for each fault that is wanted.
-const TRIES: usize = 6;
+/// The number of attempts to fit each fault into the schedule.
+const ATTEMPTS_MAX: usize = 6;
 
-/// What a run is mostly about: a seed that does a little of everything seldom gets deep into anything. Kinds with weights.
+/// Sets of weighted fault kinds, of which each run uses one. A focused run reaches deeper states than an even mix.
 const THEMES: &[&[(Kind, u32)]] = &[
-    // A bit of all.
+    // A mix of everything.
     &[
         (Kind::Crash, 4),
         (Kind::CrashAll, 1),
@@ -35,7 +35,7 @@ const THEMES: &[&[(Kind, u32)]] = &[
         (Kind::Wipe, 2),
         (Kind::Rolling, 1),
     ],
-    // Nodes die.
+    // Crashes.
     &[
         (Kind::Crash, 8),
         (Kind::CrashAll, 3),
@@ -45,7 +45,7 @@ const THEMES: &[&[(Kind, u32)]] = &[
         (Kind::Wipe, 2),
         (Kind::Rolling, 1),
     ],
-    // Nobody hears anybody.
+    // Network faults.
     &[
         (Kind::Cut, 5),
         (Kind::CutBoth, 4),
@@ -58,7 +58,7 @@ const THEMES: &[&[(Kind, u32)]] = &[
         (Kind::Pause, 2),
         (Kind::Crash, 1),
     ],
-    // Clocks, and all that is slow.
+    // Clock jumps and slowness.
     &[
         (Kind::ClockJump, 4),
         (Kind::Pause, 5),
@@ -68,7 +68,7 @@ const THEMES: &[&[(Kind, u32)]] = &[
         (Kind::Isolate, 2),
         (Kind::DropClients, 1),
     ],
-    // Nodes come and go.
+    // Membership changes.
     &[
         (Kind::Join, 5),
         (Kind::Drain, 5),
@@ -94,27 +94,27 @@ const ZONE_THEME: &[(Kind, u32)] = &[
     (Kind::Remove, 1),
 ];
 
-/// The schedule of a run, in the order of time.
-pub fn draw(rng: &mut StdRng, cluster: &ClusterPlan, safety_ms: u64) -> Vec<Timed> {
+/// Generates a schedule, sorted by start time.
+pub fn draw(rng: &mut StdRng, cluster: &ClusterPlan, safety_ms: u64) -> Vec<TimedFault> {
     let theme = if cluster.zones.has_zones { ZONE_THEME } else { THEMES[[0, 0, 1, 2, 3, 4][rng.random_range(0..6)]] };
-    let wanted = usize::try_from(safety_ms / rng.random_range(2_000..8_000)).expect("a run is short").max(2);
-    let moments: Vec<u64> = (0..3).map(|_| rng.random_range(FIRST_MS..safety_ms)).collect();
-    let mut draft = Draft { rng, cluster, safety_ms, moments, faults: Vec::new() };
-    let (members, others): (Vec<Kind>, Vec<Kind>) = (0..wanted).map(|_| draft.kind(theme)).partition(|kind| changes_members(*kind));
-    // Who is a member when is what all other faults depend on.
+    let fault_count = usize::try_from(safety_ms / rng.random_range(2_000..8_000)).expect("the fault count fits in a usize").max(2);
+    let hot_spots_ms: Vec<u64> = (0..3).map(|_| rng.random_range(FIRST_MS..safety_ms)).collect();
+    let mut draft = Draft { rng, cluster, safety_ms, hot_spots_ms, faults: Vec::new() };
+    let (members, others): (Vec<Kind>, Vec<Kind>) = (0..fault_count).map(|_| draft.draw_kind(theme)).partition(|kind| changes_members(*kind));
+    // Schedule membership changes first, because all other faults depend on which machines exist.
     for kind in members.into_iter().chain(others) {
-        draft.place(kind);
+        draft.try_add(kind);
     }
     draft.faults
 }
 
-/// Adds what happens to disks, in some runs. From a stream of its own, so that all other faults of a seed stay as they were.
-pub fn add_disks(rng: &mut StdRng, cluster: &ClusterPlan, (safety_ms, faults): (u64, Vec<Timed>)) -> Vec<Timed> {
-    let moments: Vec<u64> = (0..3).map(|_| rng.random_range(FIRST_MS..safety_ms)).collect();
-    let mut draft = Draft { rng, cluster, safety_ms, moments, faults };
+/// Adds a rollback and a twin to some runs. `rng` is a separate stream, so that the other faults are unaffected.
+pub fn add_disk_faults(rng: &mut StdRng, cluster: &ClusterPlan, (safety_ms, faults): (u64, Vec<TimedFault>)) -> Vec<TimedFault> {
+    let hot_spots_ms: Vec<u64> = (0..3).map(|_| rng.random_range(FIRST_MS..safety_ms)).collect();
+    let mut draft = Draft { rng, cluster, safety_ms, hot_spots_ms, faults };
     for kind in [Kind::RollBack, Kind::Twin] {
         if draft.rng.random_ratio(1, 3) {
-            draft.place(kind);
+            draft.try_add(kind);
         }
     }
     draft.faults
@@ -128,13 +128,13 @@ struct Draft<'a> {
     rng: &'a mut StdRng,
     cluster: &'a ClusterPlan,
     safety_ms: u64,
-    /// Much happens around these, so that faults overlap.
-    moments: Vec<u64>,
-    faults: Vec<Timed>,
+    /// Half of the faults start near one of these times, so that faults overlap.
+    hot_spots_ms: Vec<u64>,
+    faults: Vec<TimedFault>,
 }
 
 impl Draft<'_> {
-    fn kind(&mut self, theme: &[(Kind, u32)]) -> Kind {
+    fn draw_kind(&mut self, theme: &[(Kind, u32)]) -> Kind {
         let mut drawn = self.rng.random_range(0..theme.iter().map(|(_, weight)| weight).sum());
         for (kind, weight) in theme {
             match drawn.checked_sub(*weight) {
@@ -142,60 +142,60 @@ impl Draft<'_> {
                 None => return *kind,
             }
         }
-        unreachable!("the weights are summed up above")
+        unreachable!("the drawn value is less than the sum of the weights")
     }
 
-    /// Adds a fault of this kind, if the rules leave room for one.
-    fn place(&mut self, kind: Kind) {
-        for _ in 0..TRIES {
-            let at_ms = self.moment();
-            let Some(fault) = self.fault(kind, at_ms) else { continue };
+    /// Adds a fault of this kind, if the rules allow one.
+    fn try_add(&mut self, kind: Kind) {
+        for _ in 0..ATTEMPTS_MAX {
+            let at_ms = self.draw_start_ms();
+            let Some(fault) = self.draw_fault(kind, at_ms) else { continue };
             let mut faults = self.faults.clone();
             let index = faults.partition_point(|timed| timed.at_ms <= at_ms);
-            faults.insert(index, Timed { at_ms, fault });
-            if rules::hold_for(self.cluster, self.safety_ms, &faults).is_ok() {
+            faults.insert(index, TimedFault { at_ms, fault });
+            if rules::check_schedule(self.cluster, self.safety_ms, &faults).is_ok() {
                 self.faults = faults;
                 return;
             }
         }
     }
 
-    fn moment(&mut self) -> u64 {
+    fn draw_start_ms(&mut self) -> u64 {
         let anywhere = self.rng.random_range(FIRST_MS..self.safety_ms);
-        let moment = self.moments[self.rng.random_range(0..self.moments.len())];
-        let near = moment + self.rng.random_range(0..3_000);
+        let hot_spot_ms = self.hot_spots_ms[self.rng.random_range(0..self.hot_spots_ms.len())];
+        let near = hot_spot_ms + self.rng.random_range(0..3_000);
         if self.rng.random_ratio(1, 2) { anywhere } else { near.min(self.safety_ms) }
     }
 
-    /// Short ones are frequent, long ones happen.
-    fn length(&mut self) -> u64 {
+    /// Draws a duration. Short faults are more likely than long ones.
+    fn draw_length(&mut self) -> u64 {
         let longest = [800, 2_500, 6_000, rules::LENGTH_MAX_MS][self.rng.random_range(0..4)];
         self.rng.random_range(100..=longest)
     }
 
-    fn fault(&mut self, kind: Kind, at_ms: u64) -> Option<Fault> {
-        let open = rules::places(self.cluster, &self.faults, at_ms, at_ms);
-        if open.is_empty() {
+    fn draw_fault(&mut self, kind: Kind, at_ms: u64) -> Option<Fault> {
+        let available = rules::available_machines(self.cluster, &self.faults, at_ms, at_ms);
+        if available.is_empty() {
             return None;
         }
-        let node = open[self.rng.random_range(0..open.len())];
-        let other = open[self.rng.random_range(0..open.len())];
-        let ms = self.length();
+        let node = available[self.rng.random_range(0..available.len())];
+        let other = available[self.rng.random_range(0..available.len())];
+        let ms = self.draw_length();
         let fault = match kind {
             Kind::Crash => Fault::Crash { node, down_ms: ms, keeps_unsynced: self.rng.random_ratio(1, 3) },
             Kind::CrashAll => Fault::CrashAll { down_ms: ms.min(6_000), keeps_unsynced: self.rng.random_ratio(1, 3) },
             Kind::Pause => Fault::Pause { node, ms },
             Kind::Cut => Fault::Cut { from: node, to: other, ms },
             Kind::CutBoth => Fault::CutBoth { a: node, b: other, ms },
-            Kind::Split => Fault::Split { side: self.side(&open), ms },
+            Kind::Split => Fault::Split { side: self.draw_side(&available), ms },
             Kind::Partial => Fault::Partial { bridge: node, ms },
-            Kind::Isolate => Fault::Isolate { node, ms, way: [Way::In, Way::Out, Way::Both][self.rng.random_range(0..3)] },
+            Kind::Isolate => Fault::Isolate { node, ms, way: [Direction::In, Direction::Out, Direction::Both][self.rng.random_range(0..3)] },
             Kind::Delay => Fault::Delay { node, ms, delay_ms: self.rng.random_range(5..=400) },
             Kind::Loss => Fault::Loss { node, ms, per_mille: self.rng.random_range(2..=100) },
             Kind::BreakLink => Fault::BreakLink { a: node, b: other },
             Kind::DropClients => Fault::DropClients { node },
             Kind::SlowDisk => Fault::SlowDisk { node, ms, sync_ms: self.rng.random_range(10..=1_000) },
-            Kind::ClockJump => Fault::ClockJump { node, by_ms: self.jump() },
+            Kind::ClockJump => Fault::ClockJump { node, by_ms: self.draw_jump() },
             Kind::Join => Fault::Join,
             Kind::Drain => Fault::Drain { node, ms: ms.max(2_000) },
             Kind::Remove => Fault::Remove { node },
@@ -203,28 +203,28 @@ impl Draft<'_> {
             Kind::RollBack => Fault::RollBack { node, age_ms: self.rng.random_range(500..=10_000), down_ms: ms },
             Kind::Twin => Fault::Twin { node, ms: ms.max(4_000) },
             Kind::ZoneLoss => {
-                let nodes = open.into_iter().filter(|place| zone_of(*place) == zone_of(node)).collect();
+                let nodes = available.into_iter().filter(|machine| zone_of(*machine) == zone_of(node)).collect();
                 Fault::ZoneLoss { nodes, ms: ms.max(6_000), is_partition: self.rng.random_ratio(1, 2) }
             }
             Kind::Rolling => {
                 let each_ms = self.rng.random_range(2_000..=5_000);
-                Fault::Rolling { down_ms: self.rng.random_range(100..=1_500), each_ms, nodes: open.len() }
+                Fault::Rolling { down_ms: self.rng.random_range(100..=1_500), each_ms, nodes: available.len() }
             }
         };
         Some(fault)
     }
 
-    /// Some of the nodes, but not all.
-    fn side(&mut self, open: &[Place]) -> Vec<Place> {
-        let mut side: Vec<Place> = open.iter().copied().filter(|_| self.rng.random_ratio(1, 2)).collect();
-        if side.is_empty() || side.len() == open.len() {
-            side = vec![open[self.rng.random_range(0..open.len())]];
+    /// Draws one side of a partition: at least one node, but not all.
+    fn draw_side(&mut self, available: &[MachineIndex]) -> Vec<MachineIndex> {
+        let mut side: Vec<MachineIndex> = available.iter().copied().filter(|_| self.rng.random_ratio(1, 2)).collect();
+        if side.is_empty() || side.len() == available.len() {
+            side = vec![available[self.rng.random_range(0..available.len())]];
         }
         side
     }
 
-    /// As far as an hour, forth or back; near ones are as frequent as far ones.
-    fn jump(&mut self) -> i64 {
+    /// Draws a clock jump of up to an hour, forward or backward. Each order of magnitude is equally likely.
+    fn draw_jump(&mut self) -> i64 {
         let farthest = [500, 5_000, 60_000, rules::JUMP_MAX_MS.cast_signed()][self.rng.random_range(0..4)];
         let by_ms = self.rng.random_range(farthest / 4..=farthest);
         if self.rng.random_ratio(1, 2) { by_ms } else { -by_ms }

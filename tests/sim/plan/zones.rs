@@ -5,7 +5,7 @@ use rand::rngs::StdRng;
 use serde::Serialize;
 
 use super::cluster::{self, ClusterPlan};
-use super::fault::Place;
+use super::fault::MachineIndex;
 
 pub const ZONE_COUNT: usize = 3;
 
@@ -13,14 +13,14 @@ pub const ZONE_COUNT: usize = 3;
 pub struct ZonePlan {
     /// Whether the nodes are in zones; see [`zone_of`].
     pub has_zones: bool,
-    /// The place of the edge node, if there is one.
-    pub edge: Option<Place>,
+    /// The machine of the edge node, if there is one.
+    pub edge: Option<MachineIndex>,
     /// `cluster.replace_after`. `None` leaves the default, which no run reaches.
     pub replace_after_ms: Option<u64>,
 }
 
-pub fn zone_of(place: Place) -> usize {
-    place % ZONE_COUNT
+pub fn zone_of(machine: MachineIndex) -> usize {
+    machine % ZONE_COUNT
 }
 
 /// One seed in thirteen gets a larger cluster in three zones. Half of the others also replace unreachable nodes.

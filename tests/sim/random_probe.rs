@@ -1,16 +1,16 @@
-//! Shows what is drawn in this process: the test that a seed decides all of it reads this. Says nothing of the run itself.
+//! Samples the process's random sources for `--draws`, so that a test can check that the seed determines them.
 
 use std::collections::HashMap;
 
-/// The order of a map, the branches of a `select!`, and what the generators of the crates begin with; a line each.
-pub fn show() -> String {
+/// Returns one line for each source: `HashMap` order, `select!` branches, and the `rand` crate.
+pub fn sample() -> String {
     let order: Vec<u32> = (0..20).map(|key| (key, ())).collect::<HashMap<u32, ()>>().into_keys().collect();
-    let branches = tokio::runtime::Builder::new_current_thread().build().expect("a runtime can be built").block_on(branches());
+    let branches = tokio::runtime::Builder::new_current_thread().build().expect("failed to build a runtime").block_on(branches());
     let bytes: [u8; 8] = rand::random();
     format!("map {order:?}\nselect {branches:?}\nrand {bytes:?}\n")
 }
 
-/// Which of three branches, all ready, is taken each time.
+/// Returns the branches that `select!` takes when all three are ready.
 async fn branches() -> Vec<u8> {
     let mut taken = Vec::new();
     for _ in 0..40 {

@@ -1,21 +1,21 @@
-//! What the faults do to the network between places, as it is now.
+//! The network faults that are currently active.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What the faults do to the network. Places, not nodes.
+/// All keys are machine indexes, not node IDs.
 #[derive(Default)]
-pub struct Weather {
-    /// What the first says does not reach the second.
+pub struct NetFaults {
+    /// Blocked directions, as `(from, to)`.
     pub cuts: Vec<(usize, usize)>,
-    /// Stand still.
+    /// Paused machines, which send nothing.
     pub paused: BTreeSet<usize>,
-    /// Additional delays.
+    /// The average extra latency, in microseconds.
     pub delays: BTreeMap<usize, u64>,
-    /// Messages in a thousand that break their link.
+    /// The chance per thousand that a message breaks its link.
     pub losses: BTreeMap<usize, u32>,
 }
 
-impl Weather {
+impl NetFaults {
     pub fn is_silent(&self, from: usize, to: usize) -> bool {
         self.paused.contains(&from) || self.cuts.contains(&(from, to))
     }

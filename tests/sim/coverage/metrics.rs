@@ -1,5 +1,4 @@
-//! Counts what the product counts: its metrics tell of paths that no client sees and no line of the log tells. On the thread of the run alone, where it stands before the
-//! recorder of the process.
+//! Derives coverage counters from the product's metrics, which show paths that neither clients nor logs do.
 
 use std::sync::Arc;
 
@@ -7,26 +6,27 @@ use metrics::{Counter, CounterFn, Gauge, Histogram, Key, KeyName, LocalRecorderG
 
 use super::add;
 
-/// Labels that tell what happened; others tell where.
+/// The labels that become part of a counter's name. They describe what happened, whereas other labels identify where.
 const LABELS: [&str; 8] = ["greeting", "result", "reason", "limit", "kind", "code", "type", "status"];
 
-static METERS: Meters = Meters;
+static RECORDER: CoverageRecorder = CoverageRecorder;
 
-/// From now on, and until the guard is dropped, what is counted on this thread is counted here.
-pub fn begin() -> LocalRecorderGuard<'static> {
-    metrics::set_default_local_recorder(&METERS)
+/// Records this thread's metrics as coverage counters until the guard is dropped. Overrides the global recorder.
+pub fn install() -> LocalRecorderGuard<'static> {
+    metrics::set_default_local_recorder(&RECORDER)
 }
 
-struct Meters;
+struct CoverageRecorder;
 
-/// `session_attaches_again` for `engage_session_attaches_total{greeting="again"}`.
-fn name_of(key: &Key) -> String {
+/// Converts a metric to a counter name. For example, `engage_session_attaches_total{greeting="again"}` becomes
+/// `session_attaches_again`.
+fn counter_name(key: &Key) -> String {
     let name = key.name().trim_start_matches("engage_").trim_end_matches("_total");
     let labels = key.labels().filter(|label| LABELS.contains(&label.key()));
     labels.fold(name.to_owned(), |name, label| format!("{name}_{}", label.value()))
 }
 
-impl Recorder for Meters {
+impl Recorder for CoverageRecorder {
     fn describe_counter(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
 
     fn describe_gauge(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
@@ -34,11 +34,11 @@ impl Recorder for Meters {
     fn describe_histogram(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
 
     fn register_counter(&self, key: &Key, _: &Metadata<'_>) -> Counter {
-        // What goes on between nodes all the time tells nothing, and would be counted for each message.
+        // These metrics count every message, and show nothing about coverage.
         if key.name().contains("_link_") || key.name().contains("_http_") {
             return Counter::noop();
         }
-        Counter::from_arc(Arc::new(Meter(name_of(key))))
+        Counter::from_arc(Arc::new(CoverageCounter(counter_name(key))))
     }
 
     fn register_gauge(&self, _: &Key, _: &Metadata<'_>) -> Gauge {
@@ -50,13 +50,13 @@ impl Recorder for Meters {
     }
 }
 
-struct Meter(String);
+struct CoverageCounter(String);
 
-impl CounterFn for Meter {
+impl CounterFn for CoverageCounter {
     fn increment(&self, value: u64) {
         add(&self.0, value);
     }
 
-    /// Nobody in the product sets a counter.
+    /// The product never sets a counter to an absolute value.
     fn absolute(&self, _: u64) {}
 }

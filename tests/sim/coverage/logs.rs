@@ -1,5 +1,7 @@
-//! Counts what the product logs. What a client can't see (a change of voters, an old owner that does not know it yet) stands in the log for operators, so it needs no hook
-//! of its own. Every line is also an event of the trace: what two runs of a seed log differently, they did differently. No run depends on it.
+//! Derives coverage counters from the product's logs. They show events that clients cannot observe, such as a change of
+//! voters or a stale owner, so the product needs no test hooks.
+//!
+//! Every log line is also added to the trace. Logs never influence a run.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Write};
@@ -20,8 +22,8 @@ const OWNED_AGAIN: &str = "shard_owned_again";
 const DISOWNED: &str = "shard_disowned";
 const INSTALLED: &str = "snapshot_installed";
 
-/// Lines of the log, and the counters that they raise.
-const LINES: &[(&str, &str)] = &[
+/// Log messages and the counters that they increment.
+const COUNTED_MESSAGES: &[(&str, &str)] = &[
     ("shard owned", OWNED),
     ("shard owned again", OWNED_AGAIN),
     ("shard no longer owned", DISOWNED),
@@ -49,28 +51,28 @@ const LINES: &[(&str, &str)] = &[
     ("this node was removed from its cluster; stopping", "node_told_to_stop"),
 ];
 
-/// The layer that counts.
+/// Returns the tracing layer that counts log lines.
 pub fn layer<S: Subscriber + for<'a> LookupSpan<'a>>() -> impl Layer<S> {
-    // What is not wanted is asked about once for each place in the code, and costs nothing then.
+    // The filter runs once per call site, so disabled events cost nothing afterwards.
     let is_ours =
         |metadata: &Metadata<'_>| metadata.is_event() && metadata.target().starts_with("engage") && *metadata.level() <= Level::DEBUG;
-    Counting::default().with_filter(filter_fn(is_ours))
+    CountingLayer::default().with_filter(filter_fn(is_ours))
 }
 
 #[derive(Default)]
-struct Counting {
-    /// The newest term in which each shard was owned, on whichever node.
+struct CountingLayer {
+    /// The highest term in which any node has owned each shard.
     terms: Mutex<BTreeMap<u64, u64>>,
 }
 
-impl<S: Subscriber> Layer<S> for Counting {
+impl<S: Subscriber> Layer<S> for CountingLayer {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         let mut line = Line::default();
         event.record(&mut line);
-        trace::note("log", line.text.as_bytes());
+        trace::record("log", line.text.as_bytes());
         let Some(counter) = line.counter else { return };
         count(counter);
-        let mut terms = self.terms.lock().expect("invariant: nobody panics while counting");
+        let mut terms = self.terms.lock().expect("lock poisoned");
         let newest = terms.entry(line.shard).or_default();
         match counter {
             OWNED | OWNED_AGAIN => {
@@ -79,7 +81,7 @@ impl<S: Subscriber> Layer<S> for Counting {
                 }
                 *newest = line.term.max(*newest);
             }
-            // It ceases to own only now what another owned already.
+            // The node kept ownership after another node had taken over.
             DISOWNED if line.term < *newest => count("stale_owner"),
             INSTALLED if line.responses > 0 => count("snapshot_with_responses"),
             _ => {}
@@ -87,7 +89,7 @@ impl<S: Subscriber> Layer<S> for Counting {
     }
 }
 
-/// What is read of a line.
+/// The parsed fields of a log line.
 #[derive(Default)]
 struct Line {
     text: String,
@@ -113,7 +115,7 @@ impl Visit for Line {
         let _ = write!(self.text, "{value:?}");
         if field.name() == "message" {
             let message = &self.text[start..];
-            self.counter = LINES.iter().find(|(line, _)| *line == message).map(|(_, counter)| *counter);
+            self.counter = COUNTED_MESSAGES.iter().find(|(line, _)| *line == message).map(|(_, counter)| *counter);
         }
         let _ = write!(self.text, " ");
     }

@@ -4,9 +4,9 @@ use engage::history::key::Key;
 use engage::history::record::{Leave, Session, Transport, What};
 use serde_json::{Value, json};
 
-use crate::calls::{Caller, is_for_now, json_of};
-use crate::crowd::Crowd;
-use crate::outside::{Answer, Lost, Request, token};
+use crate::caller::{Caller, is_retryable, parse_json};
+use crate::client_net::{Response, Lost, Request, token};
+use crate::context::Context;
 
 /// An ack or a dismiss from the only device of `key.user`.
 pub struct PostedAck {
@@ -35,19 +35,19 @@ impl PostedAck {
     ///
     /// G8 covers only clients of nodes without a fault, so the checker needs the node of each attempt. Errors are
     /// recorded too: otherwise a retry would hide a healthy node that rejects the ack.
-    pub async fn post(&self, crowd: &Crowd, caller: &mut Caller) -> Result<Answer, Lost> {
-        let (session, node) = (crowd.history().next_session(), caller.pick_node());
-        crowd.note(What::Hello {
+    pub async fn post(&self, context: &Context, caller: &mut Caller) -> Result<Response, Lost> {
+        let (session, node) = (context.history().next_session(), caller.pick_node());
+        context.record(What::Hello {
             session,
             user: self.key.user.clone(),
             device: self.device(),
-            node: crowd.outside().name(node),
+            node: context.client_net().name(node),
             visible: true,
             max_in_flight: 1,
             open: Vec::new(),
             transport: Transport::Stream,
         });
-        crowd.note(What::Ack {
+        context.record(What::Ack {
             session,
             key: self.key.clone(),
             step: self.step,
@@ -55,22 +55,22 @@ impl PostedAck {
             reference: Some(1),
             data_step: 0,
         });
-        let response = caller.once_at(node, &self.request()).await;
+        let response = caller.attempt_at(node, &self.request()).await;
         if let Ok(response) = &response {
-            crowd.note(ack_result(session, &self.key, response));
+            context.record(ack_result(session, &self.key, response));
         }
-        crowd.note(What::End { session, leave: Leave::Lost });
+        context.record(What::End { session, leave: Leave::Lost });
         response
     }
 }
 
 /// Converts the response to a posted ack into a history entry.
-fn ack_result(session: Session, key: &Key, response: &Answer) -> What {
-    let body = json_of(response);
+fn ack_result(session: Session, key: &Key, response: &Response) -> What {
+    let body = parse_json(response);
     let message = if response.status == 200 { &body[0] } else { &body };
     let text = |field: &str| message[field].as_str().unwrap_or_default().to_owned();
     if message["type"] != "confirm" {
-        let retry = is_for_now(response.status) || message["retry"] == true;
+        let retry = is_retryable(response.status) || message["retry"] == true;
         return What::Error { session, code: text("code"), retry, reference: Some(1) };
     }
     let (step, at) = (message["step"].as_u64().unwrap_or(0), message["at"].as_u64().unwrap_or(0));
