@@ -204,12 +204,12 @@ mod tests {
         let (old, new) = (at("https://old.example/jwks.json"), at("https://new.example/jwks.json"));
         let cached = || [&old, &new].map(|address| format!("{:?}", address.cached_verifier()));
         old.write_cache(DOCUMENT).await.unwrap();
-        assert_eq!(cached_verifier(), ["Verifier(<1 keys>)", "Verifier(<0 keys>)"]);
+        assert_eq!(cached(), ["Verifier(<1 keys>)", "Verifier(<0 keys>)"]);
         // Earlier builds can read the file unchanged.
         assert!(Verifier::from_jwks(&std::fs::read_to_string(old.file()).unwrap()).is_ok());
         // They stored the response as it was, without the URL.
         std::fs::write(old.file(), DOCUMENT).unwrap();
-        assert_eq!(cached_verifier(), ["Verifier(<1 keys>)", "Verifier(<1 keys>)"]);
+        assert_eq!(cached(), ["Verifier(<1 keys>)", "Verifier(<1 keys>)"]);
     }
 
     #[test]

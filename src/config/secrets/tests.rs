@@ -61,7 +61,7 @@ fn fully_configured_node_writes_no_file() {
     let dir = tempfile::tempdir().unwrap();
     let mut config = config_in(dir.path());
     config.auth.jwt_secret = Some(random());
-    config.auth.api_keys = draw().auth.api_keys;
+    config.auth.api_keys = generate().auth.api_keys;
     config.cluster.secret = Some(random());
     assert_eq!(fill(&mut config).unwrap(), Origin::Configured);
     assert!(!config.node.data_dir.exists());
@@ -124,7 +124,7 @@ fn adopt_never_overwrites_secrets() {
 
 #[test]
 fn multiple_keys_round_trip() {
-    let mut secrets = draw();
+    let mut secrets = generate();
     secrets.auth.api_keys.push(ApiKey { name: "shop".to_owned(), key: random(), role: Role::Publish });
     assert_eq!(parse(&text_of(&secrets)), Some(secrets));
 }

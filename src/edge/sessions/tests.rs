@@ -4,7 +4,7 @@ use super::*;
 use crate::edge::schedule::REATTACHES_MAX;
 use crate::edge::session::ClientRequest;
 use crate::edge::testing::fakes::{
-    FakeLedger, ack, attach, connection, device, effect, engagement, offer, until, user, window, yes, yes_and,
+    FakeLedger, ack, attach, connection, device, effect, engagement, offer, until, user, window, success, success_with,
 };
 use crate::edge::testing::harness::{FakeOutbox, ME, OTHER, SHARD, TestNode, owner};
 use crate::ledger::Command;

@@ -4,7 +4,7 @@ use super::*;
 use crate::edge::session::ClientRequest;
 use crate::edge::session_handle::SessionHandle;
 use crate::edge::testing::fakes::{
-    FakeLedger, ack, attach, confirm, connection, device, effect, engagement, offer, until, user, window, yes, yes_and,
+    FakeLedger, ack, attach, confirm, connection, device, effect, engagement, offer, until, user, window, success, success_with,
 };
 use crate::edge::testing::harness::{FakeOutbox, TestNode};
 use crate::ledger::Applied;
