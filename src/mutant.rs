@@ -76,11 +76,11 @@ mutants! {
     /// A vote is acknowledged before it is synced.
     VoteNotSynced,
     /// A member whose disk was rolled back is accepted.
-    OldDiskIsHeard,
+    RolledBackDiskAccepted,
     /// A second process with a member's identity replaces the first.
-    CopyIsHeard,
+    SecondProcessAccepted,
     /// A node that rejects a member's second process does not immediately record the first one's progress.
-    SecondRunNotNoted,
+    SecondProcessNotRecorded,
     /// Entries replaced by a new leader remain on disk.
     TruncationNotWritten,
     /// A command that may still commit is reported as rejected.
@@ -90,9 +90,9 @@ mutants! {
     /// A read is served without checking with a quorum.
     ReadWithoutMajority,
     /// An edge accepts messages from an owner of an earlier term.
-    OldTermIsHeard,
+    OldTermAccepted,
     /// An edge accepts messages from an owner whose lease has expired.
-    OwnerWithoutLeaseIsHeard,
+    OwnerWithoutLeaseAccepted,
     /// An edge that lost its owner leaves deliveries on screen after the lease expires.
     EdgeKeepsAfterLease,
     /// Connections on a node whose link failed still count as attached.
@@ -100,7 +100,7 @@ mutants! {
     /// A withdraw is acknowledged before it is committed.
     WithdrawBeforeCommit,
     /// An edge sends the same offer to its client twice.
-    OfferToldTwice,
+    OfferSentTwice,
     /// The ID of a removed node is reused.
     NodeIdReused,
     /// An owner is trusted regardless of the age of its last quorum acknowledgement.
@@ -108,9 +108,9 @@ mutants! {
     /// A lease starts when the owner's heartbeat arrives, instead of when this node sent the heartbeat it echoes.
     LeaseFromReceipt,
     /// A removed node keeps its links.
-    RemovedNodeIsHeard,
+    RemovedNodeKeepsLinks,
     /// A call with an unknown result is retried automatically.
-    UnknownIsAskedAgain,
+    UnknownResultRetried,
     /// A delivery in progress is removed from the screen when its window closes.
     ClockTakesFromScreen,
     /// A campaign is shown to users who have settled it.
@@ -118,7 +118,7 @@ mutants! {
     /// An engagement settled by an anonymous visitor is shown again after sign-in.
     MergedAsksAgain,
     /// A device showing a delivery is not notified of a payload update.
-    UpdateNotTold,
+    UpdateNotSent,
     /// The next delivery in a group is offered too early.
     SpacingIgnored,
     /// A delivery waiting for its turn is reported as unseen.
@@ -138,7 +138,7 @@ mutants! {
     /// The last device to connect sets the user's tags, even if its token is older.
     LastHelloTags,
     /// A campaign edit does not apply to users who are waiting for the campaign.
-    EditNotHeeded,
+    CampaignEditIgnored,
     /// A withdrawn engagement is offered again after a merge.
     MergeBringsBack,
     /// An alias created by a merge for one device's copy redirects the answers of all devices.
@@ -146,7 +146,7 @@ mutants! {
     /// Settling an earlier round, or an earlier campaign with the same ID, counts for the current round.
     FormerTurnCounts,
     /// Groups whose leader process has exited wait for the election timeout.
-    EndNotHeeded,
+    LeaderExitIgnored,
     /// A node is removed although a shard needs it for a quorum.
     RemovalRisksMajority,
     /// A repeated event with the same ID counts again towards a trigger.
@@ -225,6 +225,21 @@ pub const fn is_active(_: Mutant) -> bool {
 // Names of released versions.
 #[doc(hidden)]
 pub use self::{SelectionError as Unfit, is_active as is_at_work};
+#[doc(hidden)]
+#[allow(non_upper_case_globals, reason = "these were variants")]
+impl Mutant {
+    pub const OldDiskIsHeard: Mutant = Mutant::RolledBackDiskAccepted;
+    pub const CopyIsHeard: Mutant = Mutant::SecondProcessAccepted;
+    pub const SecondRunNotNoted: Mutant = Mutant::SecondProcessNotRecorded;
+    pub const OldTermIsHeard: Mutant = Mutant::OldTermAccepted;
+    pub const OwnerWithoutLeaseIsHeard: Mutant = Mutant::OwnerWithoutLeaseAccepted;
+    pub const OfferToldTwice: Mutant = Mutant::OfferSentTwice;
+    pub const RemovedNodeIsHeard: Mutant = Mutant::RemovedNodeKeepsLinks;
+    pub const UnknownIsAskedAgain: Mutant = Mutant::UnknownResultRetried;
+    pub const UpdateNotTold: Mutant = Mutant::UpdateNotSent;
+    pub const EditNotHeeded: Mutant = Mutant::CampaignEditIgnored;
+    pub const EndNotHeeded: Mutant = Mutant::LeaderExitIgnored;
+}
 
 #[cfg(test)]
 mod tests {

@@ -12,8 +12,6 @@ mod clustered;
 mod disk_states;
 mod node_metrics;
 pub(crate) mod file_limit;
-// TEMPORARY-ALIAS
-pub(crate) use file_limit as files;
 mod bootstrap;
 mod health;
 mod raft_gate;
@@ -43,9 +41,9 @@ use tokio::sync::watch as channel;
 use tracing::{error, info, warn};
 
 use crate::clock;
-use crate::cluster::links::{GuestError, LinkTlsError};
+use crate::cluster::links::{JoinerError, LinkTlsError};
 use crate::cluster::membership::wire::JoinError;
-use crate::cluster::meta::command::MetaRefusal;
+use crate::cluster::meta::command::MetaRejection;
 use crate::config::{Config, secrets};
 use crate::http::server::tls::TlsError;
 use crate::http::server::{Server, ServerError};
@@ -92,11 +90,11 @@ pub enum NodeError {
     #[error(transparent)]
     LinkTls(#[from] LinkTlsError),
     #[error("the join failed")]
-    Guest(#[from] GuestError),
+    Guest(#[from] JoinerError),
     #[error("the cluster rejected the join request")]
     Join(#[from] JoinError),
     #[error("the cluster rejected this node")]
-    Member(#[from] MetaRefusal),
+    Member(#[from] MetaRejection),
     #[error("cluster.shards = {configured}, but the cluster has {shards}; hint: set cluster.shards = {shards}")]
     ShardCount { configured: u16, shards: u16 },
     #[error(
@@ -148,7 +146,7 @@ impl NodeError {
                     | ShardError::ResponsesDamaged { .. }
                     | ShardError::SnapshotMissing { .. }
             ),
-            NodeError::Join(error) => matches!(error, JoinError::Refused(MetaRefusal::Removed)),
+            NodeError::Join(error) => matches!(error, JoinError::Refused(MetaRejection::Removed)),
             _ => false,
         }
     }
@@ -156,7 +154,7 @@ impl NodeError {
     /// Whether the node has been or is being removed. It should stay stopped until an operator adds it back.
     #[must_use]
     pub fn is_removal(&self) -> bool {
-        matches!(self, NodeError::Removed { .. } | NodeError::Join(JoinError::Refused(MetaRefusal::Removed)))
+        matches!(self, NodeError::Removed { .. } | NodeError::Join(JoinError::Refused(MetaRejection::Removed)))
     }
 
     /// Converts the peers' rejection of this process into an error.

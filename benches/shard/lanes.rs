@@ -11,7 +11,7 @@ use engage::cluster::known_disks::KnownDisks;
 use engage::cluster::links::{LinkConfig, LinkSecret, LinkTuning, Links};
 use engage::ledger::ids::EdgeId;
 use engage::ports::network::Network as _;
-use engage::ports::peers::{Lane, NodeId, PeerAnswer, Peers as _, Serve, Service};
+use engage::ports::peers::{Lane, NodeId, PeerResponder, Peers as _, Serve, Service};
 use tokio::runtime::{Builder, Handle};
 
 const CHUNK_BYTES: usize = 1024 * 1024;
@@ -23,7 +23,7 @@ struct Echo;
 impl Serve for Echo {
     fn told(&self, _: NodeId, _: Bytes) {}
 
-    fn asked(&self, _: NodeId, body: Bytes, reply: PeerAnswer) {
+    fn asked(&self, _: NodeId, body: Bytes, reply: PeerResponder) {
         reply.send(body);
     }
 }

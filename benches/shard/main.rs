@@ -25,7 +25,7 @@ use engage::ledger::engagement::{Engagement, Payload, SettleOn};
 use engage::ledger::ids::{DeviceId, EngagementId, ShardId, UserId};
 use engage::ledger::limits::Settings;
 use engage::ledger::reply::{AckReply, PublishReply, Reply};
-use engage::ports::{CarryOut, Propose};
+use engage::ports::{EffectSink, Propose};
 use engage::shard::{Home, Seams, Shards, ShardsConfig};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
@@ -34,7 +34,7 @@ const USERS: u64 = 10_000;
 
 pub struct DiscardEffects;
 
-impl CarryOut for DiscardEffects {
+impl EffectSink for DiscardEffects {
     fn carry_out(&self, _effects: Vec<Effect>) {}
     fn owned(&self, _shard: ShardId, _term: u64) {}
     fn disowned(&self, _shard: ShardId) {}

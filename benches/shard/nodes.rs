@@ -8,7 +8,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use engage::ledger::limits::Settings;
-use engage::ports::peers::{Lane, NodeId, PeerAnswer, PeerError, Peers, Serve, Service};
+use engage::ports::peers::{Lane, NodeId, PeerResponder, PeerError, Peers, Serve, Service};
 use engage::shard::alone::Nothing;
 use engage::shard::{Home, Seams, Shards, ShardsConfig};
 use tokio::runtime::Handle;
@@ -38,7 +38,7 @@ impl Peers for Endpoint {
         let send = move |body| {
             sender.send(body).ok();
         };
-        self.0.service(to)?.asked(self.1, body, PeerAnswer::new(send));
+        self.0.service(to)?.asked(self.1, body, PeerResponder::new(send));
         tokio::time::timeout(timeout, receiver).await.ok().and_then(Result::ok).ok_or(PeerError::NoAnswer)
     }
 }

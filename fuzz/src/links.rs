@@ -4,8 +4,8 @@
 pub mod config;
 #[path = "../../src/cluster/links/frame.rs"]
 pub mod frame;
-#[path = "../../src/cluster/links/guest_frame.rs"]
-pub mod guest_frame;
+#[path = "../../src/cluster/links/joiner_frame.rs"]
+pub mod joiner_frame;
 #[path = "../../src/cluster/links/handshake.rs"]
 pub mod handshake;
 #[path = "../../src/cluster/links/hello.rs"]
@@ -14,8 +14,8 @@ pub mod hello;
 pub mod inbox;
 #[path = "../../src/cluster/links/proof.rs"]
 pub mod proof;
-#[path = "../../src/cluster/links/refusal.rs"]
-pub mod refusal;
+#[path = "../../src/cluster/links/rejection.rs"]
+pub mod rejection;
 #[path = "../../tests/fuzz/checks/links.rs"]
 pub mod checks;
 

@@ -16,7 +16,7 @@ use tracing::{debug, warn};
 use super::cut::{LocalCuts, Step};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::backup::{Backup, BackupError as ExportError, CutId};
-use crate::ports::peers::{NodeId, PeerAnswer, Serve};
+use crate::ports::peers::{NodeId, PeerResponder, Serve};
 
 const CHUNK_BYTES_MAX: usize = 512 * 1024;
 /// The owner ends an export that is not read for this long. An upload with retries takes less.
@@ -89,7 +89,7 @@ impl Export {
     }
 
     /// Answers requests for chunks until the shard ends, or the reader closes the export or stays idle.
-    async fn serve(mut self, reader: NodeId, mut requests: mpsc::Receiver<PeerAnswer>) {
+    async fn serve(mut self, reader: NodeId, mut requests: mpsc::Receiver<PeerResponder>) {
         loop {
             let Ok(request) = tokio::time::timeout(IDLE_TIMEOUT, requests.recv()).await else {
                 warn!(node = reader.0, "shard export ended because the node stopped reading it");
@@ -115,7 +115,7 @@ pub struct Exports {
     permits: Arc<Semaphore>,
     runtime: Handle,
     /// Passes each node's requests to the task of its export. Dropping a sender ends that task.
-    readers: Mutex<BTreeMap<NodeId, mpsc::Sender<PeerAnswer>>>,
+    readers: Mutex<BTreeMap<NodeId, mpsc::Sender<PeerResponder>>>,
 }
 
 impl Exports {
@@ -138,7 +138,7 @@ impl Exports {
         }
     }
 
-    fn run_step(&self, cut: CutId, step: Step, responder: PeerAnswer) {
+    fn run_step(&self, cut: CutId, step: Step, responder: PeerResponder) {
         let cuts = Arc::clone(&self.cuts);
         self.runtime.spawn(async move {
             let result = cuts.run(cut, step).await;
@@ -146,7 +146,7 @@ impl Exports {
         });
     }
 
-    fn open(&self, reader: NodeId, (shard, cut): (ShardId, Option<CutId>), responder: PeerAnswer) {
+    fn open(&self, reader: NodeId, (shard, cut): (ShardId, Option<CutId>), responder: PeerResponder) {
         let (sender, requests) = mpsc::channel(1);
         let mut readers = self.readers();
         readers.retain(|_, sender| !sender.is_closed());
@@ -163,7 +163,7 @@ impl Exports {
         });
     }
 
-    fn request_chunk(&self, reader: NodeId, responder: PeerAnswer) {
+    fn request_chunk(&self, reader: NodeId, responder: PeerResponder) {
         let unsent = match self.readers().get(&reader) {
             Some(sender) => sender.try_send(responder).err().map(mpsc::error::TrySendError::into_inner),
             None => Some(responder),
@@ -173,7 +173,7 @@ impl Exports {
         }
     }
 
-    fn readers(&self) -> MutexGuard<'_, BTreeMap<NodeId, mpsc::Sender<PeerAnswer>>> {
+    fn readers(&self) -> MutexGuard<'_, BTreeMap<NodeId, mpsc::Sender<PeerResponder>>> {
         self.readers.lock().expect("lock is not poisoned")
     }
 }
@@ -187,7 +187,7 @@ impl Serve for Exports {
         }
     }
 
-    fn asked(&self, from: NodeId, body: Bytes, responder: PeerAnswer) {
+    fn asked(&self, from: NodeId, body: Bytes, responder: PeerResponder) {
         match postcard::from_bytes::<Request>(&body) {
             Ok(Request::Open(shard)) => self.open(from, (shard, None), responder),
             Ok(Request::OpenCut(cut, shard)) => self.open(from, (shard, Some(cut)), responder),
@@ -223,7 +223,7 @@ mod tests {
 
     async fn ask(exports: &Exports, node: u64, request: Request) -> Response {
         let (sender, response) = oneshot::channel::<Bytes>();
-        exports.asked(NodeId(node), encode(&request), PeerAnswer::new(move |body| sender.send(body).unwrap()));
+        exports.asked(NodeId(node), encode(&request), PeerResponder::new(move |body| sender.send(body).unwrap()));
         postcard::from_bytes(&response.await.unwrap()).unwrap()
     }
 

@@ -13,7 +13,7 @@ use super::resources;
 use crate::client::{Api, Cluster};
 use crate::config::Secret;
 use crate::fleet::{Fleet, Plan, Progress};
-use crate::node::files;
+use crate::node::file_limit;
 
 /// Longer than the demo's lease, to tolerate delays under load.
 const LEASE: Duration = Duration::from_secs(10);
@@ -44,7 +44,7 @@ impl TargetNodes {
     async fn own(own: Own, options: &Options, on_progress: &dyn Fn(Progress)) -> Result<TargetNodes, BenchError> {
         let user_count = options.user_count;
         // A node rejects connections when it runs short of file descriptors, so the run would never have all its users.
-        let of_a_node = user_count.div_ceil(own.node_count) as u64 + files::OTHER_FILES;
+        let of_a_node = user_count.div_ceil(own.node_count) as u64 + file_limit::OTHER_FILES;
         allow_files(user_count, of_a_node.max(user_count as u64 + OTHER_FILES))?;
         let plan = Plan {
             prefix: "engage-bench-",

@@ -56,7 +56,7 @@ impl Check {
 /// Validates `ENGAGE_LOG`. It is not a configuration key, but an invalid value stops a node from starting.
 fn log_variable() -> Option<Problem> {
     let filter = std::env::var(LOG_VARIABLE).ok().filter(|filter| !filter.is_empty())?;
-    let reason = telemetry::judge_filter(&filter).err()?;
+    let reason = telemetry::check_filter(&filter).err()?;
     let message = format!("= {filter:?} is not a level: {reason}; hint: error, warn, info, debug or trace");
     Some(Problem { key: LOG_VARIABLE.to_owned(), source: None, message })
 }

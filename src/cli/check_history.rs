@@ -28,7 +28,7 @@ pub(super) struct CheckHistory {
 impl CheckHistory {
     pub(super) fn run(&self) -> anyhow::Result<()> {
         let entries = history::read_files(&self.files)?;
-        let verdict = history::judge(&entries);
+        let verdict = history::check_history(&entries);
         output::ignore_broken_pipe(if self.json { output::json(&as_json(&entries, &verdict)) } else { print(&entries, &verdict) })?;
         match verdict.violations.len() {
             0 => {

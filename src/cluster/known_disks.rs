@@ -18,7 +18,7 @@ use super::directory::Directory;
 use super::format;
 use crate::ledger::model::ids::EdgeId;
 use crate::ports::network::Network;
-use crate::ports::peers::{Lane, NodeId, PeerAnswer, Serve, Service};
+use crate::ports::peers::{Lane, NodeId, PeerResponder, Serve, Service};
 
 /// How often a changed sync count is sent to peers.
 const REPORT_INTERVAL: Duration = Duration::from_millis(100);
@@ -89,7 +89,7 @@ impl KnownDisks {
     pub fn judge(&self, node: NodeId, reported: DiskState) -> Result<(), DiskRollback> {
         let known = self.peer_states().get(&node).copied();
         match known.filter(|known| known.run != reported.run && reported.began_at > 0 && reported.began_at <= known.sync_count) {
-            Some(known) if !mutant!(OldDiskIsHeard) => Err(DiskRollback { found: reported.began_at, known: known.sync_count }),
+            Some(known) if !mutant!(RolledBackDiskAccepted) => Err(DiskRollback { found: reported.began_at, known: known.sync_count }),
             _ => {
                 self.record(node, reported);
                 Ok(())
@@ -99,7 +99,7 @@ impl KnownDisks {
 
     /// Signals that a second run of a member was rejected.
     pub fn refused_second_run(&self) {
-        if !mutant!(SecondRunNotNoted) {
+        if !mutant!(SecondProcessNotRecorded) {
             self.second_run.notify_one();
         }
     }
@@ -170,7 +170,7 @@ impl Serve for KnownDisks {
         }
     }
 
-    fn asked(&self, from: NodeId, _body: Bytes, _responder: PeerAnswer) {
+    fn asked(&self, from: NodeId, _body: Bytes, _responder: PeerResponder) {
         debug!(node = from.0, "dropped request to the disk service");
     }
 }

@@ -14,37 +14,37 @@ use tracing::debug;
 use super::directory::Directory;
 use super::format;
 use crate::clock;
-use crate::ports::figures::{Figures, Measure, MemberFigures, NodeFigures};
-use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
+use crate::ports::metrics::{ClusterMetricsSource, LocalMetrics, MemberMetrics, NodeMetrics};
+use crate::ports::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
 
 /// Short, because callers poll every second.
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(700);
 /// Maximum concurrent requests from other nodes. More are dropped.
 const REQUESTS_MAX: usize = 16;
 
-/// Implements [`Figures`].
+/// Implements [`ClusterMetricsSource`].
 pub struct MetricsCollector {
     directory: Arc<Directory>,
     peers: Arc<dyn Peers>,
-    own: Arc<dyn Measure>,
+    own: Arc<dyn LocalMetrics>,
 }
 
 impl MetricsCollector {
     #[must_use]
-    pub fn new(directory: Arc<Directory>, peers: Arc<dyn Peers>, own: Arc<dyn Measure>) -> MetricsCollector {
+    pub fn new(directory: Arc<Directory>, peers: Arc<dyn Peers>, own: Arc<dyn LocalMetrics>) -> MetricsCollector {
         MetricsCollector { directory, peers, own }
     }
 
-    async fn of(&self, id: NodeId, name: String) -> MemberFigures {
+    async fn of(&self, id: NodeId, name: String) -> MemberMetrics {
         if id == self.directory.node() {
-            return MemberFigures { name, id, figures: Some(self.own.measure().await), clock_ahead_ms: Some(0) };
+            return MemberMetrics { name, id, figures: Some(self.own.measure().await), clock_ahead_ms: Some(0) };
         }
         let (sent_at, started) = (clock::wall_ms(), clock::monotonic_ms());
         let response = self.peers.ask(id, Lane::Session, Service::Figures, Bytes::new(), REQUEST_TIMEOUT).await;
         let took_ms = clock::monotonic_ms().saturating_sub(started);
-        let figures = response.ok().and_then(|bytes| format::decode::<NodeFigures>(&bytes).ok());
+        let figures = response.ok().and_then(|bytes| format::decode::<NodeMetrics>(&bytes).ok());
         let clock_ahead_ms = figures.as_ref().map(|figures| difference(figures.at, sent_at + took_ms / 2));
-        MemberFigures { name, id, figures, clock_ahead_ms }
+        MemberMetrics { name, id, figures, clock_ahead_ms }
     }
 }
 
@@ -53,13 +53,13 @@ fn difference(there: u64, here: u64) -> i64 {
 }
 
 #[async_trait]
-impl Figures for MetricsCollector {
+impl ClusterMetricsSource for MetricsCollector {
     fn me(&self) -> String {
         let (state, me) = (self.directory.meta().state(), self.directory.node());
         state.members().find(|(id, _)| *id == me).map(|(_, member)| member.name.clone()).unwrap_or_default()
     }
 
-    async fn of_all(&self) -> Vec<MemberFigures> {
+    async fn of_all(&self) -> Vec<MemberMetrics> {
         let members: Vec<_> = self.directory.meta().state().members().map(|(id, member)| (id, member.name.clone())).collect();
         join_all(members.into_iter().map(|(id, name)| self.of(id, name))).await
     }
@@ -67,7 +67,7 @@ impl Figures for MetricsCollector {
 
 /// Serves this node's metrics to other nodes.
 pub struct MetricsService {
-    own: Arc<dyn Measure>,
+    own: Arc<dyn LocalMetrics>,
     runtime: Handle,
     permits: Arc<Semaphore>,
 }
@@ -75,7 +75,7 @@ pub struct MetricsService {
 impl MetricsService {
     /// Collects metrics on `runtime`.
     #[must_use]
-    pub fn new(own: Arc<dyn Measure>, runtime: Handle) -> MetricsService {
+    pub fn new(own: Arc<dyn LocalMetrics>, runtime: Handle) -> MetricsService {
         MetricsService { own, runtime, permits: Arc::new(Semaphore::new(REQUESTS_MAX)) }
     }
 }
@@ -85,7 +85,7 @@ impl Serve for MetricsService {
         debug!(node = from.0, "dropped one-way message to the metrics service");
     }
 
-    fn asked(&self, from: NodeId, _body: Bytes, responder: PeerAnswer) {
+    fn asked(&self, from: NodeId, _body: Bytes, responder: PeerResponder) {
         let Ok(permit) = Arc::clone(&self.permits).try_acquire_owned() else {
             debug!(node = from.0, "too many metrics requests in flight");
             return;

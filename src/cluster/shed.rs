@@ -11,7 +11,7 @@ use tracing::{debug, warn};
 
 use super::directory::Directory;
 use super::format;
-use crate::ports::peers::{Lane, NodeId, PeerAnswer, PeerError, Peers, Serve, Service};
+use crate::ports::peers::{Lane, NodeId, PeerResponder, PeerError, Peers, Serve, Service};
 use crate::ports::shed::{SHED_COUNT_MAX, Shed, ShedError, ShedLocal};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -79,7 +79,7 @@ impl Serve for ShedRouter {
         debug!(node = from.0, "dropped one-way message to the shed service");
     }
 
-    fn asked(&self, from: NodeId, body: Bytes, responder: PeerAnswer) {
+    fn asked(&self, from: NodeId, body: Bytes, responder: PeerResponder) {
         match format::decode::<u64>(&body) {
             Ok(count) => self.execute(count, move |result| responder.send(format::encode(&result))),
             Err(error) => warn!(node = from.0, %error, "invalid shed request"),
@@ -107,7 +107,7 @@ mod tests {
     impl Serve for OlderNode {
         fn told(&self, _: NodeId, _: Bytes) {}
 
-        fn asked(&self, _: NodeId, _: Bytes, _: PeerAnswer) {}
+        fn asked(&self, _: NodeId, _: Bytes, _: PeerResponder) {}
     }
 
     #[tokio::test]

@@ -18,7 +18,7 @@ use super::meta::group::{Meta, MetaLog};
 use crate::ledger::model::ids::{EdgeId, ShardId, UserId};
 use crate::ledger::model::version::Version;
 use crate::ports::ProposeError;
-use crate::ports::peers::{Lane, NodeId, PeerAnswer, PeerError, Peers, Serve, Service};
+use crate::ports::peers::{Lane, NodeId, PeerResponder, PeerError, Peers, Serve, Service};
 use crate::shard::Replicated as _;
 
 pub const LEASE_MS: u64 = 10_000;
@@ -161,7 +161,7 @@ impl Peers for FakePeers {
 
     async fn ask(&self, to: NodeId, _lane: Lane, service: Service, body: Bytes, timeout: Duration) -> Result<Bytes, PeerError> {
         let (sender, receiver) = oneshot::channel();
-        let responder = PeerAnswer::new(move |body| {
+        let responder = PeerResponder::new(move |body| {
             let _ = sender.send(body);
         });
         self.find(to, service)?.asked(self.me, body, responder);

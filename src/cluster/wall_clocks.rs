@@ -17,7 +17,7 @@ use tracing::{debug, info, warn};
 use super::directory::Directory;
 use super::format;
 use crate::clock::{self, Band, Reading};
-use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
+use crate::ports::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
 use crate::telemetry::names;
 
 /// How often peers are queried.
@@ -47,7 +47,7 @@ impl WallClocks {
     /// Queries a node whose link came up. If it has no reading yet, local leaders do not start assigning timestamps
     /// until the query ends.
     pub fn met(self: &Arc<Self>, node: NodeId) {
-        let first = (!self.readings().contains_key(&node)).then(clock::asking);
+        let first = (!self.readings().contains_key(&node)).then(clock::begin_query);
         let clocks = Arc::clone(self);
         self.runtime.spawn(async move {
             clocks.query(node).await;
@@ -119,7 +119,7 @@ impl Serve for WallClocks {
         debug!(node = from.0, "dropped one-way message to the clock service");
     }
 
-    fn asked(&self, _from: NodeId, _body: Bytes, responder: PeerAnswer) {
+    fn asked(&self, _from: NodeId, _body: Bytes, responder: PeerResponder) {
         responder.send(format::encode(&clock::wall_ms()));
     }
 }

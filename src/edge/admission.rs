@@ -5,7 +5,7 @@ use crate::ledger::model::ids::{ConnectionId, UserId};
 use crate::ledger::model::time::Millis;
 use crate::protocol::code::Code;
 use crate::protocol::hello::{Hello, HelloAck};
-use crate::protocol::refusal::Refusal;
+use crate::protocol::rejection::Rejection;
 use crate::protocol::token::{Claims, TokenError, Verifier};
 
 /// An authenticated hello, ready to be attached.
@@ -24,7 +24,7 @@ pub struct Admitted {
 #[derive(Clone, Debug, Default)]
 pub struct HelloAcks {
     /// Invalid acks, each with its index in the hello.
-    pub refused: Vec<(usize, Refusal)>,
+    pub refused: Vec<(usize, Rejection)>,
     /// The `ref` of each ack, to be echoed.
     pub references: Vec<Option<i64>>,
     pub dismissal_count: usize,
@@ -42,16 +42,16 @@ pub struct HelloOrigin<'a> {
 /// Authenticates a hello.
 ///
 /// # Errors
-/// The [`Refusal`] to send before the connection is closed.
-pub fn admit(verifier: &Verifier, hello: Hello, origin: &HelloOrigin<'_>) -> Result<Admitted, Refusal> {
+/// The [`Rejection`] to send before the connection is closed.
+pub fn admit(verifier: &Verifier, hello: Hello, origin: &HelloOrigin<'_>) -> Result<Admitted, Rejection> {
     let claims = match (&hello.token, origin.bearer) {
         (Some(token), _) => verifier.verify(&token.0, origin.wall_ms).map_err(refusal)?,
         (None, Some(claims)) if claims.expires_at_ms <= origin.wall_ms => return Err(refusal(TokenError::Expired)),
         (None, Some(claims)) => claims.clone(),
-        (None, None) => return Err(Refusal::new(Code::Unauthorized, "the token is missing; hint: include it in the hello")),
+        (None, None) => return Err(Rejection::new(Code::Unauthorized, "the token is missing; hint: include it in the hello")),
     };
     if claims.device.as_ref().is_some_and(|device| *device != hello.device) {
-        return Err(Refusal::new(Code::Forbidden, "the token is for another device"));
+        return Err(Rejection::new(Code::Forbidden, "the token is for another device"));
     }
     let mut acks = Vec::with_capacity(hello.acks.len() + hello.dismissals.len());
     let mut hello_acks = HelloAcks { dismissal_count: hello.dismissals.len(), ..HelloAcks::default() };
@@ -81,11 +81,11 @@ pub fn admit(verifier: &Verifier, hello: Hello, origin: &HelloOrigin<'_>) -> Res
 
 /// Converts a token error into a protocol `error`.
 #[must_use]
-pub fn refusal(error: TokenError) -> Refusal {
+pub fn refusal(error: TokenError) -> Rejection {
     let code = match error {
         TokenError::Expired => Code::TokenExpired,
         TokenError::NoKeyYet => Code::Unavailable,
         _ => Code::Unauthorized,
     };
-    Refusal::new(code, error.to_string())
+    Rejection::new(code, error.to_string())
 }

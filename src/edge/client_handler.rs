@@ -26,7 +26,7 @@ use crate::protocol::client_message::{ClientMessage, Token};
 use crate::protocol::code::Code;
 use crate::protocol::frame::{self, FRAME_MESSAGES_MAX};
 use crate::protocol::hello::Hello;
-use crate::protocol::refusal::Refusal;
+use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::ServerMessage;
 use crate::protocol::token::Claims;
 use crate::telemetry::names;
@@ -52,7 +52,7 @@ pub struct ClientHandler {
 /// A hello that has not been processed yet.
 struct PendingHello {
     hello: Hello,
-    rest: Vec<Result<ClientMessage, Refusal>>,
+    rest: Vec<Result<ClientMessage, Rejection>>,
     /// Set while the token's key is being fetched. Later messages wait in `rest`.
     key: Option<RefreshDone>,
     /// Size of the messages received while waiting.
@@ -134,7 +134,7 @@ impl ClientHandler {
         &self.open.queue
     }
 
-    fn close_with_error(&self, refusal: &Refusal) {
+    fn close_with_error(&self, refusal: &Rejection) {
         self.queue().close(Ending::refused(refusal));
     }
 
@@ -166,9 +166,9 @@ impl ClientHandler {
                 }
                 // If the hello is missing, report that. Another error in the message would mislead the client's author.
                 Some(Err(refusal)) if !frame::begins_without_hello(text) => {
-                    return self.close_with_error(&Refusal { code: Code::BadMessage, ..refusal });
+                    return self.close_with_error(&Rejection { code: Code::BadMessage, ..refusal });
                 }
-                Some(_) => return self.close_with_error(&Refusal::new(Code::BadMessage, "the first message must be a hello")),
+                Some(_) => return self.close_with_error(&Rejection::new(Code::BadMessage, "the first message must be a hello")),
                 None => return,
             }
         }
@@ -185,7 +185,7 @@ impl ClientHandler {
         self.handle_messages(rest);
     }
 
-    fn handle_messages(&mut self, messages: impl IntoIterator<Item = Result<ClientMessage, Refusal>>) {
+    fn handle_messages(&mut self, messages: impl IntoIterator<Item = Result<ClientMessage, Rejection>>) {
         let mut responses = Batch::default();
         let mut requests = Vec::new();
         for message in messages {
@@ -229,7 +229,7 @@ impl ClientHandler {
     }
 
     /// Applies the rate limit to a message.
-    fn apply_rate_limit(&mut self, message: Result<ClientMessage, Refusal>) -> Result<ClientMessage, Refusal> {
+    fn apply_rate_limit(&mut self, message: Result<ClientMessage, Rejection>) -> Result<ClientMessage, Rejection> {
         match self.bucket.take(clock::monotonic_ms()) {
             Verdict::Taken => return message,
             Verdict::Refused => {}
@@ -237,14 +237,14 @@ impl ClientHandler {
         }
         counter!(names::LIMITED_TOTAL, "limit" => "messages_per_second").increment(1);
         let original = message.map_or_else(|refusal| refusal, |message| message.refuse(Code::RateLimited, ""));
-        Err(Refusal { code: Code::RateLimited, message: rate_limit_error().message, ..original })
+        Err(Rejection { code: Code::RateLimited, message: rate_limit_error().message, ..original })
     }
 
     /// Handles a message locally, or returns it if it must go to the owner.
-    fn handle_message(&mut self, message: ClientMessage, responses: &mut Batch) -> Result<Option<ClientRequest>, Refusal> {
+    fn handle_message(&mut self, message: ClientMessage, responses: &mut Batch) -> Result<Option<ClientRequest>, Rejection> {
         counter!(names::MESSAGES_RECEIVED_TOTAL, "type" => message.kind()).increment(1);
         match message {
-            ClientMessage::Hello(_) => Err(Refusal::new(Code::BadMessage, "hello was already sent on this connection")),
+            ClientMessage::Hello(_) => Err(Rejection::new(Code::BadMessage, "hello was already sent on this connection")),
             ClientMessage::Ack { ack, reference } => Ok(Some(ClientRequest { said: DeviceMessage::Ack { ack, number: 0 }, reference })),
             ClientMessage::Visible(visibility) => Ok(Some(DeviceMessage::Visible(visibility).into())),
             ClientMessage::Defer(defer) => Ok(Some(DeviceMessage::Defer(defer).into())),
@@ -280,7 +280,7 @@ impl ClientHandler {
         };
         let is_same_device = claims.device.as_ref().is_none_or(|device| *device == session.device);
         if claims.user != session.user || !is_same_device {
-            return self.close_with_error(&Refusal::new(Code::Forbidden, "the token is for another user or device"));
+            return self.close_with_error(&Rejection::new(Code::Forbidden, "the token is for another user or device"));
         }
         self.open.queue.renew(claims.expires_at_ms);
         session.issued_at = claims.issued_at;
@@ -300,8 +300,8 @@ impl ClientHandler {
     }
 }
 
-fn rate_limit_error() -> Refusal {
-    Refusal::new(Code::RateLimited, "too many messages; hint: send it again in a second")
+fn rate_limit_error() -> Rejection {
+    Rejection::new(Code::RateLimited, "too many messages; hint: send it again in a second")
 }
 
 // Names of released versions.

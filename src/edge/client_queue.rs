@@ -18,7 +18,7 @@ use crate::ledger::model::time::Millis;
 use crate::owner::limits::Limits;
 use crate::protocol::batch::Batch;
 use crate::protocol::code::Code;
-use crate::protocol::refusal::Refusal;
+use crate::protocol::rejection::Rejection;
 
 /// Batches are combined into frames of about this size.
 const FRAME_BYTES: usize = 32 * 1024;
@@ -220,9 +220,9 @@ impl ClientQueue {
                 self.queue().is_ping_pending = true;
                 self.waker.wake();
             }
-            Due::HelloTimeout => self.close(Ending::refused(&Refusal::new(Code::HelloTimeout, "timed out waiting for a hello"))),
+            Due::HelloTimeout => self.close(Ending::refused(&Rejection::new(Code::HelloTimeout, "timed out waiting for a hello"))),
             Due::TokenExpired => {
-                self.close(Ending::refused(&Refusal::new(Code::TokenExpired, "the token has expired; hint: get a new one")))
+                self.close(Ending::refused(&Rejection::new(Code::TokenExpired, "the token has expired; hint: get a new one")))
             }
             Due::Silent => self.close(Ending::silent()),
             Due::Cut => self.cut(),

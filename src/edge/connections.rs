@@ -18,7 +18,7 @@ use crate::clock;
 use crate::ledger::model::ids::{ConnectionId, EdgeId};
 use crate::owner::limits::Limits;
 use crate::protocol::code::Code;
-use crate::protocol::refusal::Refusal;
+use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::Bye;
 use crate::rng::rng;
 use crate::telemetry::names;
@@ -113,8 +113,8 @@ impl OpenConnection {
         let refusal = match violation {
             Violation::Protocol => return self.queue.close(Ending::protocol(1002)),
             Violation::Utf8 => return self.queue.close(Ending::protocol(1007)),
-            Violation::TooLarge => Refusal::new(Code::TooLarge, format!("a message must not exceed {message_max_bytes} bytes")),
-            Violation::Binary => Refusal::new(Code::BadMessage, "binary messages are not supported"),
+            Violation::TooLarge => Rejection::new(Code::TooLarge, format!("a message must not exceed {message_max_bytes} bytes")),
+            Violation::Binary => Rejection::new(Code::BadMessage, "binary messages are not supported"),
         };
         self.queue.close(Ending::refused(&refusal));
     }

@@ -4,7 +4,7 @@ use metrics::counter;
 
 use crate::protocol::batch::Batch;
 use crate::protocol::code::Code;
-use crate::protocol::refusal::Refusal;
+use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::{Bye, ServerMessage};
 use crate::telemetry::names;
 
@@ -67,7 +67,7 @@ pub enum Queued {
 impl Ending {
     /// Sends an `error`, then closes with the matching close code.
     #[must_use]
-    pub fn refused(refusal: &Refusal) -> Ending {
+    pub fn refused(refusal: &Rejection) -> Ending {
         let meaning = refusal.code.meaning();
         let last = Some(Batch::of(&ServerMessage::Error(refusal)));
         Ending { last, close: meaning.close.unwrap_or(1011), word: meaning.name, queued: Queued::Sent }
@@ -91,7 +91,7 @@ impl Ending {
     /// Closes a client that is not reading.
     #[must_use]
     pub fn slow_consumer() -> Ending {
-        let refusal = Refusal::new(Code::SlowConsumer, "the client is reading too slowly; hint: reconnect, no deliveries are lost");
+        let refusal = Rejection::new(Code::SlowConsumer, "the client is reading too slowly; hint: reconnect, no deliveries are lost");
         Ending { queued: Queued::Dropped, ..Ending::refused(&refusal) }
     }
 
@@ -104,13 +104,13 @@ impl Ending {
     /// Closes because the shard did not respond or the result is unknown.
     #[must_use]
     pub fn unavailable() -> Ending {
-        Ending::refused(&Refusal::new(Code::Unavailable, "the user's shard is unavailable; hint: reconnect in a second"))
+        Ending::refused(&Rejection::new(Code::Unavailable, "the user's shard is unavailable; hint: reconnect in a second"))
     }
 
     /// Closes because the user's actor is gone, which indicates a bug.
     #[must_use]
     pub fn internal() -> Ending {
-        Ending::refused(&Refusal::new(Code::Internal, "internal server error; hint: reconnect"))
+        Ending::refused(&Rejection::new(Code::Internal, "internal server error; hint: reconnect"))
     }
 }
 

@@ -26,7 +26,7 @@ use crate::ledger::targeting::device::DeviceContext;
 use crate::ports::owners::Owner;
 use crate::ports::session::{Attempt, DeviceMessage, ToOwner};
 use crate::protocol::code::Code;
-use crate::protocol::refusal::Refusal;
+use crate::protocol::rejection::Rejection;
 use crate::telemetry::names;
 
 use held::HeldDeliveries;
@@ -121,7 +121,7 @@ pub struct RequestOutcome {
     /// The message to send now. Without an owner, acks and dismisses wait for the next attach.
     pub to_owner: Option<(Owner, ToOwner)>,
     /// Errors to send to the client immediately.
-    pub refusals: Vec<Refusal>,
+    pub refusals: Vec<Rejection>,
 }
 
 impl Session {
@@ -299,8 +299,8 @@ impl Session {
     }
 }
 
-fn too_many_pending() -> Refusal {
-    Refusal::new(Code::RateLimited, "too many pending requests for this user; hint: retry in a second")
+fn too_many_pending() -> Rejection {
+    Rejection::new(Code::RateLimited, "too many pending requests for this user; hint: retry in a second")
 }
 
 #[cfg(test)]

@@ -20,7 +20,7 @@ use crate::ledger::model::ids::{ConnectionId, ShardId};
 use crate::owner::edge_sender::{EdgeSender, NotDelivered};
 use crate::ports::owners::Owner;
 use crate::ports::session::{Item, ToEdge, ToOwner};
-use crate::protocol::refusal::Refusal;
+use crate::protocol::rejection::Rejection;
 use crate::telemetry::names;
 
 /// A shared handle to a [`Session`].
@@ -59,7 +59,7 @@ impl SessionHandle {
 
     /// Handles the messages of one client frame. Returns the errors to send immediately.
     #[must_use]
-    pub fn say(self: &Arc<Self>, requests: Vec<ClientRequest>) -> Vec<Refusal> {
+    pub fn say(self: &Arc<Self>, requests: Vec<ClientRequest>) -> Vec<Rejection> {
         let now = clock::monotonic();
         let mut session = self.session();
         let had_late = session.has_late();
@@ -109,8 +109,8 @@ impl SessionHandle {
         // Skip the term check, because a node that does not own the shard has no term.
         if items == [Item::NotNow] {
             session.back_off(now);
-        } else if !(session.is_of_term(term) || mutant!(OldTermIsHeard))
-            || !(self.routes.owners.is_valid(shard, term) || mutant!(OwnerWithoutLeaseIsHeard))
+        } else if !(session.is_of_term(term) || mutant!(OldTermAccepted))
+            || !(self.routes.owners.is_valid(shard, term) || mutant!(OwnerWithoutLeaseAccepted))
         {
             count_dropped("lease");
             session.back_off(now);

@@ -12,7 +12,7 @@ use crate::ledger::targeting::trigger::Event;
 use crate::ports::calls::CallError;
 use crate::protocol::batch::Batch;
 use crate::protocol::code::Code;
-use crate::protocol::refusal::Refusal;
+use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::ServerMessage;
 
 /// Maximum number of events without a response on one connection.
@@ -41,12 +41,12 @@ impl ClientEvent {
     }
 }
 
-fn refusal(error: EventError) -> Refusal {
+fn refusal(error: EventError) -> Rejection {
     match error {
-        EventError::Full => Refusal::new(Code::Unavailable, "the user's shard is full"),
-        EventError::SignedOut => Refusal::new(Code::Unauthorized, error.to_string()),
-        EventError::Call(CallError::Overloaded) => Refusal::new(Code::RateLimited, "too many requests are queued for this user"),
-        EventError::Call(_) | EventError::Read(_) => Refusal::new(Code::Unavailable, "a shard did not respond; hint: send the event again"),
+        EventError::Full => Rejection::new(Code::Unavailable, "the user's shard is full"),
+        EventError::SignedOut => Rejection::new(Code::Unauthorized, error.to_string()),
+        EventError::Call(CallError::Overloaded) => Rejection::new(Code::RateLimited, "too many requests are queued for this user"),
+        EventError::Call(_) | EventError::Read(_) => Rejection::new(Code::Unavailable, "a shard did not respond; hint: send the event again"),
     }
 }
 
@@ -56,10 +56,10 @@ pub(super) struct Tracking(Option<Arc<Semaphore>>);
 
 impl Tracking {
     /// Submits an event in a task of its own, so that it still counts if the client disconnects.
-    pub fn start(&mut self, events: &Arc<Events>, queue: &Arc<ClientQueue>, event: ClientEvent) -> Result<(), Refusal> {
+    pub fn start(&mut self, events: &Arc<Events>, queue: &Arc<ClientQueue>, event: ClientEvent) -> Result<(), Rejection> {
         let slots = Arc::clone(self.0.get_or_insert_with(|| Arc::new(Semaphore::new(IN_FLIGHT_MAX))));
         let Ok(slot) = slots.try_acquire_owned() else {
-            let refusal = Refusal::new(Code::RateLimited, "too many events are waiting for a response; hint: send it again in a second");
+            let refusal = Rejection::new(Code::RateLimited, "too many events are waiting for a response; hint: send it again in a second");
             return Err(refusal.with_reference(event.reference));
         };
         let (events, queue) = (Arc::clone(events), Arc::clone(queue));

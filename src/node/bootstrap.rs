@@ -18,8 +18,8 @@ use tracing::info;
 
 use super::NodeError;
 use crate::clock;
-use crate::cluster::links::{GuestConfig, Host, Place, Seen, Unformed, look_at};
-use crate::cluster::membership::wire::{founder_settings, not_now, read_founder_settings};
+use crate::cluster::links::{JoinerConfig, NodeInfo, ProbedAddress, ProbeResult, Unformed, probe_address};
+use crate::cluster::membership::wire::{encode_bootstrap_settings, encode_retry_later, decode_bootstrap_settings};
 use crate::cluster::meta::{Difference, Settings};
 use crate::ports::joining::{Progress, Watcher};
 use crate::rng::rng;
@@ -47,7 +47,7 @@ pub(super) enum BootstrapOutcome {
     /// This node must create the cluster.
     Create,
     /// These members of one or more existing clusters were found.
-    Join(Vec<Host>),
+    Join(Vec<NodeInfo>),
 }
 
 /// The bootstrap settings of a node.
@@ -60,7 +60,7 @@ pub(super) struct Bootstrap {
     pub(super) own_name: String,
     /// The settings that must match on all nodes.
     pub(super) settings: Settings,
-    pub(super) guest: GuestConfig,
+    pub(super) guest: JoinerConfig,
     pub(super) progress: Watcher,
 }
 
@@ -68,7 +68,7 @@ pub(super) struct Bootstrap {
 #[derive(Default)]
 struct DiscoveryRound {
     is_bootstrap_node: bool,
-    members: Vec<Host>,
+    members: Vec<NodeInfo>,
     unformed: Vec<BootstrapNode>,
     /// Bootstrap nodes that did not respond.
     missing: Vec<String>,
@@ -124,8 +124,8 @@ impl Bootstrap {
             uuid: format!("{:032x}", rng().random::<u128>()),
             name: self.guest.name.clone(),
             says: ArcSwap::from_pointee(Bytes::new()),
-            settings: founder_settings(&self.settings),
-            not_now: not_now(),
+            settings: encode_bootstrap_settings(&self.settings),
+            not_now: encode_retry_later(),
             is_looked_for: AtomicBool::new(false),
         });
         let responder = tokio::spawn(Arc::clone(&me).answer(listener));
@@ -216,7 +216,7 @@ impl Bootstrap {
         // that they resolve to is a bootstrap node.
         let bootstrap_count = if self.has_a_name_for_each() { self.expect } else { self.names.len() };
         let mut round = DiscoveryRound::default();
-        for (index, found) in join_all(self.names.iter().map(|name| look_at(name, &self.guest))).await.into_iter().enumerate() {
+        for (index, found) in join_all(self.names.iter().map(|name| probe_address(name, &self.guest))).await.into_iter().enumerate() {
             let (name, is_bootstrap_node) = (&self.names[index], index < bootstrap_count);
             let probes = match found {
                 Ok(probes) => probes,
@@ -228,19 +228,19 @@ impl Bootstrap {
             if is_bootstrap_node {
                 self.record_missing(name, &probes, &mut round);
             }
-            for Place { seen, .. } in probes {
+            for ProbedAddress { seen, .. } in probes {
                 match seen {
-                    Seen::Itself => round.is_bootstrap_node |= is_bootstrap_node,
+                    ProbeResult::Itself => round.is_bootstrap_node |= is_bootstrap_node,
                     // This process, reached through an address that does not look local.
-                    Seen::Unformed { host, .. } if host.uuid == uuid => round.is_bootstrap_node |= is_bootstrap_node,
-                    Seen::Member(host) => round.members.push(host),
-                    Seen::Unformed { host, says: advertised, settings }
+                    ProbeResult::Unformed { host, .. } if host.uuid == uuid => round.is_bootstrap_node |= is_bootstrap_node,
+                    ProbeResult::Member(host) => round.members.push(host),
+                    ProbeResult::Unformed { host, says: advertised, settings }
                         if is_bootstrap_node && round.unformed.iter().all(|known| known.uuid != host.uuid) =>
                     {
-                        let settings = read_founder_settings(&settings);
+                        let settings = decode_bootstrap_settings(&settings);
                         round.unformed.push(BootstrapNode { name: host.name, uuid: host.uuid, says: advertised, settings });
                     }
-                    Seen::Unformed { .. } | Seen::Starting(_) | Seen::Nobody { .. } => {}
+                    ProbeResult::Unformed { .. } | ProbeResult::Starting(_) | ProbeResult::Nobody { .. } => {}
                 }
             }
         }
@@ -254,9 +254,9 @@ impl Bootstrap {
     /// Records the addresses of a bootstrap name that did not respond. A node may listen on only some of its machine's
     /// addresses. An address that could be another machine is waited for, because that machine could create its own
     /// cluster.
-    fn record_missing(&self, name: &str, probes: &[Place], round: &mut DiscoveryRound) {
-        let is_silent = |probe: &&Place| matches!(probe.seen, Seen::Nobody { .. } | Seen::Starting(_));
-        let silent: Vec<&Place> = probes.iter().filter(is_silent).collect();
+    fn record_missing(&self, name: &str, probes: &[ProbedAddress], round: &mut DiscoveryRound) {
+        let is_silent = |probe: &&ProbedAddress| matches!(probe.seen, ProbeResult::Nobody { .. } | ProbeResult::Starting(_));
+        let silent: Vec<&ProbedAddress> = probes.iter().filter(is_silent).collect();
         let is_one_machine = self.has_a_name_for_each() && are_of_one_machine(probes);
         if is_one_machine && silent.len() < probes.len() {
             return;
@@ -277,15 +277,15 @@ impl Bootstrap {
         } else {
             round.missing.extend(silent.iter().map(|probe| probe.address.to_string()));
         }
-        let why = |probe: &&Place| if let Seen::Nobody { why } = &probe.seen { why.clone() } else { None };
+        let why = |probe: &&ProbedAddress| if let ProbeResult::Nobody { why } = &probe.seen { why.clone() } else { None };
         round.rejection = round.rejection.take().or_else(|| silent.iter().find_map(why));
     }
 
     /// Whether an unresponsive name refers to this node. A machine may be unable to reach itself by its public name;
     /// Debian, for example, resolves it to 127.0.1.1.
-    fn is_own(&self, name: &str, probes: &[Place]) -> bool {
+    fn is_own(&self, name: &str, probes: &[ProbedAddress]) -> bool {
         let listening = self.guest.listening.expect("the listen address is set");
-        let is_own_loopback = |probe: &Place| probe.address.ip().is_loopback() && probe.address.port() == listening.port();
+        let is_own_loopback = |probe: &ProbedAddress| probe.address.ip().is_loopback() && probe.address.port() == listening.port();
         let is_named = name == self.own_name && self.expect > 1;
         // With `--expect 1`, no peer can contradict this node, so a name that may come from a copied configuration is
         // not enough.
@@ -294,7 +294,7 @@ impl Bootstrap {
 }
 
 /// Whether the addresses can belong to one machine: all are local, or there is at most one IPv4 and one IPv6 address.
-fn are_of_one_machine(probes: &[Place]) -> bool {
+fn are_of_one_machine(probes: &[ProbedAddress]) -> bool {
     let remote = || probes.iter().filter(|probe| !probe.is_here);
     if remote().count() < probes.len() {
         return remote().next().is_none();
@@ -325,9 +325,9 @@ mod tests {
     }
 
     fn forming(expect: usize, names: &[&str], listening: &str) -> Bootstrap {
-        let guest = GuestConfig {
+        let guest = JoinerConfig {
             listening: Some(listening.parse().unwrap()),
-            ..GuestConfig::new(LinkSecret::new("s"), String::new(), "n1".to_owned())
+            ..JoinerConfig::new(LinkSecret::new("s"), String::new(), "n1".to_owned())
         };
         let settings = Settings { shards: 1, replication: 3, lease_ms: 1, ledger: BTreeMap::new() };
         let names = names.iter().map(|name| (*name).to_owned()).collect();
@@ -335,13 +335,13 @@ mod tests {
     }
 
     /// Builds the probe result for one address.
-    fn probe_result(address: &str, is_here: bool, has_responded: bool) -> Place {
-        let host = Host { cluster_id: String::new(), uuid: "u".to_owned(), node: NodeId(0), name: "n2".to_owned(), address: String::new() };
+    fn probe_result(address: &str, is_here: bool, has_responded: bool) -> ProbedAddress {
+        let host = NodeInfo { cluster_id: String::new(), uuid: "u".to_owned(), node: NodeId(0), name: "n2".to_owned(), address: String::new() };
         let seen = match has_responded {
-            true => Seen::Unformed { host, says: Bytes::new(), settings: Bytes::new() },
-            false => Seen::Nobody { why: None },
+            true => ProbeResult::Unformed { host, says: Bytes::new(), settings: Bytes::new() },
+            false => ProbeResult::Nobody { why: None },
         };
-        Place { address: address.parse().unwrap(), is_here, seen }
+        ProbedAddress { address: address.parse().unwrap(), is_here, seen }
     }
 
     #[tokio::test]
@@ -356,7 +356,7 @@ mod tests {
     #[test]
     fn node_is_up_if_one_address_responds() {
         let forming = forming(2, &["n1:7401", "n2:7401"], "10.0.0.1:7401");
-        let missing = |probes: &[Place]| {
+        let missing = |probes: &[ProbedAddress]| {
             let mut round = DiscoveryRound::default();
             forming.record_missing("n2:7401", probes, &mut round);
             round.missing
@@ -389,7 +389,7 @@ mod tests {
     #[test]
     fn node_counts_itself_when_own_name_is_unreachable() {
         let (debian, outside) = (probe_result("127.0.1.1:7401", true, false), probe_result("192.0.2.1:7401", false, false));
-        let is_counted = |forming: &Bootstrap, name: &str, probe: &Place| {
+        let is_counted = |forming: &Bootstrap, name: &str, probe: &ProbedAddress| {
             let mut round = DiscoveryRound::default();
             forming.record_missing(name, std::slice::from_ref(probe), &mut round);
             assert_ne!(round.is_bootstrap_node, round.missing == [name]);

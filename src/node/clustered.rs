@@ -24,12 +24,12 @@ use crate::cluster::directory::problems::ProblemExchange;
 use crate::cluster::forward::serve::ServeCalls;
 use crate::cluster::forward::{Router, RouterParts};
 use crate::cluster::known_disks::KnownDisks;
-use crate::cluster::membership::addresses::{Addresses, speak_up};
+use crate::cluster::membership::addresses::{Addresses, announce_moved_members};
 use crate::cluster::membership::wipe::wipe_leftovers;
 use crate::cluster::membership::{Membership, MembershipParts, Roster as _, ServeMembership};
-use crate::cluster::meta::command::{Introduction, MetaRefusal};
+use crate::cluster::meta::command::{Introduction, MetaRejection};
 use crate::cluster::meta::{MemberStatus, NodeProfile};
-use crate::cluster::metrics::{AllFigures, ServeFigures};
+use crate::cluster::metrics::{MetricsCollector, MetricsService};
 use crate::cluster::shed::ShedRouter;
 use crate::cluster::status::ClusterStatus;
 use crate::cluster::wall_clocks::WallClocks;
@@ -73,7 +73,7 @@ pub(super) struct Clustered {
     pub(super) membership: Arc<Membership>,
     pub(super) status: Arc<ClusterStatus>,
     /// Metrics of all nodes.
-    pub(super) metrics: Arc<AllFigures>,
+    pub(super) metrics: Arc<MetricsCollector>,
     pub(super) shed: Arc<dyn Shed>,
     /// Routes requests to each user's owner.
     pub(super) router: Arc<Router>,
@@ -115,7 +115,7 @@ impl Clustered {
         links.serve(Service::Meta, Arc::new(ServeMembership::meta(Arc::clone(&membership))));
         links.serve(Service::Join, Arc::new(ServeMembership::join(Arc::clone(&membership))));
         let gauges = Arc::new(LocalMetricsReader::new(config, Arc::clone(shards)));
-        links.serve(Service::Figures, Arc::new(ServeFigures::new(gauges.clone(), runtime.clone())));
+        links.serve(Service::Figures, Arc::new(MetricsService::new(gauges.clone(), runtime.clone())));
         let clocks = WallClocks::new(Arc::clone(directory), links.clone(), runtime.clone());
         links.serve(Service::Clock, clocks.clone());
         let shedder = Arc::new(Shedder { connections: Arc::clone(&components.connections), sessions: Arc::clone(&components.sessions) });
@@ -150,7 +150,7 @@ impl Clustered {
             runtime.spawn(heartbeats.run()),
             runtime.spawn(problems.run()),
             runtime.spawn(addresses.tell()),
-            runtime.spawn(speak_up(Arc::clone(&membership))),
+            runtime.spawn(announce_moved_members(Arc::clone(&membership))),
             runtime.spawn(Arc::clone(&clocks).run()),
             runtime.spawn(balancer.run()),
             runtime.spawn(wipe_leftovers(Arc::clone(directory), replicas)),
@@ -160,7 +160,7 @@ impl Clustered {
         let backup_problem = schedule.as_ref().map_or_else(|| watch::channel(None).1, |schedule| schedule.problem.subscribe());
         tasks.extend(schedule.map(|schedule| runtime.spawn(schedule.run())));
         let status = Arc::new(ClusterStatus::new(Arc::clone(directory), Arc::clone(&membership), shards.clone(), clocks));
-        let metrics = Arc::new(AllFigures::new(Arc::clone(directory), links.clone(), gauges));
+        let metrics = Arc::new(MetricsCollector::new(Arc::clone(directory), links.clone(), gauges));
         let (links, directory) = (Arc::clone(links), Arc::clone(directory));
         let has_rejected_settings = Arc::default();
         Clustered {
@@ -210,7 +210,7 @@ impl Clustered {
         // With a different lease, this node could offer a delivery to one device while another still holds it.
         let agreed = self.directory.meta().state().settings.clone();
         if let Some(difference) = agreed.and_then(|agreed| agreed.fixed_difference(&settings)) {
-            return Err(MetaRefusal::from(difference).into());
+            return Err(MetaRejection::from(difference).into());
         }
         let (membership, has_rejected_settings) = (Arc::clone(&self.membership), Arc::clone(&self.has_rejected_settings));
         components.runtime.spawn(async move {
@@ -218,7 +218,7 @@ impl Clustered {
             if let Err(refusal) = membership.announce(introduction, settings).await {
                 error!(%refusal, "the cluster rejected this node's announcement");
                 // The check above missed this because the local copy of the metadata was behind.
-                has_rejected_settings.store(matches!(refusal, MetaRefusal::Setting(_)), Ordering::Relaxed);
+                has_rejected_settings.store(matches!(refusal, MetaRejection::Setting(_)), Ordering::Relaxed);
             }
         });
         Ok(())

@@ -16,7 +16,7 @@ use tracing::info;
 use super::NodeError;
 use super::seeds::Seeds;
 use crate::clock;
-use crate::cluster::links::Answering;
+use crate::cluster::links::StartupListener;
 use crate::shard::{Home, Identity};
 
 /// Long enough for a yielding node to probe all its seeds, even if one of them is dead.
@@ -33,7 +33,7 @@ pub(super) async fn wait_for_turn(
     (home, identity): (&Home, &Identity),
     (listener, runtime): (&TcpListener, &Handle),
     data_dir: &Path,
-) -> Result<Answering, NodeError> {
+) -> Result<StartupListener, NodeError> {
     let responder = seeds.respond_as(identity, listener, runtime)?;
     match until_alone(seeds, (home, &identity.cluster_id), data_dir).await {
         Ok(()) => Ok(responder),

@@ -37,7 +37,7 @@ use crate::http::admin::health::Health;
 use crate::http::clients::edge;
 use crate::http::clients::edge::ClientEdge;
 use crate::http::state::Api;
-use crate::http::{console, kit, routes};
+use crate::http::{console, views, routes};
 use crate::ledger::model::ids::EdgeId;
 use crate::merges::Merges;
 use crate::owner::limits::Limits;
@@ -180,7 +180,7 @@ impl NodeCore {
                 .configure(routes::routes)
                 .configure(health::routes)
                 .configure(console::routes)
-                .configure(kit::routes);
+                .configure(views::routes);
         }
     }
 

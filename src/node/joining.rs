@@ -14,8 +14,8 @@ use tracing::warn;
 use super::clustered::Clustered;
 use super::member_addresses::LinkRoster;
 use super::{NodeError, wiring};
-use crate::cluster::links::GuestError;
-use crate::cluster::membership::wire::{JoinError, JoinRequest, Welcome, read_answer};
+use crate::cluster::links::JoinerError;
+use crate::cluster::membership::wire::{JoinError, JoinRequest, Welcome, decode_join_response};
 use crate::cluster::meta::command::Introduction;
 use crate::config::{Cluster, Config};
 use crate::ledger::model::ids::EdgeId;
@@ -35,8 +35,8 @@ pub trait JoinTransport: Send + Sync {
     /// Sends a join request on behalf of the node `node_uuid`.
     ///
     /// # Errors
-    /// Returns [`GuestError`] if no member responds or the handshake fails.
-    async fn ask(&self, node_uuid: &str, body: Bytes) -> Result<Bytes, GuestError>;
+    /// Returns [`JoinerError`] if no member responds or the handshake fails.
+    async fn ask(&self, node_uuid: &str, body: Bytes) -> Result<Bytes, JoinerError>;
 }
 
 /// The transport and progress callback of a join.
@@ -77,7 +77,7 @@ impl JoiningNode<'_> {
         for attempt in 1.. {
             (joining.progress)(Progress::Connecting { peer: joining.peer.clone(), attempt });
             let why = match joining.guest.ask(&uuid, request.body()).await {
-                Ok(response) => match read_answer(&response) {
+                Ok(response) => match decode_join_response(&response) {
                     Ok(Welcome { cluster_id, node, settings, members }) => {
                         LinkRoster::store_joined_members(self.config, &members);
                         let identity = home.joined(&cluster_id, node, settings.shards)?;

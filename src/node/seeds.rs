@@ -19,8 +19,8 @@ use super::joining::JoinTransport;
 use super::wiring::LinkKeys;
 use super::member_addresses::LinkRoster;
 use crate::cluster::directory::Directory;
-use crate::cluster::links::{Answering, GuestConfig, GuestError, Host, Seen, Starting, ask_as_guest, hosts_at, look_at};
-use crate::cluster::membership::wire::{JoinError, read_answer};
+use crate::cluster::links::{StartupListener, JoinerConfig, JoinerError, NodeInfo, ProbeResult, Starting, send_join_request, members_at, probe_address};
+use crate::cluster::membership::wire::{JoinError, decode_join_response};
 use crate::cluster::meta::Settings;
 use crate::config::Config;
 use crate::ports::joining::Watcher;
@@ -41,13 +41,13 @@ pub(super) struct Seeds {
     own_name: String,
     /// The cluster ID, by address, of foreign members that have already been logged.
     foreign_members: BTreeMap<String, String>,
-    guest: GuestConfig,
+    guest: JoinerConfig,
 }
 
 impl Seeds {
     /// `listening` is the bound address of this node's cluster port.
     pub(super) fn new(addresses: Vec<String>, config: &Config, keys: LinkKeys, listening: SocketAddr) -> Seeds {
-        let mut guest = GuestConfig::new(keys.secret, "unnamed".to_owned(), config.node.name.clone());
+        let mut guest = JoinerConfig::new(keys.secret, "unnamed".to_owned(), config.node.name.clone());
         (guest.tls, guest.listening) = (keys.tls, Some(listening));
         let own_name = config.cluster_address(listening.port());
         Seeds { addresses, members: Vec::new(), own_name, foreign_members: BTreeMap::new(), guest }
@@ -59,8 +59,8 @@ impl Seeds {
         Bootstrap { expect, names, own_name, settings, guest: self.probe_config(), progress }
     }
 
-    fn probe_config(&self) -> GuestConfig {
-        GuestConfig { handshake_timeout_ms: HANDSHAKE_TIMEOUT_MS, answer_timeout_ms: HANDSHAKE_TIMEOUT_MS, ..self.guest.clone() }
+    fn probe_config(&self) -> JoinerConfig {
+        JoinerConfig { handshake_timeout_ms: HANDSHAKE_TIMEOUT_MS, answer_timeout_ms: HANDSHAKE_TIMEOUT_MS, ..self.guest.clone() }
     }
 
     /// Returns the addresses for display.
@@ -69,22 +69,22 @@ impl Seeds {
     }
 
     /// Returns the members that currently respond at the seeds, excluding this node.
-    pub(super) async fn hosts(&self) -> Vec<Host> {
+    pub(super) async fn hosts(&self) -> Vec<NodeInfo> {
         let guest = self.probe_config();
-        join_all(self.addresses.iter().map(|address| hosts_at(address, &guest))).await.into_iter().flatten().collect()
+        join_all(self.addresses.iter().map(|address| members_at(address, &guest))).await.into_iter().flatten().collect()
     }
 
     /// Returns the responding members and the nodes that are still starting. Allows more time for a node that has bound
     /// its port but does not respond yet.
-    pub(super) async fn probe(&self) -> (Vec<Host>, Vec<Host>) {
-        let guest = GuestConfig { answer_timeout_ms: HANDSHAKE_TIMEOUT_MS, ..self.guest.clone() };
-        let probes = join_all(self.addresses.iter().map(|address| look_at(address, &guest))).await;
+    pub(super) async fn probe(&self) -> (Vec<NodeInfo>, Vec<NodeInfo>) {
+        let guest = JoinerConfig { answer_timeout_ms: HANDSHAKE_TIMEOUT_MS, ..self.guest.clone() };
+        let probes = join_all(self.addresses.iter().map(|address| probe_address(address, &guest))).await;
         let (mut members, mut starting) = (Vec::new(), Vec::new());
         for probe in probes.into_iter().flatten().flatten() {
             match probe.seen {
-                Seen::Member(host) => members.push(host),
-                Seen::Starting(host) => starting.push(host),
-                Seen::Itself | Seen::Unformed { .. } | Seen::Nobody { .. } => {}
+                ProbeResult::Member(host) => members.push(host),
+                ProbeResult::Starting(host) => starting.push(host),
+                ProbeResult::Itself | ProbeResult::Unformed { .. } | ProbeResult::Nobody { .. } => {}
             }
         }
         (members, starting)
@@ -94,7 +94,7 @@ impl Seeds {
     ///
     /// # Errors
     /// Returns [`NodeError::ClusterListen`] if the listener cannot be used.
-    pub(super) fn respond_as(&self, identity: &Identity, listener: &TcpListener, runtime: &Handle) -> Result<Answering, NodeError> {
+    pub(super) fn respond_as(&self, identity: &Identity, listener: &TcpListener, runtime: &Handle) -> Result<StartupListener, NodeError> {
         let starting = Starting {
             secret: self.guest.secret.clone(),
             tls: self.guest.tls.clone(),
@@ -113,14 +113,14 @@ impl Seeds {
     ///
     /// # Errors
     /// Returns [`NodeError::OtherCluster`], [`NodeError::NeverServed`] or [`NodeError::SeedsDiffer`].
-    pub(super) fn check_hosts(&mut self, mut hosts: Vec<Host>, home: &Home, data_dir: &Path) -> Result<(), NodeError> {
+    pub(super) fn check_hosts(&mut self, mut hosts: Vec<NodeInfo>, home: &Home, data_dir: &Path) -> Result<(), NodeError> {
         let Some(first) = hosts.first() else { return Ok(()) };
         let ours = home.identity().map(|identity| identity.cluster_id);
         let expected = ours.as_ref().unwrap_or(&first.cluster_id).clone();
         if let Some(host) = hosts.iter().find(|host| host.cluster_id != expected) {
-            let describe = |host: &Host| format!("{} at {}", host.name, host.address);
+            let describe = |host: &NodeInfo| format!("{} at {}", host.name, host.address);
             let Some(ours) = ours else {
-                let describe = |host: &Host| format!("{} in {}", describe(host), host.cluster_id);
+                let describe = |host: &NodeInfo| format!("{} in {}", describe(host), host.cluster_id);
                 return Err(NodeError::SeedsDiffer { one: describe(first), other: describe(host) });
             };
             if hosts.iter().all(|host| host.cluster_id != expected) {
@@ -168,8 +168,8 @@ impl Seeds {
 }
 
 /// Logs a member of another cluster, once per address and cluster.
-fn log_foreign_member(foreign_members: &mut BTreeMap<String, String>, foreign_member: Host, own_cluster: &str) {
-    let Host { cluster_id: theirs, name, address, .. } = foreign_member;
+fn log_foreign_member(foreign_members: &mut BTreeMap<String, String>, foreign_member: NodeInfo, own_cluster: &str) {
+    let NodeInfo { cluster_id: theirs, name, address, .. } = foreign_member;
     if foreign_members.insert(address.clone(), theirs.clone()).as_ref() != Some(&theirs) {
         error!(
             peer = name,
@@ -185,15 +185,15 @@ fn log_foreign_member(foreign_members: &mut BTreeMap<String, String>, foreign_me
 impl JoinTransport for Seeds {
     /// Returns the first response. Seeds are tried sequentially, so that after a peer rejects one secret, the next
     /// attempt uses another. If no seed responds, a permanent error takes precedence over transient ones.
-    async fn ask(&self, node_uuid: &str, body: Bytes) -> Result<Bytes, GuestError> {
-        let guest = GuestConfig { node_uuid: node_uuid.to_owned(), ..self.guest.clone() };
+    async fn ask(&self, node_uuid: &str, body: Bytes) -> Result<Bytes, JoinerError> {
+        let guest = JoinerConfig { node_uuid: node_uuid.to_owned(), ..self.guest.clone() };
         let (mut failed, mut not_now) = (None, None);
         for address in self.members.iter().chain(&self.addresses) {
-            match ask_as_guest(address, &guest, body.clone()).await {
+            match send_join_request(address, &guest, body.clone()).await {
                 // This member may be cut off from the others, so try the next one.
-                Ok(response) if matches!(read_answer(&response), Err(JoinError::NotNow)) => not_now = Some(response),
+                Ok(response) if matches!(decode_join_response(&response), Err(JoinError::NotNow)) => not_now = Some(response),
                 Ok(response) => return Ok(response),
-                Err(error) if failed.as_ref().is_none_or(|failed: &GuestError| !failed.is_final()) => failed = Some(error),
+                Err(error) if failed.as_ref().is_none_or(|failed: &JoinerError| !failed.is_final()) => failed = Some(error),
                 Err(_) => {}
             }
         }

@@ -17,7 +17,7 @@ use super::seeds::Seeds;
 use super::shard_runtime::ShardRuntime;
 use super::{Node, NodeError, concurrent_start, check, file_limit, wiring, supervisor};
 use crate::clock;
-use crate::cluster::links::{Answering, LinkTls, Links};
+use crate::cluster::links::{StartupListener, LinkTls, Links};
 use crate::config::{Config, Storage, secrets};
 use crate::http::server::socket;
 use crate::http::server::tls::Certificate;
@@ -160,7 +160,7 @@ struct SeedOutcome {
     seeds: Option<Arc<Seeds>>,
     joining: Option<Joining>,
     /// Announces this node's identity until its links listen.
-    responder: Option<Answering>,
+    responder: Option<StartupListener>,
 }
 
 /// Probes the seeds and decides whether this node creates a cluster, joins one or continues in its own.

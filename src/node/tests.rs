@@ -11,7 +11,7 @@ use super::seeds::Seeds;
 use super::*;
 use crate::clock;
 use crate::clock::testing::SteppedTime;
-use crate::cluster::links::Host;
+use crate::cluster::links::NodeInfo;
 use crate::config::{Span, Storage};
 use crate::ports::peers::NodeId;
 use crate::shard::Home;
@@ -28,7 +28,7 @@ fn config(dir: &Path, storage: Storage) -> Config {
 }
 
 /// Probes the seeds until `count` members respond. A single probe gives up after 500 ms.
-async fn wait_for_hosts(seeds: &Seeds, count: usize) -> Vec<Host> {
+async fn wait_for_hosts(seeds: &Seeds, count: usize) -> Vec<NodeInfo> {
     let probing = async {
         loop {
             let hosts = seeds.hosts().await;

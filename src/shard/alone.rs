@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use super::shards::ShardPorts;
 use super::state::replicated::{Replicated, SavedStateError};
-use crate::ports::CarryOut;
+use crate::ports::EffectSink;
 use crate::ports::peers::{Lane, NodeId, PeerError, Peers, Service};
 
 /// A [`Peers`] implementation that fails every send.
@@ -47,7 +47,7 @@ impl Replicated for Nothing {
 impl ShardPorts {
     /// Returns the ports for a node without peers.
     #[must_use]
-    pub fn alone(effects: Arc<dyn CarryOut>) -> ShardPorts {
+    pub fn alone(effects: Arc<dyn EffectSink>) -> ShardPorts {
         ShardPorts { peers: Arc::new(NoPeers), effects, meta: Arc::new(Nothing) }
     }
 }

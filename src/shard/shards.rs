@@ -36,14 +36,14 @@ use crate::ledger::model::version::Version;
 use crate::ledger::model::window::Window;
 use crate::ledger::{Command, Ledger};
 use crate::ports::peers::{NodeId, Peers, Serve};
-use crate::ports::{CarryOut, Done, Propose, ProposeError};
+use crate::ports::{EffectSink, Done, Propose, ProposeError};
 
 /// The dependencies of [`Shards`].
 pub struct ShardPorts {
     /// Transport to the other nodes.
     pub peers: Arc<dyn Peers>,
     /// Runs the ledger effects of the shards that this node owns.
-    pub effects: Arc<dyn CarryOut>,
+    pub effects: Arc<dyn EffectSink>,
     /// The state of the metadata group.
     pub meta: Arc<dyn Replicated>,
 }

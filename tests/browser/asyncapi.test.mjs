@@ -12,7 +12,7 @@ import { token } from "./lib/tokens.mjs";
 
 const CONTRACT = new URL("../../docs/reference/client-protocol.md", import.meta.url);
 
-/** Close codes that no client can bring about on demand; `tests/node/protocol/slow.rs` and the simulation do. */
+/** Close codes that no client can bring about on demand; `tests/node/protocol/slow_clients.rs` and the simulation do. */
 const NOT_ON_DEMAND = ["slow_consumer", "unavailable", "internal"];
 
 let node, document, protocol;

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 
 /// The library's path on Debian and other distributions.
 const LIBRARIES: [&str; 3] = [
@@ -37,10 +37,10 @@ impl Clocks {
     }
 
     /// Makes a host use the clock with this number.
-    pub fn on(&self, seat: Seat, number: usize) -> Seat {
+    pub fn on(&self, host: Host, number: usize) -> Host {
         self.set(number, Clock::Right);
         let file = self.file(number);
-        seat.preload(self.library)
+        host.preload(self.library)
             .with("FAKETIME_TIMESTAMP_FILE", file.to_str().expect("a UTF-8 path"))
             .with("FAKETIME_DONT_FAKE_MONOTONIC", "1")
             // Shared memory would outlive a killed process.

@@ -65,7 +65,7 @@ impl TestNode {
 
     fn start(&mut self) -> StartResult {
         let settings = self.settings();
-        let start = Start { arguments: &["serve"], environment: settings.environment(), home: &self.home, open_files: None, seat: None };
+        let start = Start { arguments: &["serve"], environment: settings.environment(), home: &self.home, open_files: None, host: None };
         let process = self.process.insert(Process::spawn(&start));
         until_blocking_for(START_MAX, "the node is ready or exits", || match process.exit_status() {
             Some(status) => Some(StartResult::Ended(status.code())),

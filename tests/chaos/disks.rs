@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 
 /// The state of a disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,10 +37,10 @@ impl Disks {
     }
 
     /// Makes a host use the disk with this number.
-    pub fn on(&self, seat: Seat, number: usize) -> Seat {
+    pub fn on(&self, host: Host, number: usize) -> Host {
         self.set(number, Disk::Good);
         let file = self.file(number);
-        seat.preload(self.library.to_str().expect("a UTF-8 path")).with("ENGAGE_TEST_DISK", file.to_str().expect("a UTF-8 path"))
+        host.preload(self.library.to_str().expect("a UTF-8 path")).with("ENGAGE_TEST_DISK", file.to_str().expect("a UTF-8 path"))
     }
 
     /// Sets a disk's state, even while its node is running.

@@ -23,7 +23,7 @@ async fn shared_dns_name_forms_one_cluster_despite_a_partition() {
     namespaces.add_dns_name(NAME);
     let settings = Settings::new().with("node.storage", "disk").with("cluster.secret", "the-secret-of-pods-0123456789-abcdefghijk");
     let mut members: Vec<Member> =
-        namespaces.seats().into_iter().zip(["n1", "n2", "n3"]).map(|(seat, name)| Member::new(name, settings.clone(), seat)).collect();
+        namespaces.hosts().into_iter().zip(["n1", "n2", "n3"]).map(|(host, name)| Member::new(name, settings.clone(), host)).collect();
 
     // Two nodes cannot reach each other. Both can reach the third, which starts later.
     namespaces.cut(Sender::Node(0), 1);

@@ -18,7 +18,7 @@ fn requested_duration(name: &str) -> Option<Duration> {
         print_uncaptured(&format!("SKIPPED {name}: {SECONDS} is not set (run bash tests/chaos/run)"));
         return None;
     }
-    Some(Duration::from_secs(crate::support::whole_number_from(SECONDS, 60)))
+    Some(Duration::from_secs(crate::support::number_from_env(SECONDS, 60)))
 }
 
 async fn run_if_requested(name: &'static str, kinds: &[FaultKind]) {

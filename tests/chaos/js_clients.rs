@@ -56,7 +56,7 @@ async fn checker_detects_a_client_that_loses_its_outbox() {
     load.until_warmed_up().await;
     load.until_more_publishes(150).await;
     let ended = load.end(&cluster).await;
-    let verdict = history::judge(&ended.entries);
+    let verdict = history::check_history(&ended.entries);
     assert!(blames_js_clients(&ended.entries, &verdict), "{:?}", Seen::of(&ended.entries));
 }
 

@@ -26,11 +26,11 @@ async fn lease_survives_a_forward_clock_jump() {
         Ok(testbed) => testbed,
         Err(reason) => return report_skip("lease_survives_a_forward_clock_jump", &reason),
     };
-    let cluster = Cluster::start(Plan::of(1).seated(testbed.seats())).await;
+    let cluster = Cluster::start(Plan::of(1).on_hosts(testbed.hosts())).await;
     let (api, address, user) = (cluster.admin(), cluster.member(0).address(), fresh("user"));
-    let mut laptop = Hello::new(&user, "laptop").say_to(&address).await;
+    let mut laptop = Hello::new(&user, "laptop").connect_to(&address).await;
     laptop.expect("caught_up").await;
-    let mut phone = Hello::new(&user, "phone").say_to(&address).await;
+    let mut phone = Hello::new(&user, "phone").connect_to(&address).await;
     phone.expect("caught_up").await;
     api.queue(&user, &json!({"id": "held", "payload": 1})).await;
     phone.expect("offer").await;

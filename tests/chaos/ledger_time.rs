@@ -17,7 +17,7 @@ async fn ttl_survives_an_owner_clock_an_hour_ahead() {
         Ok(testbed) => testbed,
         Err(reason) => return report_skip("ttl_survives_an_owner_clock_an_hour_ahead", &reason),
     };
-    let cluster = Cluster::start(Plan::of(3).without_election_timeouts().seated(testbed.seats())).await;
+    let cluster = Cluster::start(Plan::of(3).without_election_timeouts().on_hosts(testbed.hosts())).await;
     cluster.until_balanced().await;
     let (api, name) = (cluster.admin(), cluster.member(OFF).name.clone());
     // Find a user that this member owns.

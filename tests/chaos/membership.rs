@@ -25,7 +25,7 @@ pub async fn run_during_faults(name: &'static str, span: Duration) {
         Ok(testbed) => testbed,
         Err(reason) => return report_skip(name, &reason),
     };
-    let mut cluster = Cluster::start(Plan::of(3).with_default_election_timeouts().seated(testbed.seats())).await;
+    let mut cluster = Cluster::start(Plan::of(3).with_default_election_timeouts().on_hosts(testbed.hosts())).await;
     let load = Load::start(name, &cluster, HEAVY_LOAD);
     load.until_warmed_up().await;
     let mut injector = Injector::new(&mut cluster, &load, &testbed);
@@ -86,12 +86,12 @@ async fn retry_cli(cluster: &Cluster, target: NodeIndex, verb: &str) {
     let mut last = String::new();
     let start = clock::monotonic();
     while clock::monotonic() - start < CHANGE_DEADLINE {
-        let ran = cluster.run_cli(target, &[verb, &name]).await;
+        let output = cluster.run_cli(target, &[verb, &name]).await;
         let is_gone = verb == "remove" && cluster.view().await.node(&name).is_none();
-        if ran.code == 0 || is_gone {
+        if output.code == 0 || is_gone {
             return;
         }
-        last = format!("{}{}", ran.stdout, ran.stderr);
+        last = format!("{}{}", output.stdout, output.stderr);
         wait::pass(Duration::from_millis(200)).await;
     }
     panic!("{verb} {name} kept failing for {CHANGE_DEADLINE:?}; last output: {last}");

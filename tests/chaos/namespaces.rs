@@ -9,7 +9,7 @@ use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use crate::support::network::NodeIndex;
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 
 /// The prefix of all resource names. The process ID follows.
 const PREFIX: &str = "eg";
@@ -66,12 +66,12 @@ impl Namespaces {
     }
 
     /// Returns one host per namespace.
-    pub fn seats(&self) -> Vec<Seat> {
+    pub fn hosts(&self) -> Vec<Host> {
         let launcher = |index| {
             let namespace = self.namespace(index);
             ["ip", "netns", "exec", &namespace].map(str::to_owned).to_vec()
         };
-        (0..self.count).map(|index| Seat::at(self.node_ip(index), launcher(index))).collect()
+        (0..self.count).map(|index| Host::at(self.node_ip(index), launcher(index))).collect()
     }
 
     /// Makes a DNS name resolve to all nodes, like the name of a headless service.

@@ -44,7 +44,7 @@ impl Report {
     }
 
     fn print_summary(&self, ended: &LoadResult) {
-        let verdict = history::judge(&ended.entries);
+        let verdict = history::check_history(&ended.entries);
         let count = |kind| verdict.count(kind);
         let broken = verdict.violations.len() + ended.unsettled.len();
         let outage = longest_outage_ms(&ended.entries);

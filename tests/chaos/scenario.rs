@@ -13,7 +13,7 @@ use crate::report::Report;
 use crate::output::report_skip;
 use crate::injector::Injector;
 use crate::support::cluster::{Cluster, Plan};
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 
 /// The number of hosts, including those for nodes that join later.
 pub const HOST_COUNT: usize = 5;
@@ -62,13 +62,13 @@ impl Testbed {
     }
 
     /// Returns the hosts for the nodes.
-    pub fn seats(&self) -> Vec<Seat> {
-        let seats = self.namespaces.as_ref().map_or_else(|| vec![Seat::on_loopback(); HOST_COUNT], Namespaces::seats);
-        let configure = |(number, seat): (usize, Seat)| {
-            let seat = self.clocks.iter().fold(seat, |seat, clocks| clocks.on(seat, number));
-            self.disks.iter().fold(seat, |seat, disks| disks.on(seat, number))
+    pub fn hosts(&self) -> Vec<Host> {
+        let hosts = self.namespaces.as_ref().map_or_else(|| vec![Host::on_loopback(); HOST_COUNT], Namespaces::hosts);
+        let configure = |(number, host): (usize, Host)| {
+            let host = self.clocks.iter().fold(host, |host, clocks| clocks.on(host, number));
+            self.disks.iter().fold(host, |host, disks| disks.on(host, number))
         };
-        seats.into_iter().enumerate().map(configure).collect()
+        hosts.into_iter().enumerate().map(configure).collect()
     }
 
     pub fn namespaces(&self) -> &Namespaces {
@@ -112,9 +112,9 @@ pub async fn run_scenario(name: &'static str, kinds: &[FaultKind], size: Size, s
         Ok(testbed) => testbed,
         Err(reason) => return report_skip(name, &reason),
     };
-    let seats = testbed.seats();
+    let hosts = testbed.hosts();
     testbed.set_clocks_apart();
-    let mut cluster = Cluster::start(Plan::of(3).with_default_election_timeouts().seated(seats)).await;
+    let mut cluster = Cluster::start(Plan::of(3).with_default_election_timeouts().on_hosts(hosts)).await;
     let load = Load::start(name, &cluster, size);
     load.until_warmed_up().await;
     let mut injector = Injector::new(&mut cluster, &load, &testbed);

@@ -32,7 +32,7 @@ fn made_at_ms(name: &str) -> u64 {
 async fn until_replaced(directory: &Path) -> Vec<String> {
     let now_ms = engage::clock::wall_ms();
     let poll = || ready(Some(backups(directory)).filter(|names| names.len() == 2 && made_at_ms(&names[0]) > now_ms));
-    wait::until_or_tell(CHANGE_DEADLINE, poll, || format!("two new backups replace the others; found {:?}", backups(directory))).await
+    wait::until_with_deadline(CHANGE_DEADLINE, poll, || format!("two new backups replace the others; found {:?}", backups(directory))).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -45,11 +45,11 @@ async fn campaign_start_survives_a_leader_kill() {
 
         for number in 0..USER_COUNT {
             let (user, index) = (fresh("person"), (leader + 1 + number % 2) % 3);
-            let mut phone = Hello::new(&user, "phone").say_to(&cluster.member(index).address()).await;
+            let mut phone = Hello::new(&user, "phone").connect_to(&cluster.member(index).address()).await;
             let offers = phone.offers_until_caught_up().await;
             let offer = offers.iter().find(|offer| offer["id"] == id).unwrap_or_else(|| panic!("{user} got no offer: {offers:?}"));
             phone.ack(offer, 1).await;
-            let mut laptop = Hello::new(&user, "laptop").say_to(&cluster.member(index).address()).await;
+            let mut laptop = Hello::new(&user, "laptop").connect_to(&cluster.member(index).address()).await;
             assert!(laptop.offers_until_caught_up().await.iter().all(|offer| offer["id"] != id), "{user} got the offer twice");
         }
         cluster.restart(leader).await;
@@ -67,7 +67,7 @@ async fn payload_crosses_a_link_once() {
     let (address, api) = (cluster.member((owner + 1) % 3).address(), cluster.member((owner + 1) % 3).admin());
     let mut devices = Vec::new();
     for number in 0..USER_COUNT {
-        let mut device = Hello::new(&format!("user-{number}"), "laptop").say_to(&address).await;
+        let mut device = Hello::new(&format!("user-{number}"), "laptop").connect_to(&address).await;
         device.expect("caught_up").await;
         devices.push(device);
     }

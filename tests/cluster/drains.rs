@@ -45,7 +45,7 @@ async fn drained_node_accepts_clients_after_a_restart() {
     cluster.stop(1).await;
     cluster.restart(1).await;
     cluster.until_healthy().await;
-    let mut device = Hello::new("anna", "phone").say_to(&cluster.member(1).address()).await;
+    let mut device = Hello::new("anna", "phone").connect_to(&cluster.member(1).address()).await;
     assert!(device.offers_until_caught_up().await.is_empty());
     device.close().await;
 }

@@ -21,8 +21,8 @@ async fn early_welcome_survives_the_loss_of_its_commit() {
     let edge = cluster.member((owner + 1) % 3);
     let (address, api) = (edge.address(), edge.admin());
     // The first connection is committed. Its detach and the second attach normally still wait when the owner dies.
-    Hello::new("user", "laptop").say_to(&address).await.close().await;
-    let mut device = Hello::new("user", "laptop").say_to(&address).await;
+    Hello::new("user", "laptop").connect_to(&address).await.close().await;
+    let mut device = Hello::new("user", "laptop").connect_to(&address).await;
     device.expect("caught_up").await;
     cluster.member_mut(owner).kill();
     cluster.until_all_led().await;

@@ -8,7 +8,7 @@ use crate::support::cluster::CHANGE_DEADLINE;
 use crate::support::formation::until_one_cluster;
 use crate::support::member::{Member, ProcessState};
 use crate::support::node::Settings;
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 use crate::support::wait;
 
 const SECRET: &str = "the-secret-of-founders-0123456789-abcdef";
@@ -18,12 +18,12 @@ fn bootstrap_node(name: &str, key: &str, value: &str) -> Member {
     let settings = Settings::new().with("node.storage", "memory").with("cluster.secret", SECRET);
     // `cluster.secret` and `cluster.secret_file` are mutually exclusive.
     let settings = if key == "cluster.secret_file" { settings.without("cluster.secret") } else { settings };
-    Member::new(name, settings.with(key, value), Seat::on_loopback())
+    Member::new(name, settings.with(key, value), Host::on_loopback())
 }
 
 async fn until_logged(members: &[Member], part: &str) {
     let has_logged = || std::future::ready(members.iter().any(|member| member.log().contains(part)).then_some(()));
-    wait::until_or_tell(CHANGE_DEADLINE, has_logged, || format!("a node logs {part}: {}", members[0].log_tail(5))).await;
+    wait::until_with_deadline(CHANGE_DEADLINE, has_logged, || format!("a node logs {part}: {}", members[0].log_tail(5))).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -61,7 +61,7 @@ async fn waiting_bootstrap_node_reloads_its_secret() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn same_join_command_forms_and_restarts_the_cluster() {
     let settings = Settings::new().with("node.storage", "disk").with("cluster.secret", SECRET);
-    let mut members = ["n1", "n2", "n3", "n4"].map(|name| Member::new(name, settings.clone(), Seat::on_loopback()));
+    let mut members = ["n1", "n2", "n3", "n4"].map(|name| Member::new(name, settings.clone(), Host::on_loopback()));
     // `localhost` usually resolves to two addresses, and no node listens on the IPv6 one.
     let bootstrap_addresses: Vec<String> = members[..3].iter().map(|member| format!("localhost:{}", member.listen().port())).collect();
     let command: Vec<&str> = ["join", "--expect", "3"].into_iter().chain(bootstrap_addresses.iter().map(String::as_str)).collect();
@@ -74,7 +74,7 @@ async fn same_join_command_forms_and_restarts_the_cluster() {
     for index in [3, 0, 1] {
         let member = &members[index];
         let has_logged = || std::future::ready(member.log().contains(&missing).then_some(()));
-        wait::until_or_tell(CHANGE_DEADLINE, has_logged, || format!("the node logs the missing peer: {}", member.log_tail(5))).await;
+        wait::until_with_deadline(CHANGE_DEADLINE, has_logged, || format!("the node logs the missing peer: {}", member.log_tail(5))).await;
     }
     wait::pass(Duration::from_secs(3)).await;
     assert!([3, 0, 1].iter().all(|index| !members[*index].is_ready_now()), "two of three are not enough");
@@ -96,7 +96,7 @@ async fn same_join_command_forms_and_restarts_the_cluster() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_one_of_several_standalone_nodes_keeps_serving() {
     let settings = Settings::new().with("node.storage", "disk").with("cluster.secret", SECRET);
-    let mut members = ["n1", "n2", "n3"].map(|name| Member::new(name, settings.clone(), Seat::on_loopback()));
+    let mut members = ["n1", "n2", "n3"].map(|name| Member::new(name, settings.clone(), Host::on_loopback()));
     for member in &mut members {
         member.start(&["serve"]);
         wait::until("the node has started", || std::future::ready(member.is_ready_now().then_some(()))).await;

@@ -7,16 +7,16 @@ use serde_json::{Value, json};
 use crate::disks::{Disk, Disks};
 use crate::support::cluster::{CHANGE_DEADLINE, Cluster, Plan};
 use crate::support::node::ADMIN_KEY;
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 use crate::support::view::View;
-use crate::support::wait::until_or_tell;
+use crate::support::wait::until_with_deadline;
 use crate::support::{fresh, runner};
 
 /// Waits until the status of every running node meets a condition.
 async fn until_all(cluster: &Cluster, what: &str, is_met: impl Fn(&View) -> bool) {
     for index in cluster.running() {
         let check = || async { cluster.view_of(index).await.filter(&is_met) };
-        until_or_tell(CHANGE_DEADLINE, check, || format!("{} reports: {what}", cluster.name(index))).await;
+        until_with_deadline(CHANGE_DEADLINE, check, || format!("{} reports: {what}", cluster.name(index))).await;
     }
 }
 
@@ -32,8 +32,8 @@ async fn until_health(cluster: &Cluster, state: &str, codes: &[&str]) {
 /// Runs `engage status` against the first node, and returns its exit code and stderr.
 fn status(cluster: &Cluster, options: &[&str]) -> (i32, String) {
     let url = format!("http://{}", cluster.member(0).address().0);
-    let ran = runner::run(&[&["status", "--url", &url, "--key", ADMIN_KEY], options].concat(), &[]);
-    (ran.code, ran.stderr)
+    let output = runner::run(&[&["status", "--url", &url, "--key", ADMIN_KEY], options].concat(), &[]);
+    (output.code, output.stderr)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -65,7 +65,7 @@ async fn status_check_follows_the_loss_of_nodes() {
 async fn stalled_node_steps_down_and_counts_towards_no_quorum() {
     let folder = tempfile::tempdir().unwrap();
     let disks = Disks::prepare(folder.path()).expect("a C compiler is installed");
-    let plan = Plan::of(3).seated(vec![disks.on(Seat::on_loopback(), 0)]).with("node.disk_stall", "1s").with("cluster.quorum_wait", "1m");
+    let plan = Plan::of(3).on_hosts(vec![disks.on(Host::on_loopback(), 0)]).with("node.disk_stall", "1s").with("cluster.quorum_wait", "1m");
     let mut cluster = Cluster::start(plan).await;
     assert!(!cluster.until_balanced().await.led_by("n1").is_empty());
 
@@ -79,9 +79,9 @@ async fn stalled_node_steps_down_and_counts_towards_no_quorum() {
     assert_eq!(cluster.member(0).admin().get("/readyz?shards=most").await.status, 503);
     assert!(cluster.member(0).log().contains("disk is stalled"));
 
-    cluster.member(1).ask_to_stop();
+    cluster.member(1).request_stop();
     let is_delayed = || ready(cluster.member(1).log().contains("shutdown delayed").then_some(()));
-    until_or_tell(CHANGE_DEADLINE, is_delayed, || "n2 delays its shutdown".to_owned()).await;
+    until_with_deadline(CHANGE_DEADLINE, is_delayed, || "n2 delays its shutdown".to_owned()).await;
 
     disks.set(0, Disk::Good);
     assert!(cluster.member_mut(1).wait_for_exit().0.success());
@@ -127,5 +127,5 @@ async fn replaced_nodes_lose_their_metadata_vote() {
     // Two of the three remaining nodes can still change the membership.
     cluster.member_mut(2).kill();
     let remove = || async { (cluster.admin().delete("/v1/cluster/nodes/n5").await.status == 202).then_some(()) };
-    until_or_tell(CHANGE_DEADLINE, remove, || "n5 is removed".to_owned()).await;
+    until_with_deadline(CHANGE_DEADLINE, remove, || "n5 is removed".to_owned()).await;
 }

@@ -7,7 +7,7 @@ use crate::load::{Load, Size, assert_enough_samples};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::member::Member;
 use crate::support::node::Settings;
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 use crate::support::wait::{pass, until};
 use engage::history::record::Fault;
 
@@ -48,11 +48,11 @@ async fn node_stopped_while_catching_up_exits_cleanly_and_resumes() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_stopped_during_startup_exits_immediately() {
-    let mut member = Member::new("n1", Settings::new().with("node.storage", "disk"), Seat::on_loopback());
+    let mut member = Member::new("n1", Settings::new().with("node.storage", "disk"), Host::on_loopback());
     // One sync takes longer than the test waits, so the node must exit without finishing its start.
     member.start(&["serve", "--slower-syncs", "60s"]);
     until("startup has begun", || ready(member.data_dir().join("node.json").exists().then_some(()))).await;
-    member.ask_to_stop();
+    member.request_stop();
     let (status, _) = member.wait_for_exit();
     assert_eq!(status.code(), Some(1), "SIGTERM must be handled during startup, or PID 1 in a container would ignore it");
     assert!(member.log_tail(1).contains("received SIGTERM during startup"), "{}", member.log());

@@ -71,9 +71,9 @@ fn isolate(cluster: &Cluster, index: NodeIndex, state: LinkState) {
 async fn isolated_edge_withdraws_before_the_delivery_moves() {
     let cluster = Cluster::start(plan_with_long_lease()).await;
     let user = user_owned_by(&cluster, &[1, 2]).await;
-    let mut phone = Hello::new(&user, "phone").say_to(&cluster.member(0).address()).await;
+    let mut phone = Hello::new(&user, "phone").connect_to(&cluster.member(0).address()).await;
     let offer = phone.offers_until_caught_up().await.remove(0);
-    let mut laptop = Hello::new(&user, "laptop").say_to(&cluster.member(1).address()).await;
+    let mut laptop = Hello::new(&user, "laptop").connect_to(&cluster.member(1).address()).await;
     laptop.expect("caught_up").await;
 
     let cut_at = clock::monotonic();
@@ -88,7 +88,7 @@ async fn isolated_edge_withdraws_before_the_delivery_moves() {
 
     cluster.network().heal();
     assert_eq!(laptop.ack(&moved.1, 100).await["yours"], true);
-    let mut again = Hello::new(&user, "phone").open(&[&offer]).say_to(&cluster.member(0).address()).await;
+    let mut again = Hello::new(&user, "phone").open(&[&offer]).connect_to(&cluster.member(0).address()).await;
     assert_eq!(again.expect("withdraw").await["id"], offer["id"], "the delivery was settled on the laptop");
     again.expect("caught_up").await;
 }
@@ -97,7 +97,7 @@ async fn isolated_edge_withdraws_before_the_delivery_moves() {
 async fn isolated_old_leader_offers_nothing() {
     let mut cluster = Cluster::start(plan_with_long_lease()).await;
     let user = user_owned_by(&cluster, &[0]).await;
-    let mut phone = Hello::new(&user, "phone").say_to(&cluster.member(0).address()).await;
+    let mut phone = Hello::new(&user, "phone").connect_to(&cluster.member(0).address()).await;
     let held = phone.offers_until_caught_up().await.remove(0);
 
     isolate(&cluster, 0, LinkState::Cut);
@@ -110,7 +110,7 @@ async fn isolated_old_leader_offers_nothing() {
             || async { Some(new.publish(&user, &json!({"id": "at the new", "payload": 1})).await).filter(|response| response.status != 503) };
         let published = wait::until("the others elect a new owner", publish).await;
         assert!(matches!(published.status, 200 | 201), "{published:?}");
-        let mut laptop = Hello::new(&user, "laptop").say_to(&cluster.member(1).address()).await;
+        let mut laptop = Hello::new(&user, "laptop").connect_to(&cluster.member(1).address()).await;
         let offers = [next_of_type(&mut laptop, "offer").await, next_of_type(&mut laptop, "offer").await];
         assert!(offers.iter().any(|(_, offer, _)| offer["id"] == "at the new"), "{offers:?}");
         offers.iter().find(|(_, offer, _)| offer["id"] == held["id"]).unwrap_or_else(|| panic!("the held delivery must move: {offers:?}")).0

@@ -60,7 +60,7 @@ impl Probe {
         }
         let member = cluster.member(index);
         self.api = member.admin();
-        let mut device = Hello::new(&self.user, "probe").say_to(&member.address()).await;
+        let mut device = Hello::new(&self.user, "probe").connect_to(&member.address()).await;
         let offers = device.offers_until_caught_up().await;
         assert_eq!(offers.len(), 1, "a probe must have exactly one offer: {offers:?}");
         self.step = u32::try_from(offers[0]["step"].as_u64().expect("a step")).expect("the step fits in u32") - 1;

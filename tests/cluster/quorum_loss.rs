@@ -16,7 +16,7 @@ async fn quorum_loss_rejects_writes_and_stops_offers() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let (api, address, user) = (cluster.member(0).admin(), cluster.member(0).address(), fresh("user"));
     api.queue(&user, &json!({"id": "held", "payload": 1, "steps": 3})).await;
-    let mut device = Hello::new(&user, "d1").say_to(&address).await;
+    let mut device = Hello::new(&user, "d1").connect_to(&address).await;
     let offer = device.offers_until_caught_up().await.remove(0);
     for index in [1, 2] {
         cluster.member_mut(index).kill();
@@ -50,7 +50,7 @@ async fn quorum_loss_rejects_writes_and_stops_offers() {
     cluster.restart(2).await;
     cluster.until_healthy().await;
     let acks = [json!({"id": "held", "window": offer["window"], "step": 3})];
-    let mut reconnected = Hello::new(&user, "d1").acks(&acks).say_to(&address).await;
+    let mut reconnected = Hello::new(&user, "d1").acks(&acks).connect_to(&address).await;
     assert_eq!(reconnected.welcome["acks"][0]["state"], "completed", "{}", reconnected.welcome);
     let offers = reconnected.offers_until_caught_up().await;
     assert_eq!(offers.iter().map(|offer| &offer["id"]).collect::<Vec<_>>(), ["later"]);

@@ -36,7 +36,7 @@ impl Client {
     async fn connect(cluster: &Cluster, number: usize) -> Client {
         let user = format!("user-{number}");
         cluster.admin().queue_plain(&user, "survey").await;
-        let mut device = Hello::new(&user, "phone").say_to(&cluster.member(0).address()).await;
+        let mut device = Hello::new(&user, "phone").connect_to(&cluster.member(0).address()).await;
         let offer = device.offers_until_caught_up().await.pop().expect("the survey is offered");
         Client { user, offer, device, node: 0 }
     }
@@ -83,9 +83,9 @@ async fn open_stream(address: &Address) -> Stream {
 
 /// Runs the command against n2. Returns its exit code, its report and its messages.
 async fn rebalance(cluster: &Cluster, options: &[&str]) -> (i32, Value, String) {
-    let ran = cluster.run_cli(0, &[&["rebalance", "--json"][..], options].concat()).await;
-    let report = serde_json::from_str(&ran.stdout).unwrap_or_else(|error| panic!("{error}: {}", ran.stderr));
-    (ran.code, report, ran.stderr)
+    let output = cluster.run_cli(0, &[&["rebalance", "--json"][..], options].concat()).await;
+    let report = serde_json::from_str(&output.stdout).unwrap_or_else(|error| panic!("{error}: {}", output.stderr));
+    (output.code, report, output.stderr)
 }
 
 async fn shed_total(cluster: &Cluster) -> usize {

@@ -10,7 +10,7 @@ use crate::load::{Load, Size, assert_enough_samples};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::fresh;
 use crate::support::runner::run;
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 use crate::support::wait;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -111,8 +111,8 @@ async fn member_with_a_different_lease_does_not_start() {
 async fn permanent_shard_failure_during_catch_up_exits_the_process() {
     // With SIGXFSZ ignored, a write beyond the file size limit fails with an I/O error.
     let launcher = ["sh", "-c", "trap '' XFSZ; exec \"$@\"", "sh"].map(str::to_owned).to_vec();
-    let seat = || Seat::on_loopback().launched_by(launcher.clone());
-    let mut cluster = Cluster::start(Plan::of(2).seated(vec![seat(), seat()])).await;
+    let host = || Host::on_loopback().launched_by(launcher.clone());
+    let mut cluster = Cluster::start(Plan::of(2).on_hosts(vec![host(), host()])).await;
     for index in [1, 0] {
         cluster.stop(index).await;
     }

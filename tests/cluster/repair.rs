@@ -12,7 +12,7 @@ use crate::support::cluster::{CHANGE_DEADLINE, Cluster, Plan};
 use crate::support::damage::{flip_bit, largest_file};
 use crate::support::markers::{marker, until_erased};
 use crate::support::survey::Survey;
-use crate::support::wait::until_or_tell;
+use crate::support::wait::until_with_deadline;
 
 const DAMAGE_TOTAL: &str = "engage_storage_damage_total";
 
@@ -32,7 +32,7 @@ async fn cluster_with_responses(plan: Plan) -> (Cluster, Survey, Vec<Value>) {
     assert_eq!(cluster.admin().delete(&format!("/v1/users/{erased}")).await.status, 204);
     for index in 0..3 {
         let is_rewritten = || ready(cluster.member(index).log().contains("erased users removed").then_some(()));
-        until_or_tell(CHANGE_DEADLINE, is_rewritten, || "the files are rewritten".to_owned()).await;
+        until_with_deadline(CHANGE_DEADLINE, is_rewritten, || "the files are rewritten".to_owned()).await;
     }
     (cluster, survey, responses)
 }
@@ -40,13 +40,13 @@ async fn cluster_with_responses(plan: Plan) -> (Cluster, Survey, Vec<Value>) {
 /// Waits until a node has found `count` damaged files and the cluster is healthy again.
 async fn until_healed(cluster: &mut Cluster, index: usize, count: f64) {
     let is_found = || async { (cluster.member(index).admin().metric(DAMAGE_TOTAL).await >= count).then_some(()) };
-    until_or_tell(CHANGE_DEADLINE, is_found, || format!("{count} findings: {}", cluster.member(index).log_tail(20))).await;
+    until_with_deadline(CHANGE_DEADLINE, is_found, || format!("{count} findings: {}", cluster.member(index).log_tail(20))).await;
     let is_repaired = || async {
         let (log, view) = (cluster.member(index).log(), cluster.view_of(index).await?);
         let is_idle = log.matches("replica is damaged").count() == log.matches("replica repaired").count();
         (is_idle && view.0["health"]["state"] == "healthy").then_some(())
     };
-    until_or_tell(CHANGE_DEADLINE, is_repaired, || format!("a repair: {}", cluster.member(index).log_tail(20))).await;
+    until_with_deadline(CHANGE_DEADLINE, is_repaired, || format!("a repair: {}", cluster.member(index).log_tail(20))).await;
     cluster.until_healthy().await;
 }
 

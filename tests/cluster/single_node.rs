@@ -9,12 +9,12 @@ use rand::{RngExt, SeedableRng};
 use crate::load::{Load, Size, assert_enough_samples};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::wait::pass;
-use crate::support::whole_number_from;
+use crate::support::number_from_env;
 use engage::history::record::Fault;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn repeated_kills_keep_all_guarantees() {
-    let kills = whole_number_from("ENGAGE_TEST_KILLS", 6);
+    let kills = number_from_env("ENGAGE_TEST_KILLS", 6);
     let mut cluster = Cluster::start(Plan::of(1)).await;
     let load = Load::start("one", &cluster, Size::ERRATIC);
     load.until_warmed_up().await;

@@ -38,7 +38,7 @@ impl Collected {
 
     async fn receive(&self, socket: TcpStream) {
         let mut received = Received::read(socket).await;
-        received.answer(200).await;
+        received.respond(200).await;
         for resource_spans in ExportTraceServiceRequest::decode(&*received.body).expect("the body is OTLP").resource_spans {
             let attributes = resource_spans.resource.expect("the export has a resource").attributes;
             let text = |key: &str| match attributes.iter().find(|attribute| attribute.key == key)?.value.clone()?.value? {
@@ -98,7 +98,7 @@ async fn delivery_has_one_trace_across_a_failover() {
     let published = collected.span(&cluster.name(api_node), &link.trace_id, "publish").await;
     assert_eq!((&published.span_id, &published.links[0].span_id), (&link.span_id, &request.span_id));
     let committed = collected.span(&cluster.name(owner), &link.trace_id, "commit").await;
-    let mut device = Hello::new(&user, "phone").say_to(&cluster.member(edge).address()).await;
+    let mut device = Hello::new(&user, "phone").connect_to(&cluster.member(edge).address()).await;
     let offers = device.offers_until_caught_up().await;
     let offered = collected.span(&cluster.name(edge), &link.trace_id, "offer").await;
 

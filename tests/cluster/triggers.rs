@@ -45,7 +45,7 @@ async fn events_count_once_across_nodes_and_a_failover() {
     for id in ["b", "a"] {
         send_event(&survivor.publisher(), "c0", id).await;
     }
-    let mut device = Hello::new("ann", "phone").say_to(&survivor.address()).await;
+    let mut device = Hello::new("ann", "phone").connect_to(&survivor.address()).await;
     device.expect("caught_up").await;
     send_event(&survivor.publisher(), "c0", "c").await;
     assert_eq!(device.expect("offer").await["id"], "c0");

@@ -4,7 +4,7 @@ use crate::harness::*;
 use engage::ledger::Command;
 use engage::ledger::engagement::{Engagement, Scope};
 use engage::ledger::limits::Settings;
-use engage::ledger::reply::{Bound, EndState, PublishReply, State};
+use engage::ledger::reply::{ExceededLimit, EndState, PublishReply, State};
 
 fn per_device(id: &str) -> Engagement {
     Engagement { scope: Scope::Device, ..engagement(id) }
@@ -108,7 +108,7 @@ fn ttl_applies_to_later_devices() {
 fn delivery_that_overflows_the_buffer_is_reported_as_dropped() {
     let mut harness = Harness::with_settings(Settings { buffer_deliveries_max: 1, ..Settings::default() });
     harness.publish(per_device("a"));
-    assert_eq!(harness.publish(engagement("b")), PublishReply::Full(Bound::BufferDeliveries));
+    assert_eq!(harness.publish(engagement("b")), PublishReply::Full(ExceededLimit::BufferDeliveries));
     assert_eq!(harness.attach("phone"), ["phone: offer a #1 step 1/1", "phone: caught up"]);
     assert_eq!(harness.attach("laptop"), ["laptop: caught up"]);
     assert_eq!(harness.outcomes(), ["dropped a on laptop BufferFull"]);

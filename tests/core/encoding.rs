@@ -7,7 +7,7 @@ use engage::ledger::effect::{Action, CloseReason, Effect, WithdrawReason};
 use engage::ledger::engagement::{Engagement, Payload, Scope};
 use engage::ledger::ids::{DeviceId, EngagementId, ShardId, WindowId};
 use engage::ledger::outcome::{CursorExpired, NoticeOutcome, Outcome, Reason, What};
-use engage::ledger::reply::{AckReply, AttachReply, Bound, Confirm, EndState, PublishReply, State};
+use engage::ledger::reply::{AckReply, AttachReply, ExceededLimit, Confirm, EndState, PublishReply, State};
 use engage::ledger::tags::Tags;
 use engage::ledger::time::LedgerTime;
 use engage::ledger::version::Version;
@@ -99,7 +99,7 @@ fn replies_and_effects_round_trip() {
         Reply::Done,
     ];
     replies.extend(
-        [Bound::BufferDeliveries, Bound::BufferBytes, Bound::Records, Bound::Ledger].map(|bound| Reply::Publish(PublishReply::Full(bound))),
+        [ExceededLimit::BufferDeliveries, ExceededLimit::BufferBytes, ExceededLimit::Records, ExceededLimit::Ledger].map(|bound| Reply::Publish(PublishReply::Full(bound))),
     );
     replies.extend(ack_replies().into_iter().map(Reply::Ack));
     let harness = Harness::new();

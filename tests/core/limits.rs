@@ -5,7 +5,7 @@ use engage::ledger::Command;
 use engage::ledger::engagement::Engagement;
 use engage::ledger::limits::{Overflow, Settings};
 use engage::ledger::outcome::What;
-use engage::ledger::reply::{AttachReply, Bound, PublishReply, State};
+use engage::ledger::reply::{AttachReply, ExceededLimit, PublishReply, State};
 use engage::ledger::view::EngagementView;
 
 fn small(overflow: Overflow) -> Settings {
@@ -17,7 +17,7 @@ fn full_buffer_rejects_a_publish_and_names_the_limit() {
     let mut harness = Harness::with_settings(small(Overflow::Reject));
     harness.publish(engagement("a"));
     harness.publish(engagement("b"));
-    assert_eq!(harness.publish(engagement("c")), PublishReply::Full(Bound::BufferDeliveries));
+    assert_eq!(harness.publish(engagement("c")), PublishReply::Full(ExceededLimit::BufferDeliveries));
     assert!(matches!(harness.publish(engagement("a")), PublishReply::Duplicate { .. }));
     harness.attach("phone");
     harness.ack("phone", "a", 0);
@@ -32,7 +32,7 @@ fn drop_oldest_evicts_only_deliveries_without_a_holder() {
     assert!(matches!(harness.publish(engagement("c")), PublishReply::Queued { .. }));
     assert_eq!(harness.outcomes(), ["dropped a BufferFull"]);
     harness.attach("phone");
-    assert_eq!(harness.publish(engagement("d")), PublishReply::Full(Bound::BufferDeliveries));
+    assert_eq!(harness.publish(engagement("d")), PublishReply::Full(ExceededLimit::BufferDeliveries));
     assert_eq!(harness.outcomes().len(), 1);
 }
 
@@ -41,7 +41,7 @@ fn oversized_publish_is_rejected_without_evicting() {
     let bytes = engagement("a").payload.0.len() as u64 + 1;
     let mut harness = Harness::with_settings(Settings { buffer_bytes_max: bytes, overflow: Overflow::DropOldest, ..Settings::default() });
     harness.publish(engagement("a"));
-    assert_eq!(harness.publish(engagement("longer")), PublishReply::Full(Bound::BufferBytes));
+    assert_eq!(harness.publish(engagement("longer")), PublishReply::Full(ExceededLimit::BufferBytes));
     assert!(harness.outcomes().is_empty());
     assert!(matches!(harness.publish(engagement("b")), PublishReply::Queued { .. }));
     assert_eq!(harness.outcomes(), ["dropped a BufferFull"]);
@@ -55,7 +55,7 @@ fn record_limit_never_evicts_a_blocking_record() {
         harness.publish(engagement(id));
         harness.ack("phone", id, 0);
     }
-    assert_eq!(harness.publish(engagement("d")), PublishReply::Full(Bound::Records));
+    assert_eq!(harness.publish(engagement("d")), PublishReply::Full(ExceededLimit::Records));
     assert!(matches!(harness.publish(engagement("a")), PublishReply::Duplicate { state: State::Completed, .. }));
 }
 
@@ -73,7 +73,7 @@ fn permanent_records_have_a_separate_limit() {
         harness.publish(engagement(id));
         harness.ack("phone", id, 0);
     }
-    assert_eq!(harness.publish(engagement("d")), PublishReply::Full(Bound::Records));
+    assert_eq!(harness.publish(engagement("d")), PublishReply::Full(ExceededLimit::Records));
     assert!(matches!(harness.publish(once("e0")), PublishReply::Duplicate { state: State::Completed, .. }));
 }
 
@@ -103,9 +103,9 @@ fn device_limit_allows_a_connected_device_to_reconnect() {
 fn full_ledger_rejects_new_users_and_deliveries() {
     let mut harness = Harness::with_settings(Settings { ledger_bytes_max: 700, ..Settings::default() });
     assert!(matches!(harness.publish(engagement("a")), PublishReply::Queued { .. }));
-    assert_eq!(harness.publish(engagement("b")), PublishReply::Full(Bound::Ledger));
+    assert_eq!(harness.publish(engagement("b")), PublishReply::Full(ExceededLimit::Ledger));
     harness.user = engage::ledger::ids::UserId::parse("u2").unwrap();
-    assert_eq!(harness.publish(engagement("a")), PublishReply::Full(Bound::Ledger));
+    assert_eq!(harness.publish(engagement("a")), PublishReply::Full(ExceededLimit::Ledger));
     assert_eq!(harness.attach_with(harness.hello("phone")).0, AttachReply::Full);
     assert_eq!(harness.ledger.counts().users, 1);
 }

@@ -11,7 +11,7 @@ use engage::ledger::engagement::{Engagement, Scope, Targets};
 use engage::ledger::ids::{DeviceId, UserId};
 use engage::ledger::limits::Settings;
 use engage::ledger::merge::MergeStep;
-use engage::ledger::reply::{Bound, MergeReply, PublishReply, Reply, State};
+use engage::ledger::reply::{ExceededLimit, MergeReply, PublishReply, Reply, State};
 use engage::ledger::time::Millis;
 use engage::ledger::{Command, Ledger};
 use proptest::prelude::*;
@@ -103,7 +103,7 @@ fn merging_two_full_buffers_drops_nothing() {
     merge(&mut harness);
     assert!(!harness.outcomes().iter().any(|line| line.starts_with("dropped")), "{:?}", harness.outcomes());
     assert_eq!(harness.ledger.user(&harness.user).unwrap().buffered_count, 6);
-    assert_eq!(harness.publish(engagement("g")), PublishReply::Full(Bound::BufferDeliveries));
+    assert_eq!(harness.publish(engagement("g")), PublishReply::Full(ExceededLimit::BufferDeliveries));
     assert!(harness.attach("phone").contains(&"phone: offer half #2 step 4/5".to_owned()));
 }
 

@@ -8,7 +8,7 @@ use crate::certificates::{Authority, TlsFiles, text};
 use crate::support::api::Api;
 use crate::support::member::Member;
 use crate::support::node::{ADMIN_KEY, Settings};
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 use crate::support::wait;
 
 const SECRET: &str = "the-secret-of-the-nodes-of-the-tests-0123456789";
@@ -20,7 +20,7 @@ fn tls_settings(files: Option<&TlsFiles>) -> Settings {
 }
 
 async fn start_node(files: &TlsFiles) -> Member {
-    let mut member = Member::new("n1", tls_settings(Some(files)), Seat::on_loopback());
+    let mut member = Member::new("n1", tls_settings(Some(files)), Host::on_loopback());
     member.start(&["serve"]);
     wait::until("the node is ready", || std::future::ready(member.is_ready_now().then_some(()))).await;
     member
@@ -33,7 +33,7 @@ async fn rejections(member: &Member) -> f64 {
 /// Starts a node that tries to join `member`, and asserts that it is rejected and logs the reason.
 async fn assert_cannot_join(member: &Member, name: &str, settings: Settings) {
     let before = rejections(member).await;
-    let mut other = Member::new(name, settings, Seat::on_loopback());
+    let mut other = Member::new(name, settings, Host::on_loopback());
     other.start(&["join", &member.cluster_address()]);
     let has_tls_error = |log: &str| ["TLS handshake with", "did not finish the handshake"].iter().any(|part| log.contains(part));
     wait::until(&format!("{name} logs the handshake failure"), || std::future::ready(has_tls_error(&other.log()).then_some(()))).await;
@@ -66,7 +66,7 @@ async fn node_with_certificate_from_another_ca_is_rejected() {
     let metrics = member.admin().get("/metrics").await.text;
     assert!(metrics.contains(&format!("reason=\"{}\"", expected.link_reason())), "{metrics}");
     // A node with a certificate from the right CA can join.
-    let mut trusted = Member::new("n5", tls_settings(Some(&ours.issue(&dir.path().join("n5")))), Seat::on_loopback());
+    let mut trusted = Member::new("n5", tls_settings(Some(&ours.issue(&dir.path().join("n5")))), Host::on_loopback());
     trusted.start(&["join", &member.cluster_address()]);
     wait::until("the node has joined", || std::future::ready(trusted.is_ready_now().then_some(()))).await;
 }

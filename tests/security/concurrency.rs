@@ -7,7 +7,7 @@ use serde_json::json;
 use crate::expected::expected_result;
 use crate::nodes::{dedicated, low_limits};
 use crate::raw::{Raw, head};
-use crate::support::api::{Answer, Api};
+use crate::support::api::{ApiResponse, Api};
 use crate::support::device::Device;
 use crate::support::hello::Hello;
 use crate::support::node::{ADMIN_KEY, Node, PUBLISH_KEY};
@@ -55,7 +55,7 @@ async fn stalled_post(address: &str, call: &str, key: &str) -> Raw {
 }
 
 /// Occupies the only slot for `call`. Returns the connection that holds it, and the 429 response to `probe`.
-async fn occupy_slot(node: &Node, call: &str, probe: impl AsyncFn() -> Answer) -> (Raw, Answer) {
+async fn occupy_slot(node: &Node, call: &str, probe: impl AsyncFn() -> ApiResponse) -> (Raw, ApiResponse) {
     let occupy = async {
         let mut holder = stalled_post(&node.address(), call, PUBLISH_KEY).await;
         loop {

@@ -9,16 +9,16 @@ use serde_json::json;
 use crate::expected::{Expected, expected_result};
 use crate::issuer::Issuer;
 use crate::certificates::{Authority, text};
-use crate::support::runner::{Ran, run};
+use crate::support::runner::{CommandOutput, run};
 use crate::support::token::SECRET;
 
 /// Runs `serve` with these settings in a new data directory. If the node starts, the test fails with a timeout.
-fn serve(settings: &[(&str, &str)]) -> Ran {
+fn serve(settings: &[(&str, &str)]) -> CommandOutput {
     let dir = tempfile::tempdir().expect("a temporary directory");
     serve_in(&dir.path().join("data"), settings)
 }
 
-fn serve_in(data_dir: &Path, settings: &[(&str, &str)]) -> Ran {
+fn serve_in(data_dir: &Path, settings: &[(&str, &str)]) -> CommandOutput {
     let names: Vec<String> = settings.iter().map(|(key, _)| format!("ENGAGE_{}", key.replace('.', "__").to_uppercase())).collect();
     let mut environment =
         vec![("ENGAGE_NODE__DATA_DIR", text(data_dir)), ("ENGAGE_HTTP__LISTEN", "127.0.0.1:0"), ("ENGAGE_CLUSTER__LISTEN", "127.0.0.1:0")];

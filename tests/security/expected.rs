@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use crate::support::api::Answer;
+use crate::support::api::ApiResponse;
 use crate::support::device::{Device, Event};
-use crate::support::runner::Ran;
+use crate::support::runner::CommandOutput;
 
 /// An expected result, in one of these forms:
 ///
@@ -35,7 +35,7 @@ impl Expected {
 
     /// Asserts that the response is a problem document with the expected status and code.
     #[track_caller]
-    pub fn assert_problem(&self, response: &Answer) {
+    pub fn assert_problem(&self, response: &ApiResponse) {
         let (status, code) = self.parts();
         response.problem(status, code);
     }
@@ -84,7 +84,7 @@ impl Expected {
 
     /// Asserts the exit code of a command, and that its stderr contains all of `parts`.
     #[track_caller]
-    pub fn assert_exit(&self, output: &Ran, parts: &[&str]) {
+    pub fn assert_exit(&self, output: &CommandOutput, parts: &[&str]) {
         assert_eq!(output.code.to_string(), self.after_prefix("exit"), "{}{}", output.stdout, output.stderr);
         for part in parts {
             assert!(output.stderr.contains(part), "{part:?} is not in: {}", output.stderr);

@@ -33,13 +33,13 @@ async fn ack_of_another_users_delivery_is_rejected() {
     let mut attacker = Device::connect_idle(common(), &fresh("thief"), "d1").await;
     for step in [0, 1, 2] {
         let ack = json!({"type": "ack", "id": offer["id"], "window": offer["window"], "step": step, "data": {"stolen": true}});
-        let response = attacker.ask(ack, "error").await;
+        let response = attacker.request(ack, "error").await;
         expected.assert_error_message(&response);
         assert!(!response.to_string().contains("private"), "{response}");
     }
     // The token determines the user. Fields in the message cannot override it.
     let ack = json!({"type": "ack", "user": user, "sub": user, "id": offer["id"], "window": offer["window"], "step": 2});
-    expected.assert_error_message(&attacker.ask(ack, "error").await);
+    expected.assert_error_message(&attacker.request(ack, "error").await);
     assert_unchanged(&user, device, &offer).await;
 }
 
@@ -49,7 +49,7 @@ async fn dismiss_of_another_users_delivery_is_rejected() {
     let (user, device, offer) = victim().await;
     let mut attacker = Device::connect_idle(common(), &fresh("thief"), "d1").await;
     let dismiss = json!({"type": "dismiss", "id": offer["id"], "window": offer["window"]});
-    expected.assert_error_message(&attacker.ask(dismiss, "error").await);
+    expected.assert_error_message(&attacker.request(dismiss, "error").await);
     assert_unchanged(&user, device, &offer).await;
 }
 

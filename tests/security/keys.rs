@@ -10,7 +10,7 @@ use tokio::net::TcpStream;
 use crate::expected::expected_result;
 use crate::nodes::{common, dedicated};
 use crate::raw::{Raw, head};
-use crate::support::api::{Answer, Api};
+use crate::support::api::{ApiResponse, Api};
 use crate::support::fresh;
 use crate::support::node::{ADMIN_KEY, PUBLISH_KEY, READ_KEY};
 use crate::support::token::token;
@@ -95,7 +95,7 @@ async fn routes() -> Vec<(Method, String)> {
     routes
 }
 
-async fn call(api: &Api, method: &Method, path: &str) -> Answer {
+async fn call(api: &Api, method: &Method, path: &str) -> ApiResponse {
     let filled = path.replace("{user}", &fresh("user")).replace("{id}", "x").replace("{name}", "no-such-node");
     let filled = if filled.ends_with("/backup") { format!("{filled}?shard=0") } else { filled };
     let body: Value = if path == "/v1/engagements" { json!({"items": []}) } else { json!({"id": "x", "payload": 1}) };
@@ -208,7 +208,7 @@ async fn revoked_key_loses_its_open_streams_and_long_polls() {
 
     let after = [line("kept", "admin"), format!("rotated:{}:read\n", secret("new")), line("demoted", "publish")];
     std::fs::write(&file, after.concat()).expect("the keys are written");
-    node.hang_up();
+    node.send_sighup();
 
     // No outcome exists yet, so all of these requests are idle when they end.
     for (mut poll, expected, detail) in polls {

@@ -149,7 +149,7 @@ async fn logs_metrics_and_output_contain_no_secrets_tokens_or_payloads() {
     for (name, text) in &outputs {
         planted.assert_absent(name, text);
     }
-    node.ask_to_stop();
+    node.request_stop();
     assert!(node.wait_for_exit().0.success());
     let log = node.log();
     planted.assert_absent("the log", &log);

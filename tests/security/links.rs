@@ -14,7 +14,7 @@ use crate::raw::Raw;
 use crate::support::api::Api;
 use crate::support::member::Member;
 use crate::support::node::ADMIN_KEY;
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 use crate::support::wait;
 
 const SECRET: &str = "the-secret-of-the-nodes-of-the-tests-0123456789";
@@ -32,7 +32,7 @@ async fn port() -> Port {
     static LOCK: Mutex<()> = Mutex::const_new(());
     let guard = LOCK.lock().await;
     let member = MEMBER.get_or_init(|| {
-        let mut member = Member::new("n1", settings().with("cluster.secret", SECRET), Seat::on_loopback());
+        let mut member = Member::new("n1", settings().with("cluster.secret", SECRET), Host::on_loopback());
         member.start(&["serve"]);
         wait::until_blocking("the node is ready", || member.is_ready_now().then_some(()));
         member

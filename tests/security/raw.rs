@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::support::api::Answer;
+use crate::support::api::ApiResponse;
 use crate::support::node::Node;
 use crate::support::wait::within;
 
@@ -32,7 +32,7 @@ impl Raw {
     }
 
     /// Reads until the connection ends, and parses the response.
-    pub async fn response(&mut self) -> Answer {
+    pub async fn response(&mut self) -> ApiResponse {
         let text = self.read_to_string().await;
         let (head, body) = text.split_once("\r\n\r\n").unwrap_or((&text, ""));
         let mut lines = head.lines();
@@ -42,7 +42,7 @@ impl Raw {
             let name: reqwest::header::HeaderName = name.parse().expect("a header's name");
             headers.insert(name, value.trim().parse().expect("a header's value"));
         }
-        Answer { status: status.unwrap_or_else(|| panic!("no response: {text:?}")), headers, text: body.to_owned() }
+        ApiResponse { status: status.unwrap_or_else(|| panic!("no response: {text:?}")), headers, text: body.to_owned() }
     }
 
     /// Reads exactly one response, and leaves the connection open.

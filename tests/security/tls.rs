@@ -16,7 +16,7 @@ use crate::certificates::{Authority, text};
 use crate::support::device::unbatch;
 use crate::support::member::Member;
 use crate::support::node::ADMIN_KEY;
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 use crate::support::token::{SECRET, token};
 use crate::support::wait::{self, within};
 use crate::support::{fresh, runner};
@@ -34,7 +34,7 @@ async fn tls_node() -> &'static TlsNode {
         let (dir, authority) = (tempfile::tempdir().expect("a temporary directory"), Authority::new());
         let files = authority.issue(dir.path());
         let settings = settings().with("http.tls_cert", text(&files.cert)).with("http.tls_key", text(&files.key));
-        let mut member = Member::new("n1", settings, Seat::on_loopback());
+        let mut member = Member::new("n1", settings, Host::on_loopback());
         member.start(&["serve"]);
         TlsNode { member, authority, _dir: dir }
     });
@@ -144,7 +144,7 @@ async fn backup_connects_to_every_node_over_tls() {
     let settings =
         settings().with("http.tls_cert", text(&files.cert)).with("http.tls_key", text(&files.key)).with("cluster.secret", SECRET);
     let client = https(&authority);
-    let mut nodes = ["n1", "n2"].map(|name| Member::new(name, settings.clone(), Seat::on_loopback()));
+    let mut nodes = ["n1", "n2"].map(|name| Member::new(name, settings.clone(), Host::on_loopback()));
     let bootstrap_address = nodes[0].cluster_address();
     for (node, arguments) in nodes.iter_mut().zip([&["serve"][..], &["join", &bootstrap_address]]) {
         node.start(arguments);

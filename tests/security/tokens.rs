@@ -12,7 +12,7 @@ use crate::support::device::{Device, SUBPROTOCOL};
 use crate::support::fresh;
 use crate::support::hello::Hello;
 use crate::support::token::{
-    self, SECRET, device_token, relabelled, seconds_from_now, signed, token_ending_in, unsigned, with_swapped_claims,
+    self, SECRET, device_token, relabelled, seconds_from_now, signed, token_expiring_in, unsigned, with_swapped_claims,
 };
 
 /// Asserts that a hello with any of these tokens is rejected with the expected result.
@@ -85,7 +85,7 @@ async fn token_with_critical_header_is_rejected() {
 #[tokio::test]
 async fn expired_token_is_rejected_as_expired() {
     let expected = expected_result("4401 token_expired");
-    let tokens = [-60, -3600].map(|seconds| token_ending_in("u", seconds));
+    let tokens = [-60, -3600].map(|seconds| token_expiring_in("u", seconds));
     assert_rejected(&expected, &tokens).await;
     assert_rejected(&expected, &[sign(&json!({"sub": "u", "exp": 0})), sign(&json!({"sub": "u", "exp": 0.5}))]).await;
 }
@@ -147,7 +147,7 @@ async fn connection_closes_when_its_token_expires() {
     let expected = expected_result("4401 token_expired");
     let user = fresh("user");
     // The hello must arrive before the token expires, even on a busy machine. A later one would get `auth.leeway` too.
-    let mut device = Hello::new(&user, "d1").with("token", json!(token_ending_in(&user, 5))).connect(common()).await;
+    let mut device = Hello::new(&user, "d1").with("token", json!(token_expiring_in(&user, 5))).connect(common()).await;
     device.expect("caught_up").await;
     expected.assert_closes_eventually(&mut device).await;
 }

@@ -15,17 +15,17 @@ use actix_web::dev::{Service, ServiceResponse};
 use actix_web::{App, body, test};
 use async_trait::async_trait;
 use bytes::Bytes;
-use engage::cluster::links::GuestError;
+use engage::cluster::links::JoinerError;
 use engage::config::{Config, Storage};
 use engage::dice::dice;
 use engage::edge::client_queue::{Kind, Outgoing};
-use engage::edge::conversation::{Closing, Conversation};
+use engage::edge::client_handler::{Closing, ClientHandler};
 use engage::ledger::ids::EdgeId;
 use engage::node::NodeError;
-use engage::node::inner::{Foundation, Guest, Inner, Joining};
+use engage::node::core::{CoreInputs, JoinTransport, NodeCore, Joining};
 use engage::owner::registry::ActorThread;
 use engage::ports::network::Unheard;
-use engage::ports::peers::PeerAnswer;
+use engage::ports::peers::PeerResponder;
 use engage::shard::{Home, RamDisk};
 use futures_util::future::LocalBoxFuture;
 use rand::RngExt;
@@ -63,7 +63,7 @@ pub struct NodeSpec {
 /// The state of a process, as the world sees it.
 #[derive(Default)]
 pub struct Status {
-    pub inner: Option<Rc<Inner>>,
+    pub inner: Option<Rc<NodeCore>>,
     pub exit: Option<Exit>,
 }
 
@@ -88,7 +88,7 @@ struct Node {
     join_client: Arc<SimJoinClient>,
     webhook_client: Arc<SimWebhookClient>,
     app: RefCell<Option<Rc<dyn Handler>>>,
-    inner: RefCell<Option<Rc<Inner>>>,
+    inner: RefCell<Option<Rc<NodeCore>>>,
     clients: RefCell<BTreeMap<SocketId, UnboundedSender<FromClient>>>,
     stop: RefCell<Option<oneshot::Sender<()>>>,
 }
@@ -144,13 +144,13 @@ struct SimJoinClient {
 }
 
 #[async_trait]
-impl Guest for SimJoinClient {
-    async fn ask(&self, _: &str, body: Bytes) -> Result<Bytes, GuestError> {
-        let unreachable = || GuestError::Unreachable { address: "any".to_owned(), error: io::Error::other("nobody is there") };
+impl JoinTransport for SimJoinClient {
+    async fn ask(&self, _: &str, body: Bytes) -> Result<Bytes, JoinerError> {
+        let unreachable = || JoinerError::Unreachable { address: "any".to_owned(), error: io::Error::other("nobody is there") };
         let member = self.net.random_peer_except(self.address.machine).ok_or_else(unreachable)?;
         let send = |id| self.net.send_unordered((self.address, member), Message::JoinRequest { from: self.address, id, body });
         let response = self.pending.request(send, Duration::from_secs(5)).await;
-        response.ok_or_else(|| GuestError::NoAnswer { address: "any".to_owned() })
+        response.ok_or_else(|| JoinerError::NoAnswer { address: "any".to_owned() })
     }
 }
 
@@ -216,7 +216,7 @@ async fn start_and_serve(spec: NodeSpec, messages: UnboundedReceiver<Message>) -
         Storage::Memory => Home::open(None)?,
     };
     let run = EdgeId(dice().random());
-    let foundation = Foundation {
+    let foundation = CoreInputs {
         config: &config,
         run,
         http: socket_address(10_000, address.machine),
@@ -235,7 +235,7 @@ async fn start_and_serve(spec: NodeSpec, messages: UnboundedReceiver<Message>) -
             tuning.keep_log_entries = KEEP_LOG_ENTRIES;
         },
     };
-    let inner = Rc::new(Inner::start(foundation, joining.as_ref()).await?);
+    let inner = Rc::new(NodeCore::start(foundation, joining.as_ref()).await?);
     if let Err(reason) = net.wait_until_accepted((inner.shards.node_id(), address.machine), inner.unheard()).await {
         Arc::clone(&inner.shards).stop().await;
         return Ok(Exit::Unheard(reason));
@@ -249,11 +249,11 @@ async fn start_and_serve(spec: NodeSpec, messages: UnboundedReceiver<Message>) -
 }
 
 /// Creates a node's HTTP handlers.
-pub async fn http_handler(inner: &Inner) -> Rc<dyn Handler> {
+pub async fn http_handler(inner: &NodeCore) -> Rc<dyn Handler> {
     Rc::new(Rc::new(test::init_service(App::new().configure(inner.served())).await))
 }
 
-async fn serve_until_exit(inner: &Inner, config: &Config, is_stopped: oneshot::Receiver<()>) -> Exit {
+async fn serve_until_exit(inner: &NodeCore, config: &Config, is_stopped: oneshot::Receiver<()>) -> Exit {
     let (mut removed, mut rejection) = (inner.obey(&config.limits), inner.unheard());
     let failed = async {
         while inner.shards.is_sound() {
@@ -315,7 +315,7 @@ impl Node {
     fn handle_join_request(&self, from: Address, id: u64, body: Bytes) {
         let Some(peers) = self.peers.borrow().clone() else { return };
         let (net, me) = (self.net.clone(), self.address);
-        let responder = PeerAnswer::new(move |body| net.send_unordered((me, from), Message::JoinResponse { id, body }));
+        let responder = PeerResponder::new(move |body| net.send_unordered((me, from), Message::JoinResponse { id, body }));
         peers.handle_join_request(body, responder);
     }
 
@@ -352,14 +352,14 @@ impl Node {
         self.clients.borrow_mut().insert(socket, sender);
         let node = Rc::clone(self);
         tokio::task::spawn_local(async move {
-            node.run_session(socket, Conversation::new(edge, open, None), incoming).await;
+            node.run_session(socket, ClientHandler::new(edge, open, None), incoming).await;
             node.clients.borrow_mut().remove(&socket);
             node.net.close_socket(socket);
         });
     }
 
     /// Relays a client's frames in both directions until the connection ends.
-    async fn run_session(&self, socket: SocketId, mut conversation: Conversation, mut incoming: UnboundedReceiver<FromClient>) {
+    async fn run_session(&self, socket: SocketId, mut conversation: ClientHandler, mut incoming: UnboundedReceiver<FromClient>) {
         enum Next {
             Incoming(Option<FromClient>),
             Outgoing(Outgoing),

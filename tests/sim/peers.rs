@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use engage::ports::network::{LinkWatch, Network, Unheard};
-use engage::ports::peers::{Lane, NodeId, PeerAnswer, PeerError, Peers, Serve, Service};
+use engage::ports::peers::{Lane, NodeId, PeerResponder, PeerError, Peers, Serve, Service};
 use tokio::sync::{oneshot, watch};
 
 use crate::message::{Message, PeerMessage};
@@ -62,7 +62,7 @@ impl SimPeers {
         }
     }
 
-    pub fn handle_join_request(&self, body: Bytes, responder: PeerAnswer) {
+    pub fn handle_join_request(&self, body: Bytes, responder: PeerResponder) {
         if let Some(join) = self.service(Service::Join) {
             join.asked(NodeId(0), body, responder);
         }
@@ -77,7 +77,7 @@ impl SimPeers {
             }
             PeerMessage::Request { service, id, body } => {
                 let (net, me) = (self.net.clone(), self.me);
-                let responder = PeerAnswer::new(move |body| net.respond((me, from), link, PeerMessage::Response { id, body }));
+                let responder = PeerResponder::new(move |body| net.respond((me, from), link, PeerMessage::Response { id, body }));
                 if let Some(service) = self.service(service) {
                     service.asked(from, body, responder);
                 }

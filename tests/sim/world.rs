@@ -13,7 +13,7 @@ use std::time::Duration;
 use engage::dice;
 use engage::history::record::{Clocks, Overflow, Run, What};
 use engage::history::recorder::Recorder;
-use engage::history::{file, judge};
+use engage::history::{file, check_history};
 use engage::ledger::ids::ShardId;
 use engage::ledger::limits;
 use serde::{Deserialize, Serialize};
@@ -224,7 +224,7 @@ impl World {
         if let Some(path) = &options.history {
             file::write(path, &entries).unwrap_or_else(|error| panic!("{} could not be written: {error}", path.display()));
         }
-        let mut violations: Vec<String> = judge(&entries).violations.iter().map(ToString::to_string).collect();
+        let mut violations: Vec<String> = check_history(&entries).violations.iter().map(ToString::to_string).collect();
         match findings {
             Some(findings) => {
                 violations.extend(findings.unsettled.into_iter().map(|what| format!("not settled: {what}")));

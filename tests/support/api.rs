@@ -19,13 +19,13 @@ pub struct Api {
 
 /// A fully read HTTP response.
 #[derive(Debug)]
-pub struct Answer {
+pub struct ApiResponse {
     pub status: u16,
     pub headers: HeaderMap,
     pub text: String,
 }
 
-impl Answer {
+impl ApiResponse {
     /// Asserts the status and returns the JSON body.
     #[track_caller]
     pub fn ok(&self, status: u16) -> Value {
@@ -107,36 +107,36 @@ impl Api {
     }
 
     /// Sends a request. Panics on a transport error.
-    pub async fn send(&self, request: RequestBuilder) -> Answer {
+    pub async fn send(&self, request: RequestBuilder) -> ApiResponse {
         self.try_send(request).await.expect("the node responds")
     }
 
     /// Sends a request to a node that may be down.
-    pub async fn try_send(&self, request: RequestBuilder) -> Result<Answer, reqwest::Error> {
+    pub async fn try_send(&self, request: RequestBuilder) -> Result<ApiResponse, reqwest::Error> {
         let response = request.send().await?;
-        Ok(Answer { status: response.status().as_u16(), headers: response.headers().clone(), text: response.text().await? })
+        Ok(ApiResponse { status: response.status().as_u16(), headers: response.headers().clone(), text: response.text().await? })
     }
 
-    pub async fn get(&self, path: &str) -> Answer {
+    pub async fn get(&self, path: &str) -> ApiResponse {
         self.send(self.request(Method::GET, path)).await
     }
 
-    pub async fn delete(&self, path: &str) -> Answer {
+    pub async fn delete(&self, path: &str) -> ApiResponse {
         self.send(self.request(Method::DELETE, path)).await
     }
 
-    pub async fn post(&self, path: &str, body: &Value) -> Answer {
+    pub async fn post(&self, path: &str, body: &Value) -> ApiResponse {
         self.post_text(path, &body.to_string()).await
     }
 
     /// Posts any bytes as `application/json`.
-    pub async fn post_text(&self, path: &str, body: impl AsRef<[u8]>) -> Answer {
+    pub async fn post_text(&self, path: &str, body: impl AsRef<[u8]>) -> ApiResponse {
         let request = self.request(Method::POST, path).header(CONTENT_TYPE, "application/json").body(body.as_ref().to_vec());
         self.send(request).await
     }
 
     /// Publishes to a user without checking the response.
-    pub async fn publish(&self, user: &str, engagement: &Value) -> Answer {
+    pub async fn publish(&self, user: &str, engagement: &Value) -> ApiResponse {
         self.post(&engagements(user), engagement).await
     }
 

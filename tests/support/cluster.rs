@@ -12,8 +12,8 @@ use super::api::Api;
 use super::member::{Member, ProcessState};
 use super::network::{Network, NodeIndex};
 use super::node::{ADMIN_KEY, Address, Settings};
-use super::runner::{self, Ran, Running};
-use super::seat::Seat;
+use super::runner::{self, CommandOutput, Running};
+use super::host::Host;
 use super::view::View;
 use super::wait;
 
@@ -45,7 +45,7 @@ pub struct Plan {
     replication: usize,
     has_network: bool,
     /// The hosts of the first nodes. Any further nodes run on loopback.
-    seats: Vec<Seat>,
+    hosts: Vec<Host>,
     zones: &'static [&'static str],
 }
 
@@ -61,7 +61,7 @@ impl Plan {
             .with("cluster.election_timeout_max", "900ms")
             .with("limits.messages_per_second", "1000")
             .with("limits.drain_spread", "500ms");
-        Plan { nodes, settings, storage: Storage::Disk, replication: 3, has_network: false, seats: Vec::new(), zones: &[] }
+        Plan { nodes, settings, storage: Storage::Disk, replication: 3, has_network: false, hosts: Vec::new(), zones: &[] }
     }
 
     /// Uses the product's Raft timeouts instead of the longer ones that save CPU time. A one-way cut takes about three
@@ -96,8 +96,8 @@ impl Plan {
     }
 
     /// Runs the nodes on these hosts, in order.
-    pub fn seated(mut self, seats: Vec<Seat>) -> Plan {
-        self.seats = seats;
+    pub fn on_hosts(mut self, hosts: Vec<Host>) -> Plan {
+        self.hosts = hosts;
         self
     }
 
@@ -176,9 +176,9 @@ impl Cluster {
     pub fn add(&mut self) -> NodeIndex {
         let index = self.members.len();
         let storage = if self.plan.storage == Storage::Memory { "memory" } else { "disk" };
-        let seat = self.plan.seats.get(index).cloned().unwrap_or_else(Seat::on_loopback);
+        let host = self.plan.hosts.get(index).cloned().unwrap_or_else(Host::on_loopback);
         let settings = self.plan.settings.clone().with("node.storage", storage);
-        let mut member = Member::new(&format!("n{}", index + 1), settings, seat);
+        let mut member = Member::new(&format!("n{}", index + 1), settings, host);
         if let Some(zone) = self.plan.zones.iter().cycle().nth(index) {
             member.set("node.zone", zone);
         }
@@ -192,7 +192,7 @@ impl Cluster {
 
     /// Returns a node with the same name as a member but its own ports. It is not started or tracked by the cluster.
     pub fn duplicate_of(&self, index: NodeIndex) -> Member {
-        Member::new(&self.name(index), self.plan.settings.clone().with("node.storage", "disk"), Seat::on_loopback())
+        Member::new(&self.name(index), self.plan.settings.clone().with("node.storage", "disk"), Host::on_loopback())
     }
 
     async fn bootstrap(&mut self, index: NodeIndex) {
@@ -302,7 +302,7 @@ impl Cluster {
     /// Stops a node gracefully and returns how long that took.
     pub async fn stop(&mut self, index: NodeIndex) -> Duration {
         let start = engage::clock::monotonic();
-        self.members[index].ask_to_stop();
+        self.members[index].request_stop();
         let member = &mut self.members[index];
         let status = wait::until("the node exits", || std::future::ready(member.has_stopped())).await;
         assert!(status.success(), "expected exit code 0 after a stop, got {status}");
@@ -313,7 +313,7 @@ impl Cluster {
     pub async fn until_ready(&mut self, index: NodeIndex) {
         let member = &mut self.members[index];
         let name = member.name.clone();
-        wait::until_or_tell(CHANGE_DEADLINE, || std::future::ready(member.is_ready_now().then_some(())), || format!("{name} is ready"))
+        wait::until_with_deadline(CHANGE_DEADLINE, || std::future::ready(member.is_ready_now().then_some(())), || format!("{name} is ready"))
             .await;
     }
 
@@ -372,7 +372,7 @@ impl Cluster {
         for index in running {
             let is_led = |view: View| view.shards().iter().all(|shard| names.iter().any(|name| shard["leader"] == name.as_str()));
             let poll = || async { self.view_of(index).await.filter(|view| is_led(view.clone())) };
-            wait::until_or_tell(CHANGE_DEADLINE, poll, || format!("{} reports a leader for every shard", self.name(index))).await;
+            wait::until_with_deadline(CHANGE_DEADLINE, poll, || format!("{} reports a leader for every shard", self.name(index))).await;
         }
     }
 
@@ -385,7 +385,7 @@ impl Cluster {
             counts.values().sum::<usize>() == view.shards().len() && most - least <= 1
         };
         let poll = || async { Some(self.view().await).filter(is_even) };
-        wait::until_or_tell(CHANGE_DEADLINE, poll, || "the nodes' leader counts differ by at most one".to_owned()).await
+        wait::until_with_deadline(CHANGE_DEADLINE, poll, || "the nodes' leader counts differ by at most one".to_owned()).await
     }
 
     /// Waits until the cluster has this many zones and reports that it survives the loss of any one.
@@ -394,7 +394,7 @@ impl Cluster {
         let poll = || async {
             self.view().await.0["zones"].as_array().filter(|zones| zones.len() == zone_count && zones.iter().all(is_safe)).map(drop)
         };
-        wait::until_or_tell(CHANGE_DEADLINE, poll, || "the cluster survives the loss of any zone".to_owned()).await;
+        wait::until_with_deadline(CHANGE_DEADLINE, poll, || "the cluster survives the loss of any zone".to_owned()).await;
     }
 
     /// Waits until another member reports that the node has no leaders and no connections.
@@ -405,20 +405,20 @@ impl Cluster {
             let view = self.view_of(other).await?;
             (count(&view, "leaders") == 0 && count(&view, "connections") == 0).then_some(())
         };
-        wait::until_or_tell(CHANGE_DEADLINE, poll, || format!("{name} is drained")).await;
+        wait::until_with_deadline(CHANGE_DEADLINE, poll, || format!("{name} is drained")).await;
     }
 
     /// Waits until no member has this name.
     pub async fn until_removed(&self, name: &str) {
         let poll = || async { self.view().await.node(name).is_none().then_some(()) };
-        wait::until_or_tell(CHANGE_DEADLINE, poll, || format!("{name} is removed")).await;
+        wait::until_with_deadline(CHANGE_DEADLINE, poll, || format!("{name} is removed")).await;
     }
 
     /// Stops a removed node, unless it has already exited.
     pub async fn stop_if_running(&mut self, index: NodeIndex) {
         let member = &mut self.members[index];
         if member.has_stopped().is_none() {
-            member.ask_to_stop();
+            member.request_stop();
             wait::until("the node exits", || std::future::ready(member.has_stopped())).await;
         }
     }
@@ -429,7 +429,7 @@ impl Cluster {
     }
 
     /// Runs a CLI command to completion. The command connects to a running member other than `target`.
-    pub async fn run_cli(&self, target: NodeIndex, arguments: &[&str]) -> Ran {
+    pub async fn run_cli(&self, target: NodeIndex, arguments: &[&str]) -> CommandOutput {
         let arguments = self.with_connection_options(self.other_member(target), arguments);
         let run = move || runner::run_for(&arguments.iter().map(String::as_str).collect::<Vec<_>>(), &[], CHANGE_DEADLINE);
         tokio::task::spawn_blocking(run).await.expect("the command runs")

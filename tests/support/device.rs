@@ -213,21 +213,21 @@ impl Device {
 
     /// Acks a step of an offer. The next message must be its confirm.
     pub async fn ack(&mut self, offer: &Value, step: u32) -> Value {
-        self.ask(json!({"type": "ack", "id": offer["id"], "window": offer["window"], "step": step}), "confirm").await
+        self.request(json!({"type": "ack", "id": offer["id"], "window": offer["window"], "step": step}), "confirm").await
     }
 
     /// Like [`Device::ack`], with data.
     pub async fn ack_with_data(&mut self, offer: &Value, step: u32, data: &Value) -> Value {
-        self.ask(json!({"type": "ack", "id": offer["id"], "window": offer["window"], "step": step, "data": data}), "confirm").await
+        self.request(json!({"type": "ack", "id": offer["id"], "window": offer["window"], "step": step, "data": data}), "confirm").await
     }
 
     /// Dismisses an offer. The next message must be its confirm.
     pub async fn dismiss(&mut self, offer: &Value) -> Value {
-        self.ask(json!({"type": "dismiss", "id": offer["id"], "window": offer["window"]}), "confirm").await
+        self.request(json!({"type": "dismiss", "id": offer["id"], "window": offer["window"]}), "confirm").await
     }
 
     /// Sends a message with a new `ref`. The next message must have type `kind` and echo the `ref`.
-    pub async fn ask(&mut self, mut message: Value, kind: &str) -> Value {
+    pub async fn request(&mut self, mut message: Value, kind: &str) -> Value {
         let reference = self.next_ref;
         self.next_ref += 1;
         message["ref"] = json!(reference);
@@ -251,14 +251,14 @@ impl Device {
     /// so its error arrives after the effects of all earlier commands.
     pub async fn assert_silent(&mut self) {
         let window = self.welcome["window"]["id"].clone();
-        let error = self.ask(json!({"type": "ack", "id": "never published", "window": window, "step": 0}), "error").await;
+        let error = self.request(json!({"type": "ack", "id": "never published", "window": window, "step": 0}), "error").await;
         assert_eq!(error["code"], "unknown_delivery", "{error}");
-        self.ask(json!({"type": "ping"}), "pong").await;
+        self.request(json!({"type": "ping"}), "pong").await;
     }
 
     /// Gets the server's time with a ping. No other message may be pending.
     pub async fn server_time(&mut self) -> u64 {
-        let pong = self.ask(json!({"type": "ping"}), "pong").await;
+        let pong = self.request(json!({"type": "ping"}), "pong").await;
         pong["server_time"].as_u64().expect("server_time in ms")
     }
 

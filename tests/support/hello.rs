@@ -48,11 +48,11 @@ impl Hello {
 
     /// Opens a connection, sends the hello and reads the welcome.
     pub async fn connect(&self, node: &Node) -> Device {
-        self.say_to(&node.address_of()).await
+        self.connect_to(&node.address_of()).await
     }
 
     /// Like [`Hello::connect`], for an address.
-    pub async fn say_to(&self, address: &Address) -> Device {
+    pub async fn connect_to(&self, address: &Address) -> Device {
         let opened = Device::try_open(address, &[("Sec-WebSocket-Protocol", SUBPROTOCOL)]).await;
         let mut device = opened.expect("the upgrade is accepted");
         device.send(&self.0).await;

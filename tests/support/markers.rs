@@ -38,5 +38,5 @@ pub async fn until_erased(data_dir: &Path, markers: &[&str]) {
         (!data_dir.join("snapshots/erasure.pending").exists() && files_with(data_dir, markers).is_empty()).then_some(())
     };
     let remaining = || format!("the erasure is pending, or its data remains in {:?}", files_with(data_dir, markers));
-    wait::until_or_tell(super::DEADLINE, is_erased, remaining).await;
+    wait::until_with_deadline(super::DEADLINE, is_erased, remaining).await;
 }

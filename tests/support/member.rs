@@ -11,7 +11,7 @@ use super::api::Api;
 use super::node::{ADMIN_KEY, Address, PUBLISH_KEY, Settings, is_ready};
 use super::ports::reserve_port;
 use super::process::{Process, Start, log_path, tail};
-use super::seat::Seat;
+use super::host::Host;
 
 /// The state of a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,7 +26,7 @@ pub struct Member {
     /// `n1`, `n2`, …
     pub name: String,
     home: PathBuf,
-    seat: Seat,
+    host: Host,
     settings: Settings,
     http: Address,
     listen: SocketAddr,
@@ -38,16 +38,16 @@ pub struct Member {
 
 impl Member {
     /// Creates a node on a host, without starting it.
-    pub fn new(name: &str, settings: Settings, seat: Seat) -> Member {
+    pub fn new(name: &str, settings: Settings, host: Host) -> Member {
         let home = tempfile::Builder::new().prefix("engage-test-").tempdir().expect("a temporary directory").keep();
-        let (http, listen) = seat.addresses();
+        let (http, listen) = host.addresses();
         let http = Address(http.to_string());
         let settings = settings
             .with("node.name", name)
             .with("node.data_dir", home.join("data").to_str().expect("a UTF-8 path"))
             .with("http.listen", &http.0)
             .with("cluster.listen", &listen.to_string());
-        Member { name: name.to_owned(), home, seat, settings, http, listen, advertised: listen, process: None, is_paused: false }
+        Member { name: name.to_owned(), home, host, settings, http, listen, advertised: listen, process: None, is_paused: false }
     }
 
     /// Sets a key for the node's next start.
@@ -106,7 +106,7 @@ impl Member {
     pub fn start(&mut self, arguments: &[&str]) {
         assert!(self.process.is_none(), "{} is still running", self.name);
         let environment = self.settings.environment();
-        let start = Start { arguments, environment, home: &self.home, open_files: None, seat: Some(&self.seat) };
+        let start = Start { arguments, environment, home: &self.home, open_files: None, host: Some(&self.host) };
         self.process = Some(Process::spawn(&start));
     }
 
@@ -141,7 +141,7 @@ impl Member {
     }
 
     /// Sends SIGTERM without waiting.
-    pub fn ask_to_stop(&self) {
+    pub fn request_stop(&self) {
         self.process.as_ref().expect("the node is running").signal(Signal::TERM);
     }
 

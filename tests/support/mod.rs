@@ -15,7 +15,7 @@ pub mod ports;
 pub mod process;
 pub mod received;
 pub mod runner;
-pub mod seat;
+pub mod host;
 pub mod stream;
 pub mod survey;
 pub mod token;
@@ -48,7 +48,7 @@ pub fn words(list: &str) -> Vec<String> {
 }
 
 /// Reads an integer from an environment variable, for longer or repeated runs.
-pub fn whole_number_from(variable: &str, default: u64) -> u64 {
+pub fn number_from_env(variable: &str, default: u64) -> u64 {
     match std::env::var(variable) {
         Ok(text) => text.parse().unwrap_or_else(|_| panic!("{variable}={text} is not an integer")),
         Err(_) => default,

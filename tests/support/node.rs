@@ -112,7 +112,7 @@ impl Node {
     fn spawn(&mut self) {
         assert!(self.process.is_none(), "the node is already running");
         let environment = self.settings.environment();
-        let start = Start { arguments: &["serve"], environment, home: &self.home, open_files: self.open_files, seat: None };
+        let start = Start { arguments: &["serve"], environment, home: &self.home, open_files: self.open_files, host: None };
         self.process = Some(Process::spawn(&start));
     }
 
@@ -147,12 +147,12 @@ impl Node {
     }
 
     /// Sends SIGTERM without waiting.
-    pub fn ask_to_stop(&self) {
+    pub fn request_stop(&self) {
         self.process.as_ref().expect("the node is running").signal(Signal::TERM);
     }
 
     /// Sends SIGHUP, which makes the node reload its files.
-    pub fn hang_up(&self) {
+    pub fn send_sighup(&self) {
         self.process.as_ref().expect("the node is running").signal(Signal::HUP);
     }
 
@@ -163,7 +163,7 @@ impl Node {
 
     /// Stops the node gracefully and restarts it.
     pub fn stop_and_start_again(&mut self) {
-        self.ask_to_stop();
+        self.request_stop();
         let (status, _) = self.wait_for_exit();
         assert!(status.success(), "expected exit code 0 after a stop, got {status}; end of the log: {}", tail(&self.log(), LOG_LINES));
         self.start_again();

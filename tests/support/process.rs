@@ -10,7 +10,7 @@ use engage::clock;
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::runner;
-use super::seat::Seat;
+use super::host::Host;
 use super::wait::until_blocking;
 
 /// The options for starting a process.
@@ -24,7 +24,7 @@ pub struct Start<'a> {
     /// Overrides the inherited limit on open files.
     pub open_files: Option<u32>,
     /// The host to run on. Defaults to plain loopback.
-    pub seat: Option<&'a Seat>,
+    pub host: Option<&'a Host>,
 }
 
 /// A running process, and a watcher shell that kills it if the test process exits first.
@@ -40,7 +40,7 @@ impl Process {
         let process = command(start)
             .env_clear()
             .envs(start.environment)
-            .envs(start.seat.into_iter().flat_map(|seat| &seat.environment))
+            .envs(start.host.into_iter().flat_map(|host| &host.environment))
             .envs(runner::mutant())
             .env("RUST_BACKTRACE", "1")
             .current_dir(start.home)
@@ -96,7 +96,7 @@ pub fn tail(log: &str, lines_max: usize) -> String {
 
 fn command(start: &Start) -> Command {
     let Some(open_files) = start.open_files else {
-        let launcher = start.seat.map_or(&[] as &[String], |seat| &seat.launcher);
+        let launcher = start.host.map_or(&[] as &[String], |host| &host.launcher);
         let binary = runner::binary();
         let mut words = launcher.iter().map(String::as_str).chain([binary.as_str()]).chain(start.arguments.iter().copied());
         let mut command = Command::new(words.next().expect("at least the binary"));

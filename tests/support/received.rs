@@ -30,12 +30,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Received<S> {
     }
 
     /// Responds with a status and an empty body, and closes the connection.
-    pub async fn answer(&mut self, status: u16) {
-        self.answer_with(status, "", &[]).await;
+    pub async fn respond(&mut self, status: u16) {
+        self.respond_with(status, "", &[]).await;
     }
 
-    /// Like [`Received::answer`], with a body and with header lines that each end in CRLF.
-    pub async fn answer_with(&mut self, status: u16, headers: &str, body: &[u8]) {
+    /// Like [`Received::respond`], with a body and with header lines that each end in CRLF.
+    pub async fn respond_with(&mut self, status: u16, headers: &str, body: &[u8]) {
         let head = format!("HTTP/1.1 {status} Any\r\nconnection: close\r\n{headers}content-length: {}\r\n\r\n", body.len());
         self.socket.write_all(&[head.as_bytes(), body].concat()).await.expect("write the response");
         self.socket.flush().await.expect("write the response");

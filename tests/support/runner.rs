@@ -19,13 +19,13 @@ pub fn mutant() -> Option<(&'static str, String)> {
 }
 
 /// The exit code and output of a finished command.
-pub struct Ran {
+pub struct CommandOutput {
     pub code: i32,
     pub stdout: String,
     pub stderr: String,
 }
 
-impl Ran {
+impl CommandOutput {
     /// Asserts exit code 0.
     #[track_caller]
     pub fn succeeds(&self) {
@@ -34,17 +34,17 @@ impl Ran {
 }
 
 /// Runs `engage` to completion with only the given environment.
-pub fn run(arguments: &[&str], environment: &[(&str, &str)]) -> Ran {
+pub fn run(arguments: &[&str], environment: &[(&str, &str)]) -> CommandOutput {
     run_for(arguments, environment, DEADLINE)
 }
 
 /// Like [`run`], with a custom deadline.
-pub fn run_for(arguments: &[&str], environment: &[(&str, &str)], deadline: Duration) -> Ran {
+pub fn run_for(arguments: &[&str], environment: &[(&str, &str)], deadline: Duration) -> CommandOutput {
     Running::start(arguments, environment).finish(arguments, deadline)
 }
 
 /// Like [`run`], with a closed pipe as stdout, as after `| head`.
-pub fn run_unread(arguments: &[&str], environment: &[(&str, &str)]) -> Ran {
+pub fn run_unread(arguments: &[&str], environment: &[(&str, &str)]) -> CommandOutput {
     let (reader, stdout) = std::io::pipe().expect("a pipe");
     drop(reader);
     Running::start_into(stdout.into(), arguments, environment).finish(arguments, DEADLINE)
@@ -81,11 +81,11 @@ impl Running {
         Running { process, stdout, stderr }
     }
 
-    fn finish(mut self, arguments: &[&str], deadline: Duration) -> Ran {
+    fn finish(mut self, arguments: &[&str], deadline: Duration) -> CommandOutput {
         let ended = || self.process.try_wait().expect("read the exit status");
         let code = super::wait::until_blocking_for(deadline, &format!("{arguments:?} exits"), ended);
         let collect = |lines: &Receiver<String>| lines.iter().map(|line| line + "\n").collect();
-        Ran { code: code.code().expect("the process was not killed by a signal"), stdout: collect(&self.stdout), stderr: collect(&self.stderr) }
+        CommandOutput { code: code.code().expect("the process was not killed by a signal"), stdout: collect(&self.stdout), stderr: collect(&self.stderr) }
     }
 
     pub fn id(&self) -> u32 {

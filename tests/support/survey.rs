@@ -4,7 +4,7 @@ use jsonwebtoken::Algorithm;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::api::{Answer, Api};
+use super::api::{ApiResponse, Api};
 use super::device::Device;
 use super::hello::Hello;
 use super::node::{ADMIN_KEY, Address};
@@ -73,7 +73,7 @@ impl Survey {
 
     /// Connects a user, and returns the device and its offer of this survey.
     pub async fn offer_to(&self, user: &Respondent) -> (Device, Value) {
-        let mut device = user.hello().say_to(&self.address).await;
+        let mut device = user.hello().connect_to(&self.address).await;
         let offers = device.offers_until_caught_up().await;
         let offer = offers.iter().find(|offer| offer["id"] == self.id);
         (device, offer.unwrap_or_else(|| panic!("{} was not offered {}: {offers:?}", user.id, self.id)).clone())
@@ -95,21 +95,21 @@ impl Survey {
     }
 
     /// Gets the campaign's path followed by `suffix`.
-    pub async fn get(&self, suffix: &str) -> Answer {
+    pub async fn get(&self, suffix: &str) -> ApiResponse {
         self.api().get(&self.path(suffix)).await
     }
 
-    pub async fn put(&self, body: &Value) -> Answer {
+    pub async fn put(&self, body: &Value) -> ApiResponse {
         let api = self.api();
         api.send(api.request(Method::PUT, &self.path("")).json(body)).await
     }
 
-    pub async fn patch(&self, body: &Value) -> Answer {
+    pub async fn patch(&self, body: &Value) -> ApiResponse {
         let api = self.api();
         api.send(api.request(Method::PATCH, &self.path("")).json(body)).await
     }
 
-    pub async fn delete(&self) -> Answer {
+    pub async fn delete(&self) -> ApiResponse {
         self.api().delete(&self.path("")).await
     }
 

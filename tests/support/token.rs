@@ -25,7 +25,7 @@ pub fn device_token(user: &str, device: &str) -> String {
 }
 
 /// Returns a token that expires in `seconds`. A negative value gives an expired token.
-pub fn token_ending_in(user: &str, seconds: i64) -> String {
+pub fn token_expiring_in(user: &str, seconds: i64) -> String {
     signed(&json!({"sub": user, "exp": seconds_from_now(seconds)}), Algorithm::HS256, SECRET)
 }
 

@@ -26,7 +26,7 @@ where
 }
 
 /// Like [`until`], with a custom deadline and a message that is built only on timeout.
-pub async fn until_or_tell<T, F, L>(deadline: Duration, mut poll: L, describe: impl FnOnce() -> String) -> T
+pub async fn until_with_deadline<T, F, L>(deadline: Duration, mut poll: L, describe: impl FnOnce() -> String) -> T
 where
     F: Future<Output = Option<T>>,
     L: FnMut() -> F,

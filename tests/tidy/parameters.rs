@@ -6,9 +6,9 @@ use crate::source::{line_of, nothing_in, rust};
 const PARAMETERS_MAX: usize = 4;
 /// Functions that may take more parameters. An RPC needs a node, a lane, a service, a body and a timeout.
 const MANY_PARAMETERS_ALLOWED: &[(&str, &str)] =
-    &[("src/ports/peers.rs", "ask"), ("src/cluster/links/mod.rs", "ask"), ("src/shard/alone.rs", "ask"), ("src/node/heard.rs", "ask")];
+    &[("src/ports/peers.rs", "ask"), ("src/cluster/links/mod.rs", "ask"), ("src/shard/alone.rs", "ask"), ("src/node/raft_gate.rs", "ask")];
 /// Functions that may take a bool: an assertion helper, and a method of serde's `Visitor`.
-const BOOL_ALLOWED: &[(&str, &str)] = &[("src/ledger/invariants.rs", "hold"), ("src/protocol/json.rs", "visit_bool")];
+const BOOL_ALLOWED: &[(&str, &str)] = &[("src/ledger/invariants.rs", "ensure"), ("src/protocol/json.rs", "visit_bool")];
 
 /// A function signature in the source text.
 struct Function<'a> {

@@ -14,7 +14,7 @@ use tracing::debug;
 
 use crate::cluster::format;
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::{Lane, NodeId, PeerAnswer, PeerError, Peers, Serve, Service};
+use crate::ports::peers::{Lane, NodeId, PeerResponder, PeerError, Peers, Serve, Service};
 
 /// A step may need a quorum in both the old and the new membership.
 const STEP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -166,7 +166,7 @@ impl Serve for ServeSteps {
         debug!(node = from.0, "dropped one-way message to the shard service");
     }
 
-    fn asked(&self, from: NodeId, body: Bytes, responder: PeerAnswer) {
+    fn asked(&self, from: NodeId, body: Bytes, responder: PeerResponder) {
         let Ok(LeaderRequest { group, step }) = format::decode(&body) else {
             debug!(node = from.0, "failed to decode shard request");
             return;

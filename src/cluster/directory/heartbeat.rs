@@ -16,7 +16,7 @@ use crate::cluster::balancer::ops::GroupMembers;
 use crate::cluster::format;
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ports::members::NodeState;
-use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
+use crate::ports::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
 
 /// Minimum interval between heartbeats.
 const MIN_INTERVAL: Duration = Duration::from_millis(5);
@@ -159,7 +159,7 @@ impl Serve for Heartbeats {
         }
     }
 
-    fn asked(&self, from: NodeId, _body: Bytes, _responder: PeerAnswer) {
+    fn asked(&self, from: NodeId, _body: Bytes, _responder: PeerResponder) {
         debug!(node = from.0, "dropped request to the heartbeat service");
     }
 }

@@ -14,7 +14,7 @@ use super::Directory;
 use crate::clock;
 use crate::cluster::format;
 use crate::ports::health::{HealthProblem, codes};
-use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
+use crate::ports::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
 
 const REPEAT_INTERVAL: Duration = Duration::from_secs(1);
 const EXPIRES_AFTER_MS: u64 = 5_000;
@@ -109,7 +109,7 @@ impl Serve for ProblemExchange {
         }
     }
 
-    fn asked(&self, from: NodeId, _body: Bytes, _responder: PeerAnswer) {
+    fn asked(&self, from: NodeId, _body: Bytes, _responder: PeerResponder) {
         debug!(node = from.0, "dropped request to the problem service");
     }
 }

@@ -97,7 +97,7 @@ impl RetryPolicy {
     fn retries_after(self, error: CallError) -> bool {
         match error {
             CallError::Unavailable => true,
-            CallError::Unknown => matches!(self, RetryPolicy::Always | RetryPolicy::UnlessFull) || mutant!(UnknownIsAskedAgain),
+            CallError::Unknown => matches!(self, RetryPolicy::Always | RetryPolicy::UnlessFull) || mutant!(UnknownResultRetried),
             CallError::Overloaded => matches!(self, RetryPolicy::Always | RetryPolicy::UnlessUnknown),
             CallError::TooNew => false,
         }

@@ -12,7 +12,7 @@ use super::wire::{Call, DELIVERIES_MAX, SEARCH_RESULTS_MAX, OwnerResponse, OUTCO
 use crate::cluster::format;
 use crate::ledger::Applied;
 use crate::ports::calls::{CallError, Users};
-use crate::ports::peers::{NodeId, PeerAnswer, Serve};
+use crate::ports::peers::{NodeId, PeerResponder, Serve};
 use crate::ports::{Read, ReadError};
 
 /// Maximum concurrent calls from other nodes. More are rejected as overloaded.
@@ -44,7 +44,7 @@ impl Serve for ServeCalls {
         debug!(node = from.0, "dropped one-way message to the call service");
     }
 
-    fn asked(&self, from: NodeId, body: Bytes, responder: PeerAnswer) {
+    fn asked(&self, from: NodeId, body: Bytes, responder: PeerResponder) {
         let Ok(call) = format::decode::<Call>(&body) else {
             debug!(node = from.0, "failed to decode forwarded call");
             return;

@@ -11,7 +11,7 @@ use super::lanes::Outgoing;
 use super::link::Link;
 use super::rejection::LinkRejection;
 use super::shared::LinkState;
-use crate::ports::peers::{Lane, PeerAnswer, Serve, Service};
+use crate::ports::peers::{Lane, PeerResponder, Serve, Service};
 
 /// The handler of each service.
 #[derive(Default)]
@@ -51,7 +51,7 @@ pub fn dispatch(link: &Arc<Link>, shared: &LinkState, message: Incoming) -> Resu
         Kind::Request => {
             let reply = ReturnPath { link: Arc::clone(link), lane, id, is_sent: false };
             if let Some(serve) = serve {
-                serve.asked(link.up.node, body, PeerAnswer::new(move |body| reply.send(body)));
+                serve.asked(link.up.node, body, PeerResponder::new(move |body| reply.send(body)));
             }
         }
         Kind::Response => link.requests.complete(id, body),

@@ -15,7 +15,7 @@ use super::inbox::InboxError;
 use super::rejection::LinkRejection;
 use super::shared::LinkState;
 use super::socket::Duplex;
-use crate::ports::peers::{NodeId, PeerAnswer, Service};
+use crate::ports::peers::{NodeId, PeerResponder, Service};
 
 /// One joiner connection.
 pub struct JoinerCall {
@@ -50,7 +50,7 @@ impl JoinerCall {
         let (sender, receiver) = oneshot::channel();
         if let Some(serve) = self.shared.services.get(Service::Join) {
             // The response is dropped if the joiner has disconnected.
-            let responder = PeerAnswer::new(move |body| drop(sender.send(body)));
+            let responder = PeerResponder::new(move |body| drop(sender.send(body)));
             serve.asked(NodeId(0), request, responder);
         } else {
             drop(sender);

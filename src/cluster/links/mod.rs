@@ -200,7 +200,7 @@ impl Network for Links {
     }
 
     fn forget(&self, node: NodeId) {
-        if node == self.shared.config.me || mutant!(RemovedNodeIsHeard) {
+        if node == self.shared.config.me || mutant!(RemovedNodeKeepsLinks) {
             return;
         }
         let dialer = {

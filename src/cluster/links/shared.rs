@@ -154,7 +154,7 @@ impl LinkState {
             return Err(LinkRejection::Busy.into());
         }
         // If the linked process has crashed, its link soon times out and the newcomer's retry succeeds.
-        if self.link_to(node).is_some_and(|link| link.up.run != from.run) && !mutant!(CopyIsHeard) {
+        if self.link_to(node).is_some_and(|link| link.up.run != from.run) && !mutant!(SecondProcessAccepted) {
             let other = self.members().member(node).and_then(|member| member.address.clone()).unwrap_or_default();
             if self.rejections.should_log(node, LinkRejection::RunsElsewhere) {
                 warn!(%node, name, other, newcomer = from.extension.address, "a second process claims to be this member");

@@ -21,7 +21,7 @@ use crate::cluster::directory::heartbeat::NodeReport;
 use crate::cluster::format;
 use crate::cluster::meta::command::Introduction;
 use crate::cluster::meta::{Member, MemberStatus};
-use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
+use crate::ports::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
 
 /// How often to check for addresses to send.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -100,7 +100,7 @@ impl Serve for Addresses {
         }
     }
 
-    fn asked(&self, from: NodeId, _body: Bytes, _responder: PeerAnswer) {
+    fn asked(&self, from: NodeId, _body: Bytes, _responder: PeerResponder) {
         debug!(node = from.0, "dropped request to the address service");
     }
 }

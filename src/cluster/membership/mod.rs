@@ -29,7 +29,7 @@ use super::meta::group::MetaLog;
 use super::meta::{MemberStatus, Settings};
 use crate::clock;
 use crate::ports::members::MembershipError;
-use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
+use crate::ports::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
 
 /// Timeout of one attempt.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -278,7 +278,7 @@ impl Serve for ServeMembership {
         debug!(node = from.0, "dropped one-way message to the membership service");
     }
 
-    fn asked(&self, from: NodeId, body: Bytes, responder: PeerAnswer) {
+    fn asked(&self, from: NodeId, body: Bytes, responder: PeerResponder) {
         let Ok(permit) = self.membership.permits.clone().try_acquire_owned() else {
             debug!(node = from.0, "too many membership requests in flight");
             return;

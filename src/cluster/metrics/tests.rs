@@ -10,9 +10,9 @@ use crate::cluster::testing::{Net, directory, meta_of};
 struct UpFor(u64);
 
 #[async_trait]
-impl Measure for UpFor {
-    async fn measure(&self) -> NodeFigures {
-        NodeFigures { at: clock::wall_ms() + self.0, up_ms: self.0, ..NodeFigures::default() }
+impl LocalMetrics for UpFor {
+    async fn measure(&self) -> NodeMetrics {
+        NodeMetrics { at: clock::wall_ms() + self.0, up_ms: self.0, ..NodeMetrics::default() }
     }
 }
 
@@ -20,13 +20,13 @@ impl Measure for UpFor {
 struct Silent;
 
 #[async_trait]
-impl Measure for Silent {
-    async fn measure(&self) -> NodeFigures {
+impl LocalMetrics for Silent {
+    async fn measure(&self) -> NodeMetrics {
         std::future::pending().await
     }
 }
 
-fn serve(net: &Net, node: u64, own: Arc<dyn Measure>) -> Arc<MetricsService> {
+fn serve(net: &Net, node: u64, own: Arc<dyn LocalMetrics>) -> Arc<MetricsService> {
     let served = Arc::new(MetricsService::new(own, Handle::current()));
     net.serve(node, Service::Figures, served.clone());
     served
@@ -60,9 +60,9 @@ async fn concurrent_requests_are_limited() {
     let net = Net::default();
     let served = serve(&net, 2, Arc::new(Silent));
     for _ in 0..REQUESTS_MAX {
-        served.asked(NodeId(1), Bytes::new(), PeerAnswer::new(|_| {}));
+        served.asked(NodeId(1), Bytes::new(), PeerResponder::new(|_| {}));
     }
     let (sender, answered) = tokio::sync::oneshot::channel();
-    served.asked(NodeId(1), Bytes::new(), PeerAnswer::new(|body| sender.send(body).unwrap()));
+    served.asked(NodeId(1), Bytes::new(), PeerResponder::new(|body| sender.send(body).unwrap()));
     assert!(answered.await.is_err(), "the extra request fails immediately");
 }

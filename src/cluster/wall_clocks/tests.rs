@@ -14,7 +14,7 @@ struct Ahead(i64);
 impl Serve for Ahead {
     fn told(&self, _from: NodeId, _body: Bytes) {}
 
-    fn asked(&self, _from: NodeId, _body: Bytes, responder: PeerAnswer) {
+    fn asked(&self, _from: NodeId, _body: Bytes, responder: PeerResponder) {
         responder.send(format::encode(&clock::wall_ms().saturating_add_signed(self.0)));
     }
 }

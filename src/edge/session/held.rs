@@ -48,7 +48,7 @@ impl HeldDeliveries {
         let key = Key { id: offer.id.clone(), window: offer.window };
         let step = offer.step.saturating_sub(1);
         match self.find(&key) {
-            Some(held) if offer.offer <= held.offer => return mutant!(OfferToldTwice),
+            Some(held) if offer.offer <= held.offer => return mutant!(OfferSentTwice),
             Some(held) => (held.step, held.offer, held.revision) = (step, offer.offer, offer.revision),
             None => self.push(HeldDelivery { key, step, offer: offer.offer, revision: offer.revision }),
         }

@@ -13,7 +13,7 @@ use crate::owner::limits::Limits;
 use crate::ports::owners::Owner;
 use crate::ports::session::ToOwner;
 use crate::protocol::code::Code;
-use crate::protocol::refusal::Refusal;
+use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::ServerMessage;
 use crate::telemetry::names;
 
@@ -130,7 +130,7 @@ impl Session {
         let Some(cutoff) = observed.now.checked_sub(observed.request_timeout()) else { return };
         while let Some(request) = self.pending.expired(cutoff) {
             let key = request.key();
-            let refusal = Refusal::new(Code::Unavailable, "the user's shard did not respond; hint: keep the ack and send it again")
+            let refusal = Rejection::new(Code::Unavailable, "the user's shard did not respond; hint: keep the ack and send it again")
                 .with_reference(request.reference)
                 .with_key(&key.id, key.window);
             counter!(names::ACKS_TOTAL, "result" => refusal.code.name()).increment(1);

@@ -15,8 +15,8 @@ use crate::ledger::model::window::Window;
 use crate::owner::limits::Limits;
 use crate::ports::session::{AttachRefused, Hold, Item};
 use crate::protocol::code::Code;
-use crate::protocol::refusal::Refusal;
-use crate::protocol::server_message::{Answer, Bye, ServerMessage, Welcome};
+use crate::protocol::rejection::Rejection;
+use crate::protocol::server_message::{AckResponse, Bye, ServerMessage, Welcome};
 use crate::telemetry::names;
 use crate::traces;
 
@@ -144,23 +144,23 @@ impl Session {
             }
         }
         self.stage = if why == AttachRefused::Merged { Stage::Merged } else { Stage::Ended };
-        let limited = |limit: &'static str, refusal: Refusal| {
+        let limited = |limit: &'static str, refusal: Rejection| {
             counter!(names::LIMITED_TOTAL, "limit" => limit).increment(1);
             Ending::refused(&refusal)
         };
         output.end(match why {
             AttachRefused::TooManyDevices => {
-                let refusal = Refusal::new(Code::TooManyConnections, "this user has reached the connection limit");
+                let refusal = Rejection::new(Code::TooManyConnections, "this user has reached the connection limit");
                 limited("connections_per_user", refusal)
             }
-            AttachRefused::Full => limited("ledger_bytes_per_shard", Refusal::new(Code::Unavailable, "the user's shard is full")),
+            AttachRefused::Full => limited("ledger_bytes_per_shard", Rejection::new(Code::Unavailable, "the user's shard is full")),
             AttachRefused::Overloaded => limited("user_queue", too_many_pending()),
             AttachRefused::Replaced => Ending::bye(bye(CloseReason::Replaced)),
             AttachRefused::Merged => Ending::bye(bye(CloseReason::Merged)),
             AttachRefused::SignedOut => {
-                Ending::refused(&Refusal::new(Code::Unauthorized, "the user signed out after this token was issued; hint: get a new token"))
+                Ending::refused(&Rejection::new(Code::Unauthorized, "the user signed out after this token was issued; hint: get a new token"))
             }
-            AttachRefused::Late => Ending::refused(&Refusal::new(Code::Unavailable, "the device reconnected while this hello was delayed")),
+            AttachRefused::Late => Ending::refused(&Rejection::new(Code::Unavailable, "the device reconnected while this hello was delayed")),
         });
     }
 
@@ -177,7 +177,7 @@ impl Session {
         if let AckReply::Confirm(confirm) = &reply {
             traces::confirmed(&self.user, confirm, request.taken_at);
         }
-        let mut response = Answer::from(reply);
+        let mut response = AckResponse::from(reply);
         response.refer_to(request.reference);
         count_response(&response);
         output.tell(&response.message(request.reference));
@@ -243,14 +243,14 @@ impl Session {
 }
 
 /// Responses, each with the client's `ref`.
-type Responses = Vec<(Answer, Option<i64>)>;
+type Responses = Vec<(AckResponse, Option<i64>)>;
 
 /// Merges the ledger's replies with the entries that the edge rejected, in the order of the hello. Returns the responses
 /// to the acks and those to the dismissals, which are `None` if a shard with older rules ignored them.
 fn hello_responses(replies: Vec<AckReply>, hello_acks: HelloAcks) -> (Responses, Option<Responses>) {
-    let mut responses: Vec<Answer> = replies.into_iter().map(Answer::from).collect();
+    let mut responses: Vec<AckResponse> = replies.into_iter().map(AckResponse::from).collect();
     for (index, refusal) in hello_acks.refused {
-        responses.insert(index.min(responses.len()), Answer::Error(refusal));
+        responses.insert(index.min(responses.len()), AckResponse::Error(refusal));
     }
     responses.iter().for_each(count_response);
     let ack_count = hello_acks.references.len() - hello_acks.dismissal_count;
@@ -260,8 +260,8 @@ fn hello_responses(replies: Vec<AckReply>, hello_acks: HelloAcks) -> (Responses,
     (acks, Some(dismissals).filter(|dismissals| dismissals.len() == hello_acks.dismissal_count))
 }
 
-fn count_response(response: &Answer) {
-    let result = if let Answer::Error(refusal) = response { refusal.code.name() } else { "confirm" };
+fn count_response(response: &AckResponse) {
+    let result = if let AckResponse::Error(refusal) = response { refusal.code.name() } else { "confirm" };
     counter!(names::ACKS_TOTAL, "result" => result).increment(1);
 }
 

@@ -27,7 +27,7 @@ use crate::ports::EffectSink as _;
 use crate::ports::owners::{Owner, Owners};
 use crate::ports::peers::{Lane, NodeId, PeerError, Peers, Service};
 use crate::protocol::batch::Batch;
-use crate::protocol::refusal::Refusal;
+use crate::protocol::rejection::Rejection;
 
 /// The local node.
 pub const ME: NodeId = NodeId(1);
@@ -222,7 +222,7 @@ impl TestNode {
         &self,
         outbox: Arc<FakeOutbox>,
         attach: Attach,
-        refused: Vec<(usize, Refusal)>,
+        refused: Vec<(usize, Rejection)>,
     ) -> (Arc<FakeOutbox>, Arc<SessionHandle>) {
         let handle = self.sessions.open(outbox.clone(), admitted(attach, refused));
         (outbox, handle)
@@ -244,7 +244,7 @@ pub fn registry(ledger: Arc<FakeLedger>, owners: Arc<FakeOwners>, limits: Limits
 }
 
 /// Builds an admitted hello of user `u1`.
-pub fn admitted(attach: Attach, refused: Vec<(usize, Refusal)>) -> Admitted {
+pub fn admitted(attach: Attach, refused: Vec<(usize, Rejection)>) -> Admitted {
     let references = vec![None; attach.acks.len() + refused.len()];
     Admitted {
         user: user("u1"),

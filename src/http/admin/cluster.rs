@@ -11,7 +11,7 @@ use tokio::sync::Semaphore;
 use utoipa::ToSchema;
 
 use crate::ports::backup::{Backup, Cuts, EXPORTS_MAX};
-use crate::ports::figures::Figures;
+use crate::ports::metrics::ClusterMetricsSource;
 use crate::ports::health::{ClusterHealth, HealthProblem, HealthState};
 use crate::ports::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView, ZoneView};
 use crate::ports::peers::NodeId;
@@ -28,7 +28,7 @@ const METRICS_REQUESTS_MAX: usize = 16;
 /// State of the cluster routes. Handlers receive it as `web::Data<Cluster>`.
 pub struct Cluster {
     pub members: Arc<dyn Members>,
-    pub figures: Arc<dyn Figures>,
+    pub figures: Arc<dyn ClusterMetricsSource>,
     pub backup: Arc<dyn Backup>,
     pub replicas: Arc<dyn Replicas>,
     pub(crate) cuts: Option<Arc<dyn Cuts>>,
@@ -47,7 +47,7 @@ impl Cluster {
     #[must_use]
     pub fn new(
         members: Arc<dyn Members>,
-        figures: Arc<dyn Figures>,
+        figures: Arc<dyn ClusterMetricsSource>,
         shards: Arc<impl Backup + Replicas + 'static>,
         request_timeout: Duration,
     ) -> Cluster {

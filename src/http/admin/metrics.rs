@@ -10,7 +10,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::ledger::model::ids::ShardId;
-use crate::ports::figures::{LinkFigures, MemberFigures, NodeFigures, OwnedFigures};
+use crate::ports::metrics::{LinkMetrics, MemberMetrics, NodeMetrics, OwnedShardMetrics};
 use crate::ports::peers::NodeId;
 use crate::protocol::api::cursor::Cursor;
 use crate::protocol::code::Code;
@@ -183,10 +183,10 @@ pub async fn figures(api: web::Data<Api>, cluster: web::Data<Cluster>) -> Result
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(body))
 }
 
-fn to_body(node: String, members: Vec<MemberFigures>, shard_count: u16) -> FiguresBody {
+fn to_body(node: String, members: Vec<MemberMetrics>, shard_count: u16) -> FiguresBody {
     let names: BTreeMap<NodeId, String> = members.iter().map(|member| (member.id, member.name.clone())).collect();
     let outcomes_cursor = end_of_outcomes(&members, shard_count).map(|cursor| cursor.to_string());
-    let member = |MemberFigures { name, id, figures, clock_ahead_ms }| MemberBody {
+    let member = |MemberMetrics { name, id, figures, clock_ahead_ms }| MemberBody {
         name,
         id: id.0,
         clock_ahead_ms,
@@ -198,7 +198,7 @@ fn to_body(node: String, members: Vec<MemberFigures>, shard_count: u16) -> Figur
 
 /// Returns the cursor after the newest outcome of every shard. If two nodes claim a shard, the lower position is used,
 /// so that no outcome is skipped.
-fn end_of_outcomes(members: &[MemberFigures], shard_count: u16) -> Option<Cursor> {
+fn end_of_outcomes(members: &[MemberMetrics], shard_count: u16) -> Option<Cursor> {
     let owned = members.iter().filter_map(|member| member.figures.as_ref()).flat_map(|figures| &figures.shards);
     let mut newest: BTreeMap<ShardId, u64> = BTreeMap::new();
     for shard in owned.filter(|shard| shard.shard.0 < shard_count) {
@@ -207,8 +207,8 @@ fn end_of_outcomes(members: &[MemberFigures], shard_count: u16) -> Option<Cursor
     (shard_count > 0 && newest.len() == usize::from(shard_count)).then(|| Cursor::new(ShardId(0), newest.into_values().collect()))
 }
 
-fn node_body(figures: NodeFigures, names: &BTreeMap<NodeId, String>) -> NodeFiguresBody {
-    let NodeFigures { at, up_ms, version, counts, times, connections, links, shards, failed, memory_bytes, open_files, disk, bounds } =
+fn node_body(figures: NodeMetrics, names: &BTreeMap<NodeId, String>) -> NodeFiguresBody {
+    let NodeMetrics { at, up_ms, version, counts, times, connections, links, shards, failed, memory_bytes, open_files, disk, bounds } =
         figures;
     NodeFiguresBody {
         at,
@@ -243,14 +243,14 @@ fn node_body(figures: NodeFigures, names: &BTreeMap<NodeId, String>) -> NodeFigu
     }
 }
 
-impl From<LinkFigures> for LinkBody {
-    fn from(link: LinkFigures) -> LinkBody {
-        let LinkFigures { node, is_up: up, opened, round_trip, queued_bytes, in_bytes, out_bytes, not_sent } = link;
+impl From<LinkMetrics> for LinkBody {
+    fn from(link: LinkMetrics) -> LinkBody {
+        let LinkMetrics { node, is_up: up, opened, round_trip, queued_bytes, in_bytes, out_bytes, not_sent } = link;
         LinkBody { node, up, opened, round_trip, queued_bytes, in_bytes, out_bytes, not_sent }
     }
 }
 
-fn owned_shard_body(shard: OwnedFigures, names: &BTreeMap<NodeId, String>) -> OwnedBody {
+fn owned_shard_body(shard: OwnedShardMetrics, names: &BTreeMap<NodeId, String>) -> OwnedBody {
     let name = |id: NodeId| names.get(&id).cloned().unwrap_or_else(|| format!("node-{id}"));
     OwnedBody {
         shard: shard.shard.0,

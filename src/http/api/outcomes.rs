@@ -13,7 +13,7 @@ use tokio::sync::watch;
 
 use crate::clock;
 use crate::feed::filter::Filter;
-use crate::feed::pages::{Feed, FeedError, GATHER, Page};
+use crate::feed::pages::{Feed, FeedError, READ_DELAY, Page};
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind};
 use crate::protocol::api::cursor::Cursor;
@@ -244,7 +244,7 @@ impl FeedWatcher {
             () = tokio::time::sleep(longest) => WakeReason::TimeUp,
         };
         if woken == WakeReason::News {
-            tokio::time::sleep(GATHER).await;
+            tokio::time::sleep(READ_DELAY).await;
         }
         woken
     }

@@ -107,7 +107,7 @@ pub async fn note(api: web::Data<Api>, request: HttpRequest, payload: web::Paylo
     if !api.read.feed_state(ShardId(0)).await?.readers.iter().any(|(existing, _)| *existing == name) {
         audit::set_action(&request, "reader.create");
     }
-    readers::note(api.users.as_ref(), &name, &cursor).await.map_err(|error| to_problem(&api, error))?;
+    readers::store_position(api.users.as_ref(), &name, &cursor).await.map_err(|error| to_problem(&api, error))?;
     let all = readers::all(api.read.as_ref()).await?;
     let status = all.get(&name).ok_or_else(|| Problem::new(Code::Unavailable, "the reader was deleted by a concurrent request"))?;
     // Echo the caller's cursor, because one position has several encodings.

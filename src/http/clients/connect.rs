@@ -11,7 +11,7 @@ use std::sync::Arc;
 use super::edge::ClientEdge;
 use crate::edge::client_queue::Kind;
 use crate::edge::connection::Connection;
-use crate::edge::conversation::Conversation;
+use crate::edge::client_handler::ClientHandler;
 use crate::edge::frames::Received;
 use crate::edge::socket::Socket;
 use crate::edge::socket_handle::SocketHandle;
@@ -29,8 +29,8 @@ pub(crate) async fn connect(request: HttpRequest, edge: web::Data<ClientEdge>) -
     let bearer = edge.bearer(&request).await?;
     let socket = request.conn_data::<Arc<SocketHandle>>().cloned();
     let open = edge.edge.connections.open(Kind::WebSocket, socket)?;
-    let conversation = Conversation::new(Arc::clone(&edge.edge), open, bearer);
-    upgrade(&request, move |received| Connection::new(conversation, received))
+    let handler = ClientHandler::new(Arc::clone(&edge.edge), open, bearer);
+    upgrade(&request, move |received| Connection::new(handler, received))
 }
 
 /// Accepts the WebSocket handshake and hands the socket to the actor that `make` builds from the incoming bytes.

@@ -43,7 +43,7 @@ pub async fn measure<B: MessageBody>(request: ServiceRequest, next: Next<B>) -> 
 
 /// Starts a span for every publish, and for any other API request that has a `traceparent`.
 fn span_of(route: &str, method: &str, headers: &HeaderMap) -> Option<Arc<RequestSpan>> {
-    if !traces::are_wanted() || !route.starts_with("/v1/") {
+    if !traces::is_enabled() || !route.starts_with("/v1/") {
         return None;
     }
     let text = |name| headers.get(name).and_then(|value| value.to_str().ok());

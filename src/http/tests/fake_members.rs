@@ -10,7 +10,7 @@ use tokio::sync::{mpsc, watch};
 use super::fakes::SHARD_COUNT;
 use crate::ledger::model::ids::{EdgeId, ShardId, UserId};
 use crate::ports::backup::{Backup, BackupError};
-use crate::ports::figures::{Bounds, Figures, LinkFigures, MemberFigures, NodeFigures, OwnedFigures};
+use crate::ports::metrics::{ConfiguredLimits, ClusterMetricsSource, LinkMetrics, MemberMetrics, NodeMetrics, OwnedShardMetrics};
 use crate::ports::health::ClusterHealth;
 use crate::ports::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView};
 use crate::ports::owners::{Owner, Owners};
@@ -137,19 +137,19 @@ impl Owners for FakeMembers {
 /// Node `n` owns shard `n - 1`, which has `10 * n` outcomes. Every node reports a link to n1 and a lag for n3.
 /// Unreachable nodes report no metrics.
 #[async_trait]
-impl Figures for FakeMembers {
+impl ClusterMetricsSource for FakeMembers {
     fn me(&self) -> String {
         "n1".to_owned()
     }
 
-    async fn of_all(&self) -> Vec<MemberFigures> {
+    async fn of_all(&self) -> Vec<MemberMetrics> {
         let view = self.view.lock().unwrap().clone();
-        let figures = |id: NodeId| NodeFigures {
+        let figures = |id: NodeId| NodeMetrics {
             at: 1_000 + id.0,
             up_ms: 500,
             version: "1.2.3".to_owned(),
-            links: vec![LinkFigures { node: "n1".to_owned(), is_up: true, out_bytes: 9, ..LinkFigures::default() }],
-            shards: vec![OwnedFigures {
+            links: vec![LinkMetrics { node: "n1".to_owned(), is_up: true, out_bytes: 9, ..LinkMetrics::default() }],
+            shards: vec![OwnedShardMetrics {
                 shard: ShardId(u16::try_from(id.0 - 1).unwrap()),
                 quorum_age_ms: 12,
                 queued: 1,
@@ -159,10 +159,10 @@ impl Figures for FakeMembers {
                 ledger_bytes: 5,
                 outcomes: 10 * id.0,
             }],
-            bounds: Bounds { replication: 3, ..Bounds::default() },
-            ..NodeFigures::default()
+            bounds: ConfiguredLimits { replication: 3, ..ConfiguredLimits::default() },
+            ..NodeMetrics::default()
         };
-        let member = |node: NodeView| MemberFigures {
+        let member = |node: NodeView| MemberMetrics {
             name: node.name,
             id: node.id,
             figures: (node.state != NodeState::Unreachable).then(|| figures(node.id)),

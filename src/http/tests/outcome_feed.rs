@@ -213,7 +213,7 @@ async fn reader_limit_rejects_only_new_readers() {
     let cursor = Cursor::new(ShardId(0), vec![0; 3]);
     for number in 0..64 {
         let name = ReaderName::parse(&format!("r{number}")).unwrap();
-        readers::note(&*node.users, &name, &cursor).await.unwrap();
+        readers::store_position(&*node.users, &name, &cursor).await.unwrap();
     }
     let note = |name: &str| {
         let path = format!("/v1/outcomes/readers/{name}");

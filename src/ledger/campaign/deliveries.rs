@@ -141,7 +141,7 @@ impl User {
     pub fn is_still_targeted(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
         let ignores_edits = !context.settings.version.campaign_edit_affects_unseen() || delivery.is_seen() || !delivery.is_of_campaign();
         ignores_edits
-            || mutant!(EditNotHeeded)
+            || mutant!(CampaignEditIgnored)
             || context.campaigns.targets_user(&delivery.content, &Subject::of(context.user, self, context.at))
     }
 
@@ -268,7 +268,7 @@ impl User {
     /// Sends the delivery's current payload to its holders.
     pub fn send_update(&self, context: &mut Context<'_>, delivery: &mut Delivery) {
         let connections: Vec<_> = delivery.holders().iter().filter_map(|holder| self.devices.connection_of(&holder.device)).collect();
-        for connection in connections.into_iter().filter(|_| !mutant!(UpdateNotTold)) {
+        for connection in connections.into_iter().filter(|_| !mutant!(UpdateNotSent)) {
             context.send(connection, update_of(delivery));
             delivery.mark_content_sent();
         }

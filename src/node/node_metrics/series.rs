@@ -4,7 +4,7 @@
 
 use metrics::counter;
 
-use crate::cluster::links::LinkRefusal;
+use crate::cluster::links::LinkRejection;
 use crate::http::spec::asyncapi::schemas;
 use crate::http::spec::openapi;
 use crate::protocol::code::Code;
@@ -69,7 +69,7 @@ pub(super) fn register() {
     ["confirm"].into_iter().chain(ACK_ERRORS.map(Code::name)).for_each(|result| series(names::ACKS_TOTAL, "result", result));
     let closing = Code::ALL.into_iter().filter(|code| code.meaning().close.is_some());
     closing.for_each(|code| series(names::CONNECTIONS_CLOSED_TOTAL, "code", code.name()));
-    LinkRefusal::ALL.into_iter().for_each(|refusal| series(names::LINK_REFUSED_TOTAL, "reason", refusal.word()));
+    LinkRejection::ALL.into_iter().for_each(|refusal| series(names::LINK_REFUSED_TOTAL, "reason", refusal.word()));
     for (method, route, status) in openapi::answers() {
         drop(counter!(names::HTTP_REQUESTS_TOTAL, "route" => route, "method" => method, "status" => status));
     }

@@ -19,7 +19,7 @@ use crate::ports::calls::Users as _;
 use crate::ports::session::DeviceMessage;
 use crate::ports::{EffectSink as _, ProposeError};
 use crate::protocol::code::Code;
-use crate::protocol::refusal::Refusal;
+use crate::protocol::rejection::Rejection;
 
 impl TestNode {
     /// Returns a short description of each command proposed so far.
@@ -100,7 +100,7 @@ async fn hello_acks_keep_their_order_including_invalid_ones() {
     tokio::time::pause();
     let node = TestNode::new(FakeLedger::accepting_all());
     let hello = Attach { acks: vec![ack("a"), ack("c")], ..attach("phone", 1) };
-    let bad = |name: &str| Refusal::new(Code::BadMessage, "no").with_key(name, "?");
+    let bad = |name: &str| Rejection::new(Code::BadMessage, "no").with_key(name, "?");
     let (outbox, _) = node.connect_to(FakeOutbox::new(), hello, vec![(1, bad("b")), (3, bad("d"))]);
     until("the welcome arrives", || !outbox.kinds().is_empty()).await;
     let acks = outbox.messages()[0]["acks"].clone();

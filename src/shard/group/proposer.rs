@@ -25,7 +25,7 @@ use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::{Command, Ledger};
 use crate::ports::peers::Peers;
-use crate::ports::{CarryOut, ProposeError};
+use crate::ports::{EffectSink, ProposeError};
 use crate::rng::rng;
 use crate::shard::config::Tuning;
 use crate::shard::log::raft_log::LogShared;
@@ -70,7 +70,7 @@ pub struct ProposerParts {
     pub machine: Arc<MachineShared>,
     pub ledger: Arc<LedgerCell>,
     pub queue: Arc<Queue>,
-    pub effects: Arc<dyn CarryOut>,
+    pub effects: Arc<dyn EffectSink>,
     pub peers: Arc<dyn Peers>,
     pub settings: Settings,
     pub tuning: Tuning,

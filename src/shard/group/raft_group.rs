@@ -18,7 +18,7 @@ use super::maintenance::Maintenance;
 use crate::blocking;
 use crate::in_progress::InProgress;
 use crate::ledger::model::ids::ShardId;
-use crate::ports::CarryOut;
+use crate::ports::EffectSink;
 use crate::ports::peers::{NodeId, Peers};
 use crate::shard::config::{ShardsConfig, Tuning};
 use crate::shard::data_dir::files;
@@ -50,7 +50,7 @@ pub struct Common {
     pub is_founding: bool,
     pub disk: Option<LogDisk>,
     pub peers: Arc<dyn Peers>,
-    pub effects: Arc<dyn CarryOut>,
+    pub effects: Arc<dyn EffectSink>,
     pub outcomes_changed: Arc<watch::Sender<u64>>,
     pub ownership_changed: Arc<watch::Sender<u64>>,
     /// The `Advance` commands that the shards have in flight.

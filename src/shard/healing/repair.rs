@@ -31,7 +31,7 @@ use crate::shard::group::shard_group::{Group, StartState};
 use crate::shard::log::committer::Request;
 use crate::shard::log::raft_log::GroupLog;
 use crate::shard::log::recovery::is_behind;
-use crate::shard::replication::wire::{self, CopyRequest, GroupRefusal, Kind};
+use crate::shard::replication::wire::{self, CopyRequest, GroupRejection, Kind};
 use crate::shard::snapshot::receiver::ReceivedCopy;
 use crate::shard::snapshot::sender::SnapshotSender;
 use crate::shard::snapshot::store::SnapshotStore;

@@ -17,7 +17,7 @@ use super::rejoin_guard::RejoinGuard;
 use super::wire;
 use super::wire::{GroupRejection, Kind, WireAppendResponse, WireVoteRequest};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::{NodeId, PeerAnswer, Serve};
+use crate::ports::peers::{NodeId, PeerResponder, Serve};
 use crate::shard::group::groups::Groups;
 use crate::shard::healing;
 use crate::shard::snapshot::receiver::{ReceivedCopy, SnapshotReceiver};
@@ -60,7 +60,7 @@ impl Serve for RaftService {
         }
     }
 
-    fn asked(&self, from: NodeId, body: Bytes, responder: PeerAnswer) {
+    fn asked(&self, from: NodeId, body: Bytes, responder: PeerResponder) {
         let inner = &self.0;
         let request = match wire::parse(&body) {
             Ok(request) => request,
@@ -83,7 +83,7 @@ impl Serve for RaftService {
 }
 
 impl ServiceParts {
-    async fn serve(&self, from: NodeId, (group, kind, message): (ShardId, Kind, Bytes), responder: PeerAnswer) {
+    async fn serve(&self, from: NodeId, (group, kind, message): (ShardId, Kind, Bytes), responder: PeerResponder) {
         // These wait for the disk, so the transfer's task sends the response.
         match kind {
             Kind::SnapshotChunk => return self.snapshots.chunk((from, group), &message, responder),
@@ -96,7 +96,7 @@ impl ServiceParts {
         }
     }
 
-    fn reject(&self, from: NodeId, rejection: GroupRejection, responder: PeerAnswer) {
+    fn reject(&self, from: NodeId, rejection: GroupRejection, responder: PeerResponder) {
         if matches!(rejection, GroupRejection::Version | GroupRejection::Unreadable) && self.unreadable_log.is_due() {
             warn!(node = from.0, refusal = %rejection, "Raft message rejected; hint: run the same version on all nodes");
         }

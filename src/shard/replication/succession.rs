@@ -20,7 +20,7 @@ use crate::shard::types::{Vote, group_name};
 impl Shards {
     /// Starts elections in the groups led by `node`, whose process has exited. Returns immediately.
     pub fn process_ended(&self, node: NodeId) {
-        if mutant!(EndNotHeeded) {
+        if mutant!(LeaderExitIgnored) {
             return;
         }
         let groups = Arc::clone(&self.groups);

@@ -14,7 +14,7 @@ use tracing::{info, warn};
 use super::data::{LENGTH_MAX_BYTES, SnapshotData, Spool};
 use super::format::{self, ReadError};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::{NodeId, PeerAnswer};
+use crate::ports::peers::{NodeId, PeerResponder};
 use crate::shard::replication::service::GroupEndpoint;
 use crate::shard::replication::wire::{self, GroupRejection, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
 use crate::shard::state::machine::blocking;
@@ -56,8 +56,8 @@ struct Incoming {
 }
 
 enum Step {
-    Chunk(SnapshotChunk, PeerAnswer),
-    End(PeerAnswer),
+    Chunk(SnapshotChunk, PeerResponder),
+    End(PeerResponder),
 }
 
 /// The state of one incoming snapshot.
@@ -122,7 +122,7 @@ impl SnapshotReceiver {
     }
 
     /// Handles a chunk of an announced snapshot.
-    pub fn chunk(&self, from: (NodeId, ShardId), message: &Bytes, responder: PeerAnswer) {
+    pub fn chunk(&self, from: (NodeId, ShardId), message: &Bytes, responder: PeerResponder) {
         match SnapshotChunk::decode(message) {
             Ok(chunk) => self.step(from, chunk.id, responder, |responder| Step::Chunk(chunk, responder)),
             Err(rejection) => responder.send(wire::encode_rejection(rejection)),
@@ -130,7 +130,7 @@ impl SnapshotReceiver {
     }
 
     /// Handles the end of a transfer.
-    pub fn end(&self, from: (NodeId, ShardId), message: &[u8], responder: PeerAnswer) {
+    pub fn end(&self, from: (NodeId, ShardId), message: &[u8], responder: PeerResponder) {
         match wire::message(message) {
             Ok(SnapshotEnd { id }) => self.step(from, id, responder, Step::End),
             Err(rejection) => responder.send(wire::encode_rejection(rejection)),
@@ -144,7 +144,7 @@ impl SnapshotReceiver {
         }
     }
 
-    fn step(&self, (from, group): (NodeId, ShardId), id: u64, responder: PeerAnswer, step: impl FnOnce(PeerAnswer) -> Step) {
+    fn step(&self, (from, group): (NodeId, ShardId), id: u64, responder: PeerResponder, step: impl FnOnce(PeerResponder) -> Step) {
         let steps = self.incoming().get(&group).filter(|incoming| incoming.id == id && incoming.from == from).map(|one| one.steps.clone());
         match steps.as_ref().map(mpsc::Sender::try_reserve) {
             Some(Ok(permit)) => permit.send(step(responder)),

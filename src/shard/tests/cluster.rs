@@ -19,7 +19,7 @@ use crate::ledger::model::version::Version;
 use crate::ledger::model::view::DeliveryView;
 use crate::ledger::{Applied, Command};
 use crate::ports::peers::NodeId;
-use crate::ports::{CarryOut, Propose, ProposeError, Read};
+use crate::ports::{EffectSink, Propose, ProposeError, Read};
 use crate::shard::group::shard_group::Group;
 use crate::shard::log::ram_disk::RamDisk;
 use crate::shard::{ChangeError, Home, Members, Replicated, SavedStateError, ShardPorts, Shards, ShardsConfig};
@@ -36,7 +36,7 @@ pub enum OwnershipEvent {
 #[derive(Default)]
 pub struct EffectRecorder(pub Mutex<Vec<OwnershipEvent>>);
 
-impl CarryOut for EffectRecorder {
+impl EffectSink for EffectRecorder {
     fn carry_out(&self, _effects: Vec<Effect>) {
         self.0.lock().unwrap().push(OwnershipEvent::Effects);
     }

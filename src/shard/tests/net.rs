@@ -10,7 +10,7 @@ use openraft::raft::AppendEntriesRequest;
 use tokio::sync::oneshot;
 
 use crate::ledger::model::version::Version;
-use crate::ports::peers::{Lane, NodeId, PeerAnswer, PeerError, Peers, Serve, Service};
+use crate::ports::peers::{Lane, NodeId, PeerResponder, PeerError, Peers, Serve, Service};
 use crate::shard::replication::wire::{self, Kind};
 use crate::shard::types::TypeConfig;
 
@@ -125,7 +125,7 @@ impl Peers for Port {
             let send = move |body| {
                 sender.send(body).ok();
             };
-            service.asked(self.me, body, PeerAnswer::new(send));
+            service.asked(self.me, body, PeerResponder::new(send));
             None
         };
         let responder = tokio::time::timeout(timeout, receiver).await;

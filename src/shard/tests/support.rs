@@ -19,7 +19,7 @@ use crate::ledger::model::time::Millis;
 use crate::ledger::model::view::DeliveryView;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::{Applied, Command};
-use crate::ports::{CarryOut, Propose, ProposeError, Read};
+use crate::ports::{EffectSink, Propose, ProposeError, Read};
 use crate::shard::{Home, ShardError, ShardPorts, Shards, ShardsConfig};
 
 /// Timeout for every wait in a test.
@@ -29,7 +29,7 @@ const DEADLINE: Duration = Duration::from_secs(120);
 #[derive(Default)]
 pub struct EffectLog(pub Mutex<Vec<Effect>>);
 
-impl CarryOut for EffectLog {
+impl EffectSink for EffectLog {
     fn carry_out(&self, effects: Vec<Effect>) {
         self.0.lock().unwrap().extend(effects);
     }
@@ -51,7 +51,7 @@ pub async fn start(config: ShardsConfig) -> Result<Arc<Shards>, ShardError> {
 }
 
 /// Like `start`, with a custom effect handler.
-pub async fn start_with(config: ShardsConfig, effects: Arc<dyn CarryOut>) -> Result<Arc<Shards>, ShardError> {
+pub async fn start_with(config: ShardsConfig, effects: Arc<dyn EffectSink>) -> Result<Arc<Shards>, ShardError> {
     let home = Home::open(config.data_dir.as_deref())?;
     home.found(config.shard_count)?;
     let shards = Shards::start(config, home, ShardPorts::alone(effects), Handle::current()).await?;

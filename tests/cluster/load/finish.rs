@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::{Shared, key_of};
 use crate::support::api::{Api, encode, engagement};
 use crate::support::cluster::{CHANGE_DEADLINE, Cluster};
-use crate::support::wait::{pass, until, until_or_tell};
+use crate::support::wait::{pass, until, until_with_deadline};
 use engage::history::record::{Key, What, is_settled};
 
 /// The number of feed lines per request.
@@ -110,5 +110,5 @@ pub(super) async fn record_replicas(shared: &Shared, cluster: &Cluster) {
         let is_even = !applied.is_empty() && applied.values().all(|indexes| indexes.len() == 1);
         is_even.then_some(())
     };
-    until_or_tell(CHANGE_DEADLINE, poll, || "each shard's replicas have applied the same entries".to_owned()).await;
+    until_with_deadline(CHANGE_DEADLINE, poll, || "each shard's replicas have applied the same entries".to_owned()).await;
 }

@@ -17,8 +17,8 @@ use tokio::task::JoinSet;
 
 use self::js_clients::{JsClients, JsClientOptions};
 use crate::support::cluster::{CHANGE_DEADLINE, Cluster, Roster};
-use crate::support::wait::until_or_tell;
-use crate::support::whole_number_from;
+use crate::support::wait::until_with_deadline;
+use crate::support::number_from_env;
 use engage::history::key::Key;
 use engage::history::record::{Clocks, Entry, Fault, What};
 use engage::history::recorder::Recorder;
@@ -94,7 +94,7 @@ pub struct Load {
 impl Load {
     /// Starts the load. `ENGAGE_TEST_SEED` selects other random choices; it does not control timing.
     pub fn start(name: &str, cluster: &Cluster, size: Size) -> Load {
-        let seed = whole_number_from("ENGAGE_TEST_SEED", 1);
+        let seed = number_from_env("ENGAGE_TEST_SEED", 1);
         println!("{name}: ENGAGE_TEST_SEED={seed}");
         let mut rng = StdRng::seed_from_u64(seed);
         let history = Recorder::begin(LEASE_MS, REQUEST_TIMEOUT_MS, seed);
@@ -153,7 +153,7 @@ impl Load {
             next = self.shared.history.since(next, |entry| count += usize::from(matches(&entry.what)));
             std::future::ready((count >= expected).then_some(()))
         };
-        until_or_tell(CHANGE_DEADLINE, poll, || format!("the load records {expected} {name}")).await;
+        until_with_deadline(CHANGE_DEADLINE, poll, || format!("the load records {expected} {name}")).await;
     }
 
     /// Ends the load and checks its history.
@@ -220,7 +220,7 @@ impl LoadResult {
 
     /// Checks the history. Panics if a guarantee was violated or a delivery did not settle.
     pub fn check(&self) -> Verdict {
-        let verdict = history::judge(&self.entries);
+        let verdict = history::check_history(&self.entries);
         self.print_summary(&verdict);
         if !verdict.violations.is_empty() || !self.unsettled.is_empty() {
             self.fail(&verdict);

@@ -10,7 +10,7 @@ use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
 
 use super::{REQUEST_TIMEOUT_MS, Shared, is_set, key_of};
-use crate::support::api::{Answer, Api, engagement, engagements};
+use crate::support::api::{ApiResponse, Api, engagement, engagements};
 use crate::support::node::PUBLISH_KEY;
 use crate::support::wait::pass;
 use engage::history::record::{Publish, Targets, What};
@@ -122,7 +122,7 @@ impl Publisher {
 
     /// Tries the nodes in turn until one gives a final response. The call fails once `request_timeout` has passed and
     /// every node has failed it since, so a node that is down or cut off cannot use up the time of the healthy ones.
-    async fn call(&mut self, call: u64, request: impl Fn(&Api) -> RequestBuilder) -> Option<Answer> {
+    async fn call(&mut self, call: u64, request: impl Fn(&Api) -> RequestBuilder) -> Option<ApiResponse> {
         let deadline = clock::monotonic() + Duration::from_millis(REQUEST_TIMEOUT_MS);
         let mut failed_late = BTreeSet::new();
         let mut turn = self.rng.random_range(0..1_000);

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use crate::support::member::Member;
 use crate::support::node::Settings;
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 use crate::support::{runner, wait};
 
 /// Names a folder that contains `engage-<commit>` for each release. The value `build` builds them from Git instead.
@@ -66,9 +66,9 @@ impl Installation {
     }
 
     /// Returns a seat that runs the installed binary instead of this build.
-    pub fn seat(&self) -> Seat {
+    pub fn host(&self) -> Host {
         let link = self.link().to_str().expect("the path is UTF-8").to_owned();
-        Seat::on_loopback().launched_by(vec!["sh".to_owned(), "-c".to_owned(), "shift; exec \"$0\" \"$@\"".to_owned(), link])
+        Host::on_loopback().launched_by(vec!["sh".to_owned(), "-c".to_owned(), "shift; exec \"$0\" \"$@\"".to_owned(), link])
     }
 
     fn link(&self) -> PathBuf {
@@ -85,7 +85,7 @@ pub struct UpgradableNode {
 impl UpgradableNode {
     pub async fn start(binary: &Path) -> UpgradableNode {
         let installation = Installation::of(binary);
-        let mut node = UpgradableNode { member: Member::new("n1", Settings::new(), installation.seat()), installation };
+        let mut node = UpgradableNode { member: Member::new("n1", Settings::new(), installation.host()), installation };
         node.serve().await;
         node
     }

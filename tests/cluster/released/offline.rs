@@ -17,7 +17,7 @@ async fn new_client_fields_are_downgraded_for_an_older_node() {
     let Some(released) = binary::released("3bbb3be") else { return };
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
     installations[1..].iter().for_each(|installation| installation.replace(&binary::current()));
-    let cluster = Cluster::start(Plan::of(NODES).seated(installations.iter().map(Installation::seat).collect())).await;
+    let cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;
     let (api, address) = (cluster.member(1).admin(), cluster.member(1).address());
     // Enough users that each node owns some of them.
     for user in (0..12).map(|number| format!("user-{number}")) {
@@ -29,11 +29,11 @@ async fn new_client_fields_are_downgraded_for_an_older_node() {
             |kind: &str, step: u32| json!({"type": kind, "id": "nps", "window": window, "step": step, "data": step, "revision": 1});
 
         let hello = Hello::new(&user, "phone").acks(&[message("ack", 1)]).with("dismissals", json!([message("dismiss", 1)]));
-        let mut phone = hello.with("context", json!({"platform": "ios"})).say_to(&address).await;
+        let mut phone = hello.with("context", json!({"platform": "ios"})).connect_to(&address).await;
         assert_eq!((&phone.welcome["acks"][0]["step"], &phone.welcome["features"]), (&json!(1), &json!([])), "{}", phone.welcome);
         phone.offers_until_caught_up().await;
         let posted = json!({"token": token(&user), "device": "phone", "messages": [message("ack", 2)]});
         assert_eq!(send(&Api::at(&address, None), Method::POST, "/v1/messages", &posted).await.ok(200)[0]["step"], 2);
-        assert_eq!(phone.ask(message("dismiss", 2), "confirm").await["state"], "dismissed");
+        assert_eq!(phone.request(message("dismiss", 2), "confirm").await["state"], "dismissed");
     }
 }

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::fixture_path;
 use super::matching::Placeholders;
-use crate::support::api::{Answer, Api};
+use crate::support::api::{ApiResponse, Api};
 use crate::support::device::{Device, Event, SUBPROTOCOL};
 use crate::support::node::{ADMIN_KEY, Address, Node, PUBLISH_KEY, READ_KEY, Settings};
 use crate::support::stream::Stream;
@@ -181,7 +181,7 @@ impl Replay {
         }
     }
 
-    fn difference(&mut self, response: &Answer, recorded: &Value) -> Option<String> {
+    fn difference(&mut self, response: &ApiResponse, recorded: &Value) -> Option<String> {
         let missing = recorded["has"].as_array().into_iter().flatten().find(|part| !response.text.contains(part.as_str().expect("a string")));
         if let Some(missing) = missing {
             return Some(format!(": there is no {missing} in {}", response.text));

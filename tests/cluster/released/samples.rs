@@ -18,7 +18,7 @@ use crate::support::hello::Hello;
 use crate::support::member::Member;
 use crate::support::node::{Address, Settings};
 use crate::support::runner::run;
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 use crate::support::{DEADLINE, token, wait};
 
 /// The number of log lines printed when a test fails.
@@ -206,7 +206,7 @@ impl Sample {
         let name = text(user, "user");
         let claims = json!({"sub": name, "exp": token::seconds_from_now(3_600)});
         let token = token::signed(&claims, Algorithm::HS256, text(&self.expected, "token_secret"));
-        let mut device = Hello::new(name, "tablet").with("token", json!(token)).max_in_flight(256).say_to(address).await;
+        let mut device = Hello::new(name, "tablet").with("token", json!(token)).max_in_flight(256).connect_to(address).await;
         let offers = json!(device.offers_until_caught_up().await);
         assert_eq!(Placeholders::default().difference(&offers, &user["offers"]), None, "{name} must be offered the open deliveries");
         device.close().await;
@@ -227,7 +227,7 @@ async fn assert_user_unchanged(api: &Api, user: &Value) {
         difference.replace(Placeholders::default().difference(&actual, &recorded));
         difference.borrow().is_none().then_some(())
     };
-    wait::until_or_tell(DEADLINE, poll, || format!("{name} matches the sample{}", difference.borrow().as_deref().unwrap_or_default())).await;
+    wait::until_with_deadline(DEADLINE, poll, || format!("{name} matches the sample{}", difference.borrow().as_deref().unwrap_or_default())).await;
     for again in list(user, "again") {
         let response = api.publish(name, &again["engagement"]).await.ok(200);
         assert_eq!(Placeholders::default().difference(&response, &again["answer"]), None, "a repeated publish for {name} must be a duplicate");
@@ -240,7 +240,7 @@ async fn assert_expired(api: &Api, user: &Value) {
     for open in list(user, "deliveries").iter().filter(|delivery| delivery["expires_at"].is_number()) {
         let is_end = |line: &Value| line["outcome"] == "expired" && line["id"] == open["id"] && line["window"] == open["window"];
         let poll = || async { api.outcomes_of(name).await.iter().any(is_end).then_some(()) };
-        wait::until_or_tell(DEADLINE, poll, || format!("{} of {name} is reported as expired", open["id"])).await;
+        wait::until_with_deadline(DEADLINE, poll, || format!("{} of {name} is reported as expired", open["id"])).await;
     }
 }
 
@@ -250,7 +250,7 @@ struct SampleNode(Member);
 impl SampleNode {
     /// Creates the node without starting it.
     fn new(settings: Settings) -> SampleNode {
-        SampleNode(Member::new("n1", settings, Seat::on_loopback()))
+        SampleNode(Member::new("n1", settings, Host::on_loopback()))
     }
 
     async fn start(&mut self) {

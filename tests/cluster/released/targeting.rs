@@ -4,14 +4,14 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::binary::{self, Installation};
-use crate::support::api::{Answer, Api};
+use crate::support::api::{ApiResponse, Api};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::wait;
 
 const NODES: usize = 3;
 
 /// Sends a request until the response is no longer a transient 503, which a leader change can cause.
-pub async fn send(api: &Api, method: Method, path: &str, body: &Value) -> Answer {
+pub async fn send(api: &Api, method: Method, path: &str, body: &Value) -> ApiResponse {
     wait::until(path, || async {
         let response = api.send(api.request(method.clone(), path).json(body)).await;
         (response.status != 503 || needs_upgrade(&response)).then_some(response)
@@ -19,7 +19,7 @@ pub async fn send(api: &Api, method: Method, path: &str, body: &Value) -> Answer
     .await
 }
 
-pub fn needs_upgrade(response: &Answer) -> bool {
+pub fn needs_upgrade(response: &ApiResponse) -> bool {
     response.status == 503 && response.json()["detail"].as_str().is_some_and(|detail| detail.contains("finish the upgrade"))
 }
 
@@ -27,7 +27,7 @@ pub fn needs_upgrade(response: &Answer) -> bool {
 async fn targeting_is_rejected_until_the_upgrade_is_finished() {
     let Some(released) = binary::released("f9d87e2") else { return };
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
-    let mut cluster = Cluster::start(Plan::of(NODES).seated(installations.iter().map(Installation::seat).collect())).await;
+    let mut cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;
     let upgrade = async |cluster: &mut Cluster, index: usize| {
         cluster.stop(index).await;
         installations[index].replace(&binary::current());

@@ -26,7 +26,7 @@ async fn upgrade_and_roll_back(commit: &str) {
     let Some(released) = binary::released(commit) else { return };
     let current = binary::current();
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
-    let mut cluster = Cluster::start(Plan::of(NODES).seated(installations.iter().map(Installation::seat).collect())).await;
+    let mut cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;
     let load = Load::start(&format!("upgrade-from-{commit}"), &cluster, Size::STEADY);
     load.until_warmed_up().await;
     // The rollback is possible because the load uses no feature that the release lacks.

@@ -5,12 +5,12 @@ use serde_json::Value;
 
 use super::api::cursor::Cursor;
 use super::api::fields::BodyError;
-use super::api::many::{ITEMS_MAX, Many};
+use super::api::bulk::{ITEMS_MAX, BulkPublish};
 use super::api::publish::{PRIORITY, Publish, STEPS, WAIT, WINDOW};
 use super::client_message::ClientMessage;
 use super::frame::{self, FRAME_MESSAGES_MAX, Messages};
 use super::hello::{HELLO_KEYS_MAX, MAX_IN_FLIGHT_MAX};
-use super::refusal::Refusal;
+use super::rejection::Rejection;
 use super::token::Verifier;
 use super::{duration, percent, post};
 use crate::ledger::model::command::Ack;
@@ -66,7 +66,7 @@ fn check_ack(ack: &Ack) {
     }
 }
 
-fn check_rejection(rejection: &Refusal) {
+fn check_rejection(rejection: &Rejection) {
     let meaning = rejection.code.meaning();
     assert!((400..500).contains(&meaning.status), "invalid input must give a 4xx status");
     assert!(!rejection.message.is_empty());
@@ -81,13 +81,13 @@ pub fn publish_body(data: &[u8]) {
         }
         Err(error) => check_error(&error),
     }
-    match Many::read(data, WINDOW_LENGTH) {
+    match BulkPublish::read(data, WINDOW_LENGTH) {
         Ok(many) => check_many(many),
         Err(error) => check_error(&error),
     }
 }
 
-fn check_many(many: Many) {
+fn check_many(many: BulkPublish) {
     let items = many.items();
     assert!(items.len() <= ITEMS_MAX);
     for item in items {

@@ -39,7 +39,7 @@ pub fn raft_message(data: &[u8]) {
         Kind::Append => check_request::<AppendEntriesRequest<TypeConfig>>(group, kind, &message),
         Kind::Vote | Kind::PreVote => check_request::<WireVoteRequest>(group, kind, &message),
         Kind::TransferLeader => check_request::<TransferLeaderRequest<TypeConfig>>(group, kind, &message),
-        Kind::CopyRequest => asked::<wire::CopyRequest>(group, kind, &message),
+        Kind::CopyRequest => check_request::<wire::CopyRequest>(group, kind, &message),
         Kind::SnapshotBegin | Kind::CopyBegin => check_request::<SnapshotBegin>(group, kind, &message),
         Kind::SnapshotEnd | Kind::SnapshotAbort => check_request::<SnapshotEnd>(group, kind, &message),
         Kind::SnapshotChunk => {

@@ -8,7 +8,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::nodes::{common, dedicated};
-use crate::support::api::{Answer, Api};
+use crate::support::api::{ApiResponse, Api};
 use crate::support::device::Device;
 use crate::support::fresh;
 use crate::support::node::{Node, PUBLISH_KEY, READ_KEY};
@@ -23,13 +23,13 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
 }
 
 /// Sends a body as an SDK does, with the key as the Basic user name.
-async fn post(node: &Node, encoding: &str, body: Vec<u8>) -> Answer {
+async fn post(node: &Node, encoding: &str, body: Vec<u8>) -> ApiResponse {
     let api = Api::with_key(node, None);
     let request = api.request(Method::POST, "/v1/batch").basic_auth(PUBLISH_KEY, Some(""));
     api.send(request.header("content-encoding", encoding).body(body)).await
 }
 
-async fn send(node: &Node, messages: &[Value]) -> Answer {
+async fn send(node: &Node, messages: &[Value]) -> ApiResponse {
     post(node, "gzip", gzip(json!({"batch": messages}).to_string().as_bytes())).await
 }
 

@@ -5,17 +5,17 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::nodes::common;
-use crate::support::api::{Answer, Api};
+use crate::support::api::{ApiResponse, Api};
 use crate::support::device::Device;
 use crate::support::hello::Hello;
 use crate::support::token::{SECRET, seconds_from_now, signed};
 use crate::support::{fresh, keys, wait, words};
 
-async fn call(api: &Api, method: Method, path: &str, body: &Value) -> Answer {
+async fn call(api: &Api, method: Method, path: &str, body: &Value) -> ApiResponse {
     api.send(api.request(method, path).json(body)).await
 }
 
-async fn put(api: &Api, id: &str, body: &Value) -> Answer {
+async fn put(api: &Api, id: &str, body: &Value) -> ApiResponse {
     call(api, Method::PUT, &format!("/v1/campaigns/{id}"), body).await
 }
 

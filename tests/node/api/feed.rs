@@ -6,7 +6,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::nodes::{common, dedicated, short_feed, small_buffer};
-use crate::support::api::{Answer, Api, encode};
+use crate::support::api::{ApiResponse, Api, encode};
 use crate::support::device::Device;
 use crate::support::stream::Stream;
 use crate::support::{fresh, keys, wait, words};
@@ -155,7 +155,7 @@ async fn feed_is_available_as_an_event_stream() {
 
 #[tokio::test]
 async fn feed_has_the_ndjson_content_type() {
-    let response: Answer = Api::reader(common()).get("/v1/outcomes?limit=1").await;
+    let response: ApiResponse = Api::reader(common()).get("/v1/outcomes?limit=1").await;
     assert!(response.header("content-type").starts_with("application/x-ndjson"), "{response:?}");
 }
 

@@ -4,14 +4,14 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::nodes::common;
-use crate::support::api::{Answer, Api, engagement, engagements};
+use crate::support::api::{ApiResponse, Api, engagement, engagements};
 use crate::support::device::Device;
 use crate::support::fresh;
 use crate::support::hello::Hello;
 use crate::support::token::token;
 use crate::support::wait::until;
 
-async fn merge(api: &Api, user: &str, from: &str) -> Answer {
+async fn merge(api: &Api, user: &str, from: &str) -> ApiResponse {
     api.post(&format!("/v1/users/{user}/merge"), &json!({ "from": from })).await
 }
 

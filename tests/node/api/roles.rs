@@ -4,11 +4,11 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::nodes::{common, dedicated};
-use crate::support::api::{Answer, Api, engagement, engagements};
+use crate::support::api::{ApiResponse, Api, engagement, engagements};
 use crate::support::fresh;
 use crate::support::token::token;
 
-async fn call(api: &Api, method: &Method, path: &str) -> Answer {
+async fn call(api: &Api, method: &Method, path: &str) -> ApiResponse {
     let request = api.request(method.clone(), path);
     let body: Value = match path {
         "/v1/engagements" => json!({"items": []}),

@@ -10,17 +10,17 @@ use super::self_signed;
 use crate::support::member::Member;
 use crate::support::node::Settings;
 use crate::support::received::Received;
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 use crate::support::wait;
 
 const LOST: &str = "engage_spans_lost_total";
 
 /// Starts a node that exports to a new listener, and publishes once so that the node has spans.
-async fn start(scheme: &str, seat: Seat) -> (Member, TcpListener) {
+async fn start(scheme: &str, host: Host) -> (Member, TcpListener) {
     let collector = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let url = format!("{scheme}://{}?key=hunter2", collector.local_addr().expect("a bound address"));
     let settings = Settings::new().with("traces.otlp_url", &url).with("node.storage", "memory").with("http.shutdown_grace", "0s");
-    let mut member = Member::new("n1", settings, seat);
+    let mut member = Member::new("n1", settings, host);
     member.start(&["serve"]);
     wait::until("the node is ready", || std::future::ready(member.is_ready_now().then_some(()))).await;
     member.publisher().queue_plain("ann", "first").await;
@@ -36,29 +36,29 @@ async fn until_logged(member: &Member, text: &str) {
 }
 
 async fn stop(member: &mut Member) {
-    member.ask_to_stop();
+    member.request_stop();
     let status = wait::until("the node exits", || std::future::ready(member.has_stopped())).await;
     assert!(status.success(), "{status}: {}", member.log());
 }
 
 #[tokio::test]
 async fn exporter_obeys_retry_after_and_counts_rejected_spans() {
-    let (mut member, collector) = start("http", Seat::on_loopback()).await;
+    let (mut member, collector) = start("http", Host::on_loopback()).await;
     let mut first = next_export(&collector).await;
     assert!(first.head.starts_with("POST /v1/traces?key=hunter2 "), "{}", first.head);
-    first.answer_with(429, "retry-after: 1\r\n", &[]).await;
+    first.respond_with(429, "retry-after: 1\r\n", &[]).await;
     until_logged(&member, "delay_seconds=1").await;
 
     let mut second = next_export(&collector).await;
     assert_eq!(second.body, first.body, "the throttled batch is sent again");
     let partial = ExportTracePartialSuccess { rejected_spans: 1, error_message: "span is too old".to_owned() };
-    second.answer_with(200, "", &ExportTraceServiceResponse { partial_success: Some(partial) }.encode_to_vec()).await;
+    second.respond_with(200, "", &ExportTraceServiceResponse { partial_success: Some(partial) }.encode_to_vec()).await;
     until_logged(&member, "span is too old").await;
     wait::until("the rejected span counts as lost", || async { (member.admin().metric(LOST).await == 1.0).then_some(()) }).await;
 
     // A long delay holds back all batches, including the flush at shutdown, but does not keep the node from stopping.
     member.publisher().queue_plain("ann", "second").await;
-    next_export(&collector).await.answer_with(503, "retry-after: 600\r\n", &[]).await;
+    next_export(&collector).await.respond_with(503, "retry-after: 600\r\n", &[]).await;
     member.publisher().queue_plain("ann", "third").await;
     stop(&mut member).await;
     assert_no_connection(collector);
@@ -66,8 +66,8 @@ async fn exporter_obeys_retry_after_and_counts_rejected_spans() {
 
 #[tokio::test]
 async fn tls_failure_is_logged_with_its_cause() {
-    let seat = Seat::on_loopback().with("SSL_CERT_FILE", concat!(env!("CARGO_MANIFEST_DIR"), "/src/http/test_tls/cert.pem"));
-    let (member, collector) = start("https", seat).await;
+    let host = Host::on_loopback().with("SSL_CERT_FILE", concat!(env!("CARGO_MANIFEST_DIR"), "/src/http/test_tls/cert.pem"));
+    let (member, collector) = start("https", host).await;
     let (tls, _) = self_signed::acceptor();
     tokio::spawn(async move {
         while let Ok((socket, _)) = collector.accept().await {
@@ -81,7 +81,7 @@ async fn tls_failure_is_logged_with_its_cause() {
 
 #[tokio::test]
 async fn otel_sdk_disabled_turns_tracing_off() {
-    let (mut member, collector) = start("http", Seat::on_loopback().with("OTEL_SDK_DISABLED", "True")).await;
+    let (mut member, collector) = start("http", Host::on_loopback().with("OTEL_SDK_DISABLED", "True")).await;
     // Stopping flushes any queued spans.
     stop(&mut member).await;
     assert!(member.log().contains("tracing is off"), "{}", member.log());

@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::responses::start_survey;
 use crate::nodes::{common, dedicated};
-use crate::support::api::{Answer, Api};
+use crate::support::api::{ApiResponse, Api};
 use crate::support::device::Device;
 use crate::support::hello::Hello;
 use crate::support::node::Node;
@@ -36,7 +36,7 @@ impl Campaign {
     }
 
     /// Sends a PUT in which `settings` replaces fields of the default body.
-    pub async fn put(&self, settings: Value) -> Answer {
+    pub async fn put(&self, settings: Value) -> ApiResponse {
         let mut body = json!({"engagement": {"payload": 1, "steps": 2}, "audience": {"match": {"test": self.id}}});
         body.as_object_mut().unwrap().extend(settings.as_object().unwrap().clone());
         self.api.send(self.api.request(Method::PUT, &self.path("")).json(&body)).await
@@ -82,7 +82,7 @@ impl Campaign {
     }
 }
 
-async fn set_attributes(api: &Api, user: &str, patch: &Value) -> Answer {
+async fn set_attributes(api: &Api, user: &str, patch: &Value) -> ApiResponse {
     api.send(api.request(Method::PATCH, &format!("/v1/users/{user}/attributes")).json(patch)).await
 }
 

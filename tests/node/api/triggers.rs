@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::targeting::Campaign;
 use crate::nodes::{common, dedicated, strict};
-use crate::support::api::{Answer, Api};
+use crate::support::api::{ApiResponse, Api};
 use crate::support::device::{Device, Event};
 use crate::support::survey::columns;
 use crate::support::token::token;
@@ -19,7 +19,7 @@ async fn start(mut trigger: Value) -> Campaign {
     campaign
 }
 
-async fn send_event(api: &Api, user: &str, event: Value) -> Answer {
+async fn send_event(api: &Api, user: &str, event: Value) -> ApiResponse {
     api.post(&format!("/v1/users/{user}/events"), &event).await
 }
 
@@ -33,7 +33,7 @@ fn track(campaign: &Campaign, id: &str) -> Value {
     json!({"type": "track", "event": campaign.id, "id": id, "properties": {"total": 80}, "ref": 7})
 }
 
-async fn post_messages(token: &str, messages: &[Value]) -> Answer {
+async fn post_messages(token: &str, messages: &[Value]) -> ApiResponse {
     Api::with_key(common(), None).post("/v1/messages", &json!({"token": token, "device": "phone", "messages": messages})).await
 }
 
@@ -126,11 +126,11 @@ async fn client_event_counts_once_across_transports() {
     let campaign = start(json!({"match": {"total": {"$gt": 50}}, "count": 3})).await;
     let ann = campaign.user().await;
     let mut device = Device::connect_idle(common(), &ann, "phone").await;
-    device.ask(track(&campaign, "a"), "tracked").await;
-    device.ask(json!({"type": "track", "event": "unnamed"}), "tracked").await;
+    device.request(track(&campaign, "a"), "tracked").await;
+    device.request(json!({"type": "track", "event": "unnamed"}), "tracked").await;
     let responses = post_messages(&token(&ann), &[track(&campaign, "a"), track(&campaign, "b")]).await.ok(200);
     assert_eq!(columns(responses.as_array().expect("a list"), &["type", "ref"]), json!([["tracked", 7], ["tracked", 7]]));
-    device.ask(track(&campaign, "b"), "tracked").await;
+    device.request(track(&campaign, "b"), "tracked").await;
     send_event(&campaign.api, &ann, json!({"event": campaign.id, "id": "a", "properties": {"total": 80}})).await.ok(200);
     assert_eq!(count(&campaign, &ann).await, 2);
 
@@ -156,11 +156,11 @@ async fn invalid_events_are_rejected_and_do_not_count() {
     for (field, value) in [("event", json!("")), ("event", json!(7)), ("id", json!("x".repeat(129))), ("properties", json!([1]))] {
         let event = with(field, value);
         assert_eq!(send_event(api, &ann, event.clone()).await.problem(400, "bad_request")["field"], field);
-        assert_eq!(device.ask(as_track(event), "error").await["code"], "bad_message", "{field}");
+        assert_eq!(device.request(as_track(event), "error").await["code"], "bad_message", "{field}");
     }
     let padded = |bytes: usize| with("properties", json!({"text": "x".repeat(bytes)}));
     send_event(api, &ann, padded(33_000)).await.problem(413, "too_large");
-    assert_eq!(device.ask(as_track(padded(4_200)), "error").await["code"], "too_large");
+    assert_eq!(device.request(as_track(padded(4_200)), "error").await["code"], "too_large");
     assert_eq!(send_event(&Api::reader(common()), &ann, padded(1)).await.status, 403);
     assert_eq!(count(&campaign, &ann).await, 0);
 }
@@ -188,7 +188,7 @@ async fn flood_of_tracks_is_limited_and_spares_other_users() {
             break;
         }
     }
-    bystander.ask(track(&campaign, "a"), "tracked").await;
+    bystander.request(track(&campaign, "a"), "tracked").await;
     loop {
         match device.next().await {
             Event::Message(message) if message["type"] == "tracked" => {}

@@ -15,7 +15,7 @@ use crate::support::api::Api;
 use crate::support::member::Member;
 use crate::support::node::Settings;
 use crate::support::received::Received;
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 use crate::support::wait;
 
 /// A proxy with Basic authentication. It connects only to one receiver, whatever the request names.
@@ -72,8 +72,8 @@ async fn accept(listener: &TcpListener) -> TcpStream {
     wait::within("a webhook request", listener.accept()).await.expect("a connection").0
 }
 
-async fn start(settings: Settings, seat: Seat) -> Member {
-    let mut member = Member::new("n1", settings.with("node.storage", "memory").with("log.level", "debug"), seat);
+async fn start(settings: Settings, host: Host) -> Member {
+    let mut member = Member::new("n1", settings.with("node.storage", "memory").with("log.level", "debug"), host);
     member.start(&["serve"]);
     wait::until("the node is ready", || std::future::ready(member.is_ready_now().then_some(()))).await;
     member
@@ -92,17 +92,17 @@ async fn webhooks_use_the_configured_proxy() {
     let (tls, certificate) = self_signed::acceptor();
     let trusted = tempfile::NamedTempFile::new().expect("a temporary file");
     std::fs::write(trusted.path(), certificate).expect("a writable file");
-    let seat = Seat::on_loopback().with("SSL_CERT_FILE", trusted.path().to_str().expect("a UTF-8 path")).with("NO_PROXY", "127.0.0.1");
-    let member = start(Settings::new().with("webhooks.proxy", &proxy.url("hunter2%40work")), seat).await;
+    let host = Host::on_loopback().with("SSL_CERT_FILE", trusted.path().to_str().expect("a UTF-8 path")).with("NO_PROXY", "127.0.0.1");
+    let member = start(Settings::new().with("webhooks.proxy", &proxy.url("hunter2%40work")), host).await;
     let (api, secure, plain) = (member.admin(), format!("https://{address}/engage"), format!("http://{address}/engage"));
 
     let (result, ()) = tokio::join!(send_test(&api, &secure), async {
         let mut received = Received::read(tls.accept(accept(&receiver).await).await.expect("a TLS handshake")).await;
         assert!(received.head.contains("webhook-signature") && !received.head.contains("Basic"), "{}", received.head);
-        received.answer(204).await;
+        received.respond(204).await;
     });
     assert_eq!(result["delivered"], true, "{result}");
-    let (result, ()) = tokio::join!(send_test(&api, &plain), async { Received::read(accept(&receiver).await).await.answer(204).await });
+    let (result, ()) = tokio::join!(send_test(&api, &plain), async { Received::read(accept(&receiver).await).await.respond(204).await });
     assert_eq!(result["delivered"], true, "{result}");
 
     assert_eq!(proxy.request_lines(), [format!("CONNECT {address} HTTP/1.1"), format!("POST {plain} HTTP/1.1")]);
@@ -114,8 +114,8 @@ async fn webhooks_use_the_configured_proxy() {
 async fn proxy_failure_is_reported_without_credentials() {
     let (_receiver, address) = listen().await;
     let proxy = Proxy::start(address).await;
-    let seat = Seat::on_loopback().with("SSL_CERT_FILE", concat!(env!("CARGO_MANIFEST_DIR"), "/src/http/test_tls/cert.pem"));
-    let member = start(Settings::new().with("webhooks.proxy", &proxy.url("hunter2-expired")), seat).await;
+    let host = Host::on_loopback().with("SSL_CERT_FILE", concat!(env!("CARGO_MANIFEST_DIR"), "/src/http/test_tls/cert.pem"));
+    let member = start(Settings::new().with("webhooks.proxy", &proxy.url("hunter2-expired")), host).await;
     let error = send_test(&member.admin(), &format!("https://{address}/engage")).await["error"].to_string();
     assert!(error.contains(&format!("proxy http://127.0.0.1:{}", proxy.port)) && error.contains("authorization required"), "{error}");
     assert!(!error.contains("hunter2") && !member.log().contains("hunter2"), "{error}");
@@ -126,9 +126,9 @@ async fn proxy_variables_only_log_a_hint() {
     let (receiver, address) = listen().await;
     let proxy = Proxy::start(address).await;
     let proxy_url = proxy.url("hunter2%40work");
-    let member = start(Settings::new(), Seat::on_loopback().with("HTTPS_PROXY", &proxy_url).with("HTTP_PROXY", &proxy_url)).await;
+    let member = start(Settings::new(), Host::on_loopback().with("HTTPS_PROXY", &proxy_url).with("HTTP_PROXY", &proxy_url)).await;
     let (api, url) = (member.admin(), format!("http://{address}/engage"));
-    let (result, ()) = tokio::join!(send_test(&api, &url), async { Received::read(accept(&receiver).await).await.answer(204).await });
+    let (result, ()) = tokio::join!(send_test(&api, &url), async { Received::read(accept(&receiver).await).await.respond(204).await });
     assert_eq!(result["delivered"], true, "{result}");
     assert_eq!(proxy.request_lines(), Vec::<String>::new());
     let log = member.log();

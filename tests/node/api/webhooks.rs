@@ -9,7 +9,7 @@ use crate::support::api::{Api, engagement};
 use crate::support::member::Member;
 use crate::support::node::{Node, Settings};
 use crate::support::received::Received;
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 use crate::support::{fresh, wait};
 
 /// A mock webhook receiver. It responds with each of `statuses` in turn, and then with 204.
@@ -32,7 +32,7 @@ impl Receiver {
     async fn next(&mut self) -> Vec<String> {
         let (socket, _) = wait::within("a webhook request", self.listener.accept()).await.expect("a connection");
         let mut received = Received::read(socket).await;
-        received.answer(self.statuses.pop().unwrap_or(204)).await;
+        received.respond(self.statuses.pop().unwrap_or(204)).await;
         let message: Value = serde_json::from_slice(&received.body).expect("valid JSON");
         let outcomes = message["data"].as_array().expect("outcomes").iter();
         outcomes.map(|outcome| outcome["outcome"].as_str().expect("an outcome kind").to_owned()).collect()
@@ -82,10 +82,10 @@ async fn ended_webhook_keeps_its_secret_across_cluster_secret_rotation() {
         move || std::future::ready((node.log().matches(part).count() >= times).then_some(()))
     };
     std::fs::write(&file, format!("{new}\n{old}")).expect("the file can be written");
-    node.hang_up();
+    node.send_sighup();
     wait::until("the webhook's secret is re-encrypted", is_logged("re-encrypted with the current cluster secrets", 1)).await;
     std::fs::write(&file, new).expect("the file can be written");
-    node.hang_up();
+    node.send_sighup();
     wait::until("the old cluster secret is removed", is_logged("files reloaded", 2)).await;
     let empty = json!({});
     let (result, _) = tokio::join!(api.post("/v1/webhooks/crm/test", &empty), receiver.next());
@@ -103,7 +103,7 @@ async fn state_gauge_follows_the_webhook() {
 
     api.queue_plain(&fresh("user"), &survey).await;
     let (socket, _) = wait::within("a webhook request", receiver.listener.accept()).await.expect("a connection");
-    Received::read(socket).await.answer_with(429, "retry-after: 7200\r\n", &[]).await;
+    Received::read(socket).await.respond_with(429, "retry-after: 7200\r\n", &[]).await;
     until_gauge_shows(&api, &name, &["throttled"]).await;
 
     put().await.ok(200);
@@ -131,8 +131,8 @@ async fn only_https_webhooks_need_ca_certificates() {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let trusted = folder.path().join("trusted.pem");
     std::fs::write(&trusted, "").expect("the file can be written");
-    let seat = Seat::on_loopback().with("SSL_CERT_FILE", trusted.to_str().expect("a UTF-8 path"));
-    let mut member = Member::new("n1", Settings::new(), seat);
+    let host = Host::on_loopback().with("SSL_CERT_FILE", trusted.to_str().expect("a UTF-8 path"));
+    let mut member = Member::new("n1", Settings::new(), host);
     member.start(&["serve"]);
     wait::until("the node is ready", || std::future::ready(member.is_ready_now().then_some(()))).await;
 

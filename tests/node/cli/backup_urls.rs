@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::support::api::Api;
 use crate::support::node::{ADMIN_KEY, Node, Settings};
-use crate::support::runner::{Ran, run};
+use crate::support::runner::{CommandOutput, run};
 use crate::support::wait;
 
 const DAY_MS: u64 = 86_400_000;
@@ -17,7 +17,7 @@ fn url(path: &Path) -> String {
     format!("file://{}", path.display())
 }
 
-fn summary(output: &Ran) -> Value {
+fn summary(output: &CommandOutput) -> Value {
     output.succeeds();
     serde_json::from_str(&output.stdout).expect("JSON on stdout")
 }
@@ -28,7 +28,7 @@ fn back_up(node: &Node, directory: &Path) -> String {
     summary(&output)["file"].as_str().expect("a path").to_owned()
 }
 
-fn restore(url: &str) -> Ran {
+fn restore(url: &str) -> CommandOutput {
     let data_dir = tempfile::tempdir().expect("a temporary directory");
     let data_dir = data_dir.path().to_str().expect("a UTF-8 path");
     run(&["restore", url, "--json"], &[("ENGAGE_CLUSTER__SHARDS", "4"), ("ENGAGE_NODE__DATA_DIR", data_dir)])

@@ -12,19 +12,19 @@ use crate::support::api::Api;
 use crate::support::device::Device;
 use crate::support::node::{ADMIN_KEY, Node, READ_KEY, Settings};
 use crate::support::received::Received;
-use crate::support::runner::{Ran, run};
+use crate::support::runner::{CommandOutput, run};
 use crate::support::{fresh, wait};
 
 fn path_str(path: &Path) -> &str {
     path.to_str().expect("a UTF-8 path")
 }
 
-fn back_up(node: &Node, file: &Path, key: &str) -> Ran {
+fn back_up(node: &Node, file: &Path, key: &str) -> CommandOutput {
     run(&["backup", path_str(file), "--json", "--url", &node.url()], &[("ENGAGE_API_KEY", key)])
 }
 
 /// Restores into `data_dir`, with the shard count of the test nodes.
-fn restore(file: &Path, data_dir: &Path) -> Ran {
+fn restore(file: &Path, data_dir: &Path) -> CommandOutput {
     run(&["restore", path_str(file)], &[("ENGAGE_CLUSTER__SHARDS", "4"), ("ENGAGE_NODE__DATA_DIR", path_str(data_dir))])
 }
 
@@ -178,7 +178,7 @@ async fn restored_webhook_sends_only_undelivered_outcomes() {
     let hook = json!({"url": url, "outcomes": ["published"]});
     api.send(api.request(Method::PUT, "/v1/webhooks/crm").json(&hook)).await.ok(200);
     api.queue_plain(&user, "arrived").await;
-    next_request(&receiver).await.answer(204).await;
+    next_request(&receiver).await.respond(204).await;
     let is_sent = || async { Some(api.get("/v1/webhooks/crm").await.ok(200)).filter(|hook| hook["sent"] == 1) };
     wait::until("the webhook has sent the outcome", is_sent).await;
     api.queue_plain(&user, "on its way").await;
@@ -191,7 +191,7 @@ async fn restored_webhook_sends_only_undelivered_outcomes() {
     run(&["restore", path_str(&file), "--set-aside"], &environment).succeeds();
     node.start_again();
     let mut resent = next_request(&receiver).await;
-    resent.answer(204).await;
+    resent.respond(204).await;
     let [(cursor_before, before), (cursor, outcome)] = [&in_flight, &resent].map(outcome_of);
     assert_eq!((&outcome["id"], &outcome), (&json!("on its way"), &before), "only the cursor changes");
     assert_ne!(cursor, cursor_before);

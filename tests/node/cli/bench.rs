@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::support::runner::{Ran, run_for};
+use crate::support::runner::{CommandOutput, run_for};
 
 /// Long enough to start the nodes and finish a short run on a busy machine.
 const DEADLINE: Duration = Duration::from_secs(180);
 /// The lengths of successive runs. See [`expect_results`].
 const SPANS: [&str; 3] = ["1s", "4s", "16s"];
 
-fn bench(arguments: &[&str]) -> Ran {
+fn bench(arguments: &[&str]) -> CommandOutput {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let temp_dir = folder.path().to_str().expect("a UTF-8 path");
     let arguments: Vec<&str> = ["bench"].iter().chain(arguments).copied().collect();

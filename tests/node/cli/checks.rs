@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::support::runner::{Ran, run, run_unread};
+use crate::support::runner::{CommandOutput, run, run_unread};
 use crate::support::token::SECRET;
 
 fn config_file(text: &str) -> (tempfile::TempDir, PathBuf) {
@@ -12,7 +12,7 @@ fn config_file(text: &str) -> (tempfile::TempDir, PathBuf) {
     (home, path)
 }
 
-fn check(text: &str, environment: &[(&str, &str)]) -> Ran {
+fn check(text: &str, environment: &[(&str, &str)]) -> CommandOutput {
     let (_home, path) = config_file(text);
     run(&["check", path.to_str().expect("a UTF-8 path")], environment)
 }

@@ -9,11 +9,11 @@ use crate::support::device::Device;
 use crate::support::fresh;
 use crate::support::hello::Hello;
 use crate::support::node::{ADMIN_KEY, PUBLISH_KEY, READ_KEY};
-use crate::support::runner::{Ran, Running, run, run_unread};
+use crate::support::runner::{CommandOutput, Running, run, run_unread};
 use crate::support::token::SECRET;
 use crate::support::wait::within;
 
-pub(super) fn against_common(arguments: &[&str], key: &str) -> Ran {
+pub(super) fn against_common(arguments: &[&str], key: &str) -> CommandOutput {
     let url = common().url();
     let mut all = arguments.to_vec();
     all.extend(["--url", &url]);

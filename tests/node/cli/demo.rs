@@ -9,7 +9,7 @@ use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde_json::{Value, json};
 
 use crate::support::runner::{Running, run};
-use crate::support::wait::{until, until_or_tell};
+use crate::support::wait::{until, until_with_deadline};
 
 /// Long enough for a failover or a node restart on a busy machine.
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -60,7 +60,7 @@ impl Demo {
         let has_state = async || {
             self.state().await["nodes"].as_array()?.iter().any(|node| node["name"] == name && node["state"] == state).then_some(())
         };
-        until_or_tell(DEADLINE, has_state, || format!("{name} is {state}")).await;
+        until_with_deadline(DEADLINE, has_state, || format!("{name} is {state}")).await;
     }
 
     async fn node_pids(&self) -> Vec<i32> {
@@ -100,7 +100,7 @@ async fn demo_survives_a_node_kill_and_cleans_up() {
     demo.post_action(&format!("/demo/nodes/{owner}/kill")).await;
     demo.until_node_is(&owner, "down").await;
     let has_new_owner = async || (demo.owner().await != owner).then_some(());
-    until_or_tell(DEADLINE, has_new_owner, || format!("another node takes over from {owner}")).await;
+    until_with_deadline(DEADLINE, has_new_owner, || format!("another node takes over from {owner}")).await;
     let (_, again) = demo.call(Method::POST, "/demo/engagements", &json!({"id": "x", "payload": {}})).await;
     assert_eq!(again["status"], "duplicate", "the accepted publish survives the failover");
     demo.post_action(&format!("/demo/nodes/{owner}/start")).await;

@@ -63,7 +63,7 @@ async fn secrets_and_payloads_never_reach_the_log() {
     device.expect("caught_up").await;
     device.ack_with_data(&offer, 1, &serde_json::json!("data-that-nobody-may-log")).await;
     device.close().await;
-    node.ask_to_stop();
+    node.request_stop();
     assert!(node.wait_for_exit().0.success());
     let log = node.log();
     for secret in [payload, &token, SECRET, crate::support::node::ADMIN_KEY, "data-that-nobody-may-log"] {

@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use engage::history::record::{Clocks, Entry, Key, Leave, Publish, Run, Transport, What};
-use engage::history::{file, judge};
+use engage::history::{file, check_history};
 use serde_json::{Value, json};
 
-use crate::support::runner::{Ran, run, run_unread};
+use crate::support::runner::{CommandOutput, run, run_unread};
 
 fn key() -> Key {
     Key::new("u1", "nps", "w1")
@@ -51,7 +51,7 @@ fn client() -> Vec<Entry> {
     first.into_iter().chain(again).zip(0..).map(|(what, number)| Entry::at(number * 10_000, what)).collect()
 }
 
-fn check(files: &[PathBuf], flags: &[&str]) -> Ran {
+fn check(files: &[PathBuf], flags: &[&str]) -> CommandOutput {
     let files = files.iter().map(|file| file.to_str().expect("a UTF-8 path"));
     run(&["check-history"].into_iter().chain(files).chain(flags.iter().copied()).collect::<Vec<_>>(), &[])
 }
@@ -98,7 +98,7 @@ fn violation_is_printed_with_its_related_entries() {
     assert_eq!(verdict["about"][0].as_array().map(Vec::len), Some(13), "{verdict}");
     // The related entries are printed once, although two rules refer to them.
     assert_eq!(entry_lines, 13, "{first}");
-    let client_only = judge(&client()[..9]).violations;
+    let client_only = check_history(&client()[..9]).violations;
     assert!(client_only.iter().any(|violation| violation.rule == "phantom"), "without the publisher's history, the offer has no publish: {client_only:?}");
 }
 

@@ -7,11 +7,11 @@ use crate::nodes::common;
 use crate::support::device::Device;
 use crate::support::fresh;
 use crate::support::node::{PUBLISH_KEY, READ_KEY};
-use crate::support::runner::Ran;
+use crate::support::runner::CommandOutput;
 
 const SURVEY: &str = r#"{"kind":"survey","questions":[{"id":"user_id","type":"text","title":"Your ID?"}]}"#;
 
-fn campaign(arguments: &[&str]) -> Ran {
+fn campaign(arguments: &[&str]) -> CommandOutput {
     against_common(&[&["campaign"], arguments].concat(), PUBLISH_KEY)
 }
 
@@ -21,7 +21,7 @@ fn listed_campaign() -> String {
     id
 }
 
-fn add_file(id: &str, contents: &str, options: &[&str]) -> Ran {
+fn add_file(id: &str, contents: &str, options: &[&str]) -> CommandOutput {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, contents).unwrap();
     campaign(&[&["add", id, "--file", file.path().to_str().unwrap()], options].concat())

@@ -7,14 +7,14 @@ use crate::nodes::common;
 use crate::support::device::Device;
 use crate::support::fresh;
 use crate::support::node::{ADMIN_KEY, PUBLISH_KEY, READ_KEY};
-use crate::support::runner::Ran;
+use crate::support::runner::CommandOutput;
 
 const SURVEY: &str = r#"{"kind":"survey","questions":[{"id":"nps","type":"rating","score":"nps","title":"Recommend us?"},{"id":"why","type":"text","title":"Why?"}]}"#;
 /// Would clear the screen in both the 7-bit and the 8-bit form.
 const TEXT: &str = "a\u{1b}[2J\u{9b}2J\u{7f}";
 
 /// Runs `engage campaign …`, which must succeed.
-fn campaign(arguments: &[&str], key: &str) -> Ran {
+fn campaign(arguments: &[&str], key: &str) -> CommandOutput {
     let output = against_common(&[&["campaign"], arguments].concat(), key);
     output.succeeds();
     output
@@ -31,7 +31,7 @@ async fn answered_survey() -> (String, String) {
     (id, user)
 }
 
-fn parsed(output: &Ran) -> Value {
+fn parsed(output: &CommandOutput) -> Value {
     serde_json::from_str(&output.stdout).unwrap_or_else(|error| panic!("not JSON ({error}): {}", output.stdout))
 }
 

@@ -4,10 +4,10 @@ use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpListener;
 
 use crate::support::node::PUBLISH_KEY;
-use crate::support::runner::{Ran, run};
+use crate::support::runner::{CommandOutput, run};
 
 /// Runs a command against a mock server that sends `responses` in order. Each is a status with headers, and a body.
-fn run_against_mock(responses: Vec<(&'static str, String)>, arguments: &[&str]) -> Ran {
+fn run_against_mock(responses: Vec<(&'static str, String)>, arguments: &[&str]) -> CommandOutput {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let url = format!("http://{}", listener.local_addr().expect("its address"));
     std::thread::spawn(move || {

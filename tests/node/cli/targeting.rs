@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::nodes::dedicated;
 use crate::support::device::Device;
 use crate::support::node::{ADMIN_KEY, Node, PUBLISH_KEY, READ_KEY};
-use crate::support::runner::{Ran, run};
+use crate::support::runner::{CommandOutput, run};
 
 const EDITOR_KEY: &str = "key-of-the-editor-0123456789abcdef012";
 /// Parsing this into a `Value` would change the order of the fields and the digits of the number.
@@ -19,7 +19,7 @@ fn start() -> Node {
 }
 
 /// Runs a command line whose arguments contain no spaces.
-fn attempt(node: &Node, key: &str, line: &str) -> Ran {
+fn attempt(node: &Node, key: &str, line: &str) -> CommandOutput {
     let url = node.url();
     run(&line.split_whitespace().chain(["--url", &url]).collect::<Vec<_>>(), &[("ENGAGE_API_KEY", key)])
 }

@@ -103,7 +103,7 @@ async fn out_of_range_step_is_rejected() {
     let (_, mut device, offer) = device_with_offer(&json!({"id": "x", "payload": 1, "steps": 5})).await;
     for step in [6_i64, 100, 101, 255, 256, 65_536, 4_294_967_295, i64::MAX, -1, i64::MIN] {
         let ack = json!({"type": "ack", "id": "x", "window": offer["window"], "step": step});
-        let error = device.ask(ack, "error").await;
+        let error = device.request(ack, "error").await;
         assert_eq!((&error["code"], &error["retry"]), (&json!("step_out_of_range"), &json!(false)), "step {step}: {error}");
         assert_eq!((&error["id"], &error["window"]), (&offer["id"], &offer["window"]));
     }
@@ -121,7 +121,7 @@ async fn ack_of_an_unknown_key_is_rejected() {
             if kind == "ack" {
                 message["step"] = json!(0);
             }
-            let error = device.ask(message, "error").await;
+            let error = device.request(message, "error").await;
             assert_eq!((&error["code"], &error["retry"]), (&json!("unknown_delivery"), &json!(false)), "{key}: {error}");
             assert_eq!((&error["id"], &error["window"]), (&key[0], &key[1]), "the error names the key");
         }
@@ -149,7 +149,7 @@ async fn ack_data_size_is_limited() {
     let largest = json!("d".repeat(4 * 1024 - 2));
     device.ack_with_data(&offer, 1, &largest).await;
     let too_large = json!({"type": "ack", "id": "x", "window": offer["window"], "step": 2, "data": "d".repeat(4 * 1024 - 1)});
-    let error = device.ask(too_large, "error").await;
+    let error = device.request(too_large, "error").await;
     assert!(error["code"] == "too_large" || error["code"] == "bad_message", "{error}");
     device.close().await;
     let offer = Device::connect(common(), &user, "d1").await.expect("offer").await;
@@ -182,7 +182,7 @@ async fn ack_cannot_change_another_users_delivery() {
     let (owner, mut device, offer) = device_with_offer(&json!({"id": "x", "payload": 1})).await;
     let other_user = fresh("stranger");
     let mut other = Device::connect_idle(common(), &other_user, "d1").await;
-    let error = other.ask(json!({"type": "ack", "id": "x", "window": offer["window"], "step": 0}), "error").await;
+    let error = other.request(json!({"type": "ack", "id": "x", "window": offer["window"], "step": 0}), "error").await;
     assert_eq!(error["code"], "unknown_delivery");
     assert_eq!(Api::admin(common()).delivery(&owner, "x").await["state"], "offered");
     assert_eq!(device.ack(&offer, 0).await["yours"], true);

@@ -16,13 +16,13 @@ use crate::support::device::{Device, Event};
 use crate::support::hello::Hello;
 use crate::support::member::Member;
 use crate::support::node::{Node, Settings};
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 use crate::support::stream::Stream;
-use crate::support::{DEADLINE, wait, whole_number_from};
+use crate::support::{DEADLINE, wait, number_from_env};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn stopping_node_sends_bye_to_every_client_and_exits() {
-    let count = whole_number_from("ENGAGE_TEST_CONNECTIONS", 300);
+    let count = number_from_env("ENGAGE_TEST_CONNECTIONS", 300);
     let is_benchmark = std::env::var_os("ENGAGE_TEST_CONNECTIONS").is_some();
     // The drain timeout outlasts the test, so the node exits only if it notices that every client has left.
     let settings = if is_benchmark { Settings::new() } else { settings().with("limits.drain_timeout", "10m") };
@@ -38,7 +38,7 @@ async fn stopping_node_sends_bye_to_every_client_and_exits() {
     let bye_tasks: Vec<_> = devices.into_iter().map(|device| tokio::spawn(expect_draining_bye(device))).collect();
 
     let start = clock::monotonic();
-    node.ask_to_stop();
+    node.request_stop();
     assert_eq!(stream.expect("bye").await["code"], "draining");
     for task in bye_tasks {
         task.await.expect("every device receives a bye");
@@ -65,7 +65,7 @@ async fn ack_during_shutdown_is_confirmed_or_can_be_resent() {
     let offer = device.expect("offer").await;
     device.expect("caught_up").await;
     let ack = json!({"id": "x", "window": offer["window"], "step": 0});
-    node.ask_to_stop();
+    node.request_stop();
     let mut message = ack.clone();
     message["type"] = json!("ack");
     let _ = device.try_send(&message).await;
@@ -92,15 +92,15 @@ async fn stopping_node_notifies_systemd_and_serves_during_the_grace_period() {
         let count = tokio::time::timeout(DEADLINE, systemd.recv(&mut buffer)).await.expect("a notification before the deadline").expect("a message");
         String::from_utf8_lossy(&buffer[..count]).trim().to_owned()
     };
-    let seat = Seat::on_loopback().with("NOTIFY_SOCKET", path.to_str().expect("a UTF-8 path"));
+    let host = Host::on_loopback().with("NOTIFY_SOCKET", path.to_str().expect("a UTF-8 path"));
     let mut member =
-        Member::new("n1", Settings::new().with("http.shutdown_grace", &format!("{MARGIN_MS}ms")).with("node.storage", "memory"), seat);
+        Member::new("n1", Settings::new().with("http.shutdown_grace", &format!("{MARGIN_MS}ms")).with("node.storage", "memory"), host);
     member.start(&["serve"]);
     assert_eq!(next_notification().await, "READY=1");
     wait::until("the node is ready", || std::future::ready(member.is_ready_now().then_some(()))).await;
 
     let start = clock::monotonic();
-    member.ask_to_stop();
+    member.request_stop();
     assert_eq!(next_notification().await, "STOPPING=1");
     wait::until("the readiness check fails", || std::future::ready((!member.is_ready_now()).then_some(()))).await;
     member.publisher().queue_plain("user", "late").await;

@@ -20,7 +20,7 @@ use crate::support::device::Device;
 use crate::support::hello::Hello;
 use crate::support::member::Member;
 use crate::support::node::{Node, Settings};
-use crate::support::seat::Seat;
+use crate::support::host::Host;
 use crate::support::token::{seconds_from_now, signed};
 use crate::support::wait::{pass, until};
 
@@ -248,7 +248,7 @@ async fn tags_come_from_the_configured_claim() {
 #[tokio::test(flavor = "multi_thread")]
 async fn jwks_over_http_needs_no_ca_certificates() {
     let provider = Provider::new(Behavior::Keys(vec![Key::new("k").public()])).await;
-    let mut member = Member::new("n1", provider.settings(), Seat::on_loopback().with("SSL_CERT_FILE", "/dev/null"));
+    let mut member = Member::new("n1", provider.settings(), Host::on_loopback().with("SSL_CERT_FILE", "/dev/null"));
     member.start(&["serve"]);
     until("the keys are loaded", || ready(member.log().contains("loaded token keys from JWKS endpoint").then_some(()))).await;
 }
@@ -294,7 +294,7 @@ async fn secret_files_are_reloaded_and_invalid_ones_ignored() {
 
     write("tokens", &format!("\u{feff}{new}\r\n{old}\r\n"));
     write("keys", "shop:0123456789abcdef-new:publish");
-    node.hang_up();
+    node.send_sighup();
     until("both files are reloaded", || ready((node.log().matches("files reloaded").count() >= 2).then_some(()))).await;
     for secret in [old, new] {
         assert_accepted(&node, &token(secret)).await;

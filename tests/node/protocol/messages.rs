@@ -92,8 +92,8 @@ async fn array_elements_are_processed_independently() {
 async fn unknown_fields_are_ignored() {
     let (_, mut device, offer) = device_with_offer().await;
     let ack = json!({"type": "ack", "id": "x", "window": offer["window"], "step": 1, "colour": {"deep": [[]]}});
-    assert_eq!(device.ask(ack, "confirm").await["step"], 1);
-    assert_eq!(device.ask(json!({"type": "ping", "payload": "x"}), "pong").await["type"], "pong");
+    assert_eq!(device.request(ack, "confirm").await["step"], 1);
+    assert_eq!(device.request(json!({"type": "ping", "payload": "x"}), "pong").await["type"], "pong");
 }
 
 #[tokio::test]

@@ -9,19 +9,19 @@ use serde_json::{Value, json};
 use socket2::SockRef;
 
 use crate::nodes::{common, dedicated};
-use crate::support::api::{Answer, Api};
+use crate::support::api::{ApiResponse, Api};
 use crate::support::device::Device;
 use crate::support::hello::Hello;
 use crate::support::node::{Node, Settings};
 use crate::support::stream::Stream;
-use crate::support::token::{SECRET, seconds_from_now, signed, token, token_ending_in, unsigned};
+use crate::support::token::{SECRET, seconds_from_now, signed, token, token_expiring_in, unsigned};
 use crate::support::{fresh, wait};
 
 fn messages(user: &str, device: &str, messages: &Value) -> Value {
     json!({"token": token(user), "device": device, "messages": messages})
 }
 
-async fn post(body: &Value) -> Answer {
+async fn post(body: &Value) -> ApiResponse {
     Api::with_key(common(), None).post("/v1/messages", body).await
 }
 
@@ -189,7 +189,7 @@ async fn invalid_tokens_and_bodies_are_rejected() {
     let api = Api::with_key(common(), None);
     let user = fresh("user");
     for (token, code) in
-        [(unsigned(&user), "unauthorized"), (token_ending_in(&user, -60), "token_expired"), (String::new(), "unauthorized")]
+        [(unsigned(&user), "unauthorized"), (token_expiring_in(&user, -60), "token_expired"), (String::new(), "unauthorized")]
     {
         let hello = Hello::new(&user, "d1").with("token", json!(token));
         api.post("/v1/stream", hello.message()).await.problem(401, code);

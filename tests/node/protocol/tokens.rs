@@ -8,7 +8,7 @@ use crate::support::device::{Device, Event, SUBPROTOCOL};
 use crate::support::fresh;
 use crate::support::hello::Hello;
 use crate::support::token::{
-    self, SECRET, device_token, relabelled, seconds_from_now, signed, token_ending_in, unsigned, with_swapped_claims,
+    self, SECRET, device_token, relabelled, seconds_from_now, signed, token_expiring_in, unsigned, with_swapped_claims,
 };
 
 /// The lifetime of a token that expires during a test. `exp` is rounded down to a whole second.
@@ -77,7 +77,7 @@ async fn hello_without_a_token_is_rejected() {
 #[tokio::test]
 async fn expired_token_is_rejected_as_expired() {
     for seconds in [-60, -3600] {
-        let mut device = send_hello_with(&token_ending_in("u", seconds)).await;
+        let mut device = send_hello_with(&token_expiring_in("u", seconds)).await;
         device.expect_error("token_expired").await;
         device.expect_closed(4401).await;
     }
@@ -132,7 +132,7 @@ async fn forged_token_in_the_upgrade_is_rejected() {
 #[tokio::test]
 async fn connection_closes_when_its_token_expires() {
     let user = fresh("user");
-    let mut device = Hello::new(&user, "d1").with("token", json!(token_ending_in(&user, SHORT_TTL_SECONDS))).connect(common()).await;
+    let mut device = Hello::new(&user, "d1").with("token", json!(token_expiring_in(&user, SHORT_TTL_SECONDS))).connect(common()).await;
     device.expect("caught_up").await;
     let message = device.expect_any_of(&["error", "bye"]).await;
     assert_eq!(message["code"], "token_expired", "{message}");
@@ -142,7 +142,7 @@ async fn connection_closes_when_its_token_expires() {
 #[tokio::test]
 async fn renewed_token_keeps_the_connection() {
     let user = fresh("user");
-    let first = token_ending_in(&user, SHORT_TTL_SECONDS);
+    let first = token_expiring_in(&user, SHORT_TTL_SECONDS);
     let ends_at = u64::try_from(seconds_from_now(SHORT_TTL_SECONDS)).expect("a time after the epoch") * 1000;
     let mut device = Hello::new(&user, "d1").with("token", json!(first)).connect(common()).await;
     device.expect("caught_up").await;
@@ -154,7 +154,7 @@ async fn renewed_token_keeps_the_connection() {
 #[tokio::test]
 async fn renewal_with_an_invalid_or_foreign_token_is_rejected() {
     let user = fresh("user");
-    let invalid: [Value; 4] = [json!(token::token(&fresh("other"))), json!(unsigned(&user)), json!(token_ending_in(&user, -60)), json!("x")];
+    let invalid: [Value; 4] = [json!(token::token(&fresh("other"))), json!(unsigned(&user)), json!(token_expiring_in(&user, -60)), json!("x")];
     for token in invalid {
         let mut device = Device::connect_idle(common(), &user, "d1").await;
         device.send(&json!({"type": "token", "token": token})).await;

@@ -3,11 +3,11 @@
 use serde_json::{Value, json};
 
 use crate::nodes::{common, small_buffer};
-use crate::support::api::{Answer, Api, engagement, engagements};
+use crate::support::api::{ApiResponse, Api, engagement, engagements};
 use crate::support::device::Device;
 use crate::support::fresh;
 
-async fn dry_run(api: &Api, user: &str, body: &Value) -> Answer {
+async fn dry_run(api: &Api, user: &str, body: &Value) -> ApiResponse {
     api.post(&format!("{}?dry_run=true", engagements(user)), body).await
 }
 

@@ -74,7 +74,7 @@ pub async fn run(options: &Options) -> Failures {
     replicas_agree(&nodes, &shared).await;
     let entries = shared.history.entries();
     let started = now();
-    let verdict = history::judge(&entries);
+    let verdict = history::check_history(&entries);
     let check_time = started.elapsed();
     print_summary(&recoveries, &entries, &verdict, check_time);
     let mut failures = failures_of(&recoveries, open, options.clients);

@@ -144,7 +144,7 @@ async fn service_panic_only_ends_the_link() {
         fn told(&self, _: NodeId, _: Bytes) {
             panic!("intentional panic");
         }
-        fn asked(&self, _: NodeId, _: Bytes, _: crate::ports::peers::PeerAnswer) {}
+        fn asked(&self, _: NodeId, _: Bytes, _: crate::ports::peers::PeerResponder) {}
     }
     let (one, two) = (Node::start(config(1)), Node::start(config(2)));
     two.links.serve(Service::Meta, Arc::new(Panics));

@@ -15,7 +15,7 @@ use super::super::*;
 use crate::clock;
 use crate::cluster::known_disks::KnownDisks;
 use crate::ledger::model::ids::EdgeId;
-use crate::ports::peers::PeerAnswer;
+use crate::ports::peers::PeerResponder;
 
 pub const SECRET: &str = "a cluster's secret";
 pub const SOON: Duration = Duration::from_secs(30);
@@ -87,7 +87,7 @@ pub async fn skip_long_timeout() {
 #[derive(Default)]
 pub struct Recorder {
     pub messages: Mutex<Vec<(NodeId, Bytes)>>,
-    pub kept: Mutex<Vec<PeerAnswer>>,
+    pub kept: Mutex<Vec<PeerResponder>>,
 }
 
 pub const KEEP: &[u8] = b"keep this question";
@@ -98,7 +98,7 @@ impl Serve for Recorder {
         self.messages.lock().unwrap().push((from, body));
     }
 
-    fn asked(&self, _: NodeId, body: Bytes, responder: PeerAnswer) {
+    fn asked(&self, _: NodeId, body: Bytes, responder: PeerResponder) {
         match &body[..] {
             KEEP => self.kept.lock().unwrap().push(responder),
             DROP => {}

@@ -11,7 +11,7 @@ const CLUSTER_PORT: u16 = 7401;
 
 /// A simulated machine for one node.
 #[derive(Clone, Debug)]
-pub struct Seat {
+pub struct Host {
     ip: IpAddr,
     /// A command prefix that executes the binary in the same process. May be empty.
     pub launcher: Vec<String>,
@@ -19,30 +19,30 @@ pub struct Seat {
     pub environment: BTreeMap<String, String>,
 }
 
-impl Seat {
+impl Host {
     /// Returns a host that shares the loopback address.
-    pub fn on_loopback() -> Seat {
-        Seat { ip: Ipv4Addr::LOCALHOST.into(), launcher: Vec::new(), environment: BTreeMap::new() }
+    pub fn on_loopback() -> Host {
+        Host { ip: Ipv4Addr::LOCALHOST.into(), launcher: Vec::new(), environment: BTreeMap::new() }
     }
 
     /// Returns a host with its own IP address, which the launcher gives access to.
-    pub fn at(ip: IpAddr, launcher: Vec<String>) -> Seat {
-        Seat { ip, launcher, environment: BTreeMap::new() }
+    pub fn at(ip: IpAddr, launcher: Vec<String>) -> Host {
+        Host { ip, launcher, environment: BTreeMap::new() }
     }
 
-    pub fn launched_by(mut self, launcher: Vec<String>) -> Seat {
+    pub fn launched_by(mut self, launcher: Vec<String>) -> Host {
         self.launcher = launcher;
         self
     }
 
     /// Adds an environment variable.
-    pub fn with(mut self, variable: &str, value: &str) -> Seat {
+    pub fn with(mut self, variable: &str, value: &str) -> Host {
         self.environment.insert(variable.to_owned(), value.to_owned());
         self
     }
 
     /// Adds a library to `LD_PRELOAD`.
-    pub fn preload(mut self, library: &str) -> Seat {
+    pub fn preload(mut self, library: &str) -> Host {
         let libraries = self.environment.entry("LD_PRELOAD".to_owned()).or_default();
         if !libraries.is_empty() {
             libraries.push(':');
