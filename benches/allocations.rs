@@ -8,19 +8,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use engage::clock;
-use engage::ledger::campaign::{Audience, Change, Wanted};
-use engage::ledger::command::{Ack, Attach, By, Departure};
-use engage::ledger::effect::Action;
-use engage::ledger::engagement::{Engagement, Payload};
-use engage::ledger::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, UserId, WindowId};
-use engage::ledger::limits::Settings;
-use engage::ledger::reply::PublishReply;
-use engage::ledger::time::{LedgerTime, Millis};
+use engage::ledger::campaign::{Audience, CampaignSpec, Change};
+use engage::ledger::model::command::{Ack, Attach, By, Departure};
+use engage::ledger::model::effect::Action;
+use engage::ledger::model::engagement::{Engagement, Payload};
+use engage::ledger::model::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, UserId, WindowId};
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::reply::PublishReply;
+use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::{Applied, Command, Ledger, Reply};
 use engage::protocol::batch::Batch;
 use engage::protocol::frame;
 use engage::protocol::server_message::ServerMessage;
+use engage::util::clock;
 
 struct CountingAllocator;
 
@@ -186,7 +186,7 @@ fn ledger() {
 fn completed_campaign_memory() {
     let mut fixture = Fixture::new();
     let engagement = Engagement { window: Some(LIFETIME), is_forever: true, ..Engagement::new(nps(), Payload(Bytes::from_static(b"{}"))) };
-    let spec = Wanted::new(engagement, Audience::Everyone);
+    let spec = CampaignSpec::new(engagement, Audience::Everyone);
     fixture.apply(Command::ChangeCampaign { id: nps(), change: Change::Put(Box::new(spec)) });
     let before = BYTES.get() - FREED.get();
     for number in 0..CAMPAIGN_USERS {

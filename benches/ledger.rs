@@ -2,12 +2,12 @@
 
 use bytes::Bytes;
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
-use engage::ledger::command::{Ack, Attach, By, Departure};
-use engage::ledger::engagement::{Engagement, Payload};
-use engage::ledger::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, UserId, WindowId};
-use engage::ledger::limits::Settings;
-use engage::ledger::reply::PublishReply;
-use engage::ledger::time::{LedgerTime, Millis};
+use engage::ledger::model::command::{Ack, Attach, By, Departure};
+use engage::ledger::model::engagement::{Engagement, Payload};
+use engage::ledger::model::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, UserId, WindowId};
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::reply::PublishReply;
+use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::{Command, Ledger, Reply};
 use std::hint::black_box;
 use std::sync::Arc;

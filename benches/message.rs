@@ -4,11 +4,11 @@ use bytes::Bytes;
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use std::hint::black_box;
 
-use engage::ledger::effect::Offer;
-use engage::ledger::engagement::{Payload, Scope, SettleOn};
-use engage::ledger::ids::{EngagementId, WindowId};
-use engage::ledger::reply::{Confirm, State};
-use engage::ledger::time::{LedgerTime, Millis};
+use engage::ledger::model::effect::Offer;
+use engage::ledger::model::engagement::{Payload, Scope, SettleOn};
+use engage::ledger::model::ids::{EngagementId, WindowId};
+use engage::ledger::model::reply::{Confirm, State};
+use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::protocol::batch::Batch;
 use engage::protocol::frame;
 use engage::protocol::server_message::ServerMessage;

@@ -20,9 +20,9 @@ mod outages;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use engage::clock;
-use engage::history::Verdict;
-use engage::history::record::Fault;
+use engage::tools::history::Verdict;
+use engage::tools::history::record::Fault;
+use engage::util::clock;
 use serde_json::json;
 
 use load::{Load, Size};

@@ -14,18 +14,9 @@ pub mod mutant;
 #[doc(hidden)]
 pub mod ledger;
 #[doc(hidden)]
-pub mod clock;
+pub mod util;
 #[doc(hidden)]
-pub mod rng;
-#[doc(hidden)]
-pub mod backoff;
-#[doc(hidden)]
-pub mod blocking;
-#[doc(hidden)]
-pub mod in_progress;
-mod outbound;
-#[doc(hidden)]
-pub mod ports;
+pub mod interfaces;
 #[doc(hidden)]
 pub mod protocol;
 #[doc(hidden)]
@@ -37,15 +28,7 @@ pub mod owner;
 #[doc(hidden)]
 pub mod edge;
 #[doc(hidden)]
-pub mod feed;
-#[doc(hidden)]
-pub mod campaigns;
-#[doc(hidden)]
-pub mod merges;
-#[doc(hidden)]
-pub mod events;
-#[doc(hidden)]
-pub mod hooks;
+pub mod services;
 #[doc(hidden)]
 pub mod backup;
 #[doc(hidden)]
@@ -55,18 +38,10 @@ pub mod config;
 #[doc(hidden)]
 pub mod telemetry;
 #[doc(hidden)]
-pub mod traces;
-#[doc(hidden)]
 pub mod node;
 pub mod client;
 #[doc(hidden)]
-pub mod history;
-#[doc(hidden)]
-pub mod fleet;
-#[doc(hidden)]
-pub mod demo;
-#[doc(hidden)]
-pub mod bench;
+pub mod tools;
 #[doc(hidden)]
 pub mod cli;
 #[cfg(test)]
@@ -76,6 +51,6 @@ mod fuzz_corpus;
 #[path = "../tests/support/seeded.rs"]
 mod seeded;
 
-// Module paths of version 0.1.0.
+mod compat;
 #[doc(hidden)]
-pub use self::rng as dice;
+pub use compat::*;

@@ -40,26 +40,26 @@ use sd_notify::NotifyState;
 use tokio::sync::watch as channel;
 use tracing::{error, info, warn};
 
-use crate::clock;
 use crate::cluster::links::{JoinerError, LinkTlsError};
 use crate::cluster::membership::wire::JoinError;
 use crate::cluster::meta::command::MetaRejection;
 use crate::config::{Config, secrets};
 use crate::http::server::tls::TlsError;
 use crate::http::server::{Server, ServerError};
-pub use crate::ports::joining::Progress;
-use crate::ports::network::IdentityRejection;
+pub use crate::interfaces::joining::Progress;
+use crate::interfaces::network::IdentityRejection;
 use crate::protocol::token::KeyError;
 use crate::shard::data_dir::set_aside::SetAsideError;
 pub use crate::shard::log::slow_disk::slow_down as slow_down_disk;
 use crate::shard::{ShardError, Shards};
 use crate::telemetry::MetricsError;
-use crate::traces;
+use crate::telemetry::traces;
+use crate::util::clock;
 
 use self::core::NodeCore;
 use joining::CatchingUp;
-use start::JoinTarget;
 use shard_runtime::ShardRuntime;
+use start::JoinTarget;
 pub use supervisor::Signals;
 
 /// An error that prevents a node from starting.

@@ -10,9 +10,10 @@ mod memory;
 mod metrics;
 mod process;
 mod readings;
+pub mod traces;
 
 pub use certificate::record_certificate;
-pub use logs::{LOG_VARIABLE, LogError, LogFormat, install_logs, check_filter};
+pub use logs::{LOG_VARIABLE, LogError, LogFormat, check_filter, install_logs};
 pub use memory::available_memory;
 pub use metrics::{MetricsError, SECONDS_BUCKETS, hide_node, install_metrics, render, show_node, upkeep, write_gauge};
 pub use process::{DiskSpace, disk_space, open_files, resident_bytes};

@@ -7,16 +7,16 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use engage::bench::tally::Tally;
-use engage::bench::waits::Waits;
-use engage::clock;
+use engage::tools::bench::tally::Tally;
+use engage::tools::bench::waits::Waits;
+use engage::util::clock;
 use serde_json::{Map, Value, json};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::servers::{Servers, Options};
 use crate::link::Link;
-use crate::protocol::{Event, Role, Protocol};
+use crate::protocol::{Event, Protocol, Role};
+use crate::servers::{Options, Servers};
 
 /// The maximum number of concurrent connection attempts outside a reconnect storm.
 pub const OPENING_MAX: usize = 64;

@@ -3,13 +3,13 @@
 use std::io;
 use std::rc::Rc;
 
-use engage::clock;
+use engage::util::clock;
 use serde_json::Value;
 
+use crate::bench::{Bench, Report, User};
 use crate::link::Publisher;
-use crate::bench::{Report, Bench, User};
+use crate::protocol::{Event, body, protocol_error};
 use crate::socketio::SocketIo;
-use crate::protocol::{Event, protocol_error, body};
 
 pub async fn run(bench: Rc<Bench>) -> io::Result<Value> {
     let count = bench.options.user_count;

@@ -5,12 +5,12 @@ use std::io;
 use std::rc::Rc;
 use std::time::Instant;
 
-use engage::clock;
+use engage::util::clock;
 use serde_json::Value;
 
+use crate::bench::{Bench, Report};
 use crate::link::Publisher;
-use crate::bench::{Report, Bench};
-use crate::protocol::{Event, Protocol, MessageId, body};
+use crate::protocol::{Event, MessageId, Protocol, body};
 
 pub async fn run<S: Protocol>(bench: Rc<Bench>) -> io::Result<Value> {
     let count = bench.options.writer_count;

@@ -8,12 +8,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use engage::clock;
+use engage::util::clock;
 use serde_json::Value;
 
+use crate::bench::{Bench, POLL_INTERVAL, Report, User, pace};
 use crate::link::{Link, Publisher};
-use crate::bench::{Report, POLL_INTERVAL, Bench, User, pace};
-use crate::protocol::{Event, Protocol, MessageId, body};
+use crate::protocol::{Event, MessageId, Protocol, body};
 
 /// The maximum number of rounds in flight per user. Further rounds are skipped and counted.
 const ROUNDS_MAX: usize = 16;

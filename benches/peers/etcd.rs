@@ -4,7 +4,7 @@
 use std::collections::{HashMap, VecDeque};
 use std::io;
 
-use crate::protocol::{Framing, Event, Role, Protocol, MessageId, protocol_error};
+use crate::protocol::{Event, Framing, MessageId, Protocol, Role, protocol_error};
 
 const DATA: u8 = 0;
 const HEADERS: u8 = 1;
@@ -120,7 +120,9 @@ impl Etcd {
                     }
                 }
             }
-            RST_STREAM | GOAWAY => return Err(protocol_error(format!("the server closed the stream: {}", String::from_utf8_lossy(payload)))),
+            RST_STREAM | GOAWAY => {
+                return Err(protocol_error(format!("the server closed the stream: {}", String::from_utf8_lossy(payload))));
+            }
             _ => {}
         }
         Ok(())

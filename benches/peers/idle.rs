@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::bench::{Report, Bench, User};
+use crate::bench::{Bench, Report, User};
 use crate::protocol::Protocol;
 
 /// Connections opened before the baseline is measured, to exclude one-time allocations.

@@ -7,8 +7,8 @@ use std::rc::Rc;
 
 use tokio::sync::Notify;
 
+use crate::protocol::{Event, MessageId, Protocol, Role, protocol_error};
 use crate::servers::Servers;
-use crate::protocol::{Event, Role, Protocol, MessageId, protocol_error};
 use crate::socket::{ReadBuffer, Socket};
 
 /// A connection on which one task reads and writes.

@@ -30,10 +30,10 @@ use std::process::ExitCode;
 use std::rc::Rc;
 use std::time::Duration;
 
-use servers::{Servers, Options};
 use bench::Bench;
-use serde_json::Value;
 use protocol::Protocol;
+use serde_json::Value;
+use servers::{Options, Servers};
 use tokio::task::LocalSet;
 
 /// The parsed command line.
@@ -89,7 +89,9 @@ async fn job<S: Protocol>(job: &str, bench: Rc<Bench>) -> io::Result<Value> {
         "recover" => recover::run::<S>(bench).await,
         "page-views" => page_views::run::<S>(bench).await,
         "commit" => commit::run::<S>(bench).await,
-        other => Err(protocol::protocol_error(format!("unknown job {other}; hint: idle, deliver, recover, commit, page-views, campaign (socketio only)"))),
+        other => Err(protocol::protocol_error(format!(
+            "unknown job {other}; hint: idle, deliver, recover, commit, page-views, campaign (socketio only)"
+        ))),
     }
 }
 
@@ -127,7 +129,9 @@ impl Arguments {
                 other => return Err(format!("unknown argument {other}")),
             }
         }
-        match servers.addresses.iter().chain(&servers.publisher_addresses).all(|address| address.ip().is_loopback()) && !servers.addresses.is_empty() {
+        match servers.addresses.iter().chain(&servers.publisher_addresses).all(|address| address.ip().is_loopback())
+            && !servers.addresses.is_empty()
+        {
             true => Ok(Some(Arguments { server, job, servers, options })),
             false => Err("only loopback addresses are allowed; hint: --door 127.0.0.1:1883".to_owned()),
         }

@@ -8,7 +8,7 @@
 use std::collections::HashMap;
 use std::io;
 
-use crate::protocol::{Framing, Event, Role, Protocol, MessageId, protocol_error, number_in};
+use crate::protocol::{Event, Framing, MessageId, Protocol, Role, number_in, protocol_error};
 
 const CONNECT: u8 = 0x10;
 const CONNACK: u8 = 0x20;

@@ -17,9 +17,9 @@ use std::time::Duration;
 use serde_json::json;
 use tokio::sync::Notify;
 
-use crate::servers::Servers;
 use crate::link::Publisher;
-use crate::protocol::{Framing, Event, Role, Protocol, MessageId, protocol_error, number, number_in};
+use crate::protocol::{Event, Framing, MessageId, Protocol, Role, number, number_in, protocol_error};
+use crate::servers::Servers;
 
 const STREAM: &str = "engagements";
 /// The same as Engage's limit per device.
@@ -141,7 +141,13 @@ impl Nats {
         out.extend_from_slice(b"\r\n");
     }
 
-    fn handle_message(&self, subject: &[u8], reply: Option<&[u8]>, body: &[u8], (events, out): (&mut Vec<Event>, &mut Vec<u8>)) -> io::Result<()> {
+    fn handle_message(
+        &self,
+        subject: &[u8],
+        reply: Option<&[u8]>,
+        body: &[u8],
+        (events, out): (&mut Vec<Event>, &mut Vec<u8>),
+    ) -> io::Result<()> {
         let unknown = || protocol_error([subject, &b" "[..], body].concat());
         let mut parts = subject.split(|byte| *byte == b'.');
         match (parts.next().unwrap_or_default(), self.role, reply) {
@@ -209,7 +215,9 @@ async fn create_stream(publisher: &Publisher<Nats>, setup: &Setup) -> io::Result
         "max_age": nanoseconds(WINDOW), "max_msgs": -1, "max_bytes": -1, "max_consumers": -1, "duplicate_window": nanoseconds(Duration::from_secs(1)),
     });
     setup.in_flight.set(1);
-    publisher.send_with(|protocol, out| protocol.request(&format!("$JS.API.STREAM.CREATE.{STREAM}"), STREAM_CALL, config.to_string().as_bytes(), out));
+    publisher.send_with(|protocol, out| {
+        protocol.request(&format!("$JS.API.STREAM.CREATE.{STREAM}"), STREAM_CALL, config.to_string().as_bytes(), out)
+    });
     setup.wait_below(1).await;
     publisher.check()?;
     if setup.in_flight.get() == 0 { Ok(()) } else { Err(protocol_error("timed out creating the stream")) }

@@ -4,12 +4,12 @@ use std::io;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use engage::bench::options::PAGE_VIEW_RATE;
-use engage::clock;
+use engage::tools::bench::options::PAGE_VIEW_RATE;
+use engage::util::clock;
 use serde_json::Value;
 use tokio::task::JoinSet;
 
-use crate::bench::{Report, Bench, User};
+use crate::bench::{Bench, Report, User};
 use crate::protocol::Protocol;
 
 const VIEWS_PER_USER: usize = 5;

@@ -6,14 +6,14 @@ use std::io;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use engage::backoff::Backoff;
-use engage::clock;
+use engage::util::backoff::Backoff;
+use engage::util::clock;
 use serde_json::Value;
 use tokio::task::JoinSet;
 
+use crate::bench::{Bench, POLL_INTERVAL, Report, User};
 use crate::link::{Link, Publisher};
-use crate::bench::{Report, POLL_INTERVAL, Bench, User};
-use crate::protocol::{Event, Protocol, MessageId, body};
+use crate::protocol::{Event, MessageId, Protocol, body};
 
 /// Gives the servers time to notice closed connections.
 const PAUSE: Duration = Duration::from_secs(2);

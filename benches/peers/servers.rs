@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use engage::bench::resources;
+use engage::tools::bench::resources;
 
 /// The servers under test, as started by `benches/peers/run`.
 #[derive(Clone, Debug, Default)]

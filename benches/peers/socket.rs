@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::io;
 use std::net::SocketAddr;
 
-use engage::bench::frames::{self, Frame};
+use engage::tools::bench::frames::{self, Frame};
 use tokio::net::TcpStream;
 
 use crate::protocol::{Framing, protocol_error};

@@ -6,7 +6,7 @@
 
 use std::io;
 
-use crate::protocol::{Framing, Event, Role, Protocol, MessageId, protocol_error, number, number_in};
+use crate::protocol::{Event, Framing, MessageId, Protocol, Role, number, number_in, protocol_error};
 
 const OFFER: &[u8] = br#"42["offer",""#;
 /// The ID of a publish holds the user's index, followed by the message number in this many bits.

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use engage::ledger::ids::ShardId;
-use engage::ports::peers::NodeId;
+use engage::interfaces::peers::NodeId;
+use engage::ledger::model::ids::ShardId;
 use engage::shard::ShardsConfig;
 use tokio::runtime::Builder;
 

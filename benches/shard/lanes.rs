@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use engage::clock;
 use engage::cluster::known_disks::KnownDisks;
 use engage::cluster::links::{LinkConfig, LinkSecret, LinkTuning, Links};
-use engage::ledger::ids::EdgeId;
-use engage::ports::network::Network as _;
-use engage::ports::peers::{Lane, NodeId, PeerResponder, Peers as _, Serve, Service};
+use engage::interfaces::network::Network as _;
+use engage::interfaces::peers::{Lane, NodeId, PeerResponder, Peers as _, Serve, Service};
+use engage::ledger::model::ids::EdgeId;
+use engage::util::clock;
 use tokio::runtime::{Builder, Handle};
 
 const CHUNK_BYTES: usize = 1024 * 1024;

@@ -17,16 +17,17 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group};
-use engage::clock;
+use engage::interfaces::{EffectSink, Propose};
 use engage::ledger::Command;
-use engage::ledger::command::{Ack, By};
-use engage::ledger::effect::Effect;
-use engage::ledger::engagement::{Engagement, Payload, SettleOn};
-use engage::ledger::ids::{DeviceId, EngagementId, ShardId, UserId};
-use engage::ledger::limits::Settings;
-use engage::ledger::reply::{AckReply, PublishReply, Reply};
-use engage::ports::{EffectSink, Propose};
-use engage::shard::{Home, Seams, Shards, ShardsConfig};
+use engage::ledger::model::command::{Ack, By};
+use engage::ledger::model::effect::Effect;
+use engage::ledger::model::engagement::{Engagement, Payload, SettleOn};
+use engage::ledger::model::ids::{DeviceId, EngagementId, ShardId, UserId};
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::reply::{AckReply, PublishReply, Reply};
+use engage::shard::shards::ShardPorts;
+use engage::shard::{Home, Shards, ShardsConfig};
+use engage::util::clock;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 
@@ -68,7 +69,9 @@ impl Load {
         config.shard_count = shard_count;
         let home = Home::open(data_dir).expect("the data directory opens");
         home.found(shard_count).expect("the cluster is created");
-        let shards = Shards::start(config, home, Seams::alone(Arc::new(DiscardEffects)), runtime.handle().clone()).await.expect("the shards start");
+        let shards = Shards::start(config, home, ShardPorts::alone(Arc::new(DiscardEffects)), runtime.handle().clone())
+            .await
+            .expect("the shards start");
         shards.wait_until_led(Duration::from_secs(30)).await.expect("a single node becomes leader");
         let (device, survey) = (DeviceId::parse("d1").expect("a valid id"), survey());
         let mut acks = Vec::new();

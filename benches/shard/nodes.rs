@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use engage::ledger::limits::Settings;
-use engage::ports::peers::{Lane, NodeId, PeerResponder, PeerError, Peers, Serve, Service};
+use engage::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
+use engage::ledger::model::limits::Settings;
 use engage::shard::alone::Nothing;
-use engage::shard::{Home, Seams, Shards, ShardsConfig};
+use engage::shard::shards::ShardPorts;
+use engage::shard::{Home, Shards, ShardsConfig};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
@@ -62,7 +63,8 @@ pub async fn start(
             home.joined(first.cluster_id(), id, config.shard_count).expect("the join is recorded");
         }
     }
-    let seams = Seams { peers: Arc::new(Endpoint(links.clone(), id)), effects: Arc::new(super::DiscardEffects), meta: Arc::new(Nothing) };
+    let seams =
+        ShardPorts { peers: Arc::new(Endpoint(links.clone(), id)), effects: Arc::new(super::DiscardEffects), meta: Arc::new(Nothing) };
     let shards = Shards::start(config, home, seams, Handle::current()).await.expect("the shards start");
     links.0.lock().expect("the lock is not poisoned").insert(id, shards.raft_service());
     shards

@@ -5,12 +5,12 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use engage::clock;
+use engage::interfaces::peers::NodeId;
+use engage::interfaces::{Propose, Read};
 use engage::ledger::Command;
-use engage::ledger::ids::ShardId;
-use engage::ports::peers::NodeId;
-use engage::ports::{Propose, Read};
+use engage::ledger::model::ids::ShardId;
 use engage::shard::{Shards, ShardsConfig};
+use engage::util::clock;
 use tokio::runtime::Builder;
 use tokio::sync::oneshot;
 

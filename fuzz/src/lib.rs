@@ -7,22 +7,19 @@
 #[macro_use]
 #[path = "../../src/mutant.rs"]
 pub mod mutant;
-#[path = "../../src/rng.rs"]
-pub mod rng;
-#[path = "../../src/blocking.rs"]
-pub mod blocking;
 #[path = "../../src/ledger/mod.rs"]
 pub mod ledger;
 /// Including the parent folder lets the module's own submodules resolve as they do in the server.
-#[path = "../../src"]
-mod from_src {
+#[path = "../../src/util"]
+pub mod util {
+    pub mod blocking;
     pub mod clock;
+    pub mod rng;
 }
-pub use from_src::clock;
 #[path = "../../src/protocol/mod.rs"]
 pub mod server_protocol;
 
-pub mod ports;
+pub mod interfaces;
 
 /// The metric names that the included modules use.
 pub mod telemetry {

@@ -13,9 +13,9 @@ use serde::{Deserialize, Serialize};
 use tokio::runtime::Handle;
 use tracing::warn;
 
-use crate::clock;
+use crate::interfaces::backup::{Backup, BackupError, CutId, EXPORTS_MAX, FrozenShard, PausedShard};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::backup::{Backup, BackupError, CutId, EXPORTS_MAX, FrozenShard, PausedShard};
+use crate::util::clock;
 
 /// The longest time for which a cut delays commits. It normally takes one commit and two round trips.
 pub(super) const PAUSE_MAX: Duration = Duration::from_secs(2);

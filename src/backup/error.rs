@@ -18,7 +18,7 @@ pub enum BackupError {
     Shard { shard: ShardId, cause: String },
     /// The backup is damaged, or cannot be restored on this node.
     #[error(transparent)]
-    Cut(crate::ports::backup::CutError),
+    Cut(crate::interfaces::backup::CutError),
     #[error(transparent)]
     Restore(RestoreError),
 }

@@ -14,13 +14,13 @@ use tracing::warn;
 use super::cut::{PAUSE_MAX, Step};
 use super::transfer::{Export, Exports, Request, Response, encode};
 use super::{BackupError, Draft};
-use crate::clock;
+use crate::interfaces::backup::{CutError, CutId, Cuts};
+use crate::interfaces::owners::Owners;
+use crate::interfaces::peers::{Lane, NodeId, PeerError, Peers, Service};
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::version::Version;
-use crate::ports::backup::{CutError, CutId, Cuts};
-use crate::ports::owners::Owners;
-use crate::ports::peers::{Lane, NodeId, PeerError, Peers, Service};
-use crate::rng::rng;
+use crate::util::clock;
+use crate::util::rng::rng;
 
 /// The time limit for one request, and for retrying a cut or an export.
 const TIMEOUT: Duration = Duration::from_secs(30);

@@ -9,10 +9,10 @@ use tracing::{error, info, warn};
 
 use super::catalog::Catalog;
 use super::{BackupError, BackupName, Draft, Fetcher, Location, Origin, Published};
-use crate::clock;
 use crate::config::BackupUrl;
 use crate::shard::backup::file::BackupHeader;
 use crate::telemetry::names;
+use crate::util::clock;
 
 /// The destination is listed four times per interval, within these limits.
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(250);

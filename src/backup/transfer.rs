@@ -1,4 +1,4 @@
-//! Serves cuts and shard exports to the node that takes a backup, over [`crate::ports::peers::Service::Backup`].
+//! Serves cuts and shard exports to the node that takes a backup, over [`crate::interfaces::peers::Service::Backup`].
 //!
 //! The receiver requests one chunk at a time, so neither side buffers more than that. A node copies one shard at a
 //! time, so the owner keeps at most one export per node, and a new export replaces the previous one.
@@ -14,9 +14,9 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tracing::{debug, warn};
 
 use super::cut::{LocalCuts, Step};
+use crate::interfaces::backup::{Backup, BackupError as ExportError, CutId};
+use crate::interfaces::peers::{NodeId, PeerResponder, Serve};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::backup::{Backup, BackupError as ExportError, CutId};
-use crate::ports::peers::{NodeId, PeerResponder, Serve};
 
 const CHUNK_BYTES_MAX: usize = 512 * 1024;
 /// The owner ends an export that is not read for this long. An upload with retries takes less.

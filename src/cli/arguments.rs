@@ -8,7 +8,7 @@ use super::{
     audit, backup, bench, campaign, check, check_history, completions, connect, demo, drain, join, manual, output, publish, rebalance,
     remove, restore, serve, status, token, user,
 };
-use crate::history::HistoryError;
+use crate::tools::history::HistoryError;
 
 /// Deliver surveys, tours and banners once per user, across devices and failovers
 #[derive(Debug, Parser)]

@@ -8,15 +8,15 @@ use clap::Args;
 use serde_json::json;
 
 use super::backup_argument::BackupArgument;
+use super::polling::{WaitLimit, is_transient};
 use super::progress::ProgressDisplay;
 use super::target::{Permission, Target};
-use super::polling::{WaitLimit, is_transient};
 use super::{backup_data_dirs, output};
 use crate::backup::{BackupName, Draft, Location, Origin, Published};
 use crate::client::{Api, ApiError, Copied, Pieces};
-use crate::clock;
 use crate::config::Span;
 use crate::node::backup::{BackupHeader, CutError, DataDirs};
+use crate::util::clock;
 
 /// How long to wait for a shard's owner to respond before the backup fails.
 const OWNER_TIMEOUT: Span = Span::from_secs(30);
@@ -209,6 +209,9 @@ mod tests {
         let error = ApiError::NoAnswer { url: "https://10.0.0.2:7400".to_owned(), cause: cause.to_owned() };
         assert!(!is_transient(&error), "a retry would fail the same way");
         let message = of_owner(error).to_string();
-        assert!(message.contains("https://10.0.0.2:7400") && message.contains("cluster.advertise") && !message.contains("--url"), "{message}");
+        assert!(
+            message.contains("https://10.0.0.2:7400") && message.contains("cluster.advertise") && !message.contains("--url"),
+            "{message}"
+        );
     }
 }

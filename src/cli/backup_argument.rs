@@ -4,8 +4,8 @@ use std::path::Path;
 
 use super::output;
 use crate::backup::{BackupError, BackupName, Location, is_future};
-use crate::clock;
 use crate::config::BackupUrl;
+use crate::util::clock;
 
 /// The meaning of the argument.
 pub(super) enum BackupArgument {

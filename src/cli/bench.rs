@@ -1,4 +1,4 @@
-//! `engage bench`: options and output. The measurements are in [`crate::bench`].
+//! `engage bench`: options and output. The measurements are in [`crate::tools::bench`].
 
 use std::cell::RefCell;
 use std::net::{SocketAddr, ToSocketAddrs as _};
@@ -8,14 +8,14 @@ use std::time::Duration;
 use anyhow::{anyhow, bail};
 use clap::{Args, ValueEnum};
 
-use super::startup_message::not_optimised;
 use super::progress::ProgressDisplay;
+use super::startup_message::not_optimised;
 use super::target::{Permission, Target};
 use super::{input, output};
-use crate::bench::options::{Job, LoadTarget, Options, Own, PAGE_VIEW_RATE};
-use crate::bench::{self, BenchError, Report, Stage};
 use crate::config::{COMMIT_DELAY_MAX_MS, Secret, Span};
-use crate::fleet::Progress;
+use crate::tools::bench::options::{Job, LoadTarget, Options, Own, PAGE_VIEW_RATE};
+use crate::tools::bench::{self, BenchError, Report, Stage};
+use crate::tools::local_cluster::Progress;
 
 #[derive(Debug, Args)]
 #[command(mut_arg("url", |url| url.help("URL of a node in an existing local cluster, such as http://127.0.0.1:7400 [default: start new nodes]")))]

@@ -7,8 +7,8 @@ use clap::Args;
 use serde_json::{Value, json};
 
 use super::output;
-use crate::history::record::Entry;
-use crate::history::{self, Verdict, Violation};
+use crate::tools::history::record::Entry;
+use crate::tools::history::{self, Verdict, Violation};
 
 /// How many violations are printed with their related entries.
 const EXPLAINED_MAX: usize = 5;

@@ -11,10 +11,10 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::device::{Device, OfferPolicy};
 use super::target::Target;
 use super::{input, output, value_parsers};
-use crate::backoff::Backoff;
 use crate::client::{Claims, ConnectError, Connection, Left, NOBODY_THERE, ServerMessage};
-use crate::clock;
 use crate::config::{Secret, Span};
+use crate::util::backoff::Backoff;
+use crate::util::clock;
 
 /// Reconnect backoff. The server may ask for a longer wait.
 const FIRST_WAIT: Duration = Duration::from_millis(250);

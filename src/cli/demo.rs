@@ -1,4 +1,4 @@
-//! `engage demo`: starts the demo, opens its page and shuts it down on a signal. See [`crate::demo`].
+//! `engage demo`: starts the demo, opens its page and shuts it down on a signal. See [`crate::tools::demo`].
 
 use std::cell::RefCell;
 use std::process::{Command, Stdio};
@@ -6,11 +6,11 @@ use std::process::{Command, Stdio};
 use clap::Args;
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::startup_message::program;
 use super::progress::ProgressDisplay;
+use super::startup_message::program;
 use super::{input, output};
-use crate::demo::{Demo as Running, DemoOptions};
-use crate::fleet::Progress;
+use crate::tools::demo::{Demo as Running, DemoOptions};
+use crate::tools::local_cluster::Progress;
 
 #[derive(Debug, Args)]
 pub(super) struct Demo {

@@ -3,8 +3,8 @@
 use clap::Args;
 use serde_json::json;
 
-use super::target::{Permission, Target};
 use super::polling::{PollResult, WaitLimit, is_transient};
+use super::target::{Permission, Target};
 use super::zone_warning::ZoneWarning;
 use super::{input, output};
 use crate::client::{Cluster, ClusterNode};

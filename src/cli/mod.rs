@@ -8,7 +8,7 @@
 //!   `status --check` exits with the cluster's health instead.
 //!
 //! Commands contain no delivery logic. Most call [`crate::client`]. `serve` and `join` start a [`crate::node`], `demo`
-//! runs [`crate::demo`], and `bench` runs [`crate::bench`].
+//! runs [`crate::tools::demo`], and `bench` runs [`crate::tools::bench`].
 
 mod arguments;
 mod output;

@@ -6,8 +6,8 @@ use anyhow::bail;
 
 use super::progress::ProgressDisplay;
 use crate::client::{Api, ApiError, Cluster};
-use crate::clock;
 use crate::config::Span;
+use crate::util::clock;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 

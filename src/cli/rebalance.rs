@@ -15,13 +15,13 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 
 use self::plan::{Distribution, StallDetector};
+use super::polling::{WaitLimit, is_transient};
 use super::progress::ProgressDisplay;
 use super::target::{Permission, Target};
-use super::polling::{WaitLimit, is_transient};
 use super::{input, output};
 use crate::client::{Api, ApiError, Cluster};
-use crate::clock;
 use crate::config::Span;
+use crate::util::clock;
 
 /// Small batches spread the reconnects evenly, and leave little in flight at Ctrl-C.
 const BATCHES_PER_SECOND: u64 = 4;

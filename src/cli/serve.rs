@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use anyhow::bail;
 use clap::Args;
 
-use super::startup_message::{Greeting, NEW_CLUSTER, not_optimised, program};
 use super::output;
 use super::parent_watch::ParentWatch;
 use super::slow_disk::SlowDisk;
+use super::startup_message::{Greeting, NEW_CLUSTER, not_optimised, program};
 use crate::config::secrets::Origin;
 use crate::config::{self, Config, Storage};
 use crate::mutant;

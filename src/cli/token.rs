@@ -7,8 +7,8 @@ use serde_json::json;
 use super::target::Local;
 use super::{input, output, value_parsers};
 use crate::client::Claims;
-use crate::clock;
 use crate::config::Span;
+use crate::util::clock;
 
 /// The end of the year 9999, in seconds since the epoch.
 const YEAR_9999_S: u64 = 253_402_300_799;

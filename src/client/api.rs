@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::answer::{Cluster, ClusterStatus, Deliveries, Outcome, Reader, Timeline, User, Webhook, WithdrawnEnd};
-use super::pieces::{Pieces, DOWNLOAD_TIMEOUT};
+use super::pieces::{DOWNLOAD_TIMEOUT, Pieces};
 use super::publish::{ManyItem, Publish, Published};
 use super::{ApiError, ClientMessage, Credential, Problem, address};
 

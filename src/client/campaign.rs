@@ -6,7 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::value::RawValue;
 use serde_json::{Number, Value, json};
 
-use super::pieces::{Pieces, DOWNLOAD_TIMEOUT};
+use super::pieces::{DOWNLOAD_TIMEOUT, Pieces};
 use super::{Api, ApiError, ManyItem, address};
 
 /// A campaign's settings, state and totals.

@@ -4,8 +4,8 @@ use reqwest::header::LOCATION;
 use reqwest::{Method, StatusCode};
 use serde::Deserialize;
 
-pub use super::pieces::Pieces;
 use super::pieces::DOWNLOAD_TIMEOUT;
+pub use super::pieces::Pieces;
 use super::{Api, ApiError, Credential, address};
 
 /// The result of [`Api::copy_shard`].

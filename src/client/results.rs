@@ -7,7 +7,7 @@ use reqwest::header::ACCEPT;
 use serde::{Deserialize, Serialize};
 
 use super::campaign::path;
-use super::pieces::{Pieces, DOWNLOAD_TIMEOUT};
+use super::pieces::{DOWNLOAD_TIMEOUT, Pieces};
 use super::{Api, ApiError, address};
 
 /// Selects responses by the time of their last answer.

@@ -5,9 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::meta::{MemberStatus, MetaState};
-use crate::ports::health::{ClusterHealth, HealthProblem, codes};
-use crate::ports::members::{NodeState, NodeView, ShardView};
-use crate::ports::peers::NodeId;
+use crate::interfaces::health::{ClusterHealth, HealthProblem, codes};
+use crate::interfaces::members::{NodeState, NodeView, ShardView};
+use crate::interfaces::peers::NodeId;
 
 /// A replica that lags by more entries would take noticeable time to catch up.
 const LAG_MAX: u64 = 1_000;
@@ -118,8 +118,8 @@ fn of_nodes(code: &str, names: &[&str], detail: &str) -> HealthProblem {
 mod tests {
     use super::*;
     use crate::cluster::testing::meta_of;
+    use crate::interfaces::health::HealthState::{self, Degraded, Healthy, Unavailable};
     use crate::ledger::model::ids::ShardId;
-    use crate::ports::health::HealthState::{self, Degraded, Healthy, Unavailable};
 
     /// Returns the verdict on one shard. All members vote in it and in the metadata group, and the first `working` work.
     fn verdict(members: u64, working: u64, change: impl FnOnce(&mut MetaState, &mut ShardView)) -> (HealthState, String) {

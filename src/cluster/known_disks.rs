@@ -16,9 +16,9 @@ use tracing::debug;
 
 use super::directory::Directory;
 use super::format;
+use crate::interfaces::network::Network;
+use crate::interfaces::peers::{Lane, NodeId, PeerResponder, Serve, Service};
 use crate::ledger::model::ids::EdgeId;
-use crate::ports::network::Network;
-use crate::ports::peers::{Lane, NodeId, PeerResponder, Serve, Service};
 
 /// How often a changed sync count is sent to peers.
 const REPORT_INTERVAL: Duration = Duration::from_millis(100);
@@ -193,7 +193,11 @@ mod tests {
     #[test]
     fn rollback_is_detected_by_sync_count() {
         assert_eq!(known(1, 60).judge(NODE, state(2, 40)), Err(DiskRollback { found: 40, known: 60 }));
-        assert_eq!(known(1, 60).judge(NODE, state(2, 60)), Err(DiskRollback { found: 60, known: 60 }), "two runs have counted the same sync");
+        assert_eq!(
+            known(1, 60).judge(NODE, state(2, 60)),
+            Err(DiskRollback { found: 60, known: 60 }),
+            "two runs have counted the same sync"
+        );
         assert_eq!(known(1, 60).judge(NODE, state(2, 61)), Ok(()), "a restart");
         assert_eq!(known(1, 60).judge(NODE, state(1, 40)), Ok(()), "an earlier report from the same run");
     }

@@ -13,9 +13,9 @@ use tracing::debug;
 
 use super::directory::Directory;
 use super::format;
-use crate::clock;
-use crate::ports::metrics::{ClusterMetricsSource, LocalMetrics, MemberMetrics, NodeMetrics};
-use crate::ports::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
+use crate::interfaces::metrics::{ClusterMetricsSource, LocalMetrics, MemberMetrics, NodeMetrics};
+use crate::interfaces::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
+use crate::util::clock;
 
 /// Short, because callers poll every second.
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(700);

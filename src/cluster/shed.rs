@@ -11,8 +11,8 @@ use tracing::{debug, warn};
 
 use super::directory::Directory;
 use super::format;
-use crate::ports::peers::{Lane, NodeId, PeerResponder, PeerError, Peers, Serve, Service};
-use crate::ports::shed::{SHED_COUNT_MAX, Shed, ShedError, ShedLocal};
+use crate::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
+use crate::interfaces::shed::{SHED_COUNT_MAX, Shed, ShedError, ShedLocal};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum concurrent requests that this node executes. Each request scans all connections.

@@ -12,12 +12,12 @@ use super::membership::Membership;
 use super::meta::{Member, MemberStatus, MetaState};
 use super::wall_clocks::WallClocks;
 use super::zone_risk;
-use crate::clock;
+use crate::interfaces::health::ClusterHealth;
+use crate::interfaces::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView};
+use crate::interfaces::peers::NodeId;
+use crate::interfaces::{Read, ShardStatus};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::health::ClusterHealth;
-use crate::ports::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView};
-use crate::ports::peers::NodeId;
-use crate::ports::{Read, ShardStatus};
+use crate::util::clock;
 
 /// Implements [`Members`].
 pub struct ClusterStatus {

@@ -15,10 +15,10 @@ use super::format;
 use super::meta::Settings;
 use super::meta::command::{Command, Introduction, Reply};
 use super::meta::group::{Meta, MetaLog};
+use crate::interfaces::ProposeError;
+use crate::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
 use crate::ledger::model::ids::{EdgeId, ShardId, UserId};
 use crate::ledger::model::version::Version;
-use crate::ports::ProposeError;
-use crate::ports::peers::{Lane, NodeId, PeerResponder, PeerError, Peers, Serve, Service};
 use crate::shard::Replicated as _;
 
 pub const LEASE_MS: u64 = 10_000;
@@ -309,9 +309,9 @@ impl ShardOps for FakeOps {
 
 /// Waits until a condition holds.
 pub async fn until(what: &str, mut condition: impl FnMut() -> bool) {
-    let deadline = crate::clock::monotonic() + Duration::from_secs(10);
+    let deadline = crate::util::clock::monotonic() + Duration::from_secs(10);
     while !condition() {
-        assert!(crate::clock::monotonic() < deadline, "timed out waiting until {what}");
+        assert!(crate::util::clock::monotonic() < deadline, "timed out waiting until {what}");
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
 }

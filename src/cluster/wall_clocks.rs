@@ -16,9 +16,9 @@ use tracing::{debug, info, warn};
 
 use super::directory::Directory;
 use super::format;
-use crate::clock::{self, Band, Reading};
-use crate::ports::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
+use crate::interfaces::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
 use crate::telemetry::names;
+use crate::util::clock::{self, Band, Reading};
 
 /// How often peers are queried.
 const INTERVAL: Duration = Duration::from_secs(5);

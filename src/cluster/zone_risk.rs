@@ -3,8 +3,8 @@
 use super::balancer::placement::{self, Nodes, Size};
 use super::balancer::zones::Zones;
 use super::meta::MetaState;
-use crate::ports::members::{ShardView, ZoneView};
-use crate::ports::peers::NodeId;
+use crate::interfaces::members::{ShardView, ZoneView};
+use crate::interfaces::peers::NodeId;
 
 /// Lists the zones with the groups that each one's loss would stop. A voter that is already unreachable counts as lost.
 pub(super) fn zones(state: &MetaState, shards: &[ShardView], is_reachable: impl Fn(NodeId) -> bool) -> Vec<ZoneView> {

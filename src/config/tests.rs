@@ -149,7 +149,11 @@ fn unknown_key_error_has_a_suggestion() {
         &[("ENGAGE_HTTP__LISTENER", "x")],
         &["ENGAGE_HTTP__LISTENER (environment) is not a known key", "did you mean ENGAGE_HTTP__LISTEN?"],
     );
-    assert_error_contains("", &[("ENGAGE_HTTP_LISTEN", "x")], &["ENGAGE_HTTP_LISTEN (environment)", "two underscores", "ENGAGE_HTTP__LISTEN"]);
+    assert_error_contains(
+        "",
+        &[("ENGAGE_HTTP_LISTEN", "x")],
+        &["ENGAGE_HTTP_LISTEN (environment)", "two underscores", "ENGAGE_HTTP__LISTEN"],
+    );
     assert_error_contains(
         "[auth]\napi_keys = [{ name = \"a\", key = \"0123456789abcdef\", roll = \"read\" }]",
         &NONE,
@@ -176,7 +180,11 @@ fn unrelated_variables_are_ignored() {
 
 #[test]
 fn value_error_names_key_source_and_range() {
-    assert_error_contains("[http]\nrequest_timeout = \"5\"", &NONE, &["http.request_timeout (engage.toml) = \"5\" is not a duration", "90s"]);
+    assert_error_contains(
+        "[http]\nrequest_timeout = \"5\"",
+        &NONE,
+        &["http.request_timeout (engage.toml) = \"5\" is not a duration", "90s"],
+    );
     assert_error_contains("[http]\nrequest_timeout = 5", &NONE, &["http.request_timeout (engage.toml) = 5 is not a duration"]);
     assert_error_contains(
         "[http]\nrequest_timeout = \"9h\"",
@@ -185,11 +193,19 @@ fn value_error_names_key_source_and_range() {
     );
     assert_error_contains("[http]\nlisten = \"here\"", &NONE, &["http.listen (engage.toml) = \"here\"", "127.0.0.1:7400"]);
     assert_error_contains("[limits]\nmax_frame = \"64KB\"", &NONE, &["limits.max_frame (engage.toml) = \"64KB\" is not a size", "64KiB"]);
-    assert_error_contains("[cluster]\ncommit_delay = \"25s\"", &NONE, &["cluster.commit_delay (engage.toml) = \"25s\" is out of range", "to 100ms"]);
+    assert_error_contains(
+        "[cluster]\ncommit_delay = \"25s\"",
+        &NONE,
+        &["cluster.commit_delay (engage.toml) = \"25s\" is out of range", "to 100ms"],
+    );
     assert_error_contains("[cluster]\nshards = 0", &NONE, &["cluster.shards (engage.toml) = 0 is out of range", "from 1 to 1024"]);
     assert_error_contains("[cluster]\nshards = 70000", &NONE, &["cluster.shards (engage.toml) = 70000 is out of range", "from 1 to 1024"]);
     assert_error_contains("[cluster]\nshards = -1", &NONE, &["cluster.shards (engage.toml) = -1 is out of range"]);
-    assert_error_contains("", &[("ENGAGE_CLUSTER__SHARDS", "many")], &["cluster.shards (ENGAGE_CLUSTER__SHARDS) = \"many\" is not a whole number"]);
+    assert_error_contains(
+        "",
+        &[("ENGAGE_CLUSTER__SHARDS", "many")],
+        &["cluster.shards (ENGAGE_CLUSTER__SHARDS) = \"many\" is not a whole number"],
+    );
     assert_error_contains("", &[("ENGAGE_CLUSTER__SHARDS", "5000")], &["cluster.shards (ENGAGE_CLUSTER__SHARDS) = 5000 is out of range"]);
     assert_error_contains("", &[("ENGAGE_NODE__NAME", "")], &["node.name (ENGAGE_NODE__NAME) is empty"]);
     assert_error_contains("[node]\nstorage = \"tape\"", &NONE, &["node.storage (engage.toml) = \"tape\" is not one of disk, memory"]);
@@ -203,10 +219,22 @@ fn value_error_names_key_source_and_range() {
         &NONE,
         &["http.trusted_proxies", "\"10.0.0.0/99\"", "not a network", "10.0.0.0/8"],
     );
-    assert_error_contains("", &[("ENGAGE_HTTP__TRUSTED_PROXIES", "10.0.0.1,proxy")], &["http.trusted_proxies", "\"proxy\"", "not a network"]);
-    assert_error_contains("[http]\naccess_log = \"yes\"", &NONE, &["http.access_log (engage.toml) = \"yes\" is not one of off, errors, all"]);
+    assert_error_contains(
+        "",
+        &[("ENGAGE_HTTP__TRUSTED_PROXIES", "10.0.0.1,proxy")],
+        &["http.trusted_proxies", "\"proxy\"", "not a network"],
+    );
+    assert_error_contains(
+        "[http]\naccess_log = \"yes\"",
+        &NONE,
+        &["http.access_log (engage.toml) = \"yes\" is not one of off, errors, all"],
+    );
     assert_error_contains("[cluster]\nadvertise = \"n1\"", &NONE, &["cluster.advertise (engage.toml) = \"n1\" is not host:port"]);
-    assert_error_contains("[cluster]\nadvertise = \"0.0.0.0:7401\"", &NONE, &["cluster.advertise (engage.toml)", "other nodes reach this node"]);
+    assert_error_contains(
+        "[cluster]\nadvertise = \"0.0.0.0:7401\"",
+        &NONE,
+        &["cluster.advertise (engage.toml)", "other nodes reach this node"],
+    );
     assert_error_contains("[views]\nlink_schemes = [\"acme://\"]", &NONE, &["views.link_schemes (engage.toml)", "omit \"://\""]);
     assert_error_contains("", &[("ENGAGE_VIEWS__LINK_SCHEMES", "acme,javascript")], &["\"javascript\", which is never allowed"]);
     assert_error_contains("", &[("ENGAGE_VIEWS__LINK_SCHEMES", &["a"; 17].join(","))], &["has 17 entries, but the limit is 16"]);
@@ -217,7 +245,11 @@ fn value_error_names_key_source_and_range() {
         &NONE,
         &["http.tls_cert", "/nowhere.pem", "http.tls_key"],
     );
-    assert_error_contains("[auth]\njwks_file = \"/nowhere.json\"", &NONE, &["auth.jwks_file (engage.toml) = \"/nowhere.json\" cannot be read"]);
+    assert_error_contains(
+        "[auth]\njwks_file = \"/nowhere.json\"",
+        &NONE,
+        &["auth.jwks_file (engage.toml) = \"/nowhere.json\" cannot be read"],
+    );
 }
 
 #[test]
@@ -243,11 +275,23 @@ fn problems_are_reported_together() {
 
 #[test]
 fn conflicting_values_are_rejected() {
-    assert_error_contains("[cluster]\nheartbeat = \"300ms\"", &NONE, &["twice cluster.heartbeat = 600ms must be shorter", "election_timeout_min"]);
-    assert_error_contains("[cluster]\nelection_timeout_min = \"500ms\"", &NONE, &["cluster.election_timeout_min", "cluster.election_timeout_max"]);
+    assert_error_contains(
+        "[cluster]\nheartbeat = \"300ms\"",
+        &NONE,
+        &["twice cluster.heartbeat = 600ms must be shorter", "election_timeout_min"],
+    );
+    assert_error_contains(
+        "[cluster]\nelection_timeout_min = \"500ms\"",
+        &NONE,
+        &["cluster.election_timeout_min", "cluster.election_timeout_max"],
+    );
     assert_error_contains("[cluster]\nelection_timeout_max = \"20s\"", &NONE, &["cluster.lease", "http.request_timeout"]);
     assert_error_contains("[limits]\nrecords_per_user = 100", &NONE, &["limits.records_per_user", "buffer.max_deliveries = 256"]);
-    assert_error_contains("[buffer]\nmax_bytes = \"1MiB\"", &NONE, &["limits.outbox_bytes", "at least 2176 KiB", "buffer.max_bytes = 1MiB"]);
+    assert_error_contains(
+        "[buffer]\nmax_bytes = \"1MiB\"",
+        &NONE,
+        &["limits.outbox_bytes", "at least 2176 KiB", "buffer.max_bytes = 1MiB"],
+    );
     assert_error_contains("[limits]\nmax_bulk_body = \"32KiB\"", &NONE, &["limits.max_bulk_body", "limits.max_body"]);
     assert_error_contains("[cluster]\nlisten = \"127.0.0.1:7400\"", &NONE, &["cluster.listen", "http.listen"]);
     assert_error_contains("[http]\ntls_cert = \"/dev/null\"", &NONE, &["http.tls_key is missing", "http.tls_cert is set"]);
@@ -261,7 +305,11 @@ fn conflicting_values_are_rejected() {
 #[test]
 fn wildcard_listen_requires_advertise() {
     let secret = [("ENGAGE_CLUSTER__SECRET", "0123456789abcdef0123456789abcdef")];
-    assert_error_contains("[cluster]\nlisten = \"0.0.0.0:7401\"", &secret, &["cluster.advertise is missing", "cluster.listen = 0.0.0.0:7401"]);
+    assert_error_contains(
+        "[cluster]\nlisten = \"0.0.0.0:7401\"",
+        &secret,
+        &["cluster.advertise is missing", "cluster.listen = 0.0.0.0:7401"],
+    );
     let config = load("[cluster]\nlisten = \"0.0.0.0:7401\"\nadvertise = \"n1.example.com:7401\"", &secret).unwrap();
     assert_eq!((config.cluster_address(7401), config.http_address(7400)), ("n1.example.com:7401".to_owned(), "127.0.0.1:7400".to_owned()));
     let mut everywhere = config;

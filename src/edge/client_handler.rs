@@ -17,10 +17,9 @@ use super::sessions::OpenSession;
 use super::token_keys::RefreshDone;
 use super::tracking::{ClientEvent, Tracking};
 use super::wire::Violation;
-use crate::clock;
+use crate::interfaces::session::DeviceMessage;
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::time::LedgerTime;
-use crate::ports::session::DeviceMessage;
 use crate::protocol::batch::Batch;
 use crate::protocol::client_message::{ClientMessage, Token};
 use crate::protocol::code::Code;
@@ -30,6 +29,7 @@ use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::ServerMessage;
 use crate::protocol::token::Claims;
 use crate::telemetry::names;
+use crate::util::clock;
 
 pub use super::connections::Closing;
 

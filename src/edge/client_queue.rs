@@ -12,13 +12,13 @@ use std::task::{Context, Poll};
 
 use super::outbox::{Ending, Outbox, OutboxError, Queued};
 use super::socket_handle::SocketHandle;
-use crate::clock;
 use crate::ledger::model::ids::ConnectionId;
 use crate::ledger::model::time::Millis;
 use crate::owner::limits::Limits;
 use crate::protocol::batch::Batch;
 use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
+use crate::util::clock;
 
 /// Batches are combined into frames of about this size.
 const FRAME_BYTES: usize = 32 * 1024;

@@ -3,7 +3,7 @@
 use rand::RngExt as _;
 
 use super::rate::{Bucket, Rate, Verdict};
-use crate::rng::rng;
+use crate::util::rng::rng;
 
 /// The longest delay that a client is asked to wait.
 const DELAY_MAX_MS: u64 = 60_000;
@@ -21,11 +21,7 @@ impl ConnectRate {
     /// Returns `None` for a rate of 0, which means no limit.
     pub(super) fn new(per_second: u32, now_ms: u64) -> Option<ConnectRate> {
         let interval_us = 1_000_000_u64.checked_div(per_second.into())?;
-        Some(ConnectRate {
-            bucket: Bucket::new(Rate { per_second, burst: per_second, owed_max: 0 }, now_ms),
-            interval_us,
-            last_slot_us: 0,
-        })
+        Some(ConnectRate { bucket: Bucket::new(Rate { per_second, burst: per_second, owed_max: 0 }, now_ms), interval_us, last_slot_us: 0 })
     }
 
     /// Returns `None` if a connection is admitted, or else the client's retry delay in ms. Each rejected client gets the

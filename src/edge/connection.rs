@@ -4,9 +4,9 @@ use actix::{Actor, ActorContext as _, AsyncContext as _, StreamHandler};
 use actix_web_actors::ws::{self, WebsocketContext};
 use std::task::{Context, Poll};
 
+use super::client_handler::ClientHandler;
 use super::client_queue::Outgoing;
 use super::connections::Closing;
-use super::client_handler::ClientHandler;
 use super::frames::{Frames, Incoming, Received};
 use super::socket::{self, Socket, Writer};
 use super::wire::Violation;

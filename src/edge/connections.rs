@@ -14,14 +14,14 @@ use super::connect_rate::ConnectRate;
 use super::outbox::{Ending, Outbox};
 use super::socket_handle::SocketHandle;
 use super::wire::Violation;
-use crate::clock;
 use crate::ledger::model::ids::{ConnectionId, EdgeId};
 use crate::owner::limits::Limits;
 use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::Bye;
-use crate::rng::rng;
 use crate::telemetry::names;
+use crate::util::clock;
+use crate::util::rng::rng;
 
 /// The interval between sweeps, and therefore the precision of all timeouts. It grows with the number of connections,
 /// because a sweep visits each of them.
@@ -278,6 +278,9 @@ mod tests {
             DrainSchedule { duration: Duration::from_millis(1_250), reconnect_delay_max: Duration::from_millis(3_750) },
             "all clients reconnect within the spread"
         );
-        assert_eq!(DrainSchedule::plan(300, Duration::ZERO, timeout), DrainSchedule { duration: Duration::ZERO, reconnect_delay_max: Duration::ZERO });
+        assert_eq!(
+            DrainSchedule::plan(300, Duration::ZERO, timeout),
+            DrainSchedule { duration: Duration::ZERO, reconnect_delay_max: Duration::ZERO }
+        );
     }
 }

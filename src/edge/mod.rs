@@ -17,8 +17,8 @@ pub(crate) mod testing;
 
 use std::sync::Arc;
 
-use crate::events::Events;
 use crate::owner::limits::Limits;
+use crate::services::tracking::Events;
 
 pub mod outbox;
 pub mod socket_handle;

@@ -10,16 +10,16 @@ use std::time::Instant;
 use tokio::sync::Notify;
 
 use super::schedule::Schedule;
-use crate::clock;
+use crate::interfaces::owners::{Owner, Owners};
+use crate::interfaces::peers::{Lane, NodeId, Peers, Service};
+use crate::interfaces::session::{Item, ToOwner};
 use crate::ledger::model::ids::ShardId;
 use crate::owner::edge_sender::EdgeSender;
 use crate::owner::limits::Limits;
 use crate::owner::registry::Registry;
 use crate::owner::session_message::SessionMessage;
-use crate::ports::owners::{Owner, Owners};
-use crate::ports::peers::{Lane, NodeId, Peers, Service};
-use crate::ports::session::{Item, ToOwner};
 use crate::telemetry::names;
+use crate::util::clock;
 
 /// Routing state shared by all sessions of this node.
 pub struct Routes {

@@ -6,19 +6,19 @@ use std::sync::Arc;
 use tracing::warn;
 
 use super::sessions::Sessions;
+use crate::interfaces::owners::Owners;
+use crate::interfaces::peers::{NodeId, PeerResponder, Peers, Serve};
+use crate::interfaces::session::{Attempt, Item, ToEdge, ToOwner};
 use crate::ledger::model::time::Millis;
 use crate::owner::edge_sender::{EdgeSender, LinkSender};
 use crate::owner::payload_cache::{PayloadCache, PayloadId};
 use crate::owner::registry::Registry;
 use crate::owner::session_message::SessionMessage;
-use crate::ports::owners::Owners;
-use crate::ports::peers::{NodeId, PeerResponder, Peers, Serve};
-use crate::ports::session::{Attempt, Item, ToEdge, ToOwner};
 
 /// Shorter transit delays are ignored, because clock drift can cause an error of half this value.
 const DELAY_MIN: Millis = Millis(100);
 
-/// Serves [`crate::ports::peers::Service::Session`].
+/// Serves [`crate::interfaces::peers::Service::Session`].
 pub struct SessionService {
     registry: Arc<Registry>,
     sessions: Arc<Sessions>,
@@ -65,7 +65,9 @@ impl Serve for SessionService {
     fn told(&self, from: NodeId, body: Bytes) {
         match SessionMessage::decode(&body) {
             Ok(SessionMessage::ToOwner(message)) => self.pass_to_owner(from, message),
-            Ok(SessionMessage::ToOwnerAt { sent_at_ms, message }) => self.pass_to_owner(from, self.add_transit_delay(from, sent_at_ms, message)),
+            Ok(SessionMessage::ToOwnerAt { sent_at_ms, message }) => {
+                self.pass_to_owner(from, self.add_transit_delay(from, sent_at_ms, message))
+            }
             Ok(SessionMessage::ToEdge(to_edge)) => self.sessions.take(to_edge),
             Ok(SessionMessage::ToEdgeCached { payload, message }) => self.receive_cached(from, payload, message),
             Err(error) => warn!(node = from.0, %error, "dropped an undecodable session message"),

@@ -18,13 +18,13 @@ use metrics::counter;
 use std::time::{Duration, Instant};
 
 use super::admission::{Admitted, HelloAcks};
+use crate::interfaces::owners::Owner;
+use crate::interfaces::session::{Attempt, DeviceMessage, ToOwner};
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::model::command::{Ack, Attach, Departure, Key, Visibility};
 use crate::ledger::model::ids::{ConnectionId, DeviceId, UserId};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::targeting::device::DeviceContext;
-use crate::ports::owners::Owner;
-use crate::ports::session::{Attempt, DeviceMessage, ToOwner};
 use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
 use crate::telemetry::names;

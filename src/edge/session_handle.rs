@@ -12,16 +12,16 @@ use super::admission::Admitted;
 use super::outbox::Output;
 use super::outbox::{Ending, Outbox, OutboxError};
 use super::routes::Routes;
-use super::session::{ClientRequest, Session, ShardObservation, EdgeContext};
-use crate::clock;
+use super::session::{ClientRequest, EdgeContext, Session, ShardObservation};
+use crate::interfaces::owners::Owner;
+use crate::interfaces::session::{Item, ToEdge, ToOwner};
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::ids::{ConnectionId, ShardId};
 use crate::owner::edge_sender::{EdgeSender, NotDelivered};
-use crate::ports::owners::Owner;
-use crate::ports::session::{Item, ToEdge, ToOwner};
 use crate::protocol::rejection::Rejection;
 use crate::telemetry::names;
+use crate::util::clock;
 
 /// A shared handle to a [`Session`].
 pub struct SessionHandle {

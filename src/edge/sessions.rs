@@ -12,13 +12,13 @@ use super::client_queue::ClientQueue;
 use super::outbox::Outbox;
 use super::routes::Routes;
 use super::session_handle::SessionHandle;
-use crate::clock;
+use crate::interfaces::calls::CallError;
+use crate::interfaces::owners::Owner;
+use crate::interfaces::session::{ToEdge, ToOwner};
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, ShardId, UserId};
-use crate::ports::calls::CallError;
-use crate::ports::owners::Owner;
-use crate::ports::session::{ToEdge, ToOwner};
 use crate::telemetry::names;
+use crate::util::clock;
 
 /// Maximum and minimum interval between maintenance passes.
 const MAINTENANCE_INTERVAL_MAX: Duration = Duration::from_millis(200);

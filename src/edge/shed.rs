@@ -6,8 +6,8 @@ use metrics::counter;
 
 use super::connections::Connections;
 use super::sessions::Sessions;
+use crate::interfaces::shed::ShedLocal;
 use crate::ledger::model::ids::ConnectionId;
-use crate::ports::shed::ShedLocal;
 use crate::telemetry::names;
 
 /// Implements [`ShedLocal`].

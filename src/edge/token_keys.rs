@@ -9,8 +9,8 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use tokio::sync::{Notify, watch};
 
-use crate::clock;
 use crate::protocol::token::{Claims, TokenError, Verifier};
+use crate::util::clock;
 
 /// Minimum interval between refreshes triggered by unknown keys.
 pub const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(30);

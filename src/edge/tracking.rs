@@ -6,14 +6,14 @@ use tokio::sync::Semaphore;
 
 use super::client_queue::ClientQueue;
 use super::outbox::{Ending, Outbox as _, OutboxError};
-use crate::events::{EventError, Events};
+use crate::interfaces::calls::CallError;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::targeting::trigger::Event;
-use crate::ports::calls::CallError;
 use crate::protocol::batch::Batch;
 use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::ServerMessage;
+use crate::services::tracking::{EventError, Events};
 
 /// Maximum number of events without a response on one connection.
 const IN_FLIGHT_MAX: usize = 64;
@@ -46,7 +46,9 @@ fn refusal(error: EventError) -> Rejection {
         EventError::Full => Rejection::new(Code::Unavailable, "the user's shard is full"),
         EventError::SignedOut => Rejection::new(Code::Unauthorized, error.to_string()),
         EventError::Call(CallError::Overloaded) => Rejection::new(Code::RateLimited, "too many requests are queued for this user"),
-        EventError::Call(_) | EventError::Read(_) => Rejection::new(Code::Unavailable, "a shard did not respond; hint: send the event again"),
+        EventError::Call(_) | EventError::Read(_) => {
+            Rejection::new(Code::Unavailable, "a shard did not respond; hint: send the event again")
+        }
     }
 }
 

@@ -8,15 +8,15 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use crate::events::Events;
+pub use crate::interfaces::calls::{CallError, Users};
+use crate::interfaces::owners::Owners;
+use crate::interfaces::{Read, ReadError};
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::Millis;
 use crate::ledger::{Applied, Command};
-pub use crate::ports::calls::{CallError, Users};
-use crate::ports::owners::Owners;
-use crate::ports::{Read, ReadError};
 use crate::protocol::api::publish::Notice;
 use crate::protocol::code::Code;
+use crate::services::tracking::Events;
 
 use super::middleware::auth::ApiKeys;
 use super::middleware::limits::{Bounds, Limits};

@@ -97,12 +97,15 @@ impl Ledger {
     fn check_user(&self, id: &UserId, user: &User) -> Result<(), InvariantViolation> {
         ensure(!user.is_empty(), || "an empty user is stored".to_string())?;
         // An overdue user's due time may be stale until an `Advance` or another command reaches the user.
-        ensure(is_behind(self, user) || user.due == user.next_due(self.now, &self.settings), || "the stored due time is wrong".to_string())?;
+        ensure(is_behind(self, user) || user.due == user.next_due(self.now, &self.settings), || {
+            "the stored due time is wrong".to_string()
+        })?;
         let records: Vec<Settled> = user.settled.iter().collect();
         self.check_windows(user, &records)?;
         self.check_bounds(user)?;
         for delivery in user.replay.iter() {
-            self.check_delivery(user, delivery).map_err(|InvariantViolation(what)| InvariantViolation(format!("delivery {}: {what}", delivery.id())))?;
+            self.check_delivery(user, delivery)
+                .map_err(|InvariantViolation(what)| InvariantViolation(format!("delivery {}: {what}", delivery.id())))?;
         }
         self.check_settled(user, &records)?;
         self.check_nothing_waits(id, user)
@@ -111,14 +114,17 @@ impl Ledger {
     fn check_windows(&self, user: &User, records: &[Settled]) -> Result<(), InvariantViolation> {
         let open = user.window.map(|window| window.id);
         // From rule version 2, a delivery's lifetime starts at its publish and is independent of the session window.
-        let shares_window = |delivery: &&Delivery| self.settings.version.delivery_shares_session_window() && !delivery.content.has_own_window();
+        let shares_window =
+            |delivery: &&Delivery| self.settings.version.delivery_shares_session_window() && !delivery.content.has_own_window();
         for delivery in user.replay.iter().filter(shares_window) {
             ensure(Some(delivery.window) == open, || format!("{} is unsettled in a window that is not open", delivery.id()))?;
         }
         let attached = user.devices.attached_count();
         ensure(attached == 0 || open.is_some(), || "a device is attached and no window is open".to_string())?;
         let windows = user.replay.iter().map(|delivery| delivery.window).chain(records.iter().map(|record| record.window));
-        ensure(windows.chain(open).all(|window| window <= self.last_window), || "a window ID is higher than the last one issued".to_string())
+        ensure(windows.chain(open).all(|window| window <= self.last_window), || {
+            "a window ID is higher than the last one issued".to_string()
+        })
     }
 
     fn check_bounds(&self, user: &User) -> Result<(), InvariantViolation> {
@@ -222,7 +228,9 @@ impl Ledger {
         let candidates = user.candidates();
         for delivery in user.replay.iter() {
             let waits = user.find_candidate(&candidates, delivery, &context).is_some();
-            ensure(!waits || delivery.has_reached_max_offers(), || format!("{} is not offered although a device has capacity", delivery.id()))?;
+            ensure(!waits || delivery.has_reached_max_offers(), || {
+                format!("{} is not offered although a device has capacity", delivery.id())
+            })?;
             ensure(user.next_grant(&context, delivery).is_none(), || format!("{} is not granted although it may resume", delivery.id()))?;
             ensure(user.hidden_holder(delivery, &context).is_none(), || {
                 format!("{} is held by a hidden device while another device is visible", delivery.id())

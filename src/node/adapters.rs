@@ -15,12 +15,12 @@ use crate::cluster::membership::wipe::Replicas;
 use crate::cluster::meta::group::MetaLog;
 use crate::cluster::wall_clocks::WallClocks;
 use crate::edge::connections::Connections;
+use crate::interfaces::ProposeError;
+use crate::interfaces::network::{LinkUp, LinkWatch};
+use crate::interfaces::peers::{NodeId, Peers};
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::version::Version;
 use crate::owner::registry::Registry;
-use crate::ports::ProposeError;
-use crate::ports::network::{LinkUp, LinkWatch};
-use crate::ports::peers::{NodeId, Peers};
 use crate::shard::{ChangeError, Leave, Members, Shards};
 
 /// The timeout of a metadata group proposal. A proposal that times out may still be applied.

@@ -2,15 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
+pub use crate::interfaces::backup::CutError;
 pub use crate::ledger::model::ids::ShardId;
-pub use crate::ports::backup::CutError;
 pub use crate::shard::backup::data_dir::DataDirs;
 pub use crate::shard::backup::file::{BackupHeader, FileError, Writer};
 pub use crate::shard::backup::restore::{Input, RestoreError, Summary, check, check_for, check_input};
 
 use super::file_ownership;
 use crate::config::Config;
-use crate::hooks;
+use crate::services::webhooks;
 use crate::shard::ShardError;
 use crate::shard::backup::restore::{self, NewNode};
 use crate::shard::data_dir::set_aside;
@@ -39,7 +39,7 @@ pub fn restore(file: &Path, config: &Config, done: impl FnMut(u16)) -> Result<Su
 /// Returns [`RestoreError`] if the backup or the directory is unusable.
 pub fn restore_input(input: Input, config: &Config, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
     let (data_dir, name) = (&config.node.data_dir, &config.node.name);
-    let node = NewNode { data_dir, shard_count: config.cluster.shards, name, new_note: hooks::restored_note };
+    let node = NewNode { data_dir, shard_count: config.cluster.shards, name, new_note: webhooks::restored_note };
     let restored = restore::restore_input(input, &node, done);
     // Run this after a failure too, because the lock file may be new.
     let transferred = file_ownership::leave_to_owner(node.data_dir);

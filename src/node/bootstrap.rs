@@ -17,12 +17,12 @@ use rand::RngExt as _;
 use tracing::info;
 
 use super::NodeError;
-use crate::clock;
-use crate::cluster::links::{JoinerConfig, NodeInfo, ProbedAddress, ProbeResult, Unformed, probe_address};
-use crate::cluster::membership::wire::{encode_bootstrap_settings, encode_retry_later, decode_bootstrap_settings};
+use crate::cluster::links::{JoinerConfig, NodeInfo, ProbeResult, ProbedAddress, Unformed, probe_address};
+use crate::cluster::membership::wire::{decode_bootstrap_settings, encode_bootstrap_settings, encode_retry_later};
 use crate::cluster::meta::{Difference, Settings};
-use crate::ports::joining::{Progress, Watcher};
-use crate::rng::rng;
+use crate::interfaces::joining::{Progress, Watcher};
+use crate::util::clock;
+use crate::util::rng::rng;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The faster interval used once all bootstrap nodes are up, when only their agreement and the new cluster are pending.
@@ -176,7 +176,11 @@ impl Bootstrap {
             last_complete_at = if is_complete { Some(now) } else { last_complete_at };
             let is_within = |since: Option<Instant>| since.is_some_and(|since| now.saturating_duration_since(since) < AGREEMENT_TIMEOUT);
             let is_disagreeing = complete_since.is_some() && !is_within(complete_since);
-            let why = if **me.says.load() == CONTACTED_MARKER { Some(EXISTING_CLUSTER_REASON.to_owned()) } else { self.wait_reason(&round, seen_count) };
+            let why = if **me.says.load() == CONTACTED_MARKER {
+                Some(EXISTING_CLUSTER_REASON.to_owned())
+            } else {
+                self.wait_reason(&round, seen_count)
+            };
             let why = why.unwrap_or_else(|| if is_disagreeing { DISAGREEMENT_REASON } else { ALL_UP }.to_owned());
             (self.progress)(Progress::Waiting { why });
             let pause = if is_within(last_complete_at) && !is_disagreeing { FAST_POLL_INTERVAL } else { POLL_INTERVAL };
@@ -309,7 +313,7 @@ mod tests {
 
     use super::*;
     use crate::cluster::links::LinkSecret;
-    use crate::ports::peers::NodeId;
+    use crate::interfaces::peers::NodeId;
 
     #[test]
     fn changed_node_set_restarts_stable_period() {
@@ -336,7 +340,8 @@ mod tests {
 
     /// Builds the probe result for one address.
     fn probe_result(address: &str, is_here: bool, has_responded: bool) -> ProbedAddress {
-        let host = NodeInfo { cluster_id: String::new(), uuid: "u".to_owned(), node: NodeId(0), name: "n2".to_owned(), address: String::new() };
+        let host =
+            NodeInfo { cluster_id: String::new(), uuid: "u".to_owned(), node: NodeId(0), name: "n2".to_owned(), address: String::new() };
         let seen = match has_responded {
             true => ProbeResult::Unformed { host, says: Bytes::new(), settings: Bytes::new() },
             false => ProbeResult::Nobody { why: None },

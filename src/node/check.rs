@@ -16,11 +16,11 @@ use rustls::{CertificateError, RootCertStore};
 
 use super::{NodeError, wiring};
 use crate::backup::Location;
-use crate::clock;
 use crate::config::{Config, Problem, secrets};
 use crate::http::server::tls;
 use crate::protocol::token::{TokenError, Verifier, long_keys_of};
-use crate::traces;
+use crate::telemetry::traces;
+use crate::util::clock;
 
 /// Returns all problems, by configuration key.
 #[must_use]
@@ -121,7 +121,8 @@ fn peer_rejections(config: &Config) -> Vec<String> {
     let Some((leaf, intermediates)) = chain.split_first().filter(|_| chain_validity_problem(path).is_none()) else { return Vec::new() };
     let Ok(parsed) = ParsedCertificate::try_from(leaf) else { return Vec::new() };
     let (now, provider) = (now(), Arc::new(aws_lc_rs::default_provider()));
-    let as_server = verify_server_cert_signed_by_trust_anchor(&parsed, &roots, intermediates, now, provider.signature_verification_algorithms.all);
+    let as_server =
+        verify_server_cert_signed_by_trust_anchor(&parsed, &roots, intermediates, now, provider.signature_verification_algorithms.all);
     let clients = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build();
     let as_client = clients.map_or(Ok(()), |clients| clients.verify_client_cert(leaf, intermediates, now).map(drop));
     let mut problems = Vec::new();
@@ -269,11 +270,15 @@ mod tests {
         for (purposes, advertise) in [(&both[..], "n1.example.com:7401"), (&[], "n1.example.com:7401"), (&both, "[::1]:7401")] {
             assert_eq!(problems_for(&ours, &ours, purposes, advertise), "", "{purposes:?} {advertise}");
         }
-        let assert_rejected = |report: &str, why: &str| assert!(report.starts_with("cluster.tls_cert = ") && report.contains(why), "{report}");
+        let assert_rejected =
+            |report: &str, why: &str| assert!(report.starts_with("cluster.tls_cert = ") && report.contains(why), "{report}");
         assert_rejected(&problems_for(&theirs, &ours, &both, "n1.example.com:7401"), "not signed by a CA in cluster.tls_ca");
         assert_rejected(&problems_for(&ours, &ours, &[ServerAuth], "n1.example.com:7401"), "valid for both servers and clients");
         assert_rejected(&problems_for(&ours, &ours, &[ClientAuth], "n1.example.com:7401"), "valid for both servers and clients");
-        assert_rejected(&problems_for(&ours, &ours, &both, "n2.example.com:7401"), "it is not valid for n2.example.com, the host that they connect to");
+        assert_rejected(
+            &problems_for(&ours, &ours, &both, "n2.example.com:7401"),
+            "it is not valid for n2.example.com, the host that they connect to",
+        );
         let twice = problems_for(&theirs, &ours, &both, "10.0.0.1:7401");
         assert!(twice.contains("not signed by a CA") && twice.contains("it is not valid for 10.0.0.1"), "{twice}");
     }

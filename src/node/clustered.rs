@@ -11,9 +11,9 @@ use tracing::{error, info};
 
 use super::adapters::{GroupLog, LinkNotifier, LocalReplicas, LocalReporter};
 use super::disk_states::DiskStateFile;
+use super::member_addresses::LinkRoster;
 use super::node_metrics::LocalMetricsReader;
 use super::raft_gate::GatedService;
-use super::member_addresses::LinkRoster;
 use super::{NodeError, wiring};
 use crate::backup::{BackupProblem, Exports, Fetcher, Schedule};
 use crate::cluster::balancer::Balancer;
@@ -38,13 +38,13 @@ use crate::edge::connections::Connections;
 use crate::edge::service::SessionService;
 use crate::edge::sessions::Sessions;
 use crate::edge::shed::Shedder;
+use crate::interfaces::backup::EXPORTS_MAX;
+use crate::interfaces::calls::Users;
+use crate::interfaces::network::Network;
+use crate::interfaces::owners::Owners as _;
+use crate::interfaces::peers::{NodeId, Service};
+use crate::interfaces::shed::Shed;
 use crate::owner::registry::Registry;
-use crate::ports::backup::EXPORTS_MAX;
-use crate::ports::calls::Users;
-use crate::ports::network::Network;
-use crate::ports::owners::Owners as _;
-use crate::ports::peers::{NodeId, Service};
-use crate::ports::shed::Shed;
 use crate::shard::Shards;
 
 /// How long a single node waits for its shards to become ready.

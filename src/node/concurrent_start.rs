@@ -15,9 +15,9 @@ use tracing::info;
 
 use super::NodeError;
 use super::seeds::Seeds;
-use crate::clock;
 use crate::cluster::links::StartupListener;
 use crate::shard::{Home, Identity};
+use crate::util::clock;
 
 /// Long enough for a yielding node to probe all its seeds, even if one of them is dead.
 const YIELD_TIMEOUT: Duration = Duration::from_secs(10);
@@ -80,7 +80,7 @@ mod tests {
     use super::super::wiring::LinkKeys;
     use super::*;
     use crate::config::{Config, Secret};
-    use crate::ports::peers::NodeId;
+    use crate::interfaces::peers::NodeId;
 
     #[tokio::test]
     async fn smallest_cluster_id_wins_concurrent_start() {

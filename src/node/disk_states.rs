@@ -11,11 +11,11 @@ use serde::{Deserialize, Serialize};
 use tracing::warn;
 
 use super::member_addresses;
-use crate::blocking;
 use crate::cluster::known_disks::{DiskState, KnownDisks};
 use crate::config::Config;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
-use crate::ports::peers::NodeId;
+use crate::util::blocking;
 
 const FILE_NAME: &str = "disks.json";
 const VERSION: u32 = 1;

@@ -9,11 +9,11 @@ use tracing::{error, info};
 
 use super::clustered::Clustered;
 use crate::backup::BackupProblem;
-use crate::campaigns::Campaigns;
 use crate::cluster::directory::Directory;
 use crate::config::{Config, Span};
+use crate::interfaces::health::{HealthProblem, codes};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::health::{HealthProblem, codes};
+use crate::services::campaigns::Campaigns;
 use crate::shard::Shards;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);

@@ -18,10 +18,10 @@ use crate::cluster::links::JoinerError;
 use crate::cluster::membership::wire::{JoinError, JoinRequest, Welcome, decode_join_response};
 use crate::cluster::meta::command::Introduction;
 use crate::config::{Cluster, Config};
+use crate::interfaces::joining::{Progress, Watcher};
+use crate::interfaces::network::IdentityRejection;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
-use crate::ports::joining::{Progress, Watcher};
-use crate::ports::network::IdentityRejection;
-use crate::ports::peers::NodeId;
 use crate::shard::{Home, Identity};
 
 /// The delay between join attempts.

@@ -11,12 +11,12 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
 use tracing::{error, warn};
 
-use crate::blocking;
 use crate::cluster::directory::Directory;
 use crate::cluster::membership::Roster;
 use crate::config::{Config, Storage};
-use crate::ports::network::Network;
-use crate::ports::peers::NodeId;
+use crate::interfaces::network::Network;
+use crate::interfaces::peers::NodeId;
+use crate::util::blocking;
 
 const FILE_NAME: &str = "members.json";
 const VERSION: u32 = 1;
@@ -182,8 +182,8 @@ mod tests {
     use tokio::sync::watch;
 
     use super::*;
-    use crate::ports::network::LinkWatch;
-    use crate::ports::peers::{Serve, Service};
+    use crate::interfaces::network::LinkWatch;
+    use crate::interfaces::peers::{Serve, Service};
     use crate::shard::alone::NoPeers;
 
     #[async_trait]

@@ -7,13 +7,15 @@ use rustix::process::{Resource, getrlimit};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::blocking;
-use crate::clock;
 use crate::config::Config;
-use crate::ports::metrics::{ConfiguredLimits, Counts, DiskMetrics, LinkMetrics, LocalMetrics, NodeMetrics, OwnedShardMetrics, Latencies};
-use crate::ports::{Read as _, ShardStatus};
+use crate::interfaces::metrics::{
+    ConfiguredLimits, Counts, DiskMetrics, Latencies, LinkMetrics, LocalMetrics, NodeMetrics, OwnedShardMetrics,
+};
+use crate::interfaces::{Read as _, ShardStatus};
 use crate::shard::Shards;
 use crate::telemetry::{self, Readings, names};
+use crate::util::blocking;
+use crate::util::clock;
 
 /// Implements [`LocalMetrics`].
 pub(super) struct LocalMetricsReader(Arc<MetricSources>);

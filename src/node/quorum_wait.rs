@@ -8,9 +8,9 @@ use std::time::Duration;
 use tracing::{info, warn};
 
 use crate::cluster::directory::Directory;
+use crate::interfaces::members::NodeState;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::ports::members::NodeState;
-use crate::ports::peers::NodeId;
 use crate::shard::Shards;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);

@@ -8,9 +8,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 
+use crate::interfaces::network::Network;
+use crate::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
 use crate::ledger::model::version::Version;
-use crate::ports::network::Network;
-use crate::ports::peers::{Lane, NodeId, PeerResponder, PeerError, Peers, Serve, Service};
 
 /// Gates outgoing Raft messages.
 pub(super) struct GatedPeers(pub Arc<dyn Network>);

@@ -9,8 +9,8 @@ use tokio::signal::unix::{SignalKind, signal};
 use tracing::{info, warn};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::blocking;
 use crate::config::Config;
+use crate::util::blocking;
 
 /// How often the files are checked for changes.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);

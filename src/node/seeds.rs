@@ -16,14 +16,16 @@ use tracing::error;
 use super::NodeError;
 use super::bootstrap::Bootstrap;
 use super::joining::JoinTransport;
-use super::wiring::LinkKeys;
 use super::member_addresses::LinkRoster;
+use super::wiring::LinkKeys;
 use crate::cluster::directory::Directory;
-use crate::cluster::links::{StartupListener, JoinerConfig, JoinerError, NodeInfo, ProbeResult, Starting, send_join_request, members_at, probe_address};
+use crate::cluster::links::{
+    JoinerConfig, JoinerError, NodeInfo, ProbeResult, Starting, StartupListener, members_at, probe_address, send_join_request,
+};
 use crate::cluster::membership::wire::{JoinError, decode_join_response};
 use crate::cluster::meta::Settings;
 use crate::config::Config;
-use crate::ports::joining::Watcher;
+use crate::interfaces::joining::Watcher;
 use crate::shard::{Home, Identity};
 
 /// The timeout of a probe. It is short because a node with data can start without its seeds.
@@ -144,7 +146,12 @@ impl Seeds {
 
     /// Probes the seeds whenever a member has no link, because all members may have changed address. Runs until
     /// cancelled.
-    pub(super) async fn probe_while_members_missing(self: Arc<Self>, cluster_id: String, directory: Arc<Directory>, roster: Arc<LinkRoster>) {
+    pub(super) async fn probe_while_members_missing(
+        self: Arc<Self>,
+        cluster_id: String,
+        directory: Arc<Directory>,
+        roster: Arc<LinkRoster>,
+    ) {
         let mut backoff = BACKOFF_MIN;
         let mut foreign_members = self.foreign_members.clone();
         loop {

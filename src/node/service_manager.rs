@@ -9,7 +9,7 @@ use sd_notify::NotifyState;
 use tracing::warn;
 
 use super::bootstrap::ALL_UP;
-use crate::ports::joining::{Progress, Watcher};
+use crate::interfaces::joining::{Progress, Watcher};
 
 /// The unit's status line. It is set only if startup was reported as complete before the node served.
 static STATUS: Mutex<Option<String>> = Mutex::new(None);

@@ -6,27 +6,27 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 use tracing::info;
 
-use super::clustered::Clustered;
 use super::bootstrap::BootstrapOutcome;
-use super::core::{CoreInputs, NodeCore, Joining};
+use super::clustered::Clustered;
+use super::core::{CoreInputs, Joining, NodeCore};
 use super::joining::{self, CatchUpFailures, CatchingUp, JoiningNode};
-use super::wiring::LinkKeys;
-use super::reload::{self, Reloadable};
 use super::member_addresses::LinkRoster;
+use super::reload::{self, Reloadable};
 use super::seeds::Seeds;
 use super::shard_runtime::ShardRuntime;
-use super::{Node, NodeError, concurrent_start, check, file_limit, wiring, supervisor};
-use crate::clock;
-use crate::cluster::links::{StartupListener, LinkTls, Links};
+use super::wiring::LinkKeys;
+use super::{Node, NodeError, check, concurrent_start, file_limit, supervisor, wiring};
+use crate::cluster::links::{LinkTls, Links, StartupListener};
 use crate::config::{Config, Storage, secrets};
 use crate::http::server::socket;
 use crate::http::server::tls::Certificate;
 use crate::http::server::{self, Server, ServerError, Site};
-use crate::ports::joining::Watcher;
-use crate::ports::network::{IdentityRejection, Network as _};
+use crate::interfaces::joining::Watcher;
+use crate::interfaces::network::{IdentityRejection, Network as _};
 use crate::shard::Home;
 use crate::shard::data_dir::set_aside;
-use crate::traces;
+use crate::telemetry::traces;
+use crate::util::clock;
 
 /// The resources that a node acquires before it knows its identity.
 struct Resources {
@@ -118,7 +118,11 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>) ->
     let links = links.expect("a started node has links");
     if let Some(seeds) = seeds {
         let Clustered { directory, roster, .. } = &core.clustered;
-        resources.threads.spawn(seeds.probe_while_members_missing(core.shards.cluster_id().to_owned(), Arc::clone(directory), Arc::clone(roster)));
+        resources.threads.spawn(seeds.probe_while_members_missing(
+            core.shards.cluster_id().to_owned(),
+            Arc::clone(directory),
+            Arc::clone(roster),
+        ));
     }
     if let Err(rejection) = until_accepted(&links).await {
         core.end().await;
@@ -214,8 +218,9 @@ fn link_cert_reloader(config: &Config, tls: LinkTls) -> Reloadable {
     let cluster = &config.cluster;
     let files = [&cluster.tls_cert, &cluster.tls_key, &cluster.tls_ca].into_iter().flatten().cloned().collect();
     let path = cluster.tls_cert.clone();
-    let read =
-        move || check::leaf_validity("cluster.tls_cert", path.as_deref()).and_then(|()| tls.read_again().map_err(|error| error.to_string()));
+    let read = move || {
+        check::leaf_validity("cluster.tls_cert", path.as_deref()).and_then(|()| tls.read_again().map_err(|error| error.to_string()))
+    };
     Reloadable { what: "cluster certificates and key", files, read: Box::new(read) }
 }
 

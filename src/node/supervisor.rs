@@ -28,7 +28,12 @@ pub(super) fn spawn(threads: &ShardRuntime, shards: &Arc<Shards>, links: &Arc<Li
     receiver
 }
 
-async fn supervise(shards: Weak<Shards>, (links, meta): (Arc<Links>, Arc<Meta>), has_rejected_settings: Arc<AtomicBool>, failed: watch::Sender<bool>) {
+async fn supervise(
+    shards: Weak<Shards>,
+    (links, meta): (Arc<Links>, Arc<Meta>),
+    has_rejected_settings: Arc<AtomicBool>,
+    failed: watch::Sender<bool>,
+) {
     let mut ticks = tokio::time::interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     for tick in 0_u32.. {

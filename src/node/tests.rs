@@ -6,15 +6,15 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::joining::JoinTransport as _;
-use super::wiring::LinkKeys;
 use super::seeds::Seeds;
+use super::wiring::LinkKeys;
 use super::*;
-use crate::clock;
-use crate::clock::testing::SteppedTime;
 use crate::cluster::links::NodeInfo;
 use crate::config::{Span, Storage};
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 use crate::shard::Home;
+use crate::util::clock;
+use crate::util::clock::testing::SteppedTime;
 
 fn config(dir: &Path, storage: Storage) -> Config {
     let mut config = Config::default();

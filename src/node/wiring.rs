@@ -10,7 +10,6 @@ use super::clustered::Clustered;
 use super::file_limit::SocketBudget;
 use super::joining::JoiningNode;
 use super::jwks::JwksSource;
-use crate::campaigns::{self, Campaigns};
 use crate::cluster::directory::DirectoryParts;
 use crate::cluster::known_disks::KnownDisks;
 use crate::cluster::links::{LinkConfig, LinkSecret, LinkTls, LinkTlsFiles, LinkTuning};
@@ -18,7 +17,6 @@ use crate::cluster::meta;
 use crate::cluster::meta::group::Meta;
 use crate::config::{self, Auth, Config, Outcomes, Secret, Storage};
 use crate::edge::token_keys::TokenKeys;
-use crate::hooks::{self, Addresses, Hooks, HttpPost, Post, Sealer, SystemLookup};
 use crate::http::api::outcomes;
 use crate::http::middleware::auth::ApiKeys;
 use crate::http::middleware::exchange::ExchangeSettings;
@@ -26,19 +24,21 @@ use crate::http::middleware::limits::Bounds;
 use crate::http::server;
 use crate::http::server::tls;
 use crate::http::state::ApiParts;
+use crate::interfaces::Read as _;
+use crate::interfaces::owners::Owners;
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ledger::model::limits::Settings;
 use crate::ledger::model::time::Millis;
 use crate::ledger::model::version::Version;
-use crate::merges::Merges;
 use crate::owner;
 use crate::owner::registry::{ClusterUsers, OwnedShards, Shared};
-use crate::ports::Read as _;
-use crate::ports::owners::Owners;
 use crate::protocol::token::{KeyError, Rules, Verifier};
-use crate::rng::rng;
+use crate::services::campaigns::{self, Campaigns};
+use crate::services::merges::Merges;
+use crate::services::webhooks::{self, Addresses, Hooks, HttpPost, Post, Sealer, SystemLookup};
 use crate::shard::config::{ShardsConfig, Tuning};
 use crate::shard::{Home, Identity, Shards, hash};
+use crate::util::rng::rng;
 
 /// Generates a random, unique ID for this process run.
 pub(super) fn random_edge_id() -> EdgeId {
@@ -229,7 +229,7 @@ pub(super) fn post(config: &Config) -> Arc<dyn Post> {
 }
 
 pub(super) fn hooks(secrets: &[Secret], clustered: &Clustered, post: Arc<dyn Post>) -> Arc<Hooks> {
-    Hooks::new(hooks::HooksParts {
+    Hooks::new(webhooks::HooksParts {
         users: clustered.router.clone(),
         read: clustered.router.clone(),
         owners: clustered.directory.clone(),

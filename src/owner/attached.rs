@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use super::edge_sender::{EdgeSender, NotDelivered};
 use super::work::AttachRequest;
+use crate::interfaces::peers::NodeId;
+use crate::interfaces::session::{Attempt, Item, ToEdge};
 use crate::ledger::model::command::{By, Visibility};
 use crate::ledger::model::engagement::Targets;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, ShardId};
-use crate::ports::peers::NodeId;
-use crate::ports::session::{Attempt, Item, ToEdge};
 
 /// A connection that an edge asked to attach. If it is dropped without being released, its actor has died, and the drop
 /// asks the edge to re-attach.
@@ -86,7 +86,11 @@ impl AttachedConnection {
     /// Drops the connection and asks its edge to re-attach. Returns a handle for retrying if the request was not sent.
     pub fn send_back(mut self) -> Option<PendingReattach> {
         self.has_left = true;
-        let reattach = PendingReattach { sender: Arc::clone(&self.sender), to_edge: reattach_request(self.attempt(), self.shard, self.term), tries: 0 };
+        let reattach = PendingReattach {
+            sender: Arc::clone(&self.sender),
+            to_edge: reattach_request(self.attempt(), self.shard, self.term),
+            tries: 0,
+        };
         reattach.tell()
     }
 }

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use super::payload_cache::PayloadCache;
 use super::session_message::SessionMessage;
+use crate::interfaces::peers::{Lane, NodeId, Peers, Service};
+use crate::interfaces::session::{Item, ToEdge};
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::version::Version;
-use crate::ports::peers::{Lane, NodeId, Peers, Service};
-use crate::ports::session::{Item, ToEdge};
 
 /// Approximate maximum size of one link message. A single item is never split.
 const MESSAGE_BYTES: usize = 128 * 1024;

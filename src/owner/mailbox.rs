@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use super::user::User;
 use super::work::ToUser;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::NodeId;
 
 /// The mailbox of one actor, shared by all senders.
 pub struct Mailbox {

@@ -13,12 +13,12 @@ use rand::RngExt as _;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::clock;
+use crate::interfaces::peers::NodeId;
+use crate::interfaces::session::Item;
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::engagement::Payload;
-use crate::ports::peers::NodeId;
-use crate::ports::session::Item;
-use crate::rng::rng;
+use crate::util::clock;
+use crate::util::rng::rng;
 
 /// The size of each node's table.
 const SLOT_COUNT: usize = 16;
@@ -113,9 +113,9 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::clock::testing::SimulatedClocks;
     use crate::edge::testing::fakes::offer;
     use crate::ledger::model::engagement::Scope;
+    use crate::util::clock::testing::SimulatedClocks;
 
     const OWNER: NodeId = NodeId(1);
     const EDGE: NodeId = NodeId(2);

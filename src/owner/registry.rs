@@ -21,18 +21,18 @@ use super::limits::Limits;
 use super::mailbox::{Mailbox, NotSent};
 use super::user::User;
 use super::work::{AttachRequest, Call, Notice, ToUser};
-use crate::clock;
-use crate::in_progress::InProgress;
+use crate::interfaces::calls::{CallError, Users};
+use crate::interfaces::owners::Owners;
+use crate::interfaces::peers::NodeId;
+use crate::interfaces::session::{DeviceMessage, Item, ToOwner};
+use crate::interfaces::{EffectSink, Propose, Read};
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::{Applied, Command};
-use crate::ports::calls::{CallError, Users};
-use crate::ports::owners::Owners;
-use crate::ports::peers::NodeId;
-use crate::ports::session::{DeviceMessage, Item, ToOwner};
-use crate::ports::{EffectSink, Propose, Read};
 use crate::telemetry::names;
+use crate::util::clock;
+use crate::util::in_flight::InProgress;
 
 /// How many times a message is tried if actors keep dying before they receive it.
 const ATTEMPTS_MAX: usize = 4;
@@ -131,12 +131,14 @@ impl Registry {
                 let request = AttachRequest { node, sender: sender(), term, attempt: attempt.number, attach: *attach, said: messages };
                 self.send(&user, ToUser::Attach(Box::new(request))).map_err(|_| vec![Item::NotNow])
             }
-            ToOwner::Said { user, attempt, said: messages } => match self.with_mailbox(&user, ToUser::Said { attempt, said: messages }, Mailbox::try_send) {
-                Ok(()) => Ok(()),
-                Err(NotSent::Full(ToUser::Said { said: messages, .. })) => Err(reject_when_full(&messages)),
-                // No actor, so no connection of this user.
-                Err(_) => Err(vec![Item::NotNow]),
-            },
+            ToOwner::Said { user, attempt, said: messages } => {
+                match self.with_mailbox(&user, ToUser::Said { attempt, said: messages }, Mailbox::try_send) {
+                    Ok(()) => Ok(()),
+                    Err(NotSent::Full(ToUser::Said { said: messages, .. })) => Err(reject_when_full(&messages)),
+                    // No actor, so no connection of this user.
+                    Err(_) => Err(vec![Item::NotNow]),
+                }
+            }
             ToOwner::Gone { user, device, attempt, departure } => {
                 self.force_send(&user, ToUser::Gone { device, attempt, departure }).map_err(|_| vec![Item::NotNow])
             }
@@ -208,7 +210,12 @@ impl Registry {
         self.start_and_send(user, message, Mailbox::insist)
     }
 
-    fn start_and_send(&self, user: &UserId, message: ToUser, send_fn: fn(&Mailbox, ToUser) -> Result<(), NotSent>) -> Result<(), CallError> {
+    fn start_and_send(
+        &self,
+        user: &UserId,
+        message: ToUser,
+        send_fn: fn(&Mailbox, ToUser) -> Result<(), NotSent>,
+    ) -> Result<(), CallError> {
         let mut message = message;
         for _ in 0..ATTEMPTS_MAX {
             match self.with_mailbox(user, message, send_fn) {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::payload_cache::PayloadId;
-use crate::ports::session::{ToEdge, ToOwner};
+use crate::interfaces::session::{ToEdge, ToOwner};
 
 /// The first byte of every message. A node rejects unknown versions.
 const VERSION: u8 = 1;
@@ -62,10 +62,10 @@ pub use self::DecodeError as NotReadable;
 mod tests {
     use super::*;
     use crate::edge::testing::fakes::{ack, attach, connection, offer, session, user};
+    use crate::interfaces::session::{Attempt, DeviceMessage, Item};
     use crate::ledger::model::engagement::{Payload, Scope};
     use crate::ledger::model::ids::ShardId;
     use crate::ledger::model::time::LedgerTime;
-    use crate::ports::session::{Attempt, DeviceMessage, Item};
 
     #[test]
     fn message_round_trips_and_rejects_corruption() {

@@ -22,15 +22,15 @@ use super::recent::RecentlySettled;
 use super::recent::UnseenNotices;
 use super::registry::{Registry, Shared};
 use super::work::StepOutput;
-use super::work::{AttachResponse, ReplyGuard, ReplyTo, ToUser, QueuedCommand};
+use super::work::{AttachResponse, QueuedCommand, ReplyGuard, ReplyTo, ToUser};
+use crate::interfaces::ProposeError;
+use crate::interfaces::session::Item;
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, UserId};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::window::Window;
 use crate::ledger::{Applied, Command};
-use crate::ports::ProposeError;
-use crate::ports::session::Item;
-use crate::traces::Commit;
+use crate::telemetry::traces::Commit;
 
 /// Initial delay before retrying a command that the ledger must receive. Doubles with each retry.
 const RETRY_MS: u64 = 100;
@@ -146,7 +146,8 @@ impl User {
             };
             self.in_flight += 1;
             let quiet = self.preview_quiet(&command, &reply_to);
-            let early_welcome = if let ReplyTo::Attach { attempt, word: AttachResponse::Welcome } = reply_to { Some(attempt) } else { None };
+            let early_welcome =
+                if let ReplyTo::Attach { attempt, word: AttachResponse::Welcome } = reply_to { Some(attempt) } else { None };
             let guard = ReplyGuard::new(Arc::clone(&self.mailbox), self.epoch, reply_to);
             let commit = Commit::begin(&command);
             let done = move |result: Result<Applied, ProposeError>| {

@@ -6,15 +6,15 @@ use tokio::sync::oneshot;
 
 use super::edge_sender::EdgeSender;
 use super::mailbox::Mailbox;
+use crate::interfaces::ProposeError;
+use crate::interfaces::calls::CallError;
+use crate::interfaces::peers::NodeId;
+use crate::interfaces::session::{Attempt, DeviceMessage, Item};
 use crate::ledger::model::command::{Attach, Departure, Visibility};
 use crate::ledger::model::effect::{Action, Effect};
 use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId};
 use crate::ledger::{Applied, Command};
-use crate::ports::ProposeError;
-use crate::ports::calls::CallError;
-use crate::ports::peers::NodeId;
-use crate::ports::session::{Attempt, DeviceMessage, Item};
 
 /// A message to a user's actor.
 #[derive(Debug, Message)]
@@ -219,4 +219,7 @@ fn is_end(item: &Item) -> bool {
 
 // Names of released versions.
 #[doc(hidden)]
-pub use self::{AttachResponse as AttachWord, CommandResult as Decided, ConnectionItems as Part, PostingDevice as Poster, QueuedCommand as Work, ReplyGuard as Errand, ReplyTo as Asker, StepOutput as Step};
+pub use self::{
+    AttachResponse as AttachWord, CommandResult as Decided, ConnectionItems as Part, PostingDevice as Poster, QueuedCommand as Work,
+    ReplyGuard as Errand, ReplyTo as Asker, StepOutput as Step,
+};

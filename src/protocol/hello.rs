@@ -94,7 +94,8 @@ fn max_in_flight(fields: &MessageFields<'_>) -> Result<u16, Rejection> {
 }
 
 fn acks(items: Vec<&RawValue>, kind: &str) -> Vec<HelloAck> {
-    let read = |item| object(item).map_or_else(|rejection| HelloAck { ack: Err(rejection), reference: None }, |fields| fields.hello_ack(kind));
+    let read =
+        |item| object(item).map_or_else(|rejection| HelloAck { ack: Err(rejection), reference: None }, |fields| fields.hello_ack(kind));
     items.into_iter().map(read).collect()
 }
 

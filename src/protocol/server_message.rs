@@ -81,10 +81,12 @@ impl From<AckReply> for AckResponse {
     fn from(reply: AckReply) -> AckResponse {
         match reply {
             AckReply::Confirm(confirm) => AckResponse::Confirm(confirm),
-            AckReply::Unknown { id, window } => AckResponse::Error(Rejection::new(Code::UnknownDelivery, "unknown delivery").with_key(id, window)),
-            AckReply::SignedOut { id, window } => {
-                AckResponse::Error(Rejection::new(Code::Unauthorized, "the user signed out after this token was issued").with_key(id, window))
+            AckReply::Unknown { id, window } => {
+                AckResponse::Error(Rejection::new(Code::UnknownDelivery, "unknown delivery").with_key(id, window))
             }
+            AckReply::SignedOut { id, window } => AckResponse::Error(
+                Rejection::new(Code::Unauthorized, "the user signed out after this token was issued").with_key(id, window),
+            ),
             AckReply::OutOfRange { id, window, steps } => {
                 AckResponse::Error(Rejection::new(Code::StepOutOfRange, format!("step must be from 0 to {steps}")).with_key(id, window))
             }

@@ -8,8 +8,8 @@ use bytes::Bytes;
 
 use super::shards::ShardPorts;
 use super::state::replicated::{Replicated, SavedStateError};
-use crate::ports::EffectSink;
-use crate::ports::peers::{Lane, NodeId, PeerError, Peers, Service};
+use crate::interfaces::EffectSink;
+use crate::interfaces::peers::{Lane, NodeId, PeerError, Peers, Service};
 
 /// A [`Peers`] implementation that fails every send.
 #[derive(Clone, Copy, Debug)]

@@ -21,9 +21,9 @@ use super::group::raft_group::Common;
 use super::log::committer::Request;
 use super::state::machine::blocking;
 use super::state::spill;
-use crate::clock;
-use crate::rng::rng;
 use crate::telemetry::names;
+use crate::util::clock;
+use crate::util::rng::rng;
 
 const CHECK_EVERY: Duration = Duration::from_millis(250);
 /// The part of `privacy.erase_within` that a rewrite waits for more erasures. The rest is for the work and for retries.

@@ -192,7 +192,10 @@ mod tests {
             [(28, "free up space"), (122, "free up space"), (13, "give this process"), (30, "give this process"), (24, "raise the open")]
         {
             let error = error_for(errno);
-            assert!(error.contains(&format!("hint: {first}")) && error.contains("restart this node") && error.contains(NO_DATA_LOST), "{error}");
+            assert!(
+                error.contains(&format!("hint: {first}")) && error.contains("restart this node") && error.contains(NO_DATA_LOST),
+                "{error}"
+            );
             assert!(!error.contains("--set-aside") && !error.contains("backup"), "{error}");
         }
         let full = ShardError::Io { what: "writing", path: "node.json".into(), source: io::Error::from_raw_os_error(28) }.to_string();

@@ -1,7 +1,7 @@
 //! Replicated storage: one Raft group per shard, plus the metadata group.
 //!
 //! A shard's group commits commands on a quorum, applies them to the shard's ledger and returns the results. Start
-//! reading at [`Shards`], which starts all groups and implements the traits in [`crate::ports`]. [`Home`] holds the
+//! reading at [`Shards`], which starts all groups and implements the traits in [`crate::interfaces`]. [`Home`] holds the
 //! node's data directory and identity. No openraft type leaves this module, so upgrading openraft affects nothing else.
 //!
 //! A command takes this path:

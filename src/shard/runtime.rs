@@ -12,8 +12,8 @@ use openraft::OptionalSend;
 use openraft::async_runtime::{AsyncRuntime, Instant as _};
 use openraft_rt_tokio::TokioRuntime;
 
-use crate::clock;
-use crate::rng::{SharedRng, rng};
+use crate::util::clock;
+use crate::util::rng::{SharedRng, rng};
 
 /// A deadline this close is not a tick and is not aligned.
 const NOW: Duration = Duration::from_micros(10);

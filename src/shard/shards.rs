@@ -27,16 +27,16 @@ use super::replication::service::RaftService;
 use super::responses::upkeep;
 use super::state::replicated::Replicated;
 use super::state::spill;
-use crate::blocking;
-use crate::clock;
-use crate::in_progress::InProgress;
+use crate::interfaces::peers::{NodeId, Peers, Serve};
+use crate::interfaces::{Done, EffectSink, Propose, ProposeError};
 use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::model::window::Window;
 use crate::ledger::{Command, Ledger};
-use crate::ports::peers::{NodeId, Peers, Serve};
-use crate::ports::{EffectSink, Done, Propose, ProposeError};
+use crate::util::blocking;
+use crate::util::clock;
+use crate::util::in_flight::InProgress;
 
 /// The dependencies of [`Shards`].
 pub struct ShardPorts {
@@ -48,7 +48,7 @@ pub struct ShardPorts {
     pub meta: Arc<dyn Replicated>,
 }
 
-/// The shards of this node. Implements [`Propose`] and [`crate::ports::Read`].
+/// The shards of this node. Implements [`Propose`] and [`crate::interfaces::Read`].
 pub struct Shards {
     pub(super) groups: Arc<Groups>,
     pub(super) common: Arc<Common>,
@@ -123,7 +123,7 @@ impl Shards {
         self.groups.peek(shard)?.ledger.try_read(|ledger| ledger.counts().ledger_bytes)
     }
 
-    /// The handler for [`crate::ports::peers::Service::Raft`] messages from other nodes.
+    /// The handler for [`crate::interfaces::peers::Service::Raft`] messages from other nodes.
     #[must_use]
     pub fn raft_service(&self) -> Arc<dyn Serve> {
         self.service.clone()

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::clock;
+use crate::util::clock;
 
 const INTERVAL_MS: u64 = 10_000;
 

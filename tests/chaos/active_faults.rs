@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use engage::history::record::Fault;
+use engage::tools::history::record::Fault;
 
 use crate::fault_kind::FaultKind;
 use crate::scenario::HOST_COUNT;
@@ -42,7 +42,12 @@ impl ActiveFaults {
             FaultKind::CutIn => self.cut.extend(others.map(|other| (other, victim))),
             FaultKind::CutOut => self.cut.extend(others.map(|other| (victim, other))),
             FaultKind::PartialCut => self.cut.extend([(victim, other), (other, victim)]),
-            FaultKind::Stutter | FaultKind::CutClients | FaultKind::Loss | FaultKind::Throttle | FaultKind::ClockJump | FaultKind::SlowDisk => {}
+            FaultKind::Stutter
+            | FaultKind::CutClients
+            | FaultKind::Loss
+            | FaultKind::Throttle
+            | FaultKind::ClockJump
+            | FaultKind::SlowDisk => {}
         }
     }
 
@@ -61,7 +66,9 @@ impl ActiveFaults {
 #[test]
 fn quorum_survives_one_fault_but_not_two() {
     let members = [0, 1, 2];
-    for kind in [FaultKind::Kill, FaultKind::Pause, FaultKind::Cut, FaultKind::CutIn, FaultKind::CutOut, FaultKind::PartialCut, FaultKind::Wipe] {
+    for kind in
+        [FaultKind::Kill, FaultKind::Pause, FaultKind::Cut, FaultKind::CutIn, FaultKind::CutOut, FaultKind::PartialCut, FaultKind::Wipe]
+    {
         let mut active = ActiveFaults::default();
         active.add(kind, (0, 1), &members);
         assert!(active.has_quorum(&members), "{kind:?}");

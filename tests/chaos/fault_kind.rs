@@ -1,6 +1,6 @@
 //! The kinds of fault that chaos tests inject. `injector.rs` implements them.
 
-use engage::history::record::Fault;
+use engage::tools::history::record::Fault;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FaultKind {
@@ -78,7 +78,7 @@ impl FaultKind {
     }
 
     pub fn needs_namespaces(self) -> bool {
-        use FaultKind::{Cut, CutClients, CutIn, CutOut, Loss, Throttle, PartialCut};
+        use FaultKind::{Cut, CutClients, CutIn, CutOut, Loss, PartialCut, Throttle};
         matches!(self, Cut | CutIn | CutOut | PartialCut | CutClients | Loss | Throttle)
     }
 

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use crate::fault_kind::FaultKind;
-use crate::membership;
 use crate::links;
+use crate::membership;
 use crate::output::print_uncaptured;
 use crate::scenario::{HEAVY_LOAD, run_scenario};
 
@@ -79,7 +79,7 @@ async fn membership_changes_during_faults() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn everything() {
-    use FaultKind::{ClockJump, Cut, CutClients, CutIn, CutOut, Kill, KillAll, Loss, Throttle, PartialCut, Pause, SlowDisk, Stutter, Wipe};
+    use FaultKind::{ClockJump, Cut, CutClients, CutIn, CutOut, Kill, KillAll, Loss, PartialCut, Pause, SlowDisk, Stutter, Throttle, Wipe};
     let kinds = [Kill, KillAll, Pause, Stutter, Cut, CutIn, CutOut, PartialCut, CutClients, Loss, Throttle, Wipe, ClockJump, SlowDisk];
     run_if_requested("everything", &kinds).await;
 }

@@ -4,21 +4,21 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use engage::clock;
-use engage::history::record::Fault;
+use engage::tools::history::record::Fault;
+use engage::util::clock;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-use crate::fault_kind::FaultKind;
+use crate::active_faults::ActiveFaults;
 use crate::clocks::Clock;
 use crate::disks::Disk;
-use crate::namespaces::Sender;
+use crate::fault_kind::FaultKind;
 use crate::load::Load;
+use crate::namespaces::Sender;
 use crate::scenario::{CLOCKS_OFF_S, HOST_COUNT, Testbed};
 use crate::support::cluster::Cluster;
 use crate::support::network::NodeIndex;
 use crate::support::wait::{self, pass};
-use crate::active_faults::ActiveFaults;
 
 /// How long a fault lasts. In a long enough run, the range covers both less and more than an election and a lease.
 const DURATION_MIN_MS: u64 = 300;

@@ -3,16 +3,16 @@
 
 use std::time::Duration;
 
-use engage::history;
-use engage::history::Verdict;
-use engage::history::record::{Entry, What};
+use engage::tools::history;
+use engage::tools::history::Verdict;
+use engage::tools::history::record::{Entry, Event};
 
 use crate::fault_kind::FaultKind;
-use crate::load::js_clients::{DEVICE_PREFIX, JsClients, JsClientOptions, InjectedBug};
-use crate::load::{Load, Behaviour, Size};
+use crate::injector::Injector;
+use crate::load::js_clients::{DEVICE_PREFIX, InjectedBug, JsClientOptions, JsClients};
+use crate::load::{Behaviour, Load, Size};
 use crate::output::{print_uncaptured, report_skip};
 use crate::scenario::{Needs, Testbed};
-use crate::injector::Injector;
 use crate::support::cluster::{Cluster, Plan};
 
 /// Most users have one JS client in addition to their Rust load client.
@@ -52,7 +52,8 @@ async fn checker_detects_a_client_that_loses_its_outbox() {
         return report_skip(name, &reason);
     }
     let cluster = Cluster::start(Plan::of(1).in_memory()).await;
-    let load = Load::start(name, &cluster, LOAD_SIZE).with_js_clients(JsClientOptions { clients: JS_CLIENT_COUNT, bug: InjectedBug::LosesOutbox });
+    let load =
+        Load::start(name, &cluster, LOAD_SIZE).with_js_clients(JsClientOptions { clients: JS_CLIENT_COUNT, bug: InjectedBug::LosesOutbox });
     load.until_warmed_up().await;
     load.until_more_publishes(150).await;
     let ended = load.end(&cluster).await;
@@ -81,21 +82,21 @@ struct Seen {
 impl Seen {
     fn of(entries: &[Entry]) -> Seen {
         let sessions = js_sessions(entries);
-        let count = |session_of: fn(&What) -> Option<u64>| {
+        let count = |session_of: fn(&Event) -> Option<u64>| {
             entries.iter().filter_map(|entry| session_of(&entry.what)).filter(|session| sessions.contains(session)).count()
         };
         Seen {
             hellos: sessions.len(),
-            offers: count(|what| if let What::Offer { session, .. } = what { Some(*session) } else { None }),
-            confirms: count(|what| if let What::Confirm { session, .. } = what { Some(*session) } else { None }),
-            acks_of_hellos: count(|what| if let What::Ack { session, reference: None, .. } = what { Some(*session) } else { None }),
+            offers: count(|what| if let Event::Offer { session, .. } = what { Some(*session) } else { None }),
+            confirms: count(|what| if let Event::Confirm { session, .. } = what { Some(*session) } else { None }),
+            acks_of_hellos: count(|what| if let Event::Ack { session, reference: None, .. } = what { Some(*session) } else { None }),
         }
     }
 }
 
 fn js_sessions(entries: &[Entry]) -> Vec<u64> {
     let session = |entry: &Entry| match &entry.what {
-        What::Hello { session, device, .. } if device.starts_with(DEVICE_PREFIX) => Some(*session),
+        Event::Hello { session, device, .. } if device.starts_with(DEVICE_PREFIX) => Some(*session),
         _ => None,
     };
     entries.iter().filter_map(session).collect()

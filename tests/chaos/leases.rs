@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use engage::clock;
+use engage::util::clock;
 use serde_json::json;
 
 use crate::clocks::Clock;

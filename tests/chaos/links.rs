@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use engage::clock;
-use engage::history::record::Fault;
+use engage::tools::history::record::Fault;
+use engage::util::clock;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
@@ -12,7 +12,7 @@ use crate::load::Load;
 use crate::report::Report;
 use crate::scenario::{HEAVY_LOAD, Needs, Testbed};
 use crate::support::cluster::{Cluster, Plan};
-use crate::support::network::{NodeIndex, LinkState};
+use crate::support::network::{LinkState, NodeIndex};
 use crate::support::wait::pass;
 
 /// The one-way delay of a slow link.

@@ -1,6 +1,6 @@
 //! Chaos tests: real processes in their own network, with clients and publishers on real sockets. Faults include kills,
 //! partitions, pauses, packet loss, wrong clocks, and slow or lost disks. Each scenario ends with all faults healed,
-//! all accepted deliveries settled and its history checked by [`engage::history`].
+//! all accepted deliveries settled and its history checked by [`engage::tools::history`].
 //!
 //! `cargo test` runs a short set and `tests/chaos/run` runs everything. A test that cannot run on this machine is
 //! skipped, and prints the reason to stderr even when output is captured.

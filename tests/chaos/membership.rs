@@ -3,15 +3,15 @@
 
 use std::time::Duration;
 
-use engage::clock;
-use engage::history::record::Fault;
+use engage::tools::history::record::Fault;
+use engage::util::clock;
 
 use crate::fault_kind::FaultKind;
-use crate::load::Load;
-use crate::report::Report;
-use crate::output::report_skip;
-use crate::scenario::{HEAVY_LOAD, Needs, HOST_COUNT, Testbed};
 use crate::injector::Injector;
+use crate::load::Load;
+use crate::output::report_skip;
+use crate::report::Report;
+use crate::scenario::{HEAVY_LOAD, HOST_COUNT, Needs, Testbed};
 use crate::support::cluster::{CHANGE_DEADLINE, Cluster, Plan};
 use crate::support::network::NodeIndex;
 use crate::support::wait;

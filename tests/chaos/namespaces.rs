@@ -8,8 +8,8 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use crate::support::network::NodeIndex;
 use crate::support::host::Host;
+use crate::support::network::NodeIndex;
 
 /// The prefix of all resource names. The process ID follows.
 const PREFIX: &str = "eg";

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 
-use engage::history;
-use engage::history::record::{Entry, What};
+use engage::tools::history;
+use engage::tools::history::record::{Entry, Event};
 
 use crate::fault_kind::FaultKind;
-use crate::load::{LoadResult, Load, assert_enough_samples};
+use crate::load::{Load, LoadResult, assert_enough_samples};
 use crate::output::print_uncaptured;
 use crate::scenario::Testbed;
 use crate::support::cluster::Cluster;
@@ -74,7 +74,7 @@ impl Report {
 /// Returns the longest gap between two accepted publishes.
 fn longest_outage_ms(entries: &[Entry]) -> u64 {
     let accepted = entries.iter().filter_map(|Entry { t, what, .. }| match what {
-        What::Published { status: 200 | 201, .. } => Some(*t),
+        Event::Published { status: 200 | 201, .. } => Some(*t),
         _ => None,
     });
     let times: Vec<u64> = accepted.collect();

@@ -4,14 +4,14 @@
 use std::path::Path;
 use std::time::Duration;
 
-use crate::fault_kind::FaultKind;
 use crate::clocks::{Clock, Clocks};
 use crate::disks::{Disk, Disks};
-use crate::namespaces::Namespaces;
-use crate::load::{Load, Behaviour, Size};
-use crate::report::Report;
-use crate::output::report_skip;
+use crate::fault_kind::FaultKind;
 use crate::injector::Injector;
+use crate::load::{Behaviour, Load, Size};
+use crate::namespaces::Namespaces;
+use crate::output::report_skip;
+use crate::report::Report;
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::host::Host;
 
@@ -44,7 +44,11 @@ impl Needs {
     /// Returns the requirements of these faults.
     pub fn of(kinds: &[FaultKind]) -> Needs {
         let any = |needs: fn(FaultKind) -> bool| kinds.iter().copied().any(needs);
-        Needs { namespaces: any(FaultKind::needs_namespaces), clocks: any(|kind| kind == FaultKind::ClockJump), disks: any(FaultKind::needs_disks) }
+        Needs {
+            namespaces: any(FaultKind::needs_namespaces),
+            clocks: any(|kind| kind == FaultKind::ClockJump),
+            disks: any(FaultKind::needs_disks),
+        }
     }
 }
 

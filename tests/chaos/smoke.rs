@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use crate::fault_kind::FaultKind;
-use crate::namespaces::Namespaces;
 use crate::load::Size;
+use crate::namespaces::Namespaces;
 use crate::output::{print_uncaptured, report_skip};
 use crate::scenario::run_scenario;
 

@@ -3,7 +3,7 @@
 use crate::load::{Load, Size, assert_enough_samples};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::network::NodeIndex;
-use engage::history::record::Fault;
+use engage::tools::history::record::Fault;
 
 /// Returns the node IDs, which show whether the nodes are still the same members.
 async fn ids(cluster: &mut Cluster) -> Vec<u64> {

@@ -30,7 +30,7 @@ fn made_at_ms(name: &str) -> u64 {
 
 /// Waits until exactly two backups remain, both started after this call. Returns their names.
 async fn until_replaced(directory: &Path) -> Vec<String> {
-    let now_ms = engage::clock::wall_ms();
+    let now_ms = engage::util::clock::wall_ms();
     let poll = || ready(Some(backups(directory)).filter(|names| names.len() == 2 && made_at_ms(&names[0]) > now_ms));
     wait::until_with_deadline(CHANGE_DEADLINE, poll, || format!("two new backups replace the others; found {:?}", backups(directory))).await
 }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use engage::clock;
+use engage::util::clock;
 use reqwest::Method;
 use serde_json::json;
 
@@ -77,13 +77,13 @@ async fn payload_crosses_a_link_once() {
         samples.map(|line| line.rsplit(' ').next().unwrap().parse::<usize>().unwrap()).sum::<usize>()
     };
     let (before, payload) = (session_bytes().await, "x".repeat(PAYLOAD_BYTES));
-    let (body, started) = (json!({"engagement": {"payload": payload}, "audience": "everyone"}), engage::clock::monotonic());
+    let (body, started) = (json!({"engagement": {"payload": payload}, "audience": "everyone"}), engage::util::clock::monotonic());
     api.send(api.request(Method::PUT, "/v1/campaigns/news").json(&body)).await.ok(201);
     for device in &mut devices {
         assert_eq!(device.expect("offer").await["payload"], payload);
     }
     let bytes = session_bytes().await - before;
     // The owner sends the payload again after each second, so a stalled run may take more copies.
-    let copies_max = USER_COUNT / 2 + (engage::clock::monotonic() - started).as_secs() as usize;
+    let copies_max = USER_COUNT / 2 + (engage::util::clock::monotonic() - started).as_secs() as usize;
     assert!((PAYLOAD_BYTES..copies_max * PAYLOAD_BYTES).contains(&bytes), "{bytes} bytes for {USER_COUNT} offers");
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::load::{Load, Size, assert_enough_samples};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::wait::pass;
-use engage::history::record::Fault;
+use engage::tools::history::record::Fault;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn killed_in_memory_node_rejoins_with_a_new_id() {

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use crate::load::{Load, Size, assert_enough_samples};
 use crate::support::cluster::{Cluster, Plan};
-use engage::history::record::Fault;
+use engage::tools::history::record::Fault;
 
 /// Copies a node's disk. The node is paused during the copy, and the history records that.
 fn snapshot_disk(cluster: &mut Cluster, load: &Load, node: usize, into: &Path) {

@@ -4,7 +4,7 @@ use crate::load::{Load, Size, assert_enough_samples};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::hello::Hello;
 use crate::support::wait;
-use engage::history::record::Fault;
+use engage::tools::history::record::Fault;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn drain_moves_leaders_and_connections_without_affecting_other_clients() {

@@ -6,9 +6,9 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::support::cluster::CHANGE_DEADLINE;
 use crate::support::formation::until_one_cluster;
+use crate::support::host::Host;
 use crate::support::member::{Member, ProcessState};
 use crate::support::node::Settings;
-use crate::support::host::Host;
 use crate::support::wait;
 
 const SECRET: &str = "the-secret-of-founders-0123456789-abcdef";

@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use crate::disks::{Disk, Disks};
 use crate::support::cluster::{CHANGE_DEADLINE, Cluster, Plan};
-use crate::support::node::ADMIN_KEY;
 use crate::support::host::Host;
+use crate::support::node::ADMIN_KEY;
 use crate::support::view::View;
 use crate::support::wait::until_with_deadline;
 use crate::support::{fresh, runner};

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use crate::load::{Load, Size, assert_enough_samples};
 use crate::support::cluster::{Cluster, Plan};
+use crate::support::host::Host;
 use crate::support::member::Member;
 use crate::support::node::Settings;
-use crate::support::host::Host;
 use crate::support::wait::{pass, until};
-use engage::history::record::Fault;
+use engage::tools::history::record::Fault;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn interrupted_join_can_be_repeated() {

@@ -1,6 +1,6 @@
 //! Black-box cluster tests with real processes on loopback, real HTTP and real WebSockets. Faults are injected with
 //! signals and a network proxy. Each load scenario ends with all deliveries settled and its history checked by
-//! [`engage::history`].
+//! [`engage::tools::history`].
 
 #[path = "../support/mod.rs"]
 #[allow(dead_code, reason = "each test binary uses only part of the harness")]

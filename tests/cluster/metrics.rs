@@ -43,7 +43,10 @@ async fn any_node_reports_the_metrics_of_all_live_nodes() {
             assert!(node["memory_bytes"].as_u64() > Some(1_000_000), "{node}");
             let up = node["links"].as_array().expect("links").iter().filter(|link| link["up"] == true).count();
             assert_eq!(up, 2, "links of {name}: {node}");
-            assert!(node_named(&metrics, name)["clock_ahead_ms"].as_i64().is_some_and(|ahead| ahead.abs() < 1_000), "nodes on one machine share a clock");
+            assert!(
+                node_named(&metrics, name)["clock_ahead_ms"].as_i64().is_some_and(|ahead| ahead.abs() < 1_000),
+                "nodes on one machine share a clock"
+            );
         }
         let cursor = metrics["outcomes_cursor"].as_str().expect("every shard's owner responds");
         let rest = cluster.member(index).admin().get(&format!("/v1/outcomes?after={cursor}")).await;

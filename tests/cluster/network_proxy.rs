@@ -3,11 +3,11 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use engage::clock;
+use engage::util::clock;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::support::network::{Network, LinkState};
+use crate::support::network::{LinkState, Network};
 use crate::support::wait::within;
 
 /// How long a cut is watched to see that nothing gets through.

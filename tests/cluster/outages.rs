@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use engage::clock;
-use engage::history::Verdict;
-use engage::history::record::Fault;
+use engage::tools::history::Verdict;
+use engage::tools::history::record::Fault;
+use engage::util::clock;
 use futures_util::future::join_all;
 
 use crate::load::{Load, Size};

@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use engage::clock;
+use engage::util::clock;
 use serde_json::{Value, json};
 
 use crate::load::{Load, Size, assert_enough_samples};
@@ -11,9 +11,9 @@ use crate::probe::Probe;
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::device::{Device, Event};
 use crate::support::hello::Hello;
-use crate::support::network::{NodeIndex, LinkState};
+use crate::support::network::{LinkState, NodeIndex};
 use crate::support::wait::{self, pass};
-use engage::history::record::Fault;
+use engage::tools::history::record::Fault;
 
 /// The lease that [`Plan`] sets.
 const LEASE: Duration = Duration::from_secs(3);
@@ -84,7 +84,11 @@ async fn isolated_edge_withdraws_before_the_delivery_moves() {
     assert_eq!(moved.1["id"], offer["id"]);
     println!("partition: withdrawn {:?} after the cut, offered to the other {:?} after it", withdrawn.0 - cut_at, moved.0 - cut_at);
     assert!(withdrawn.0 <= moved.0, "the laptop got the offer {:?} before the phone got the withdrawal", withdrawn.0 - moved.0);
-    assert!(moved.0 - cut_at >= LONG_LEASE - Duration::from_millis(100), "the delivery moved before the lease expired: {:?}", moved.0 - cut_at);
+    assert!(
+        moved.0 - cut_at >= LONG_LEASE - Duration::from_millis(100),
+        "the delivery moved before the lease expired: {:?}",
+        moved.0 - cut_at
+    );
 
     cluster.network().heal();
     assert_eq!(laptop.ack(&moved.1, 100).await["yours"], true);
@@ -106,8 +110,9 @@ async fn isolated_old_leader_offers_nothing() {
     let new = cluster.member(1).admin();
     // Returns when the laptop was offered the phone's delivery.
     let on_the_majority_side = async {
-        let publish =
-            || async { Some(new.publish(&user, &json!({"id": "at the new", "payload": 1})).await).filter(|response| response.status != 503) };
+        let publish = || async {
+            Some(new.publish(&user, &json!({"id": "at the new", "payload": 1})).await).filter(|response| response.status != 503)
+        };
         let published = wait::until("the others elect a new owner", publish).await;
         assert!(matches!(published.status, 200 | 201), "{published:?}");
         let mut laptop = Hello::new(&user, "laptop").connect_to(&cluster.member(1).address()).await;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use engage::clock;
+use engage::util::clock;
 use serde_json::{Value, json};
 
 use crate::support::api::Api;

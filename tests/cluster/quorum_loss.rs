@@ -9,7 +9,7 @@ use crate::support::cluster::{Cluster, Plan};
 use crate::support::device::{Device, Event};
 use crate::support::hello::Hello;
 use crate::support::{fresh, wait};
-use engage::history::record::Fault;
+use engage::tools::history::record::Fault;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn quorum_loss_rejects_writes_and_stops_offers() {

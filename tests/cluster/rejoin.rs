@@ -5,12 +5,12 @@ use std::path::Path;
 
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
-use crate::scaling::drain_and_remove;
 use crate::load::{Load, Size, assert_enough_samples};
+use crate::scaling::drain_and_remove;
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::fresh;
-use crate::support::runner::run;
 use crate::support::host::Host;
+use crate::support::runner::run;
 use crate::support::wait;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -26,7 +26,10 @@ async fn removed_node_rejoins_as_new_and_keeps_its_old_data() {
         cluster.join_via(index, &[peer], &[]);
         let (status, _) = cluster.member_mut(index).wait_for_exit();
         let log = cluster.member(index).log_tail(3);
-        assert!(status.success() && log.contains("was removed") && log.contains("--set-aside"), "a removed node must exit with 0 and a hint: {log}");
+        assert!(
+            status.success() && log.contains("was removed") && log.contains("--set-aside"),
+            "a removed node must exit with 0 and a hint: {log}"
+        );
 
         let data_dir = cluster.member(index).data_dir();
         // Give the directory to a service user, if the test has permission.
@@ -104,7 +107,11 @@ async fn member_with_a_different_lease_does_not_start() {
         ("ENGAGE_CLUSTER__LEASE", "30s"),
     ];
     let rejected = run(&["serve"], &environment);
-    assert!(rejected.code == 1 && rejected.stderr.contains("cluster.lease is 30000ms here and 3000ms in the cluster"), "{}", rejected.stderr);
+    assert!(
+        rejected.code == 1 && rejected.stderr.contains("cluster.lease is 30000ms here and 3000ms in the cluster"),
+        "{}",
+        rejected.stderr
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -68,6 +68,7 @@ pub async fn assert_replicas_are_equal(cluster: &Cluster, shard_count: usize) {
         }
         (hashes.len() == shard_count).then_some(hashes)
     };
-    let hashes = wait::until_with_deadline(CHANGE_DEADLINE, hashes_when_level, || "all replicas have applied the same entries".to_owned()).await;
+    let hashes =
+        wait::until_with_deadline(CHANGE_DEADLINE, hashes_when_level, || "all replicas have applied the same entries".to_owned()).await;
     assert!(hashes.values().all(|distinct| distinct.len() == 1), "{hashes:?}");
 }

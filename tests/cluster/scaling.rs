@@ -3,7 +3,7 @@
 use crate::load::{Load, Size, assert_enough_samples};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::network::NodeIndex;
-use engage::history::record::Fault;
+use engage::tools::history::record::Fault;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cluster_grows_to_five_and_shrinks_to_three_under_load() {

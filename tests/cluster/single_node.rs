@@ -8,9 +8,9 @@ use rand::{RngExt, SeedableRng};
 
 use crate::load::{Load, Size, assert_enough_samples};
 use crate::support::cluster::{Cluster, Plan};
-use crate::support::wait::pass;
 use crate::support::number_from_env;
-use engage::history::record::Fault;
+use crate::support::wait::pass;
+use engage::tools::history::record::Fault;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn repeated_kills_keep_all_guarantees() {

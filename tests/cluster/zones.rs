@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use engage::history;
+use engage::tools::history;
 use serde_json::{Value, json};
 
 use crate::load::{Load, Size, assert_enough_samples};
@@ -12,7 +12,7 @@ use crate::support::cluster::{CHANGE_DEADLINE, Cluster, Plan};
 use crate::support::runner;
 use crate::support::view::View;
 use crate::support::wait::until_with_deadline;
-use engage::history::record::Fault;
+use engage::tools::history::record::Fault;
 
 async fn until_view(cluster: &Cluster, what: &str, is_met: impl Fn(&View) -> bool) -> View {
     until_with_deadline(CHANGE_DEADLINE, || async { Some(cluster.view().await).filter(&is_met) }, || what.to_owned()).await
@@ -42,7 +42,8 @@ async fn nine_nodes_survive_a_zone_and_then_a_node() {
     let zone = [0, 3, 6];
     kill_nodes(&mut cluster, &load, &zone).await;
     let has_failed = || cluster.running().iter().any(|index| cluster.member(*index).log().contains("cluster.replace_after"));
-    until_with_deadline(CHANGE_DEADLINE, || std::future::ready(has_failed().then_some(())), || "the zone counts as failed".to_owned()).await;
+    until_with_deadline(CHANGE_DEADLINE, || std::future::ready(has_failed().then_some(())), || "the zone counts as failed".to_owned())
+        .await;
     load.until_more_publishes(30).await;
     assert!(is_spread(&cluster.view().await), "the lost zone's replicas are not rebuilt in the other zones");
     let status = cluster.run_cli(0, &["status"]).await;

@@ -1,20 +1,20 @@
 //! Campaigns: audiences, schedules, edits, totals, withdrawal and the sweep that delivers them.
 
 use crate::harness::*;
-use crate::snapshots::{snapshot_chunks, restored};
+use crate::snapshots::{restored, snapshot_chunks};
 use bytes::Bytes;
-use engage::ledger::campaign::{Audience, CampaignReply, CampaignState, Change, Fixed, Reached, Wanted};
-use engage::ledger::campaigns::{CampaignView, Which};
-use engage::ledger::command::Attach;
-use engage::ledger::engagement::{Engagement, Payload, Targets};
-use engage::ledger::ids::{EngagementId, GroupName, UserId};
+use engage::ledger::campaign::registry::{CampaignFilter, CampaignView};
+use engage::ledger::campaign::tags::Tags;
+use engage::ledger::campaign::totals::Totals;
+use engage::ledger::campaign::{Audience, CampaignReply, CampaignSpec, CampaignState, Change, Fixed, Reached};
 use engage::ledger::ledger::SWEPT_USERS_MAX;
-use engage::ledger::limits::Settings;
-use engage::ledger::reply::{AckReply, ListReply, PublishReply, Reply};
-use engage::ledger::tags::Tags;
-use engage::ledger::time::{LedgerTime, Millis};
-use engage::ledger::totals::Totals;
-use engage::ledger::version::Version;
+use engage::ledger::model::command::Attach;
+use engage::ledger::model::engagement::{Engagement, Payload, Targets};
+use engage::ledger::model::ids::{EngagementId, GroupName, UserId};
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::reply::{AckReply, ListReply, PublishReply, Reply};
+use engage::ledger::model::time::{LedgerTime, Millis};
+use engage::ledger::model::version::Version;
 use engage::ledger::{Command, Ledger};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,15 +23,18 @@ pub fn id() -> EngagementId {
 }
 
 /// Returns a three-step campaign that is shown to every user once.
-pub fn nps() -> Wanted {
+pub fn nps() -> CampaignSpec {
     let engagement = Engagement { window: Some(Millis(366 * 24 * HOUR)), is_forever: true, ..tour("nps", 3) };
-    Wanted::new(engagement, Audience::Everyone)
+    CampaignSpec::new(engagement, Audience::Everyone)
 }
 
 /// Returns `nps()` with a different payload.
-fn edited(text: &'static str, fingerprint: u64) -> Wanted {
+fn edited(text: &'static str, fingerprint: u64) -> CampaignSpec {
     let spec = nps();
-    Wanted { engagement: Engagement { payload: Payload(Bytes::from_static(text.as_bytes())), fingerprint, ..spec.engagement }, ..spec }
+    CampaignSpec {
+        engagement: Engagement { payload: Payload(Bytes::from_static(text.as_bytes())), fingerprint, ..spec.engagement },
+        ..spec
+    }
 }
 
 fn change(harness: &mut Harness, change: Change) -> CampaignReply {
@@ -42,14 +45,14 @@ fn change(harness: &mut Harness, change: Change) -> CampaignReply {
 }
 
 /// Creates or edits the campaign and runs the sweep. Returns the effects.
-pub fn put(harness: &mut Harness, spec: Wanted) -> Vec<String> {
+pub fn put(harness: &mut Harness, spec: CampaignSpec) -> Vec<String> {
     let reply = change(harness, Change::Put(Box::new(spec)));
     assert!(matches!(reply, CampaignReply::Made(_) | CampaignReply::Changed(_)), "{reply:?}");
     harness.advance(0)
 }
 
 fn totals(ledger: &Ledger) -> Totals {
-    ledger.campaigns(&Which::Brief(id())).remove(0).totals
+    ledger.campaigns(&CampaignFilter::Brief(id())).remove(0).totals
 }
 
 #[test]
@@ -59,7 +62,7 @@ fn campaign_over_the_limit_is_rejected_until_another_ends() {
         let id = EngagementId::parse(&format!("c{number}")).unwrap();
         harness.apply(Command::ChangeCampaign { id: id.clone(), change: change(id) }).reply
     };
-    let put = |id: EngagementId| Change::Put(Box::new(Wanted { engagement: Engagement { id, ..nps().engagement }, ..nps() }));
+    let put = |id: EngagementId| Change::Put(Box::new(CampaignSpec { engagement: Engagement { id, ..nps().engagement }, ..nps() }));
     harness.bulk(|harness| {
         for number in 0..256 {
             assert!(matches!(change(harness, number, put), Reply::Campaign(CampaignReply::Made(_))), "{number}");
@@ -98,8 +101,9 @@ fn tag_audience_matches_the_newest_token() {
         ("lang".to_owned(), BTreeSet::from(["de".to_owned()])),
     ]);
     let mut harness = Harness::new();
-    put(&mut harness, Wanted { audience: Audience::Tags(tags), ..nps() });
-    let with = |harness: &Harness, tags: &[(&str, &str)]| Attach { tags: Tags::new(tags.iter().copied()).unwrap(), ..harness.hello("phone") };
+    put(&mut harness, CampaignSpec { audience: Audience::Tags(tags), ..nps() });
+    let with =
+        |harness: &Harness, tags: &[(&str, &str)]| Attach { tags: Tags::new(tags.iter().copied()).unwrap(), ..harness.hello("phone") };
     for missing in [&[][..], &[("plan", "pro")], &[("plan", "free"), ("lang", "de")]] {
         let hello = with(&harness, missing);
         assert_eq!(harness.attach_with(hello).1.last().unwrap(), "phone: caught up");
@@ -122,7 +126,7 @@ fn older_token_on_another_device_does_not_change_tags() {
         harness.attach_with(new);
         let other = hello(&harness, "laptop", "free", issued_at);
         harness.attach_with(other);
-        let effects = put(&mut harness, Wanted { audience: Audience::Tags(plans.clone()), ..nps() });
+        let effects = put(&mut harness, CampaignSpec { audience: Audience::Tags(plans.clone()), ..nps() });
         assert_eq!(!effects.is_empty(), is_offered, "{effects:?}");
     }
 }
@@ -134,15 +138,15 @@ fn edits_to_audience_and_start_apply_until_shown() {
     assert_eq!(put(&mut harness, nps()), Vec::<String>::new());
     assert_eq!(totals(&harness.ledger).waiting, 1, "the delivery waits for a visible device");
     let plans = BTreeMap::from([("plan".to_owned(), BTreeSet::from(["pro".to_owned()]))]);
-    put(&mut harness, Wanted { audience: Audience::Tags(plans), ..nps() });
+    put(&mut harness, CampaignSpec { audience: Audience::Tags(plans), ..nps() });
     assert_eq!(harness.show("phone"), Vec::<String>::new(), "the user is no longer in the audience");
     let starts_at = Some(LedgerTime(harness.now + HOUR));
-    put(&mut harness, Wanted { starts_at, ..nps() });
+    put(&mut harness, CampaignSpec { starts_at, ..nps() });
     assert_eq!(harness.advance(HOUR - 1), Vec::<String>::new(), "the start was postponed");
     assert_eq!(harness.advance(1), ["phone: offer nps #1 step 1/3"]);
     // Once shown, the delivery continues even if the audience changes.
     harness.ack("phone", "nps", 0);
-    assert_eq!(put(&mut harness, Wanted { audience: Audience::Listed, ..nps() }), Vec::<String>::new());
+    assert_eq!(put(&mut harness, CampaignSpec { audience: Audience::Listed, ..nps() }), Vec::<String>::new());
     harness.close("phone");
     assert_eq!(harness.attach("phone"), ["phone: offer nps #2 step 1/3", "phone: caught up"]);
 }
@@ -151,10 +155,10 @@ fn edits_to_audience_and_start_apply_until_shown() {
 fn postponed_start_restarts_the_ttl() {
     let mut harness = Harness::new();
     harness.attach_hidden("phone");
-    let short = || Wanted { engagement: Engagement { ttl: Some(Millis(HOUR)), ..nps().engagement }, ..nps() };
+    let short = || CampaignSpec { engagement: Engagement { ttl: Some(Millis(HOUR)), ..nps().engagement }, ..nps() };
     put(&mut harness, short());
     let starts_at = Some(LedgerTime(harness.now + 2 * HOUR));
-    put(&mut harness, Wanted { starts_at, ..short() });
+    put(&mut harness, CampaignSpec { starts_at, ..short() });
     harness.show("phone");
     assert_eq!(harness.advance(2 * HOUR), ["phone: offer nps #1 step 1/3"]);
 }
@@ -171,7 +175,7 @@ fn list(harness: &mut Harness) -> ListReply {
 fn extended_campaign_reaches_only_users_who_never_saw_it() {
     for (has_seen, expected) in [(false, vec!["phone: offer nps #1 step 1/3", "phone: caught up"]), (true, vec!["phone: caught up"])] {
         let mut harness = Harness::new();
-        let until = |harness: &Harness, hours: u64| Wanted {
+        let until = |harness: &Harness, hours: u64| CampaignSpec {
             audience: Audience::Listed,
             ends_at: Some(LedgerTime(harness.now + hours * HOUR)),
             ..nps()
@@ -187,7 +191,7 @@ fn extended_campaign_reaches_only_users_who_never_saw_it() {
         harness.advance(HOUR);
         assert_eq!(harness.outcomes().last().unwrap(), "expired nps CampaignEnded");
         let starts_at = Some(LedgerTime(harness.now + HOUR));
-        let spec = Wanted { starts_at: starts_at.filter(|_| has_seen), ..until(&harness, 9) };
+        let spec = CampaignSpec { starts_at: starts_at.filter(|_| has_seen), ..until(&harness, 9) };
         put(&mut harness, spec);
         harness.advance(2 * HOUR);
         assert_eq!(harness.attach("phone"), expected);
@@ -200,7 +204,7 @@ fn extended_campaign_reaches_only_users_who_never_saw_it() {
 fn delivery_expired_by_max_offers_stays_expired() {
     let mut harness = Harness::new();
     let ends_at = Some(LedgerTime(harness.now + 24 * HOUR));
-    put(&mut harness, Wanted { engagement: Engagement { max_offers: 1, ..nps().engagement }, ends_at, ..nps() });
+    put(&mut harness, CampaignSpec { engagement: Engagement { max_offers: 1, ..nps().engagement }, ends_at, ..nps() });
     assert_eq!(harness.attach("phone").len(), 2);
     for _ in 0..2 {
         harness.close("phone");
@@ -214,7 +218,7 @@ fn extended_campaign_is_offered_once_per_window() {
     let mut harness = Harness::new();
     let until = |harness: &Harness, hours: u64| {
         let weekly = Engagement { window: Some(Millis(7 * 24 * HOUR)), is_forever: false, ..nps().engagement };
-        Wanted { engagement: weekly, ends_at: Some(LedgerTime(harness.now + hours * HOUR)), ..nps() }
+        CampaignSpec { engagement: weekly, ends_at: Some(LedgerTime(harness.now + hours * HOUR)), ..nps() }
     };
     harness.attach("phone");
     let spec = until(&harness, 1);
@@ -237,7 +241,7 @@ fn repeat_interval_starts_at_the_answer() {
         harness.attach("phone");
         put(
             &mut harness,
-            Wanted { engagement: Engagement { window: Some(Millis(90 * DAY)), is_forever: false, ..nps().engagement }, ..nps() },
+            CampaignSpec { engagement: Engagement { window: Some(Millis(90 * DAY)), is_forever: false, ..nps().engagement }, ..nps() },
         );
         harness.advance(89 * DAY);
         if is_dismissed {
@@ -258,7 +262,7 @@ fn snooze_lasts_into_the_next_round() {
     let mut harness = Harness::new();
     harness.attach("phone");
     let engagement = Engagement { window: Some(Millis(90 * DAY)), is_forever: false, snooze: Some(Millis(7 * DAY)), ..nps().engagement };
-    put(&mut harness, Wanted { engagement, ..nps() });
+    put(&mut harness, CampaignSpec { engagement, ..nps() });
     harness.advance(89 * DAY);
     harness.dismiss("phone", "nps");
     assert_eq!(offers(harness.advance(7 * DAY - 1)), 0);
@@ -273,7 +277,8 @@ fn extended_campaign_reaches_a_user_blocked_by_spacing() {
     harness.attach("phone");
     harness.publish(Engagement { group: group.clone(), ..tour("other", 1) });
     harness.ack("phone", "other", 1);
-    let until = |harness: &Harness, hours| Wanted { engagement: spaced(), ends_at: Some(LedgerTime(harness.now + hours * HOUR)), ..nps() };
+    let until =
+        |harness: &Harness, hours| CampaignSpec { engagement: spaced(), ends_at: Some(LedgerTime(harness.now + hours * HOUR)), ..nps() };
     let spec = until(&harness, 1);
     put(&mut harness, spec);
     harness.advance(HOUR);
@@ -287,7 +292,7 @@ fn extended_campaign_reaches_a_user_blocked_by_spacing() {
 fn extended_campaign_skips_a_user_who_saw_it_under_older_rules() {
     let mut harness = Harness::with_version(Version::FOURTH, Settings::default());
     harness.attach("phone");
-    let until = |harness: &Harness, hours| Wanted { ends_at: Some(LedgerTime(harness.now + hours * HOUR)), ..nps() };
+    let until = |harness: &Harness, hours| CampaignSpec { ends_at: Some(LedgerTime(harness.now + hours * HOUR)), ..nps() };
     let spec = until(&harness, 1);
     put(&mut harness, spec);
     harness.ack("phone", "nps", 0);
@@ -302,13 +307,16 @@ fn extended_campaign_skips_a_user_who_saw_it_under_older_rules() {
 #[test]
 fn postponed_start_restarts_the_unseen_timer() {
     let mut harness = Harness::new();
-    let soon =
-        || Wanted { engagement: Engagement { unseen_after: Some(Millis(HOUR)), ..nps().engagement }, audience: Audience::Listed, ..nps() };
+    let soon = || CampaignSpec {
+        engagement: Engagement { unseen_after: Some(Millis(HOUR)), ..nps().engagement },
+        audience: Audience::Listed,
+        ..nps()
+    };
     put(&mut harness, soon());
     list(&mut harness);
     harness.advance(HOUR / 2);
     let starts_at = Some(LedgerTime(harness.now + 24 * HOUR));
-    put(&mut harness, Wanted { starts_at, ..soon() });
+    put(&mut harness, CampaignSpec { starts_at, ..soon() });
     harness.advance(25 * HOUR - 1);
     assert_eq!(harness.outcomes(), Vec::<String>::new());
     harness.advance(1);
@@ -319,7 +327,7 @@ fn postponed_start_restarts_the_unseen_timer() {
 fn edit_changes_the_unseen_deadline() {
     let within = |hours: Option<u64>, fingerprint| {
         let unseen_after = hours.map(|hours| Millis(hours * HOUR));
-        Wanted { engagement: Engagement { unseen_after, fingerprint, ..nps().engagement }, audience: Audience::Listed, ..nps() }
+        CampaignSpec { engagement: Engagement { unseen_after, fingerprint, ..nps().engagement }, audience: Audience::Listed, ..nps() }
     };
     for (before, after, is_reported) in [(None, Some(2), true), (Some(1), Some(2), true), (Some(1), None, false)] {
         let mut harness = Harness::new();
@@ -337,7 +345,7 @@ fn edit_changes_the_unseen_deadline() {
 fn completed_delivery_stays_settled_when_repeats_are_turned_off() {
     let mut harness = Harness::new();
     let weekly = Engagement { window: Some(Millis(7 * 24 * HOUR)), is_forever: false, ..nps().engagement };
-    put(&mut harness, Wanted { engagement: weekly, ..nps() });
+    put(&mut harness, CampaignSpec { engagement: weekly, ..nps() });
     harness.attach("phone");
     harness.advance(7 * 24 * HOUR - 1);
     harness.ack("phone", "nps", 3);
@@ -350,7 +358,7 @@ fn completed_delivery_stays_settled_when_repeats_are_turned_off() {
 fn changed_repeat_interval_applies_to_users_who_answered() {
     let every = |days: Option<u64>, fingerprint| {
         let window = Some(Millis(days.unwrap_or(366) * 24 * HOUR));
-        Wanted { engagement: Engagement { window, is_forever: days.is_none(), fingerprint, ..nps().engagement }, ..nps() }
+        CampaignSpec { engagement: Engagement { window, is_forever: days.is_none(), fingerprint, ..nps().engagement }, ..nps() }
     };
     let offers = |effects: Vec<String>| effects.into_iter().filter(|line| line.contains("offer")).count();
     for (before, after) in [(Some(7), Some(30)), (None, Some(30)), (Some(30), None)] {
@@ -371,10 +379,10 @@ fn changed_repeat_interval_applies_to_users_who_answered() {
 fn missed_delivery_is_offered_when_repeats_are_turned_off() {
     let mut harness = Harness::new();
     let weekly = Engagement { window: Some(Millis(7 * 24 * HOUR)), is_forever: false, ttl: Some(Millis(HOUR)), ..nps().engagement };
-    put(&mut harness, Wanted { engagement: weekly, audience: Audience::Listed, ..nps() });
+    put(&mut harness, CampaignSpec { engagement: weekly, audience: Audience::Listed, ..nps() });
     list(&mut harness);
     harness.advance(HOUR);
-    put(&mut harness, Wanted { audience: Audience::Listed, ..edited("once", 2) });
+    put(&mut harness, CampaignSpec { audience: Audience::Listed, ..edited("once", 2) });
     harness.advance(8 * 24 * HOUR);
     assert_eq!(harness.attach("phone"), ["phone: offer nps #1 step 1/3 of 2", "phone: caught up"]);
 }
@@ -385,10 +393,10 @@ fn new_round_does_not_repeat_a_delivery_in_progress() {
     harness.attach("phone");
     put(&mut harness, nps());
     harness.ack("phone", "nps", 1);
-    put(&mut harness, Wanted { again: true, ..edited("new", 2) });
+    put(&mut harness, CampaignSpec { again: true, ..edited("new", 2) });
     assert!(harness.ack("phone", "nps", 3).1.is_empty());
     assert!(harness.advance(HOUR).is_empty());
-    assert_eq!(put(&mut harness, Wanted { again: true, ..edited("newer", 3) }), ["phone: offer nps #1 step 1/3 of 3"]);
+    assert_eq!(put(&mut harness, CampaignSpec { again: true, ..edited("newer", 3) }), ["phone: offer nps #1 step 1/3 of 3"]);
 }
 
 #[test]
@@ -404,7 +412,7 @@ fn older_token_is_ignored_even_on_the_last_connected_device() {
     harness.take_over();
     let again = with(harness.reattach("laptop"), "free", 1_000);
     harness.attach_with(again);
-    assert_eq!(put(&mut harness, Wanted { audience: Audience::Tags(plans), ..nps() }), ["laptop: offer nps #1 step 1/3"]);
+    assert_eq!(put(&mut harness, CampaignSpec { audience: Audience::Tags(plans), ..nps() }), ["laptop: offer nps #1 step 1/3"]);
 }
 
 #[test]
@@ -414,7 +422,7 @@ fn listed_users_get_a_delivery_while_offline() {
     put(&mut harness, nps());
     assert_eq!(list(&mut harness), ListReply::NotByName);
     let starts_at = Some(LedgerTime(harness.now + HOUR));
-    put(&mut harness, Wanted { audience: Audience::Listed, starts_at, ..nps() });
+    put(&mut harness, CampaignSpec { audience: Audience::Listed, starts_at, ..nps() });
     assert_eq!([list(&mut harness), list(&mut harness)], [ListReply::Listed, ListReply::Duplicate]);
     assert_eq!(totals(&harness.ledger), Totals { listed: 1, waiting: 1, ..Totals::of_steps(3) });
     assert_eq!(harness.attach("phone"), ["phone: caught up"]);
@@ -448,7 +456,7 @@ fn edit_updates_the_holder_and_keeps_progress() {
 fn edit_cannot_change_steps_or_targets() {
     let mut harness = Harness::new();
     put(&mut harness, nps());
-    let with = |engagement: Engagement| Change::Put(Box::new(Wanted { engagement, ..nps() }));
+    let with = |engagement: Engagement| Change::Put(Box::new(CampaignSpec { engagement, ..nps() }));
     let own = || Engagement { fingerprint: 2, ..nps().engagement };
     assert_eq!(change(&mut harness, with(Engagement { steps: 4, ..own() })), CampaignReply::Fixed(Fixed::Steps));
     assert_eq!(change(&mut harness, with(Engagement { targets: Targets::All, ..own() })), CampaignReply::Fixed(Fixed::Targets));
@@ -465,8 +473,9 @@ fn withdrawal_applies_to_screens_hellos_and_totals_immediately() {
     change(&mut harness, Change::TakeBack);
     let counted = Totals { offered: 1, withdrawn: 1, ..Totals::of_steps(3) };
     assert_eq!(totals(&harness.ledger), counted, "the totals change before the sweep runs");
-    let states =
-        |harness: &Harness| harness.ledger.deliveries(&harness.user, 0, 9).iter().map(|view| format!("{:?}", view.state)).collect::<Vec<_>>();
+    let states = |harness: &Harness| {
+        harness.ledger.deliveries(&harness.user, 0, 9).iter().map(|view| format!("{:?}", view.state)).collect::<Vec<_>>()
+    };
     assert_eq!(states(&harness), ["Withdrawn"], "reads also show the withdrawal");
     // An ack that was in flight receives the final state.
     assert_eq!(confirmed(&harness.ack_with("phone", ack.clone()).0), "Withdrawn 0/3");
@@ -495,9 +504,9 @@ fn edit_reaches_settled_users_only_with_again() {
     put(&mut harness, nps());
     harness.ack("phone", "nps", 3);
     assert!(put(&mut harness, edited("1", 2)).is_empty());
-    assert_eq!(put(&mut harness, Wanted { again: true, ..edited("2", 3) }), ["phone: offer nps #1 step 1/3 of 3"]);
+    assert_eq!(put(&mut harness, CampaignSpec { again: true, ..edited("2", 3) }), ["phone: offer nps #1 step 1/3 of 3"]);
     // An open delivery is updated instead of restarted.
-    assert_eq!(put(&mut harness, Wanted { again: true, ..edited("3", 4) }), ["phone: update nps to 4: 3"]);
+    assert_eq!(put(&mut harness, CampaignSpec { again: true, ..edited("3", 4) }), ["phone: update nps to 4: 3"]);
 }
 
 #[test]
@@ -535,7 +544,7 @@ fn paused_campaign_reports_no_unseen_outcome() {
     let spec = nps();
     let engagement = Engagement { unseen_after: Some(Millis(300_000)), ..spec.engagement };
     harness.hide("phone");
-    put(&mut harness, Wanted { engagement, ..spec });
+    put(&mut harness, CampaignSpec { engagement, ..spec });
     harness.close("phone");
     change(&mut harness, Change::Pause(true));
     harness.advance(30 * 24 * HOUR);
@@ -548,9 +557,9 @@ fn paused_campaign_reports_no_unseen_outcome() {
 #[test]
 fn reached_quota_excludes_new_users_but_lets_others_finish() {
     let mut harness = Harness::new();
-    put(&mut harness, Wanted { stop_after: vec![(Reached::Completed, 1)], ..nps() });
+    put(&mut harness, CampaignSpec { stop_after: vec![(Reached::Completed, 1)], ..nps() });
     harness.attach("phone");
-    let CampaignView { campaign, .. } = harness.ledger.campaigns(&Which::Whole(id())).remove(0);
+    let CampaignView { campaign, .. } = harness.ledger.campaigns(&CampaignFilter::Whole(id())).remove(0);
     change(&mut harness, Change::Reached { number: campaign.number, revision: campaign.revision });
     harness.close("phone");
     assert_eq!(harness.attach("laptop")[0], "laptop: offer nps #2 step 1/3");
@@ -561,11 +570,11 @@ fn reached_quota_excludes_new_users_but_lets_others_finish() {
 #[test]
 fn campaign_paused_at_its_quota_resumes_for_open_deliveries() {
     let mut harness = Harness::new();
-    put(&mut harness, Wanted { stop_after: vec![(Reached::Completed, 1)], ..nps() });
+    put(&mut harness, CampaignSpec { stop_after: vec![(Reached::Completed, 1)], ..nps() });
     harness.attach("phone");
     harness.ack("phone", "nps", 1);
     harness.close("phone");
-    let CampaignView { campaign, .. } = harness.ledger.campaigns(&Which::Whole(id())).remove(0);
+    let CampaignView { campaign, .. } = harness.ledger.campaigns(&CampaignFilter::Whole(id())).remove(0);
     change(&mut harness, Change::Pause(true));
     change(&mut harness, Change::Reached { number: campaign.number, revision: campaign.revision });
     assert_eq!(harness.attach("phone"), ["phone: caught up"]);
@@ -578,7 +587,7 @@ fn campaign_paused_at_its_quota_resumes_for_open_deliveries() {
 fn ended_campaign_keeps_only_deliveries_in_progress() {
     let mut harness = Harness::new();
     let ends_at = LedgerTime(harness.now + HOUR);
-    put(&mut harness, Wanted { ends_at: Some(ends_at), ..nps() });
+    put(&mut harness, CampaignSpec { ends_at: Some(ends_at), ..nps() });
     harness.attach("phone");
     harness.ack("phone", "nps", 1);
     let (first, last) = (harness.user.clone(), harness.build_ack("nps", 3, None));
@@ -587,7 +596,7 @@ fn ended_campaign_keeps_only_deliveries_in_progress() {
     harness.close("laptop");
     harness.advance(HOUR);
     assert_eq!(harness.outcomes().last().unwrap(), "expired nps CampaignEnded");
-    let view = harness.ledger.campaigns(&Which::All).remove(0);
+    let view = harness.ledger.campaigns(&CampaignFilter::All).remove(0);
     assert_eq!(view.campaign.state(LedgerTime(harness.now)), CampaignState::Ended);
     harness.user = first;
     assert_eq!(confirmed(&harness.ack_with("phone", last).0), "Completed 3/3 yours");
@@ -601,7 +610,7 @@ fn ended_campaign_keeps_only_deliveries_in_progress() {
 fn repeating_campaign_is_offered_in_the_next_window() {
     let mut harness = Harness::new();
     let weekly = Engagement { window: Some(Millis(7 * 24 * HOUR)), is_forever: false, ..nps().engagement };
-    put(&mut harness, Wanted { engagement: weekly, ..nps() });
+    put(&mut harness, CampaignSpec { engagement: weekly, ..nps() });
     harness.attach("phone");
     harness.ack("phone", "nps", 3);
     let offers = |effects: Vec<String>| effects.into_iter().filter(|line| line.contains("offer")).collect::<Vec<_>>();
@@ -619,7 +628,7 @@ fn immediate_dismissal_counts_as_shown_once() {
     for snooze in [None, Some(Millis(HOUR))] {
         let mut harness = Harness::new();
         harness.attach("phone");
-        put(&mut harness, Wanted { engagement: Engagement { snooze, ..nps().engagement }, ..nps() });
+        put(&mut harness, CampaignSpec { engagement: Engagement { snooze, ..nps().engagement }, ..nps() });
         harness.dismiss("phone", "nps");
         harness.advance(HOUR);
         if snooze.is_some() {
@@ -632,8 +641,9 @@ fn immediate_dismissal_counts_as_shown_once() {
 #[test]
 fn restarting_an_ended_campaign_respects_the_campaign_limit() {
     let mut harness = Harness::new();
-    let named = |name: &str| Wanted { engagement: Engagement { id: EngagementId::parse(name).unwrap(), ..nps().engagement }, ..nps() };
-    let put_of = |harness: &mut Harness, spec: Wanted| match harness
+    let named =
+        |name: &str| CampaignSpec { engagement: Engagement { id: EngagementId::parse(name).unwrap(), ..nps().engagement }, ..nps() };
+    let put_of = |harness: &mut Harness, spec: CampaignSpec| match harness
         .apply(Command::ChangeCampaign { id: spec.engagement.id.clone(), change: Change::Put(Box::new(spec)) })
         .reply
     {
@@ -641,7 +651,7 @@ fn restarting_an_ended_campaign_respects_the_campaign_limit() {
         other => panic!("{other:?}"),
     };
     let ends_at = Some(LedgerTime(harness.now + 1));
-    assert!(matches!(put_of(&mut harness, Wanted { ends_at, ..nps() }), CampaignReply::Made(_)));
+    assert!(matches!(put_of(&mut harness, CampaignSpec { ends_at, ..nps() }), CampaignReply::Made(_)));
     harness.now += 1;
     harness.bulk(|harness| {
         for number in 0..256 {
@@ -654,7 +664,7 @@ fn restarting_an_ended_campaign_respects_the_campaign_limit() {
 
 #[test]
 fn campaign_does_not_use_the_replay_buffer() {
-    let mut harness = Harness::with_settings(engage::ledger::limits::Settings { buffer_deliveries_max: 1, ..Default::default() });
+    let mut harness = Harness::with_settings(engage::ledger::model::limits::Settings { buffer_deliveries_max: 1, ..Default::default() });
     put(&mut harness, nps());
     harness.attach("phone");
     assert!(matches!(harness.publish(engagement("a")), PublishReply::Queued { .. }));
@@ -707,9 +717,9 @@ fn with_offline_users() -> Harness {
 }
 
 fn change_terms(harness: &mut Harness, fingerprint: u64) {
-    let Wanted { engagement, .. } = edited("\"terms\"", fingerprint);
+    let CampaignSpec { engagement, .. } = edited("\"terms\"", fingerprint);
     let id = EngagementId::parse("terms").unwrap();
-    let spec = Wanted { engagement: Engagement { id: id.clone(), ..engagement }, audience: Audience::Listed, ..nps() };
+    let spec = CampaignSpec { engagement: Engagement { id: id.clone(), ..engagement }, audience: Audience::Listed, ..nps() };
     harness.apply(Command::ChangeCampaign { id, change: Change::Put(Box::new(spec)) });
 }
 
@@ -786,14 +796,16 @@ fn user_at_the_record_limit_does_not_delay_the_sweep() {
 fn shard_keeps_the_newest_copy_of_a_campaign() {
     let (mut home, mut other) = (Harness::new(), Harness::new());
     let CampaignReply::Made(first) = change(&mut home, Change::Put(Box::new(nps()))) else { panic!("the campaign was not created") };
-    let CampaignReply::Changed(second) = change(&mut home, Change::Put(Box::new(edited("2", 2)))) else { panic!("the campaign was not edited") };
+    let CampaignReply::Changed(second) = change(&mut home, Change::Put(Box::new(edited("2", 2)))) else {
+        panic!("the campaign was not edited")
+    };
     other.attach("phone");
     for campaign in [&second, &first, &second] {
         other.apply(Command::BringCampaign(campaign.clone()));
     }
     assert_eq!(other.advance(0), ["phone: offer nps #1 step 1/3 of 2"]);
     other.apply(Command::DropCampaign { id: id(), number: second.number + 1 });
-    assert_eq!(other.ledger.campaigns(&Which::All).len(), 1);
+    assert_eq!(other.ledger.campaigns(&CampaignFilter::All).len(), 1);
     other.apply(Command::DropCampaign { id: id(), number: second.number });
     assert_eq!(other.advance(0), ["phone: withdraw nps Withdrawn"]);
 }
@@ -813,11 +825,11 @@ fn sign_out_rejects_all_earlier_tokens() {
     harness.advance(89 * 24 * HOUR);
     for issued_at in [0, 99] {
         let hello = with(&harness, "phone", issued_at);
-        assert_eq!(harness.attach_with(hello).0, engage::ledger::reply::AttachReply::SignedOut);
+        assert_eq!(harness.attach_with(hello).0, engage::ledger::model::reply::AttachReply::SignedOut);
     }
-    let posted = |issued_at| engage::ledger::command::By {
+    let posted = |issued_at| engage::ledger::model::command::By {
         issued_at,
-        ..engage::ledger::command::By::posted(engage::ledger::ids::DeviceId::parse("phone").unwrap())
+        ..engage::ledger::model::command::By::posted(engage::ledger::model::ids::DeviceId::parse("phone").unwrap())
     };
     assert!(matches!(harness.ack_by(posted(99), ack.clone()).0, AckReply::SignedOut { .. }));
     assert!(matches!(harness.ack_by(posted(100), ack).0, AckReply::Confirm(_)));

@@ -12,8 +12,8 @@ use engage::ledger::{Command, Reply};
 use serde_json::json;
 
 use crate::campaigns::{id, nps, put};
-use crate::merges::{merge, user, visitor};
 use crate::harness::*;
+use crate::merges::{merge, user, visitor};
 use crate::snapshots::snapshot_chunks;
 use crate::targeting::{DAY, attributes, change, event, explain, patch, restart, send, triggered};
 

@@ -2,9 +2,9 @@
 
 use crate::harness::*;
 use engage::ledger::Command;
-use engage::ledger::engagement::{Engagement, Scope};
-use engage::ledger::limits::Settings;
-use engage::ledger::reply::{ExceededLimit, EndState, PublishReply, State};
+use engage::ledger::model::engagement::{Engagement, Scope};
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::reply::{EndState, ExceededLimit, PublishReply, State};
 
 fn per_device(id: &str) -> Engagement {
     Engagement { scope: Scope::Device, ..engagement(id) }

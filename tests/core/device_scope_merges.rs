@@ -1,14 +1,14 @@
 //! Merging users who have device-scoped deliveries. The merge rules apply to each device's two copies, without
 //! affecting other devices.
 
-use crate::merges::{merge, merge_from, step, user, visitor};
 use crate::harness::*;
-use engage::ledger::engagement::{Engagement, Scope, Targets};
-use engage::ledger::limits::Settings;
+use crate::merges::{merge, merge_from, step, user, visitor};
 use engage::ledger::merge::MergeStep;
-use engage::ledger::reply::State;
-use engage::ledger::time::Millis;
-use engage::ledger::version::Version;
+use engage::ledger::model::engagement::{Engagement, Scope, Targets};
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::reply::State;
+use engage::ledger::model::time::Millis;
+use engage::ledger::model::version::Version;
 use engage::ledger::{Command, Reply};
 
 fn sound() -> Engagement {
@@ -232,8 +232,9 @@ fn withdrawal_waits_for_a_copy_in_transit() {
         harness.advance(2 * HOUR);
         harness.publish(engagement("banner"));
         step(&mut harness, ("ann", "anon"), MergeStep::Begin);
-        let waits =
-            |harness: &mut Harness, id| harness.apply(Command::Withdraw { user: user("ann"), id: engagement(id).id }).reply == Reply::NotYet;
+        let waits = |harness: &mut Harness, id| {
+            harness.apply(Command::Withdraw { user: user("ann"), id: engagement(id).id }).reply == Reply::NotYet
+        };
         assert!(waits(&mut harness, "sound") && waits(&mut harness, "banner"));
         // If the visitor's shard does not respond within a lease, an open delivery can be withdrawn.
         harness.advance(harness.ledger.settings().lease.0);

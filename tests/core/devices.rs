@@ -2,10 +2,10 @@
 
 use crate::harness::*;
 use engage::ledger::Command;
-use engage::ledger::command::{Attach, Visibility};
-use engage::ledger::engagement::{Engagement, Targets};
-use engage::ledger::limits::Settings;
-use engage::ledger::reply::AttachReply;
+use engage::ledger::model::command::{Attach, Visibility};
+use engage::ledger::model::engagement::{Engagement, Targets};
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::reply::AttachReply;
 
 fn to_all(id: &str) -> Engagement {
     Engagement { targets: Targets::All, ..tour(id, 3) }
@@ -232,9 +232,9 @@ fn second_connection_replaces_the_first_and_ignores_its_close() {
     let open = vec![harness.key("a")];
     let effects = harness.attach_with(Attach { open, ..harness.hello("phone") }).1;
     assert_eq!(effects, [format!("phone/{first}: close replaced"), "phone: caught up".to_string()]);
-    let stale = engage::ledger::ids::ConnectionId { edge: EDGE, number: first };
+    let stale = engage::ledger::model::ids::ConnectionId { edge: EDGE, number: first };
     let device = harness.hello("phone").device;
-    let departure = engage::ledger::command::Departure::Closed;
+    let departure = engage::ledger::model::command::Departure::Closed;
     harness.apply(Command::Detach { user: harness.user.clone(), device, connection: stale, departure });
     assert_eq!(harness.ledger.user(&harness.user).unwrap().devices.len(), 1);
     assert_eq!(harness.publish_with_effects(engagement("b")).1, ["phone: offer b #1 step 1/1"]);

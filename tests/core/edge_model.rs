@@ -4,10 +4,10 @@
 //! The model has no ledger. It receives the owner's messages and checks what clients see: G1, G5 and no duplicates.
 
 use engage::ledger::Command;
-use engage::ledger::command::{Attach, Greeting, Key};
-use engage::ledger::effect::{Action, Offer};
-use engage::ledger::ids::{ConnectionId, DeviceId, EngagementId, WindowId};
-use engage::ledger::reply::AckReply;
+use engage::ledger::model::command::{Attach, Greeting, Key};
+use engage::ledger::model::effect::{Action, Offer};
+use engage::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, WindowId};
+use engage::ledger::model::reply::AckReply;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::properties::number;
@@ -115,7 +115,8 @@ impl Edges {
     /// welcome. Returns the number of non-empty screens cleared.
     pub fn expire_leases(&mut self, now: u64, lease: u64) -> usize {
         let is_over = |state: &Connection| state.lost_at.is_some_and(|since| now >= since + lease);
-        let unanswered = self.connections.iter().filter(|(_, state)| is_over(state) && !state.is_welcomed).map(|(connection, _)| *connection);
+        let unanswered =
+            self.connections.iter().filter(|(_, state)| is_over(state) && !state.is_welcomed).map(|(connection, _)| *connection);
         for connection in unanswered.collect::<Vec<_>>() {
             self.end(connection);
         }

@@ -2,19 +2,19 @@
 
 use crate::harness::*;
 use bytes::Bytes;
-use engage::ledger::command::{Ack, Attach, By, Departure, Greeting, Key, Visibility};
-use engage::ledger::effect::{Action, CloseReason, Effect, WithdrawReason};
-use engage::ledger::engagement::{Engagement, Payload, Scope};
-use engage::ledger::ids::{DeviceId, EngagementId, ShardId, WindowId};
-use engage::ledger::outcome::{CursorExpired, NoticeOutcome, Outcome, Reason, What};
-use engage::ledger::reply::{AckReply, AttachReply, ExceededLimit, Confirm, EndState, PublishReply, State};
-use engage::ledger::tags::Tags;
-use engage::ledger::time::LedgerTime;
-use engage::ledger::version::Version;
-use engage::ledger::view::{Counts, DeliveryView, EngagementView, UserView};
-use engage::ledger::window::Window;
+use engage::interfaces::session::{AttachRefused, Attempt, DeviceMessage, Item, NewToken, ToEdge, ToOwner};
+use engage::ledger::campaign::tags::Tags;
+use engage::ledger::model::command::{Ack, Attach, By, Departure, Greeting, Key, Visibility};
+use engage::ledger::model::effect::{Action, CloseReason, Effect, WithdrawReason};
+use engage::ledger::model::engagement::{Engagement, Payload, Scope};
+use engage::ledger::model::ids::{DeviceId, EngagementId, ShardId, WindowId};
+use engage::ledger::model::reply::{AckReply, AttachReply, Confirm, EndState, ExceededLimit, PublishReply, State};
+use engage::ledger::model::time::LedgerTime;
+use engage::ledger::model::version::Version;
+use engage::ledger::model::view::{Counts, DeliveryView, EngagementView, UserView};
+use engage::ledger::model::window::Window;
+use engage::ledger::outcomes::outcome::{CursorExpired, NoticeOutcome, Outcome, OutcomeKind, Reason};
 use engage::ledger::{Applied, Command, Reply};
-use engage::ports::session::{AttachRefused, Attempt, Item, NewToken, Said, ToEdge, ToOwner};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fmt::Debug;
@@ -99,7 +99,8 @@ fn replies_and_effects_round_trip() {
         Reply::Done,
     ];
     replies.extend(
-        [ExceededLimit::BufferDeliveries, ExceededLimit::BufferBytes, ExceededLimit::Records, ExceededLimit::Ledger].map(|bound| Reply::Publish(PublishReply::Full(bound))),
+        [ExceededLimit::BufferDeliveries, ExceededLimit::BufferBytes, ExceededLimit::Records, ExceededLimit::Ledger]
+            .map(|bound| Reply::Publish(PublishReply::Full(bound))),
     );
     replies.extend(ack_replies().into_iter().map(Reply::Ack));
     let harness = Harness::new();
@@ -144,18 +145,23 @@ fn edge_to_owner_messages_round_trip() {
     let key = Key { id: id(), window: window() };
     let ack = Ack::new(id(), window(), 2, data());
     let said = vec![
-        Said::Ack { ack: ack.clone(), number: 1 },
-        Said::Dismiss { key: key.clone(), number: 2 },
-        Said::Visible(Visibility::Hidden),
-        Said::Seen(id()),
+        DeviceMessage::Ack { ack: ack.clone(), number: 1 },
+        DeviceMessage::Dismiss { key: key.clone(), number: 2 },
+        DeviceMessage::Visible(Visibility::Hidden),
+        DeviceMessage::Seen(id()),
     ];
     let attempt = Attempt { connection: harness.hello("phone").connection, number: 2 };
     for greeting in [Greeting::Hello, Greeting::Again { window: Some(window()), steps: vec![0, 100], is_caught_up: false }] {
         let attach = Attach { greeting, acks: vec![ack.clone()], open: vec![key.clone()], ..harness.hello("phone") };
         assert_round_trip(&ToOwner::Attach { user: user.clone(), attempt, attach: Box::new(attach), said: said.clone() });
     }
-    assert_round_trip(&ToOwner::Said { user: user.clone(), attempt, said: said.clone() });
-    assert_round_trip(&ToOwner::Gone { user: user.clone(), device: DeviceId::parse("phone").unwrap(), attempt, departure: Departure::Lost });
+    assert_round_trip(&ToOwner::DeviceMessage { user: user.clone(), attempt, said: said.clone() });
+    assert_round_trip(&ToOwner::Gone {
+        user: user.clone(),
+        device: DeviceId::parse("phone").unwrap(),
+        attempt,
+        departure: Departure::Lost,
+    });
     assert_round_trip(&ToOwner::Posted { user: user.clone(), device: device.clone(), said });
     assert_round_trip(&ToOwner::Renew { user: user.clone(), device: device.clone(), expires_at_ms: 8 });
     let with_token = ToOwner::NewToken { user: user.clone(), device: device.clone(), token: new_token() };
@@ -218,7 +224,7 @@ fn read_results_round_trip() {
     assert_round_trip(&Err::<Vec<(u64, Outcome)>, _>(CursorExpired { oldest: 7 }));
     let counts: Counts = harness.ledger.counts();
     assert_round_trip(&counts);
-    for what in What::ALL {
+    for what in OutcomeKind::ALL {
         assert_round_trip(&what);
     }
 }

@@ -3,8 +3,8 @@
 
 use crate::seeded::seeded;
 use engage::ledger::Command;
-use engage::ledger::command::{Ack, Departure, Visibility};
-use engage::ledger::ids::EngagementId;
+use engage::ledger::model::command::{Ack, Departure, Visibility};
+use engage::ledger::model::ids::EngagementId;
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 

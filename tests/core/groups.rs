@@ -4,13 +4,13 @@ use crate::campaigns::{id, nps, put};
 use crate::harness::*;
 use bytes::Bytes;
 use engage::ledger::Command;
-use engage::ledger::campaign::{Audience, Change, Wanted};
-use engage::ledger::command::Attach;
-use engage::ledger::engagement::{Engagement, Payload, Scope, Targets};
-use engage::ledger::ids::GroupName;
-use engage::ledger::reply::PublishReply;
-use engage::ledger::time::{LedgerTime, Millis};
-use engage::ledger::view::Waits;
+use engage::ledger::campaign::{Audience, CampaignSpec, Change};
+use engage::ledger::model::command::Attach;
+use engage::ledger::model::engagement::{Engagement, Payload, Scope, Targets};
+use engage::ledger::model::ids::GroupName;
+use engage::ledger::model::reply::PublishReply;
+use engage::ledger::model::time::{LedgerTime, Millis};
+use engage::ledger::model::view::Waits;
 
 /// Returns a survey that must be shown at least a week after the previous one.
 fn survey(id: &str) -> Engagement {
@@ -34,7 +34,11 @@ fn group_shows_one_delivery_at_a_time_with_spacing() {
     harness.publish(survey("a"));
     assert!(harness.publish_with_effects(survey("b")).1.is_empty());
     assert_eq!(waits(&harness, "b"), Some(Waits::Group));
-    assert_eq!(harness.publish_with_effects(engagement("other")).1, ["phone: offer other #1 step 1/1"], "deliveries outside the group do not wait");
+    assert_eq!(
+        harness.publish_with_effects(engagement("other")).1,
+        ["phone: offer other #1 step 1/1"],
+        "deliveries outside the group do not wait"
+    );
     harness.ack("phone", "a", 1);
     assert!(harness.ack("phone", "a", 2).1.is_empty());
     let shown_at = harness.now;
@@ -252,7 +256,7 @@ fn paused_campaign_delays_the_grant_only_while_unseen() {
 fn grant_waits_while_the_audience_excludes_the_user() {
     let mut harness = with_deferred_campaign();
     let audience = Audience::Tags([("plan".to_owned(), ["pro".to_owned()].into())].into());
-    put(&mut harness, Wanted { audience, ..nps() });
+    put(&mut harness, CampaignSpec { audience, ..nps() });
     assert!(harness.resume("phone", "nps", 2).is_empty());
     assert!(put(&mut harness, nps()).contains(&"phone: grant nps 2".to_owned()));
 }

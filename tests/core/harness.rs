@@ -2,15 +2,15 @@
 //! such as `phone: offer a #1 step 1/3`.
 
 use bytes::Bytes;
-use engage::ledger::command::{Ack, Attach, By, Defer, Departure, Greeting, Key, Visibility};
-use engage::ledger::effect::{Action, CloseReason, Effect};
-use engage::ledger::engagement::{Engagement, Payload, SettleOn};
-use engage::ledger::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, UserId, WindowId};
-use engage::ledger::limits::Settings;
-use engage::ledger::reply::{AckReply, AttachReply, EndState, PublishReply};
+use engage::ledger::model::command::{Ack, Attach, By, Defer, Departure, Greeting, Key, Visibility};
+use engage::ledger::model::effect::{Action, CloseReason, Effect};
+use engage::ledger::model::engagement::{Engagement, Payload, SettleOn};
+use engage::ledger::model::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, UserId, WindowId};
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::reply::{AckReply, AttachReply, EndState, PublishReply};
+use engage::ledger::model::time::{LedgerTime, Millis};
+use engage::ledger::model::version::Version;
 use engage::ledger::responses::ResponseChange;
-use engage::ledger::time::{LedgerTime, Millis};
-use engage::ledger::version::Version;
 use engage::ledger::{Applied, Command, Ledger, Reply};
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -3,12 +3,12 @@
 
 use crate::harness::*;
 use bytes::Bytes;
-use engage::ledger::engagement::{Engagement, Payload};
-use engage::ledger::ids::{EngagementId, WindowId};
-use engage::ledger::limits::Settings;
-use engage::ledger::reply::PublishReply;
-use engage::ledger::time::{LedgerTime, Millis};
-use engage::ledger::version::Version;
+use engage::ledger::model::engagement::{Engagement, Payload};
+use engage::ledger::model::ids::{EngagementId, WindowId};
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::reply::PublishReply;
+use engage::ledger::model::time::{LedgerTime, Millis};
+use engage::ledger::model::version::Version;
 use engage::ledger::{Command, Ledger};
 
 fn window_of(reply: &PublishReply) -> WindowId {

@@ -2,11 +2,11 @@
 
 use crate::harness::*;
 use engage::ledger::Command;
-use engage::ledger::engagement::Engagement;
-use engage::ledger::limits::{Overflow, Settings};
-use engage::ledger::outcome::What;
-use engage::ledger::reply::{AttachReply, ExceededLimit, PublishReply, State};
-use engage::ledger::view::EngagementView;
+use engage::ledger::model::engagement::Engagement;
+use engage::ledger::model::limits::{Overflow, Settings};
+use engage::ledger::model::reply::{AttachReply, ExceededLimit, PublishReply, State};
+use engage::ledger::model::view::EngagementView;
+use engage::ledger::outcomes::outcome::OutcomeKind;
 
 fn small(overflow: Overflow) -> Settings {
     Settings { buffer_deliveries_max: 2, overflow, ..Settings::default() }
@@ -104,7 +104,7 @@ fn full_ledger_rejects_new_users_and_deliveries() {
     let mut harness = Harness::with_settings(Settings { ledger_bytes_max: 700, ..Settings::default() });
     assert!(matches!(harness.publish(engagement("a")), PublishReply::Queued { .. }));
     assert_eq!(harness.publish(engagement("b")), PublishReply::Full(ExceededLimit::Ledger));
-    harness.user = engage::ledger::ids::UserId::parse("u2").unwrap();
+    harness.user = engage::ledger::model::ids::UserId::parse("u2").unwrap();
     assert_eq!(harness.publish(engagement("a")), PublishReply::Full(ExceededLimit::Ledger));
     assert_eq!(harness.attach_with(harness.hello("phone")).0, AttachReply::Full);
     assert_eq!(harness.ledger.counts().users, 1);
@@ -140,8 +140,8 @@ fn erasure_removes_the_user_and_reports_open_deliveries() {
     let id = engagement("b").id;
     let (deliveries, outcomes) = harness.ledger.engagement_parts(&harness.user, &id).expect("the engagement was just published");
     let view = EngagementView::new(deliveries, &outcomes, &harness.user, &id);
-    let kinds: Vec<What> = view.timeline.iter().map(|outcome| outcome.what).collect();
-    assert_eq!(kinds, [What::Published], "outcomes from before the erasure are hidden");
+    let kinds: Vec<OutcomeKind> = view.timeline.iter().map(|outcome| outcome.what).collect();
+    assert_eq!(kinds, [OutcomeKind::Published], "outcomes from before the erasure are hidden");
 }
 
 #[test]

@@ -4,15 +4,15 @@ use crate::campaigns::{nps, put};
 use crate::harness::*;
 use crate::properties::{run, run_with, settings, steps};
 use crate::seeded::seeded;
-use crate::snapshots::{snapshot_chunks, restored};
-use engage::ledger::campaign::{Change, Wanted};
-use engage::ledger::command::By;
-use engage::ledger::engagement::{Engagement, Scope, Targets};
-use engage::ledger::ids::{DeviceId, UserId};
-use engage::ledger::limits::Settings;
+use crate::snapshots::{restored, snapshot_chunks};
+use engage::ledger::campaign::{CampaignSpec, Change};
 use engage::ledger::merge::MergeStep;
-use engage::ledger::reply::{ExceededLimit, MergeReply, PublishReply, Reply, State};
-use engage::ledger::time::Millis;
+use engage::ledger::model::command::By;
+use engage::ledger::model::engagement::{Engagement, Scope, Targets};
+use engage::ledger::model::ids::{DeviceId, UserId};
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::reply::{ExceededLimit, MergeReply, PublishReply, Reply, State};
+use engage::ledger::model::time::Millis;
 use engage::ledger::{Command, Ledger};
 use proptest::prelude::*;
 use std::sync::Arc;
@@ -51,7 +51,9 @@ pub fn merge_from(harness: &mut Harness, visitor: &str) -> Vec<String> {
         if part.is_empty() {
             break;
         }
-        let (MergeReply::Taken(now), step_effects) = step(harness, ann, MergeStep::Take(part)) else { panic!("the target did not accept the part") };
+        let (MergeReply::Taken(now), step_effects) = step(harness, ann, MergeStep::Take(part)) else {
+            panic!("the target did not accept the part")
+        };
         effects.extend(step_effects);
         taken = now;
     }
@@ -65,7 +67,9 @@ pub fn merge_from(harness: &mut Harness, visitor: &str) -> Vec<String> {
 /// Merges `anon` on the `source` shard into `ann` on the `target` shard, in a single part.
 pub fn merge_between(target: &mut Harness, source: &mut Harness) {
     step(target, ("ann", "anon"), MergeStep::Begin);
-    let MergeReply::Part(part) = step(source, ("anon", "ann"), MergeStep::Give { taken: 0 }).0 else { panic!("the source returned no part") };
+    let MergeReply::Part(part) = step(source, ("anon", "ann"), MergeStep::Give { taken: 0 }).0 else {
+        panic!("the source returned no part")
+    };
     step(target, ("ann", "anon"), MergeStep::Take(part));
     step(source, ("anon", "ann"), MergeStep::Given);
     assert_eq!(step(target, ("ann", "anon"), MergeStep::End).0, MergeReply::Done);
@@ -253,9 +257,15 @@ fn erasure_during_a_merge_removes_both_ids() {
     let mut harness = visitor();
     harness.publish(tour("a", 2));
     step(&mut harness, ("ann", "anon"), MergeStep::Begin);
-    let MergeReply::Part(part) = step(&mut harness, ("anon", "ann"), MergeStep::Give { taken: 0 }).0 else { panic!("the source returned no part") };
+    let MergeReply::Part(part) = step(&mut harness, ("anon", "ann"), MergeStep::Give { taken: 0 }).0 else {
+        panic!("the source returned no part")
+    };
     harness.apply(Command::Forget { user: user("ann") });
-    assert_eq!(step(&mut harness, ("ann", "anon"), MergeStep::Take(part)).0, MergeReply::Unknown, "a merge must not restore an erased user");
+    assert_eq!(
+        step(&mut harness, ("ann", "anon"), MergeStep::Take(part)).0,
+        MergeReply::Unknown,
+        "a merge must not restore an erased user"
+    );
     let open = harness.ledger.merges();
     assert!(open[0].is_forgotten && open.len() == 1, "{open:?}");
     step(&mut harness, ("anon", "ann"), MergeStep::Forget { taken: open[0].taken });
@@ -336,7 +346,7 @@ fn visitors_completion_counts_if_the_campaign_reached_the_target_shard_later() {
 fn completion_that_blocks_longer_wins() {
     let mut harness = visitor();
     let weekly = Engagement { window: Some(Millis(7 * 24 * HOUR)), is_forever: false, ..nps().engagement };
-    put(&mut harness, Wanted { engagement: weekly, ..nps() });
+    put(&mut harness, CampaignSpec { engagement: weekly, ..nps() });
     let answer = |harness: &mut Harness, name: &str| {
         harness.user = user(name);
         harness.attach("phone");

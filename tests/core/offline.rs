@@ -11,8 +11,8 @@ use engage::ledger::model::version::Version;
 use engage::ledger::{Command, Reply};
 
 use crate::campaigns::{id, nps, put};
-use crate::merges::{merge, merge_between, user, visitor};
 use crate::harness::*;
+use crate::merges::{merge, merge_between, user, visitor};
 use crate::responses::{change, reload, respondent, store_of, text};
 
 /// Returns a user whose phone was offered `nps` and went offline. The laptop now holds the delivery.

@@ -2,13 +2,13 @@
 
 use crate::campaigns::{id, nps, put};
 use crate::harness::*;
-use crate::snapshots::{snapshot_chunks, restored};
+use crate::snapshots::{restored, snapshot_chunks};
 use engage::ledger::Command;
 use engage::ledger::campaign::Change;
-use engage::ledger::campaigns::Which;
-use engage::ledger::ids::ReaderName;
-use engage::ledger::limits::Settings;
-use engage::ledger::time::Millis;
+use engage::ledger::campaign::registry::CampaignFilter;
+use engage::ledger::model::ids::ReaderName;
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::time::Millis;
 
 const DAY: u64 = 24 * HOUR;
 
@@ -89,7 +89,7 @@ fn campaign_outcomes_are_kept_while_the_campaign_exists() {
     harness.apply(Command::ChangeCampaign { id: id(), change: Change::TakeBack });
     harness.advance(HOUR);
     assert_eq!(harness.outcomes().len(), 3, "outcomes stay readable after the withdrawal");
-    let number = harness.ledger.campaigns(&Which::Brief(id())).remove(0).campaign.number;
+    let number = harness.ledger.campaigns(&CampaignFilter::Brief(id())).remove(0).campaign.number;
     harness.apply(Command::DropCampaign { id: id(), number });
     harness.advance(0);
     assert_eq!(retained_count(&harness), 0);
@@ -123,7 +123,8 @@ fn corrected_answer_is_reported_like_the_first() {
     }
     let outcomes = harness.ledger.outcomes();
     let all = outcomes.after(outcomes.before_oldest(), usize::MAX).unwrap();
-    let reported: Vec<_> = all.iter().filter_map(|(_, outcome)| outcome.data.as_ref()).map(|data| String::from_utf8_lossy(&data.0)).collect();
+    let reported: Vec<_> =
+        all.iter().filter_map(|(_, outcome)| outcome.data.as_ref()).map(|data| String::from_utf8_lossy(&data.0)).collect();
     assert_eq!(reported, ["3", "9"]);
 }
 
@@ -149,12 +150,19 @@ fn small_feed_reports_high_usage_before_it_evicts() {
                 let evicted = harness.ledger.outcomes().before_oldest() - before.before_oldest;
                 let kept = before.last - before.before_oldest;
                 assert!(evicted * 4 <= kept, "{evicted} of {kept} outcomes were evicted together");
-                assert!(evicted == 0 || before.bytes * 100 / before.bytes_max >= 90, "{evicted} outcomes were evicted at a reported size of {} bytes", before.bytes);
+                assert!(
+                    evicted == 0 || before.bytes * 100 / before.bytes_max >= 90,
+                    "{evicted} outcomes were evicted at a reported size of {} bytes",
+                    before.bytes
+                );
                 evicted_total += evicted;
             }
         });
         let bytes = harness.ledger.feed_state().bytes;
-        assert!(evicted_total > 0 && (BYTES_MAX / 2..=BYTES_MAX).contains(&bytes), "{evicted_total} outcomes were evicted, and {bytes} bytes are left");
+        assert!(
+            evicted_total > 0 && (BYTES_MAX / 2..=BYTES_MAX).contains(&bytes),
+            "{evicted_total} outcomes were evicted, and {bytes} bytes are left"
+        );
         assert_eq!(restored(&snapshot_chunks(&harness.ledger)).unwrap().outcomes(), harness.ledger.outcomes());
         retained_count(&harness);
     }

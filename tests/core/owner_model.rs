@@ -1,19 +1,19 @@
 //! A model of an owner for the failover tests. It commits commands, but sends the resulting messages late or never. The
 //! guarantees are asserted after each step.
 
-use engage::ledger::command::{Attach, By, Departure, Greeting, Visibility};
-use engage::ledger::effect::Action;
-use engage::ledger::ids::{ConnectionId, EdgeId, UserId, WindowId};
-use engage::ledger::outcome::{Outcome, What};
-use engage::ledger::reply::{AckReply, AttachReply, PublishReply};
-use engage::ledger::time::LedgerTime;
+use engage::ledger::model::command::{Attach, By, Departure, Greeting, Visibility};
+use engage::ledger::model::effect::Action;
+use engage::ledger::model::ids::{ConnectionId, EdgeId, UserId, WindowId};
+use engage::ledger::model::reply::{AckReply, AttachReply, PublishReply};
+use engage::ledger::model::time::LedgerTime;
+use engage::ledger::outcomes::outcome::{Outcome, OutcomeKind};
 use engage::ledger::{Applied, Command, Ledger, Reply};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use crate::edge_model::{Edges, Progress, Connection, DeliveryKey, Message, device_number, key_of};
+use crate::edge_model::{Connection, DeliveryKey, Edges, Message, Progress, device_number, key_of};
 use crate::properties::{device_id, engagement, number, settings};
-use crate::snapshots::{snapshot_chunks, restored};
+use crate::snapshots::{restored, snapshot_chunks};
 
 /// A ledger, the owner's unsent messages, and the edges.
 pub struct World {
@@ -95,7 +95,7 @@ impl World {
     fn check_offers(&mut self, applied: &Applied, last_before: u64) -> bool {
         let outcomes = self.ledger.outcomes().after(last_before, usize::MAX).unwrap();
         let mut reported =
-            outcomes.into_iter().map(|(_, outcome)| outcome).filter(|outcome| outcome.what == What::Offered).collect::<Vec<_>>();
+            outcomes.into_iter().map(|(_, outcome)| outcome).filter(|outcome| outcome.what == OutcomeKind::Offered).collect::<Vec<_>>();
         let mut has_resent = false;
         for effect in &applied.effects {
             let Action::Offer(offer) = &effect.action else { continue };
@@ -394,12 +394,14 @@ impl World {
         let Some(view) = self.ledger.user(&user()) else { return };
         let mut checked = 0;
         for device in view.devices.iter().filter(|device| device.lease_until.is_none()) {
-            let Some(state) = self.edges.connections.get(&device.connection).filter(|state| state.is_current && state.lost_at.is_none()) else {
+            let Some(state) = self.edges.connections.get(&device.connection).filter(|state| state.is_current && state.lost_at.is_none())
+            else {
                 continue;
             };
             let deliveries = self.ledger.deliveries(&user(), 0, 1_000).into_iter();
             let held = deliveries.filter(|delivery| delivery.open.as_ref().is_some_and(|open| open.holders.contains(&device.device)));
-            let held: BTreeMap<DeliveryKey, u32> = held.map(|delivery| ((delivery.id.to_string(), delivery.window), delivery.step)).collect();
+            let held: BTreeMap<DeliveryKey, u32> =
+                held.map(|delivery| ((delivery.id.to_string(), delivery.window), delivery.step)).collect();
             let shown: BTreeSet<&DeliveryKey> = state.screen.keys().collect();
             assert_eq!(shown, held.keys().collect(), "{} shows different deliveries than its device holds", device.connection);
             for (key, Progress { step, is_sent }) in &state.screen {

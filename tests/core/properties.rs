@@ -4,19 +4,19 @@
 use crate::seeded::seeded;
 use crate::show_on::{context, mobile_only};
 use bytes::Bytes;
-use engage::ledger::campaign::{Audience, Change, Wanted};
-use engage::ledger::command::{Ack, Attach, By, Defer, Departure, Key, Visibility};
-use engage::ledger::effect::Action;
-use engage::ledger::engagement::{Engagement, Payload, Scope, SettleOn, Targets};
-use engage::ledger::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, GroupName, UserId, WindowId};
-use engage::ledger::limits::{Overflow, Settings};
+use engage::ledger::campaign::tags::Tags;
+use engage::ledger::campaign::{Audience, CampaignSpec, Change};
 use engage::ledger::merge::MergeStep;
-use engage::ledger::outcome::{Outcome, What};
-use engage::ledger::reply::{AckReply, AttachReply, MergeReply, PublishReply, State};
-use engage::ledger::tags::Tags;
-use engage::ledger::time::{LedgerTime, Millis};
-use engage::ledger::version::Version;
-use engage::ledger::view::MergeView;
+use engage::ledger::model::command::{Ack, Attach, By, Defer, Departure, Key, Visibility};
+use engage::ledger::model::effect::Action;
+use engage::ledger::model::engagement::{Engagement, Payload, Scope, SettleOn, Targets};
+use engage::ledger::model::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, GroupName, UserId, WindowId};
+use engage::ledger::model::limits::{Overflow, Settings};
+use engage::ledger::model::reply::{AckReply, AttachReply, MergeReply, PublishReply, State};
+use engage::ledger::model::time::{LedgerTime, Millis};
+use engage::ledger::model::version::Version;
+use engage::ledger::model::view::MergeView;
+use engage::ledger::outcomes::outcome::{Outcome, OutcomeKind};
 use engage::ledger::{Applied, Command, Ledger, Reply};
 use proptest::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
@@ -147,7 +147,7 @@ pub struct World {
     /// The keys on screen at each live connection.
     screens: BTreeMap<ConnectionId, BTreeSet<(String, WindowId)>>,
     last_outcome: u64,
-    settled: BTreeMap<OracleKey, What>,
+    settled: BTreeMap<OracleKey, OutcomeKind>,
     /// The number of user-scoped deliveries settled by an erasure. Their outcomes have no user ID.
     settled_by_erasure: usize,
     /// Whether the second user was merged into the first. The surviving copy of a delivery may be at a lower step.
@@ -314,7 +314,7 @@ impl World {
                 let engagement = Engagement { window: Some(Millis(3_000)), revision: 0, steps: 2, ..engagement(id, kind) };
                 let starts_at = flag(14).then_some(LedgerTime(self.now + 900));
                 let ends_at = flag(15).then_some(LedgerTime(self.now + 4_000));
-                let spec = Wanted {
+                let spec = CampaignSpec {
                     engagement,
                     audience,
                     starts_at,
@@ -375,12 +375,16 @@ impl World {
         let mut taken = 0;
         apply_twice(&into, &from, MergeStep::Begin);
         loop {
-            let (MergeReply::Part(part), again) = apply_twice(&from, &into, MergeStep::Give { taken }) else { panic!("the source returned no part") };
+            let (MergeReply::Part(part), again) = apply_twice(&from, &into, MergeStep::Give { taken }) else {
+                panic!("the source returned no part")
+            };
             assert_eq!(again, Reply::Merge(MergeReply::Part(part.clone())));
             if part.is_empty() {
                 break;
             }
-            let (MergeReply::Taken(now), again) = apply_twice(&into, &from, MergeStep::Take(part)) else { panic!("the target did not accept the part") };
+            let (MergeReply::Taken(now), again) = apply_twice(&into, &from, MergeStep::Take(part)) else {
+                panic!("the target did not accept the part")
+            };
             assert_eq!(again, Reply::Merge(MergeReply::Taken(now)));
             taken = now;
         }
@@ -399,20 +403,24 @@ impl World {
         // Send due offers now, so that they are not attributed to the merge.
         self.advance(0);
         let outcomes = self.ledger.outcomes().after(0, usize::MAX).unwrap();
-        let is_final = |outcome: &Outcome| matches!(outcome.what, What::Completed | What::Dismissed | What::Withdrawn);
+        let is_final = |outcome: &Outcome| matches!(outcome.what, OutcomeKind::Completed | OutcomeKind::Dismissed | OutcomeKind::Withdrawn);
         let is_open = |outcome: &Outcome| self.published.get(&publish_of(outcome)).is_some_and(|closes_at| closes_at.0 > self.now);
         let ended =
             outcomes.iter().map(|(_, outcome)| outcome).filter(|outcome| !outcome.is_anonymous && is_final(outcome) && is_open(outcome));
-        SettledDeliveries { ended: ended.cloned().collect(), published: self.published.keys().cloned().collect(), last_outcome: self.last_outcome }
+        SettledDeliveries {
+            ended: ended.cloned().collect(),
+            published: self.published.keys().cloned().collect(),
+            last_outcome: self.last_outcome,
+        }
     }
 
     /// Returns the first later offer of a delivery in `settled`, ignoring publishes made since.
     pub fn repeated_offer(&self, settled: &SettledDeliveries) -> Option<Outcome> {
         let is_again = |offer: &Outcome| {
             // A withdrawal applies to all devices.
-            let is_for_all = |ended: &Outcome| number(ended.id.as_str()) >= 2 || ended.what == What::Withdrawn;
+            let is_for_all = |ended: &Outcome| number(ended.id.as_str()) >= 2 || ended.what == OutcomeKind::Withdrawn;
             let is_over = settled.ended.iter().any(|ended| ended.id == offer.id && (is_for_all(ended) || ended.device == offer.device));
-            offer.what == What::Offered && is_over && settled.published.contains(&publish_of(offer))
+            offer.what == OutcomeKind::Offered && is_over && settled.published.contains(&publish_of(offer))
         };
         self.ledger.outcomes().after(settled.last_outcome, usize::MAX).unwrap().into_iter().map(|(_, outcome)| outcome).find(is_again)
     }
@@ -429,13 +437,13 @@ impl World {
         self.advance(91 * 24 * 3_600_000);
         assert_eq!(self.ledger.counts().users, 0);
         let outcomes = self.ledger.outcomes();
-        let published = outcomes.total(What::Published);
-        let settling = [What::Completed, What::Dismissed, What::Expired, What::Withdrawn, What::Dropped];
+        let published = outcomes.total(OutcomeKind::Published);
+        let settling = [OutcomeKind::Completed, OutcomeKind::Dismissed, OutcomeKind::Expired, OutcomeKind::Withdrawn, OutcomeKind::Dropped];
         let settled: u64 = settling.iter().map(|what| outcomes.total(*what)).sum();
         assert!(settled >= published, "{settled} of {published} publishes have settled");
         let user_scoped = self.settled.keys().filter(|(_, device, id, _)| device.is_none() && number(id) >= 2).count();
         let all = outcomes.after(0, usize::MAX).unwrap();
-        let published_user_scoped = all.iter().filter(|(_, o)| o.what == What::Published && number(o.id.as_str()) >= 2).count();
+        let published_user_scoped = all.iter().filter(|(_, o)| o.what == OutcomeKind::Published && number(o.id.as_str()) >= 2).count();
         assert_eq!(user_scoped + self.settled_by_erasure, published_user_scoped);
     }
 
@@ -639,7 +647,15 @@ impl World {
     fn check_outcomes(&mut self) {
         for (sequence, outcome) in self.ledger.outcomes().after(self.last_outcome, usize::MAX).unwrap() {
             self.last_outcome = sequence;
-            if matches!(outcome.what, What::Published | What::Offered | What::Shown | What::Step | What::Unseen | What::Late) {
+            if matches!(
+                outcome.what,
+                OutcomeKind::Published
+                    | OutcomeKind::Offered
+                    | OutcomeKind::Shown
+                    | OutcomeKind::Step
+                    | OutcomeKind::Unseen
+                    | OutcomeKind::Late
+            ) {
                 continue;
             }
             if outcome.is_anonymous {

@@ -3,12 +3,12 @@
 
 use crate::harness::*;
 use engage::ledger::Command;
-use engage::ledger::command::{Attach, Departure, Greeting, Visibility};
-use engage::ledger::engagement::{Engagement, Scope, Targets};
-use engage::ledger::limits::Settings;
-use engage::ledger::outcome::What;
-use engage::ledger::reply::AttachReply;
-use engage::ledger::time::Millis;
+use engage::ledger::model::command::{Attach, Departure, Greeting, Visibility};
+use engage::ledger::model::engagement::{Engagement, Scope, Targets};
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::reply::AttachReply;
+use engage::ledger::model::time::Millis;
+use engage::ledger::outcomes::outcome::OutcomeKind;
 
 fn to_all(id: &str) -> Engagement {
     Engagement { targets: Targets::All, ..tour(id, 3) }
@@ -42,7 +42,7 @@ fn lost_offer_is_resent_with_its_number_and_not_counted() {
         harness.take_over();
         assert_eq!(harness.attach_with(harness.reattach("phone")).1, ["phone: offer a #1 step 2/3 7"]);
     }
-    assert_eq!(harness.ledger.outcomes().total(What::Offered), 1);
+    assert_eq!(harness.ledger.outcomes().total(OutcomeKind::Offered), 1);
     // After a hello the offer does count, because the client had a chance to show it.
     harness.take_over();
     assert_eq!(harness.attach("phone"), ["phone: caught up"]);
@@ -428,5 +428,5 @@ fn key_held_without_an_offer_is_offered_once_off_screen() {
     // No offer was sent, so none was lost. The edge must have withdrawn the key.
     harness.take_over();
     assert_eq!(harness.attach_with(harness.reattach("phone")).1, ["phone: offer a #2 step 1/1"]);
-    assert_eq!(harness.ledger.outcomes().total(What::Offered), 2);
+    assert_eq!(harness.ledger.outcomes().total(OutcomeKind::Offered), 2);
 }

@@ -2,23 +2,23 @@
 
 use std::collections::BTreeMap;
 
-use engage::ledger::campaign::{CampaignEnd, CampaignReply, Change, Wanted};
-use engage::ledger::campaigns::Which;
-use engage::ledger::command::Attach;
-use engage::ledger::engagement::{Engagement, Payload};
-use engage::ledger::ids::EngagementId;
-use engage::ledger::limits::{HashKey, Settings};
+use engage::ledger::campaign::registry::CampaignFilter;
+use engage::ledger::campaign::{CampaignEnd, CampaignReply, CampaignSpec, Change};
 use engage::ledger::merge::MergeStep;
-use engage::ledger::outcome::{Outcome, What};
-use engage::ledger::reply::AttachReply;
+use engage::ledger::model::command::Attach;
+use engage::ledger::model::engagement::{Engagement, Payload};
+use engage::ledger::model::ids::EngagementId;
+use engage::ledger::model::limits::{HashKey, Settings};
+use engage::ledger::model::reply::AttachReply;
+use engage::ledger::model::version::Version;
+use engage::ledger::outcomes::outcome::{Outcome, OutcomeKind};
 use engage::ledger::responses::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
-use engage::ledger::version::Version;
 use engage::ledger::{Command, Reply};
 
 use crate::campaigns::{nps, put};
-use crate::merges::{merge, merge_between, step, user};
 use crate::harness::*;
-use crate::snapshots::{snapshot_chunks, restored};
+use crate::merges::{merge, merge_between, step, user};
+use crate::snapshots::{restored, snapshot_chunks};
 
 const DAY: u64 = 24 * HOUR;
 
@@ -76,7 +76,7 @@ pub fn change(harness: &mut Harness, id: &str, change: Change) -> CampaignReply 
 
 fn create(harness: &mut Harness, id: &str) -> CampaignReply {
     let engagement = Engagement { id: EngagementId::parse(id).unwrap(), ..nps().engagement };
-    change(harness, id, Change::Put(Box::new(Wanted { engagement, ..nps() })))
+    change(harness, id, Change::Put(Box::new(CampaignSpec { engagement, ..nps() })))
 }
 
 pub fn reload(harness: &mut Harness) {
@@ -101,9 +101,9 @@ fn feed_reports_at_most_20_corrections() {
         let feed = harness.ledger.outcomes();
         let outcomes: Vec<Outcome> =
             feed.after(feed.before_oldest(), usize::MAX).unwrap().into_iter().map(|(_, outcome)| outcome).collect();
-        assert_eq!(outcomes.iter().filter(|outcome| outcome.what == What::Step).count(), step_count, "{version:?}");
+        assert_eq!(outcomes.iter().filter(|outcome| outcome.what == OutcomeKind::Step).count(), step_count, "{version:?}");
         let last = outcomes.last().unwrap();
-        assert_eq!((last.what, text(last.data.as_ref())), (What::Dismissed, "30".to_owned()));
+        assert_eq!((last.what, text(last.data.as_ref())), (OutcomeKind::Dismissed, "30".to_owned()));
     }
 }
 
@@ -117,7 +117,7 @@ fn end_withdraws_deliveries_and_keeps_responses() {
     assert_eq!(harness.advance(1_000), ["phone: withdraw nps Withdrawn"]);
     assert!(matches!(change(&mut harness, "nps", Change::End), CampaignReply::Same(_)));
     assert!(matches!(create(&mut harness, "nps"), CampaignReply::Same(_)));
-    assert_eq!(change(&mut harness, "nps", Change::Put(Box::new(Wanted { again: true, ..nps() }))), CampaignReply::Ended);
+    assert_eq!(change(&mut harness, "nps", Change::Put(Box::new(CampaignSpec { again: true, ..nps() }))), CampaignReply::Ended);
     assert_eq!(change(&mut harness, "nps", Change::Pause(false)), CampaignReply::Ended);
 
     change(&mut harness, "nps", Change::TakeBack);
@@ -158,7 +158,7 @@ fn campaign_limit_evicts_only_deleted_campaigns() {
 
     change(&mut harness, "c7", Change::TakeBack);
     assert!(matches!(create(&mut harness, "new"), CampaignReply::Made(_)));
-    assert!(harness.ledger.campaigns(&Which::Brief(EngagementId::parse("c7").unwrap())).is_empty());
+    assert!(harness.ledger.campaigns(&CampaignFilter::Brief(EngagementId::parse("c7").unwrap())).is_empty());
     assert_eq!(stored(&harness), ["u1 Completed 9"]);
 
     change(&mut harness, "nps", Change::TakeBack);
@@ -169,7 +169,8 @@ fn campaign_limit_evicts_only_deleted_campaigns() {
 #[test]
 fn erased_sign_out_survives_a_snapshot_without_the_id() {
     const ID: &str = "Zq7vK2mXw9RtB4";
-    let is_in_snapshot = |harness: &Harness| snapshot_chunks(&harness.ledger).concat().windows(ID.len()).any(|bytes| bytes == ID.as_bytes());
+    let is_in_snapshot =
+        |harness: &Harness| snapshot_chunks(&harness.ledger).concat().windows(ID.len()).any(|bytes| bytes == ID.as_bytes());
     let mut harness = Harness::with_settings(Settings { hash_key: HashKey([7; 16]), ..Settings::default() });
     harness.user = user(ID);
     harness.attach("phone");
@@ -217,7 +218,7 @@ fn upgrade_imports_every_round_once() {
     let mut harness = respondent(Version::SIXTH);
     answer(&mut harness, 1, "8");
     answer(&mut harness, 3, "9");
-    put(&mut harness, Wanted { again: true, ..nps() });
+    put(&mut harness, CampaignSpec { again: true, ..nps() });
     harness.advance(1_000);
     answer(&mut harness, 1, "4");
     assert!(stored(&harness).is_empty());

@@ -14,8 +14,8 @@ use engage::ledger::targeting::device::DeviceContext;
 use serde_json::json;
 
 use crate::campaigns::{id, nps, put};
-use crate::merges::{merge, user, visitor};
 use crate::harness::*;
+use crate::merges::{merge, user, visitor};
 use crate::responses::reload;
 use crate::targeting::explain;
 

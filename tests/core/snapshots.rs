@@ -4,10 +4,10 @@ use crate::harness::*;
 use crate::properties::{Step, run, steps};
 use crate::seeded::seeded;
 use engage::ledger::Ledger;
-use engage::ledger::engagement::{Engagement, Scope};
-use engage::ledger::ids::UserId;
-use engage::ledger::reply::{PublishReply, State};
-use engage::ledger::snapshot::{Restore, SNAPSHOT_VERSION, SnapshotError};
+use engage::ledger::model::engagement::{Engagement, Scope};
+use engage::ledger::model::ids::UserId;
+use engage::ledger::model::reply::{PublishReply, State};
+use engage::ledger::storage::snapshot::{Restore, SNAPSHOT_VERSION, SnapshotError};
 use proptest::prelude::*;
 
 pub fn snapshot_chunks(ledger: &Ledger) -> Vec<Vec<u8>> {
@@ -27,10 +27,10 @@ fn snapshot_chunks_have_a_bounded_size() {
     let mut harness = Harness::new();
     for number in 0..2_000 {
         harness.user = UserId::parse(&format!("u{number}")).unwrap();
-        let payload = engage::ledger::engagement::Payload(bytes::Bytes::from(vec![b'1'; 1_000]));
+        let payload = engage::ledger::model::engagement::Payload(bytes::Bytes::from(vec![b'1'; 1_000]));
         harness.ledger.apply(
             engage::ledger::Command::Publish { user: harness.user.clone(), engagement: Engagement { payload, ..engagement("a") }.into() },
-            engage::ledger::time::LedgerTime(harness.now),
+            engage::ledger::model::time::LedgerTime(harness.now),
         );
     }
     let chunks = snapshot_chunks(&harness.ledger);

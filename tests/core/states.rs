@@ -1,11 +1,11 @@
 //! Delivery states: how acks, dismissals, snoozes, expiry and withdrawal advance and settle a delivery.
 
 use crate::harness::*;
-use engage::ledger::effect::WithdrawReason;
-use engage::ledger::engagement::{Engagement, SettleOn, Targets};
-use engage::ledger::outcome::Reason;
-use engage::ledger::reply::{AckReply, EndState, PublishReply, State};
-use engage::ledger::time::LedgerTime;
+use engage::ledger::model::effect::WithdrawReason;
+use engage::ledger::model::engagement::{Engagement, SettleOn, Targets};
+use engage::ledger::model::reply::{AckReply, EndState, PublishReply, State};
+use engage::ledger::model::time::LedgerTime;
+use engage::ledger::outcomes::outcome::Reason;
 
 #[test]
 fn shown_ack_settles_a_single_step_engagement() {

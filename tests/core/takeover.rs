@@ -1,9 +1,9 @@
 //! Leader takeover: every lease restarts on the new leader's clock (G6), and devices keep their deliveries.
 
 use crate::harness::*;
-use engage::ledger::limits::Settings;
-use engage::ledger::time::LedgerTime;
-use engage::ledger::version::Version;
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::time::LedgerTime;
+use engage::ledger::model::version::Version;
 use engage::ledger::{Command, Ledger};
 
 #[test]

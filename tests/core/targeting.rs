@@ -21,10 +21,10 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use crate::campaigns::{id, nps, put};
-use crate::merges::{merge, user, visitor};
 use crate::harness::*;
+use crate::merges::{merge, user, visitor};
 use crate::seeded::seeded;
-use crate::snapshots::{snapshot_chunks, restored};
+use crate::snapshots::{restored, snapshot_chunks};
 
 const OFFER: [&str; 1] = ["phone: offer nps #1 step 1/3"];
 const NOTHING: [&str; 0] = [];

@@ -1,13 +1,13 @@
 //! Reads during and after an upgrade from rule version 1.
 
 use engage::ledger::Command;
-use engage::ledger::engagement::Engagement;
-use engage::ledger::limits::Settings;
-use engage::ledger::time::LedgerTime;
-use engage::ledger::version::Version;
+use engage::ledger::model::engagement::Engagement;
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::time::LedgerTime;
+use engage::ledger::model::version::Version;
 
 use crate::harness::*;
-use crate::snapshots::{snapshot_chunks, restored};
+use crate::snapshots::{restored, snapshot_chunks};
 
 fn upgrade(harness: &mut Harness, version: Version) {
     harness.apply(Command::Upgrade { settings: Settings { version, ..Settings::default() } });

@@ -2,11 +2,11 @@
 
 use crate::harness::*;
 use engage::ledger::Command;
-use engage::ledger::engagement::Engagement;
-use engage::ledger::ids::WindowId;
-use engage::ledger::limits::Settings;
-use engage::ledger::reply::{AttachReply, PublishReply, State};
-use engage::ledger::window::Window;
+use engage::ledger::model::engagement::Engagement;
+use engage::ledger::model::ids::WindowId;
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::reply::{AttachReply, PublishReply, State};
+use engage::ledger::model::window::Window;
 
 fn window_of(reply: &PublishReply) -> WindowId {
     match reply {
@@ -189,5 +189,5 @@ fn idle_user_is_removed_only_without_a_connected_device() {
     assert!(session_window(&harness).is_some());
     harness.close("phone");
     harness.advance(100 * HOUR);
-    assert_eq!(harness.ledger.counts(), engage::ledger::view::Counts::default());
+    assert_eq!(harness.ledger.counts(), engage::ledger::model::view::Counts::default());
 }

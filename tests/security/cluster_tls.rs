@@ -1,14 +1,14 @@
 //! TLS between nodes. A peer without a certificate from the cluster's CA is rejected, even if it knows the secret.
 
+use crate::certificates::{Authority, TlsFiles, text};
 use crate::expected::expected_result;
 use crate::nodes::settings;
 use crate::peer::{self, Claims};
 use crate::raw::Raw;
-use crate::certificates::{Authority, TlsFiles, text};
 use crate::support::api::Api;
+use crate::support::host::Host;
 use crate::support::member::Member;
 use crate::support::node::{ADMIN_KEY, Settings};
-use crate::support::host::Host;
 use crate::support::wait;
 
 const SECRET: &str = "the-secret-of-the-nodes-of-the-tests-0123456789";

@@ -7,7 +7,7 @@ use serde_json::json;
 use crate::expected::expected_result;
 use crate::nodes::{dedicated, low_limits};
 use crate::raw::{Raw, head};
-use crate::support::api::{ApiResponse, Api};
+use crate::support::api::{Api, ApiResponse};
 use crate::support::device::Device;
 use crate::support::hello::Hello;
 use crate::support::node::{ADMIN_KEY, Node, PUBLISH_KEY};

@@ -6,9 +6,9 @@ use std::path::Path;
 use jsonwebtoken::Algorithm;
 use serde_json::json;
 
+use crate::certificates::{Authority, text};
 use crate::expected::{Expected, expected_result};
 use crate::issuer::Issuer;
-use crate::certificates::{Authority, text};
 use crate::support::runner::{CommandOutput, run};
 use crate::support::token::SECRET;
 
@@ -131,8 +131,16 @@ fn placeholder_secret_is_rejected() {
 fn conflicting_api_keys_are_rejected() {
     let expected = expected_result("exit 1");
     let with = |second: &str| format!("{KEYS},{second}");
-    assert_rejected(&expected, &[("auth.api_keys", &with("a:fedcba9876543210:read"))], &["auth.api_keys[1]", "the same name as another key"]);
-    assert_rejected(&expected, &[("auth.api_keys", &with("b:0123456789abcdef0123456789abcdef:read"))], &["auth.api_keys[1]", "the same key"]);
+    assert_rejected(
+        &expected,
+        &[("auth.api_keys", &with("a:fedcba9876543210:read"))],
+        &["auth.api_keys[1]", "the same name as another key"],
+    );
+    assert_rejected(
+        &expected,
+        &[("auth.api_keys", &with("b:0123456789abcdef0123456789abcdef:read"))],
+        &["auth.api_keys[1]", "the same key"],
+    );
     assert_rejected(&expected, &[("auth.api_keys", "a:0123456789abcdef0123456789abcdef:root")], &["publish, read, admin"]);
 }
 

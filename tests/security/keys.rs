@@ -10,7 +10,7 @@ use tokio::net::TcpStream;
 use crate::expected::expected_result;
 use crate::nodes::{common, dedicated};
 use crate::raw::{Raw, head};
-use crate::support::api::{ApiResponse, Api};
+use crate::support::api::{Api, ApiResponse};
 use crate::support::fresh;
 use crate::support::node::{ADMIN_KEY, PUBLISH_KEY, READ_KEY};
 use crate::support::token::token;
@@ -175,7 +175,8 @@ async fn api_key_is_not_accepted_as_client_token() {
 
 #[tokio::test]
 async fn revoked_key_loses_its_open_streams_and_long_polls() {
-    let (unknown, forbidden, reset) = (expected_result("401 unauthorized"), expected_result("403 forbidden"), expected_result("connection reset"));
+    let (unknown, forbidden, reset) =
+        (expected_result("401 unauthorized"), expected_result("403 forbidden"), expected_result("connection reset"));
     let secret = |name: &str| format!("0123456789abcdef-{name}");
     let line = |name: &str, role: &str| format!("{name}:{}:{role}\n", secret(name));
     let folder = tempfile::tempdir().expect("a folder");

@@ -199,8 +199,8 @@ fn debug_output_hides_secrets() {
     use engage::client::{self, Credential, Dial};
     use engage::cluster::links::LinkSecret;
     use engage::config::{ApiKey, Config, Role, Secret};
-    use engage::http::auth::ApiKeys;
-    use engage::ledger::engagement::Payload;
+    use engage::http::middleware::auth::ApiKeys;
+    use engage::ledger::model::engagement::Payload;
     use engage::protocol::{client_message, post, token::Verifier};
     let expected = expected_result("not shown");
     let mut config = Config::default();

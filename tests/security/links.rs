@@ -3,7 +3,7 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use engage::clock;
+use engage::util::clock;
 use reqwest::Method;
 use tokio::sync::{Mutex, MutexGuard};
 
@@ -12,9 +12,9 @@ use crate::nodes::settings;
 use crate::peer::{self, Claims, JOIN, META, RAFT, Role, prefix, request_frame};
 use crate::raw::Raw;
 use crate::support::api::Api;
+use crate::support::host::Host;
 use crate::support::member::Member;
 use crate::support::node::ADMIN_KEY;
-use crate::support::host::Host;
 use crate::support::wait;
 
 const SECRET: &str = "the-secret-of-the-nodes-of-the-tests-0123456789";
@@ -59,8 +59,10 @@ impl Port {
     /// Waits until the rejection count for the expected reason reaches `before + more`.
     async fn wait_for_rejections(&self, expected: &Expected, (before, more): (u64, u64)) {
         let reason = expected.link_reason();
-        wait::until(&format!("{more} more rejections with reason {reason}"), || async { (self.rejections(reason).await >= before + more).then_some(()) })
-            .await;
+        wait::until(&format!("{more} more rejections with reason {reason}"), || async {
+            (self.rejections(reason).await >= before + more).then_some(())
+        })
+        .await;
     }
 
     async fn cluster_id(&self) -> String {
@@ -124,7 +126,8 @@ async fn peer_with_wrong_secret_is_rejected() {
     let port = port().await;
     let (before, cluster_id) = (port.rejections(expected.link_reason()).await, port.cluster_id().await);
     let member = Claims { role: Role::Member, node: 1, cluster_id: &cluster_id };
-    for (claims, secret) in [(Claims::JOINING, "another-secret"), (Claims::JOINING, ""), (member, "another-secret"), (member, &SECRET[1..])] {
+    for (claims, secret) in [(Claims::JOINING, "another-secret"), (Claims::JOINING, ""), (member, "another-secret"), (member, &SECRET[1..])]
+    {
         let verdict = peer::dial(&port.address(), &claims, secret).await.expect("a verdict");
         assert_eq!(verdict.reason, 2, "the verdict must report a wrong secret");
     }

@@ -9,14 +9,14 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{self, Message};
 use tokio_tungstenite::{Connector, MaybeTlsStream, WebSocketStream, client_async_tls_with_config};
 
+use crate::certificates::{Authority, text};
 use crate::expected::expected_result;
 use crate::nodes::settings;
 use crate::raw::Raw;
-use crate::certificates::{Authority, text};
 use crate::support::device::unbatch;
+use crate::support::host::Host;
 use crate::support::member::Member;
 use crate::support::node::ADMIN_KEY;
-use crate::support::host::Host;
 use crate::support::token::{SECRET, token};
 use crate::support::wait::{self, within};
 use crate::support::{fresh, runner};

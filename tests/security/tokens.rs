@@ -93,7 +93,8 @@ async fn expired_token_is_rejected_as_expired() {
 #[tokio::test]
 async fn token_without_expiry_is_rejected() {
     let expected = expected_result("4401 unauthorized");
-    let invalid_expiries = [json!({"sub": "u"}), json!({"sub": "u", "exp": null}), json!({"sub": "u", "exp": "never"}), json!({"sub": "u", "exp": -1})];
+    let invalid_expiries =
+        [json!({"sub": "u"}), json!({"sub": "u", "exp": null}), json!({"sub": "u", "exp": "never"}), json!({"sub": "u", "exp": -1})];
     assert_rejected(&expected, &invalid_expiries.map(|claims| sign(&claims))).await;
 }
 

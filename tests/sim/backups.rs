@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use engage::config::{ApiKey, Config, Role, Secret};
-use engage::history::key::Key;
-use engage::history::record::What;
 use engage::node::backup::{self, BackupHeader, Writer};
 use engage::shard::RamDisk;
+use engage::tools::history::key::Key;
+use engage::tools::history::record::Event;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
@@ -25,7 +25,7 @@ use crate::coverage;
 use crate::machines::{WALL_MS, temp_root};
 use crate::message::{Address, Message};
 use crate::net::Net;
-use crate::node::{self, NodeSpec, Handler, Status};
+use crate::node::{self, Handler, NodeSpec, Status};
 use crate::plan::Plan;
 use crate::posted_ack::PostedAck;
 
@@ -78,9 +78,9 @@ async fn run(context: Context, plan: Plan) {
         }
     }
     for user in users {
-        context.record(What::Erase { user: user.clone() });
+        context.record(Event::Erase { user: user.clone() });
         if caller.caller.retry_until_success(&Request { method: "DELETE", path: format!("/v1/users/{user}"), body: None }).await {
-            context.record(What::Erased { user });
+            context.record(Event::Erased { user });
         }
     }
 }
@@ -107,7 +107,13 @@ impl Worker {
 
     /// Completes the campaign as `user`, and returns the answer if it was confirmed.
     async fn respond(&mut self, user: &str) -> Option<Value> {
-        self.caller.retry_until_success(&Request { method: "POST", path: format!("{}/users", campaign_path(ID)), body: Some(json!({"users": [user]})) }).await;
+        self.caller
+            .retry_until_success(&Request {
+                method: "POST",
+                path: format!("{}/users", campaign_path(ID)),
+                body: Some(json!({"users": [user]})),
+            })
+            .await;
         let delivery = self.caller.read(&get(&format!("/v1/users/{user}/engagements/{ID}"))).await?;
         let ack = PostedAck { key: Key::of(user, &parse_json(&delivery))?, step: Some(1), data: json!({"by": user}) };
         let response = ack.post(&self.context, &mut self.caller).await.ok()?;
@@ -117,8 +123,10 @@ impl Worker {
     /// Merges a user into a new ID, and sometimes edits the campaign.
     async fn merge(&mut self, user: &mut String, number: usize) {
         let from = std::mem::replace(user, format!("backed-up-merged-{number}"));
-        self.context.record(What::Merge { user: user.clone(), from: from.clone() });
-        self.caller.retry_until_success(&Request { method: "POST", path: format!("/v1/users/{user}/merge"), body: Some(json!({"from": from})) }).await;
+        self.context.record(Event::Merge { user: user.clone(), from: from.clone() });
+        self.caller
+            .retry_until_success(&Request { method: "POST", path: format!("/v1/users/{user}/merge"), body: Some(json!({"from": from})) })
+            .await;
         if self.rng.random_bool(0.25) {
             self.put_campaign(number).await;
         }

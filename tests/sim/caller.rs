@@ -1,12 +1,12 @@
 //! An API client that behaves like a careful publisher. After a lost response or a retryable error, it retries on
 //! another node.
 
-use engage::history::record::What;
+use engage::tools::history::record::Event;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use serde_json::Value;
 
-use crate::client_net::{Response, Lost, Request};
+use crate::client_net::{Lost, Request, Response};
 use crate::context::{Context, sleep_ms};
 use crate::coverage;
 
@@ -38,10 +38,10 @@ impl Caller {
                 Err(Lost) => "lost".to_owned(),
             };
             if self.context.is_past_deadline() {
-                self.context.record(What::GaveUp { call, why });
+                self.context.record(Event::GaveUp { call, why });
                 return None;
             }
-            self.context.record(What::Unanswered { call, why });
+            self.context.record(Event::Unanswered { call, why });
             coverage::count("tried_again");
             if self.rng.random_bool(self.context.population().mix.publisher_crashes) {
                 coverage::count("publisher_fell_over");
@@ -75,7 +75,9 @@ impl Caller {
                 Some(Response { status, body }) => {
                     self.context.report_violation(format!("{method} {path} returned {status} {}", String::from_utf8_lossy(&body)))
                 }
-                None if self.context.is_past_deadline() => self.context.report_violation(format!("{method} {path} did not succeed in time")),
+                None if self.context.is_past_deadline() => {
+                    self.context.report_violation(format!("{method} {path} did not succeed in time"))
+                }
                 None => continue,
             }
             return false;

@@ -1,14 +1,14 @@
 //! Creates campaigns for everyone, edits and pauses them, and ends or deletes some. A campaign that is still running
 //! must have reached every user by the end of the run.
 
-use engage::history::record::What;
+use engage::tools::history::record::Event;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
 use crate::caller::{Caller, is_retryable, parse_json};
-use crate::client_net::{Response, Request};
+use crate::client_net::{Request, Response};
 use crate::context::{Context, sleep_ms};
 use crate::coverage;
 
@@ -76,7 +76,7 @@ impl Workload {
                 continue;
             }
             let payload = json!({"campaign": id, "edit": edit});
-            self.context.record(What::Campaign { id: id.to_owned(), payload: payload.clone() });
+            self.context.record(Event::Campaign { id: id.to_owned(), payload: payload.clone() });
             let body = json!({"audience": "everyone", "engagement": {"payload": payload, "steps": steps}});
             let put = Request { method: "PUT", path: campaign_path(id), body: Some(body) };
             self.send(put, if edit == 0 { "campaign_made" } else { "campaign_edited" }).await;
@@ -87,7 +87,7 @@ impl Workload {
         }
         // A delayed PUT that arrives after the DELETE would create a new campaign with the same ID.
         if !self.has_unknown_result && self.rng.random_bool(0.3) {
-            self.context.record(What::DeleteCampaign { id: id.to_owned() });
+            self.context.record(Event::DeleteCampaign { id: id.to_owned() });
             self.send(Request { method: "DELETE", path: campaign_path(id), body: None }, "campaign_taken_back").await;
         }
     }
@@ -97,7 +97,9 @@ impl Workload {
         loop {
             match self.caller.attempt(&request).await {
                 Ok(response) if matches!(response.status, 200 | 201) => return coverage::count(counter),
-                Ok(response) if !is_retryable(response.status) => return self.context.report_violation(describe_rejection(&request, &response)),
+                Ok(response) if !is_retryable(response.status) => {
+                    return self.context.report_violation(describe_rejection(&request, &response));
+                }
                 _ => self.has_unknown_result = true,
             }
             if self.context.is_past_deadline() {

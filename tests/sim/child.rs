@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use engage::clock;
+use engage::util::clock;
 
 use crate::arguments::Arguments;
 use crate::watchdog::Watchdog;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use engage::hooks::{Outgoing, Received};
+use engage::services::webhooks::{Outgoing, Received};
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use serde_json::{Value, json};
 use tokio::sync::{mpsc, oneshot};

@@ -1,14 +1,14 @@
 //! One connection of a simulated device. It records the server's messages, and acks deliveries after a think time,
 //! until either side disconnects.
 
-use engage::history::key::Key;
-use engage::history::record::{Leave, Session, What};
+use engage::tools::history::key::Key;
+use engage::tools::history::record::{Event, Leave, Session};
 use rand::RngExt;
 use serde_json::{Value, json};
 use std::time::Duration;
 
 use crate::campaigns::is_campaign;
-use crate::client_net::{SocketEvent, Socket, token};
+use crate::client_net::{Socket, SocketEvent, token};
 use crate::context::Phase;
 use crate::coverage;
 use crate::device::Device;
@@ -69,7 +69,18 @@ impl<'a> Connection<'a> {
         let leave_at_us = opened_us + random_duration_ms(&mut device.rng, stay_ms) * 1_000;
         let response_timeout_us = device.rng.random_range(RESPONSE_TIMEOUT_MS) * 1_000;
         let next_check_us = opened_us + CHECK_INTERVAL_US;
-        Connection { device, socket, session, is_visible, opened_us, leave_at_us, next_check_us, response_timeout_us, was_welcomed: false, after_ms: 0 }
+        Connection {
+            device,
+            socket,
+            session,
+            is_visible,
+            opened_us,
+            leave_at_us,
+            next_check_us,
+            response_timeout_us,
+            was_welcomed: false,
+            after_ms: 0,
+        }
     }
 
     /// Handles messages until the connection ends.
@@ -106,7 +117,7 @@ impl<'a> Connection<'a> {
         match departure {
             Departure::Overlap => return Disconnect { open_socket: Some(self.socket), ..disconnect },
             Departure::Leave(leave) => {
-                self.device.context.record(What::End { session, leave });
+                self.device.context.record(Event::End { session, leave });
                 match leave {
                     Leave::Closed => self.socket.close(),
                     Leave::Lost => drop(self.socket),
@@ -138,7 +149,7 @@ impl<'a> Connection<'a> {
                 let key = record::offer(&context, device_id, session, message);
                 self.on_offer(key, message);
             }
-            Some("caught_up") => context.record(What::CaughtUp { session }),
+            Some("caught_up") => context.record(Event::CaughtUp { session }),
             Some("withdraw") => {
                 let key = record::withdraw(&context, device_id, session, message);
                 self.device.state.remove_from_screen(&key);
@@ -155,7 +166,7 @@ impl<'a> Connection<'a> {
                 let error = record::error(&context, device_id, session, message);
                 self.on_error(&error);
             }
-            Some("window") => context.record(What::Window { session, window: record::parse_window(message) }),
+            Some("window") => context.record(Event::Window { session, window: record::parse_window(message) }),
             Some("update") => coverage::count("update"),
             Some("notice") => self.on_notice(message),
             Some("bye") => self.after_ms = message["after_ms"].as_u64().unwrap_or(0),
@@ -204,7 +215,8 @@ impl<'a> Connection<'a> {
     fn next_action_us(&mut self) -> u64 {
         let think_ms = self.device.context.population().think_ms;
         let is_active = self.device.context.is_active();
-        let ms = if is_active { random_duration_ms(&mut self.device.rng, think_ms) } else { self.device.rng.random_range(SETTLING_THINK_MS) };
+        let ms =
+            if is_active { random_duration_ms(&mut self.device.rng, think_ms) } else { self.device.rng.random_range(SETTLING_THINK_MS) };
         self.device.context.now_us() + ms * 1_000
     }
 
@@ -249,11 +261,15 @@ impl<'a> Connection<'a> {
         }
         self.next_check_us = now_us + CHECK_INTERVAL_US;
         let toggles_visibility = self.device.context.population().behavior.toggles_visibility;
-        let visible = if self.device.chance_while_active(toggles_visibility) { !self.is_visible } else { self.is_visible || !self.device.context.is_active() };
+        let visible = if self.device.chance_while_active(toggles_visibility) {
+            !self.is_visible
+        } else {
+            self.is_visible || !self.device.context.is_active()
+        };
         if visible != self.is_visible {
             self.is_visible = visible;
             coverage::count("turned");
-            self.device.context.record(What::Visible { session: self.session, visible });
+            self.device.context.record(Event::Visible { session: self.session, visible });
             self.socket.send_text(json!({"type": "visible", "visible": visible}).to_string());
         }
         if self.device.chance(0.01) {
@@ -284,9 +300,8 @@ impl<'a> Connection<'a> {
     fn ack_due_deliveries(&mut self, now_us: u64) {
         let is_settling = !self.device.context.is_active();
         let (state, session) = (&self.device.state, self.session);
-        let is_due = |key: &Key, shown: &Shown| {
-            shown.due_us <= now_us || (is_settling && shown.due_us == NEVER && !state.is_pending(key, session))
-        };
+        let is_due =
+            |key: &Key, shown: &Shown| shown.due_us <= now_us || (is_settling && shown.due_us == NEVER && !state.is_pending(key, session));
         let due: Vec<Key> = state.screen.iter().filter(|(key, shown)| is_due(key, shown)).map(|(key, _)| key.clone()).collect();
         for key in due {
             self.ack_delivery(&key);

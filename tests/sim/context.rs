@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use engage::history::key::Key;
-use engage::history::record::What;
-use engage::history::recorder::Recorder;
+use engage::tools::history::key::Key;
+use engage::tools::history::record::Event;
+use engage::tools::history::recorder::Recorder;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use serde_json::Value;
@@ -79,7 +79,7 @@ impl Context {
     }
 
     /// Adds an entry to the history.
-    pub fn record(&self, what: What) {
+    pub fn record(&self, what: Event) {
         self.0.history.note_at(self.now_us(), what);
     }
 

@@ -1,8 +1,8 @@
 //! A simulated device. It repeatedly connects to a random node, sends a hello with its saved state, and stays for a
 //! while. It follows the protocol's rules for close codes and backoff.
 
-use engage::history::key::Key;
-use engage::history::record::{Transport, What};
+use engage::tools::history::key::Key;
+use engage::tools::history::record::{Event, Transport};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
@@ -134,7 +134,7 @@ impl Device {
         let max_in_flight = self.rng.random_range(1..=max);
         let session = self.context.history().next_session();
         let open: Vec<Key> = self.state.screen.keys().cloned().collect();
-        self.context.record(What::Hello {
+        self.context.record(Event::Hello {
             session,
             user: self.user.clone(),
             device: self.name.clone(),

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use engage::history::key::Key;
-use engage::history::record::{Session, What, is_settled};
+use engage::tools::history::key::Key;
+use engage::tools::history::record::{Event, Session, is_settled};
 use serde_json::{Value, json};
 
 /// The due time of a delivery on which no action is scheduled.
@@ -39,9 +39,9 @@ pub struct Pending {
 
 impl Pending {
     /// Returns the history entry for sending this message.
-    pub fn entry(&self, session: Session, reference: Option<i64>) -> What {
+    pub fn entry(&self, session: Session, reference: Option<i64>) -> Event {
         let Pending { key, step, data, data_step, .. } = self.clone();
-        What::Ack { session, key, step, data, reference, data_step }
+        Event::Ack { session, key, step, data, reference, data_step }
     }
 
     /// Returns the message without a `ref`, for a hello or an HTTP post.
@@ -175,7 +175,16 @@ mod tests {
         let mut device = DeviceState::default();
         device.show(key("a"), Shown { step: 1, steps: 3, due_us: 5, is_seen: false });
         let reference = device.next_reference();
-        device.on_sent(Pending { key: key("a"), step, data: Value::Null, data_step: 0, reference, session: 1, sent_us: 7, retry_at_us: None });
+        device.on_sent(Pending {
+            key: key("a"),
+            step,
+            data: Value::Null,
+            data_step: 0,
+            reference,
+            session: 1,
+            sent_us: 7,
+            retry_at_us: None,
+        });
         device
     }
 

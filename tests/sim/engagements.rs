@@ -1,6 +1,6 @@
 //! Generates random engagements according to the run's [`PublishMix`].
 
-use engage::history::record::{Publish, Scope, Targets};
+use engage::tools::history::record::{Publish, Scope, Targets};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use serde_json::{Value, json};

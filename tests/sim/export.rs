@@ -1,7 +1,7 @@
 //! Reads a campaign's responses into the history.
 
-use engage::history::key::Key;
-use engage::history::record::What;
+use engage::tools::history::key::Key;
+use engage::tools::history::record::Event;
 
 use crate::caller::{Caller, get, parse_json_lines};
 use crate::campaigns;
@@ -11,7 +11,7 @@ use crate::record::{number, text};
 /// Exports a campaign. Returns false if the cluster was unavailable.
 pub async fn attempt(context: &Context, caller: &mut Caller, id: &str) -> bool {
     let path = format!("{}/responses", campaigns::campaign_path(id));
-    context.record(What::Export { id: id.to_owned() });
+    context.record(Event::Export { id: id.to_owned() });
     let Some(response) = caller.read(&get(&path)).await else { return false };
     if response.status != 200 {
         context.report_violation(format!("{path} returned {} {}", response.status, String::from_utf8_lossy(&response.body)));
@@ -19,7 +19,7 @@ pub async fn attempt(context: &Context, caller: &mut Caller, id: &str) -> bool {
     }
     for line in parse_json_lines(&response.body) {
         let key = Key::new(text(&line, "user"), id, text(&line, "window"));
-        context.record(What::Response {
+        context.record(Event::Response {
             key,
             state: text(&line, "state").to_owned(),
             step: number(&line, "step"),
@@ -27,7 +27,7 @@ pub async fn attempt(context: &Context, caller: &mut Caller, id: &str) -> bool {
             late: line["late"] == true,
         });
     }
-    context.record(What::Exported { id: id.to_owned() });
+    context.record(Event::Exported { id: id.to_owned() });
     true
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use engage::history::fault::Fault as HistoryFault;
+use engage::tools::history::fault::Fault as HistoryFault;
 
 use crate::client_net::ClientNet;
 use crate::coverage;
@@ -14,7 +14,7 @@ use crate::net::Net;
 use crate::operator;
 use crate::plan::Plan;
 use crate::plan::cluster::{NodePlan, Storage};
-use crate::plan::fault::{Fault, Direction};
+use crate::plan::fault::{Direction, Fault};
 
 /// The remaining actions, ordered by time and then by insertion.
 pub struct FaultInjector {

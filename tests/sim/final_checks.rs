@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use engage::history::key::Key;
-use engage::history::record::{What, is_settled};
+use engage::tools::history::key::Key;
+use engage::tools::history::record::{Event, is_settled};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use serde_json::Value;
@@ -43,6 +43,8 @@ pub struct Checks {
     /// Read the outcome feed. The checker needs all of it, so this is off if the feed may have evicted outcomes.
     pub feed: bool,
     pub webhook: bool,
+    /// Require deleted campaigns to stay readable. This is off if the response store may be full, which removes them.
+    pub deleted_campaigns: bool,
 }
 
 /// Waits for the workloads to finish, and then runs the checks. Must be called after all faults are healed.
@@ -59,6 +61,7 @@ pub async fn run(context: &Context, workloads: Vec<tokio::task::JoinHandle<()>>,
         open: BTreeSet::new(),
         settled: BTreeSet::new(),
         campaigns: BTreeSet::new(),
+        keeps_deleted: checks.deleted_campaigns,
         triggers: Triggers::default(),
         history_position: 0,
     };
@@ -88,12 +91,12 @@ struct Triggers {
 }
 
 impl Triggers {
-    fn observe(&mut self, what: &What) {
+    fn observe(&mut self, what: &Event) {
         match what {
-            What::Trigger { campaign, count } => {
+            Event::Trigger { campaign, count } => {
                 self.counts.insert(campaign.clone(), *count);
             }
-            What::Track { campaign, user, id, matches: true } => {
+            Event::Track { campaign, user, id, matches: true } => {
                 self.events.entry((campaign.clone(), user.clone())).or_default().insert(id.clone());
             }
             _ => {}
@@ -115,6 +118,7 @@ struct Inspector {
     settled: BTreeSet<Key>,
     /// The campaigns that were or may have been created.
     campaigns: BTreeSet<String>,
+    keeps_deleted: bool,
     triggers: Triggers,
     /// The position up to which the history has been scanned.
     history_position: usize,
@@ -141,9 +145,10 @@ impl Inspector {
     fn scan_history(&mut self) {
         let (open, settled, campaigns, triggers) = (&mut self.open, &mut self.settled, &mut self.campaigns, &mut self.triggers);
         self.history_position = self.context.history().since(self.history_position, |entry| match &entry.what {
-            What::Published { status: 200 | 201, key: Some(key), .. } => drop(open.insert(key.clone())),
-            What::Campaign { id, .. } => drop(campaigns.insert(id.clone())),
-            What::Confirm { key, state, .. } | What::Last { key, state } if is_settled(state) => drop(settled.insert(key.clone())),
+            Event::Published { status: 200 | 201, key: Some(key), .. } => drop(open.insert(key.clone())),
+            Event::Campaign { id, .. } => drop(campaigns.insert(id.clone())),
+            Event::DeleteCampaign { id } if !self.keeps_deleted => drop(campaigns.remove(id)),
+            Event::Confirm { key, state, .. } | Event::Last { key, state } if is_settled(state) => drop(settled.insert(key.clone())),
             what => triggers.observe(what),
         });
         open.retain(|key| !settled.contains(key));
@@ -196,7 +201,8 @@ impl Inspector {
             }
             for user in self.context.users() {
                 let response = self.caller.read(&get(&format!("/v1/users/{user}/engagements/{id}"))).await;
-                let state = response.map(|response| if response.status == 404 { Value::Null } else { parse_json(&response)["state"].clone() });
+                let state =
+                    response.map(|response| if response.status == 404 { Value::Null } else { parse_json(&response)["state"].clone() });
                 let is_done = match &state {
                     Some(Value::Null) => is_ended || self.triggers.is_waiting(&id, &user),
                     Some(state) => state.as_str().is_some_and(is_settled),
@@ -225,7 +231,7 @@ impl Inspector {
             };
             let totals = parse_json(&response)["totals"].clone();
             let totals = totals.as_object().into_iter().flatten().filter_map(|(name, count)| Some((name.clone(), count.as_u64()?)));
-            self.context.record(What::Counted { id, totals: totals.collect() });
+            self.context.record(Event::Counted { id, totals: totals.collect() });
         }
     }
 
@@ -247,7 +253,7 @@ impl Inspector {
             let states = delivery_states(&key, &body);
             let are_settled = states.iter().all(|(_, state)| is_settled(state));
             if are_settled || is_last {
-                states.iter().for_each(|(key, state)| self.context.record(What::Last { key: key.clone(), state: state.clone() }));
+                states.iter().for_each(|(key, state)| self.context.record(Event::Last { key: key.clone(), state: state.clone() }));
             }
             if are_settled {
                 self.open.remove(&key);
@@ -306,7 +312,7 @@ impl Inspector {
         let outcome = text(line, "outcome").to_owned();
         let state = is_settled(&outcome).then(|| outcome.clone());
         let (reason, cursor) = (line["reason"].as_str().map(str::to_owned), text(line, "cursor").to_owned());
-        self.context.record(What::Outcome { key, outcome, state, cursor, reason, at: line["at"].as_u64() });
+        self.context.record(Event::Outcome { key, outcome, state, cursor, reason, at: line["at"].as_u64() });
     }
 }
 

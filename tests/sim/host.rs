@@ -4,7 +4,7 @@
 use std::future::Future;
 use std::time::Duration;
 
-use engage::clock::{self, Clocks};
+use engage::util::clock::{self, Clocks};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::LocalSet;

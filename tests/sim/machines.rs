@@ -9,25 +9,25 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use engage::config::{ApiKey, Config, Role, Secret, Size, Span, Storage as ConfigStorage};
-use engage::history::fault::Fault as HistoryFault;
-use engage::history::record::What;
-use engage::history::recorder::Recorder;
-use engage::ledger::ids::ShardId;
-use engage::ports::peers::NodeId;
-use engage::ports::replicas::ReplicaState;
+use engage::interfaces::peers::NodeId;
+use engage::interfaces::replicas::ReplicaState;
+use engage::ledger::model::ids::ShardId;
 use engage::shard::{Members, RamDisk, Shards};
+use engage::tools::history::fault::Fault as HistoryFault;
+use engage::tools::history::record::Event;
+use engage::tools::history::recorder::Recorder;
 use tempfile::TempDir;
 use tracing::info;
 
 use copies::{DiskCopy, Twin};
 
-use crate::client_net::{ADMIN_KEY, SocketEvent, JWT_SECRET, ClientNet};
+use crate::client_net::{ADMIN_KEY, ClientNet, JWT_SECRET, SocketEvent};
 use crate::coverage;
 use crate::host::Host;
 use crate::majority::Majorities;
-use crate::message::{Address, Message, CLIENT_HOST};
+use crate::message::{Address, CLIENT_HOST, Message};
 use crate::net::Net;
-use crate::node::{self, NodeSpec, Exit, Status};
+use crate::node::{self, Exit, NodeSpec, Status};
 use crate::plan::Plan;
 use crate::plan::cluster::{ClusterPlan, NodePlan, Storage};
 use crate::plan::responses::ResponsePlan;
@@ -233,7 +233,10 @@ impl Machines {
             net: self.net.clone(),
             status,
         };
-        let wall_ms = WALL_MS + i64::try_from(now_us / 1_000).expect("virtual time fits in an i64") + machine.plan.wall_skew_ms + machine.clock_offset_ms;
+        let wall_ms = WALL_MS
+            + i64::try_from(now_us / 1_000).expect("virtual time fits in an i64")
+            + machine.plan.wall_skew_ms
+            + machine.clock_offset_ms;
         machine.host = Some(Host::start(address, (&machine.name, wall_ms), |messages| node::run(spec, messages)));
     }
 
@@ -427,7 +430,7 @@ impl Machines {
         if self.is_partial_heal(name, kind) {
             return;
         }
-        self.history.note_at(at_us, What::Fault { node: name.to_owned(), kind });
+        self.history.note_at(at_us, Event::Fault { node: name.to_owned(), kind });
     }
 
     /// Counts a node's active faults, and returns whether `kind` is a heal that leaves others active. The history
@@ -454,8 +457,9 @@ impl Machines {
             let known = nodes.iter().filter_map(|inner| inner.shards.members(shard));
             known.for_each(|members| self.majorities.observe(shard, &members));
             if let Some(voters) = self.majorities.settled_voters(shard).filter(|_| self.cluster.zones.has_zones) {
-                let voters: Vec<usize> =
-                    (0..self.machines.len()).filter(|index| self.machines[*index].node.is_some_and(|node| voters.contains(&node))).collect();
+                let voters: Vec<usize> = (0..self.machines.len())
+                    .filter(|index| self.machines[*index].node.is_some_and(|node| voters.contains(&node)))
+                    .collect();
                 self.spread.check(&self.cluster.zones, shard, &voters);
             }
         }

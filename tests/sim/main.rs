@@ -66,7 +66,7 @@ use std::thread;
 use std::time::Duration;
 
 use clap::Parser;
-use engage::clock;
+use engage::util::clock;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer, fmt};

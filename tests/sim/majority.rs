@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use engage::ledger::ids::ShardId;
-use engage::ports::peers::NodeId;
+use engage::interfaces::peers::NodeId;
+use engage::ledger::model::ids::ShardId;
 use engage::shard::Members;
 
 /// The voters of each shard. They are read from running nodes, and remembered for when those nodes are down.

@@ -5,11 +5,11 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use bytes::Bytes;
-use engage::hooks::{Outgoing, Received};
-use engage::ports::network::{LinkUp, Unheard};
-use engage::ports::peers::{NodeId, Service};
+use engage::interfaces::network::{IdentityRejection, LinkUp};
+use engage::interfaces::peers::{NodeId, Service};
+use engage::services::webhooks::{Outgoing, Received};
 
-use crate::client_net::{Response, SocketEvent, Request};
+use crate::client_net::{Request, Response, SocketEvent};
 use crate::trace;
 
 /// Identifies one process. `run` counts the starts of the machine, so a restarted node gets no stale messages.
@@ -45,7 +45,7 @@ pub enum Message {
     /// A member reports that the receiver was removed from the cluster.
     Removed,
     /// A member has rejected the receiver, because of a copied or rolled-back disk.
-    Rejected(Unheard),
+    Rejected(IdentityRejection),
     JoinRequest {
         from: Address,
         id: u64,

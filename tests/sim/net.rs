@@ -11,9 +11,9 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use engage::cluster::known_disks::KnownDisks;
-use engage::ledger::ids::EdgeId;
-use engage::ports::network::{LinkUp, Unheard};
-use engage::ports::peers::{Lane, NodeId, PeerError};
+use engage::interfaces::network::{IdentityRejection, LinkUp};
+use engage::interfaces::peers::{Lane, NodeId, PeerError};
+use engage::ledger::model::ids::EdgeId;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
@@ -164,7 +164,11 @@ impl Net {
     ///
     /// # Errors
     /// Returns the reason if the process is rejected.
-    pub async fn wait_until_accepted(&self, me: Process, rejection: watch::Receiver<Option<Unheard>>) -> Result<(), Unheard> {
+    pub async fn wait_until_accepted(
+        &self,
+        me: Process,
+        rejection: watch::Receiver<Option<IdentityRejection>>,
+    ) -> Result<(), IdentityRejection> {
         let started_us = now_us();
         loop {
             if let Some(reason) = rejection.borrow().clone() {
@@ -433,15 +437,18 @@ impl State {
     }
 
     /// Applies the handshake rules of the real links. Returns the rejected process and the reason, if there is one.
-    fn handshake_rejection(&self, pair: Pair) -> Option<(Process, Unheard)> {
+    fn handshake_rejection(&self, pair: Pair) -> Option<(Process, IdentityRejection)> {
         [pair, (pair.1, pair.0)].into_iter().find_map(|(listener_id, dialer_id)| {
             let (listener, other) = (&self.peers[&listener_id], &self.peers[&dialer_id]);
             let disk_state = if other.is_accepted { other.disks.own() } else { other.disks.own().without_a_part() };
-            let half_open = self.half_open_links.iter().find(|((survivor, gone), until_us)| *survivor == listener_id && gone.0 == dialer_id.0 && **until_us > now_us());
+            let half_open = self
+                .half_open_links
+                .iter()
+                .find(|((survivor, gone), until_us)| *survivor == listener_id && gone.0 == dialer_id.0 && **until_us > now_us());
             if let Some(machine) = listener.linked.get(&dialer_id.0).copied().or_else(|| half_open.map(|((_, gone), _)| gone.1)) {
-                return Some((dialer_id, Unheard::RunsElsewhere { address: format!("place {machine}") }));
+                return Some((dialer_id, IdentityRejection::RunsElsewhere { address: format!("place {machine}") }));
             }
-            listener.disks.judge(dialer_id.0, disk_state).err().map(|_| (dialer_id, Unheard::DiskWentBack))
+            listener.disks.judge(dialer_id.0, disk_state).err().map(|_| (dialer_id, IdentityRejection::DiskWentBack))
         })
     }
 
@@ -468,20 +475,22 @@ impl State {
     }
 
     /// Records a rejection by `by`, and notifies the process if it must exit.
-    fn reject(&mut self, process: Process, by: Process, reason: Unheard) {
+    fn reject(&mut self, process: Process, by: Process, reason: IdentityRejection) {
         let Some(run) = self.peers.get(&by).map(|peer| peer.run) else { return };
         self.is_accepted(process);
         let due_us = now_us() + self.plan.delay_us;
         let Some(peer) = self.peers.get_mut(&process) else { return };
         let mut is_final = true;
-        if matches!(reason, Unheard::RunsElsewhere { .. }) {
+        if matches!(reason, IdentityRejection::RunsElsewhere { .. }) {
             peer.rejected_by.insert(by.0, run);
-            let first_us =
-                peer.duplicate_rejections_us.filter(|(_, last_us)| now_us() < last_us + 2 * RETRY_US.end).map_or(now_us(), |(first_us, _)| first_us);
+            let first_us = peer
+                .duplicate_rejections_us
+                .filter(|(_, last_us)| now_us() < last_us + 2 * RETRY_US.end)
+                .map_or(now_us(), |(first_us, _)| first_us);
             peer.duplicate_rejections_us = Some((first_us, now_us()));
             is_final = now_us() >= first_us + DUPLICATE_TIMEOUT_US;
         }
-        if is_final && (reason == Unheard::DiskWentBack || !peer.is_accepted || peer.linked.is_empty()) {
+        if is_final && (reason == IdentityRejection::DiskWentBack || !peer.is_accepted || peer.linked.is_empty()) {
             let address = peer.address;
             self.queue.send(address, due_us, Message::Rejected(reason));
         }

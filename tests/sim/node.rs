@@ -17,24 +17,24 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use engage::cluster::links::JoinerError;
 use engage::config::{Config, Storage};
-use engage::dice::dice;
+use engage::edge::client_handler::{ClientHandler, Closing};
 use engage::edge::client_queue::{Kind, Outgoing};
-use engage::edge::client_handler::{Closing, ClientHandler};
-use engage::ledger::ids::EdgeId;
+use engage::interfaces::network::IdentityRejection;
+use engage::interfaces::peers::PeerResponder;
+use engage::ledger::model::ids::EdgeId;
 use engage::node::NodeError;
-use engage::node::core::{CoreInputs, JoinTransport, NodeCore, Joining};
+use engage::node::core::{CoreInputs, JoinTransport, Joining, NodeCore};
 use engage::owner::registry::ActorThread;
-use engage::ports::network::Unheard;
-use engage::ports::peers::PeerResponder;
 use engage::shard::{Home, RamDisk};
+use engage::util::rng::rng;
 use futures_util::future::LocalBoxFuture;
 use rand::RngExt;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 
-use crate::client_net::{ADMIN_KEY, Response, SocketEvent, Request};
-use crate::message::{Address, Message, CLIENT_HOST, SocketId};
+use crate::client_net::{ADMIN_KEY, Request, Response, SocketEvent};
+use crate::message::{Address, CLIENT_HOST, Message, SocketId};
 use crate::net::Net;
 use crate::peers::SimPeers;
 use crate::pending::PendingRequests;
@@ -75,7 +75,7 @@ pub enum Exit {
     /// The node was removed from its cluster.
     Removed,
     /// The other members rejected the process.
-    Unheard(Unheard),
+    IdentityRejection(IdentityRejection),
     /// The node failed to start, or one of its Raft groups failed.
     Failed(String),
 }
@@ -215,7 +215,7 @@ async fn start_and_serve(spec: NodeSpec, messages: UnboundedReceiver<Message>) -
         }
         Storage::Memory => Home::open(None)?,
     };
-    let run = EdgeId(dice().random());
+    let run = EdgeId(rng().random());
     let foundation = CoreInputs {
         config: &config,
         run,
@@ -238,7 +238,7 @@ async fn start_and_serve(spec: NodeSpec, messages: UnboundedReceiver<Message>) -
     let inner = Rc::new(NodeCore::start(foundation, joining.as_ref()).await?);
     if let Err(reason) = net.wait_until_accepted((inner.shards.node_id(), address.machine), inner.unheard()).await {
         Arc::clone(&inner.shards).stop().await;
-        return Ok(Exit::Unheard(reason));
+        return Ok(Exit::IdentityRejection(reason));
     }
     inner.place(spawn_actor_thread());
     let app = http_handler(&inner).await;
@@ -265,7 +265,7 @@ async fn serve_until_exit(inner: &NodeCore, config: &Config, is_stopped: oneshot
         _ = is_stopped => Exit::Stopped,
         Ok(_) = removed.wait_for(|removed| *removed) => Exit::Removed,
         () = failed => return Exit::Failed("a group has failed for good".to_owned()),
-        Ok(reason) = rejection.wait_for(Option::is_some) => return Exit::Unheard(reason.clone().expect("the value was awaited above")),
+        Ok(reason) = rejection.wait_for(Option::is_some) => return Exit::IdentityRejection(reason.clone().expect("the value was awaited above")),
     };
     inner.give_away().await;
     inner.send_away(&config.limits).await;
@@ -379,7 +379,9 @@ impl Node {
                     return;
                 }
                 Next::Incoming(_) => return,
-                Next::Outgoing(Outgoing::Frame(text)) => self.send_to_client(socket, Message::ToClient { socket, event: SocketEvent::Text(text.to_string()) }),
+                Next::Outgoing(Outgoing::Frame(text)) => {
+                    self.send_to_client(socket, Message::ToClient { socket, event: SocketEvent::Text(text.to_string()) })
+                }
                 // Browsers reply to pings automatically.
                 Next::Outgoing(Outgoing::Ping) => conversation.heard(),
                 Next::Outgoing(Outgoing::End(ending)) => {

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use engage::ports::network::{LinkWatch, Network, Unheard};
-use engage::ports::peers::{Lane, NodeId, PeerResponder, PeerError, Peers, Serve, Service};
+use engage::interfaces::network::{IdentityRejection, LinkWatch, Network};
+use engage::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
 use tokio::sync::{oneshot, watch};
 
 use crate::message::{Message, PeerMessage};
@@ -18,7 +18,7 @@ pub struct SimPeers {
     me: Process,
     inner: Mutex<Inner>,
     removed: watch::Sender<bool>,
-    rejection: watch::Sender<Option<Unheard>>,
+    rejection: watch::Sender<Option<IdentityRejection>>,
 }
 
 #[derive(Default)]
@@ -151,7 +151,7 @@ impl Network for SimPeers {
         self.net.state().is_accepted(self.me)
     }
 
-    fn unheard(&self) -> watch::Receiver<Option<Unheard>> {
+    fn unheard(&self) -> watch::Receiver<Option<IdentityRejection>> {
         self.rejection.subscribe()
     }
 

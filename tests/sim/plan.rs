@@ -50,8 +50,11 @@ impl Plan {
         let cluster = zones::add(&mut stream(seed, "zones"), seed, cluster);
         let safety_ms = cluster::draw_safety_ms(&mut stream(seed, "safety"));
         let faults = schedule::draw(&mut stream(seed, "faults"), &cluster, safety_ms);
-        let faults =
-            if cluster.zones.has_zones { faults } else { schedule::add_disk_faults(&mut stream(seed, "disks"), &cluster, (safety_ms, faults)) };
+        let faults = if cluster.zones.has_zones {
+            faults
+        } else {
+            schedule::add_disk_faults(&mut stream(seed, "disks"), &cluster, (safety_ms, faults))
+        };
         let population = draw_population(seed, &cluster);
         let responses = responses::draw(&mut stream(seed, "responses"), seed);
         let trigger = triggers::draw(&mut stream(seed, "triggers"), population.users, responses);

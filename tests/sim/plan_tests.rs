@@ -23,14 +23,24 @@ struct ScheduleChecker<'a> {
 impl ScheduleChecker<'_> {
     fn new(plan: &Plan) -> ScheduleChecker<'_> {
         let machines_added = plan.cluster.nodes.len();
-        ScheduleChecker { plan, members: (0..machines_added).map(|machine| (machine, 0)).collect(), machines_added, destroyed_ms: Vec::new(), busy_ms: BTreeMap::new() }
+        ScheduleChecker {
+            plan,
+            members: (0..machines_added).map(|machine| (machine, 0)).collect(),
+            machines_added,
+            destroyed_ms: Vec::new(),
+            busy_ms: BTreeMap::new(),
+        }
     }
 
     fn check(mut self) {
         let mut last_ms = 0;
         for timed in &self.plan.faults {
             let (at_ms, ends_ms) = (timed.at_ms, timed.ends_ms());
-            assert!(at_ms >= last_ms && ends_ms <= self.plan.safety_ms, "{timed:?} is out of order or ends too late in seed {}", self.plan.seed);
+            assert!(
+                at_ms >= last_ms && ends_ms <= self.plan.safety_ms,
+                "{timed:?} is out of order or ends too late in seed {}",
+                self.plan.seed
+            );
             last_ms = at_ms;
             for machine in timed.fault.machines() {
                 assert!(self.members.contains_key(&machine), "{timed:?} names a missing machine in seed {}", self.plan.seed);
@@ -56,7 +66,8 @@ impl ScheduleChecker<'_> {
     }
 
     fn check_disk_loss(&mut self, fault: &Fault, at_ms: u64, ends_ms: u64) {
-        let established = |checker: &Self| checker.members.values().filter(|since_ms| **since_ms == 0 || **since_ms + 8_000 <= at_ms).count();
+        let established =
+            |checker: &Self| checker.members.values().filter(|since_ms| **since_ms == 0 || **since_ms + 8_000 <= at_ms).count();
         let in_memory = |machine: &usize| self.plan.cluster.nodes.get(*machine).is_some_and(|node| node.storage == Storage::Memory);
         let loses_a_disk = match fault {
             Fault::Join => {
@@ -75,9 +86,17 @@ impl ScheduleChecker<'_> {
             _ => false,
         };
         if loses_a_disk {
-            assert!(established(self) + usize::from(matches!(fault, Fault::Remove { .. })) >= 3, "{fault:?} at {at_ms} loses a disk with too few nodes in seed {}", self.plan.seed);
+            assert!(
+                established(self) + usize::from(matches!(fault, Fault::Remove { .. })) >= 3,
+                "{fault:?} at {at_ms} loses a disk with too few nodes in seed {}",
+                self.plan.seed
+            );
             let is_repaired = self.destroyed_ms.last().is_none_or(|last_ms| last_ms + 16_000 <= at_ms);
-            assert!(is_repaired && self.destroyed_ms.len() < 2, "{fault:?} at {at_ms} loses a disk too soon or too often in seed {}", self.plan.seed);
+            assert!(
+                is_repaired && self.destroyed_ms.len() < 2,
+                "{fault:?} at {at_ms} loses a disk too soon or too often in seed {}",
+                self.plan.seed
+            );
             self.destroyed_ms.push(ends_ms);
         }
     }

@@ -21,7 +21,6 @@ pub struct Population {
     pub away_max_ms: u64,
     /// The upper limit of a hello's `max_in_flight`.
     pub in_flight_max: u16,
-    #[serde(rename = "manners")]
     pub behavior: Behavior,
     pub mix: PublishMix,
 }
@@ -32,7 +31,6 @@ pub struct Behavior {
     /// A device acks each offer immediately, before it renders it.
     pub claims: f64,
     /// A device disconnects without a Close frame.
-    #[serde(rename = "loses")]
     pub drops_connection: f64,
     /// A device opens a second connection while the first is still open.
     pub overlaps: f64,
@@ -47,18 +45,15 @@ pub struct Behavior {
     /// A hello reports that the device is hidden.
     pub hides: f64,
     /// A device toggles its visibility at a periodic check.
-    #[serde(rename = "turns")]
     pub toggles_visibility: f64,
     pub dismisses: f64,
     /// A user ignores an offer until the settling phase.
-    #[serde(rename = "leaves_lying")]
     pub ignores_offer: f64,
     /// An ack skips steps.
     pub skips: f64,
     /// An ack repeats an earlier step.
     pub repeats: f64,
     /// An ack is sent twice.
-    #[serde(rename = "stutters")]
     pub duplicates_ack: f64,
 }
 
@@ -66,12 +61,9 @@ pub struct Behavior {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct PublishMix {
     /// Publish an earlier engagement again.
-    #[serde(rename = "again")]
     pub duplicate: f64,
     /// Publish different content under an earlier ID.
-    #[serde(rename = "otherwise")]
     pub conflict: f64,
-    #[serde(rename = "take_back")]
     pub withdraw: f64,
     pub status: f64,
     pub notice: f64,
@@ -85,7 +77,6 @@ pub struct PublishMix {
     pub snooze: f64,
     pub max_offers: f64,
     /// A publisher crashes after a failed attempt, and never learns the result.
-    #[serde(rename = "forgets")]
     pub publisher_crashes: f64,
 }
 

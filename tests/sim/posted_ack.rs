@@ -1,11 +1,11 @@
 //! Sends acks over HTTP, as a page without a connection does.
 
-use engage::history::key::Key;
-use engage::history::record::{Leave, Session, Transport, What};
+use engage::tools::history::key::Key;
+use engage::tools::history::record::{Event, Leave, Session, Transport};
 use serde_json::{Value, json};
 
 use crate::caller::{Caller, is_retryable, parse_json};
-use crate::client_net::{Response, Lost, Request, token};
+use crate::client_net::{Lost, Request, Response, token};
 use crate::context::Context;
 
 /// An ack or a dismiss from the only device of `key.user`.
@@ -37,7 +37,7 @@ impl PostedAck {
     /// recorded too: otherwise a retry would hide a healthy node that rejects the ack.
     pub async fn post(&self, context: &Context, caller: &mut Caller) -> Result<Response, Lost> {
         let (session, node) = (context.history().next_session(), caller.pick_node());
-        context.record(What::Hello {
+        context.record(Event::Hello {
             session,
             user: self.key.user.clone(),
             device: self.device(),
@@ -47,7 +47,7 @@ impl PostedAck {
             open: Vec::new(),
             transport: Transport::Stream,
         });
-        context.record(What::Ack {
+        context.record(Event::Ack {
             session,
             key: self.key.clone(),
             step: self.step,
@@ -59,22 +59,22 @@ impl PostedAck {
         if let Ok(response) = &response {
             context.record(ack_result(session, &self.key, response));
         }
-        context.record(What::End { session, leave: Leave::Lost });
+        context.record(Event::End { session, leave: Leave::Lost });
         response
     }
 }
 
 /// Converts the response to a posted ack into a history entry.
-fn ack_result(session: Session, key: &Key, response: &Response) -> What {
+fn ack_result(session: Session, key: &Key, response: &Response) -> Event {
     let body = parse_json(response);
     let message = if response.status == 200 { &body[0] } else { &body };
     let text = |field: &str| message[field].as_str().unwrap_or_default().to_owned();
     if message["type"] != "confirm" {
         let retry = is_retryable(response.status) || message["retry"] == true;
-        return What::Error { session, code: text("code"), retry, reference: Some(1) };
+        return Event::Error { session, code: text("code"), retry, reference: Some(1) };
     }
     let (step, at) = (message["step"].as_u64().unwrap_or(0), message["at"].as_u64().unwrap_or(0));
-    What::Confirm {
+    Event::Confirm {
         session,
         key: key.clone(),
         step,

@@ -4,8 +4,8 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-use engage::history::key::Key;
-use engage::history::record::{What, is_settled};
+use engage::tools::history::key::Key;
+use engage::tools::history::record::{Event, is_settled};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
@@ -13,7 +13,7 @@ use tokio::task::JoinHandle;
 
 use crate::caller::{Caller, parse_json};
 use crate::client_net::Request;
-use crate::context::{Context, engagement_id, delivery_key, sleep_ms};
+use crate::context::{Context, delivery_key, engagement_id, sleep_ms};
 use crate::coverage;
 use crate::engagements::{self, Engagement};
 use crate::population::random_duration_ms;
@@ -119,7 +119,7 @@ impl Publisher {
 
     async fn publish(&self, caller: &mut Caller, engagement: Engagement) {
         let call = self.context.history().next_call();
-        self.context.record(What::Publish(engagement.to_record(call)));
+        self.context.record(Event::Publish(engagement.to_record(call)));
         let request = Request { method: "POST", path: engagement.publish_path(), body: Some(engagement.body.clone()) };
         let Some(response) = caller.call(call, &request).await else { return };
         self.record_response(call, &engagement, (response.status, &parse_json(&response)));
@@ -131,18 +131,18 @@ impl Publisher {
             200 | 201 => {}
             409 => {
                 coverage::count("different");
-                self.context.record(What::Published { call, status, key: None, state: None, step: None, closes_at: None });
+                self.context.record(Event::Published { call, status, key: None, state: None, step: None, closes_at: None });
                 return None;
             }
             507 => {
                 coverage::count("buffer_full");
-                self.context.record(What::Refused { call, code: body["code"].as_str().unwrap_or_default().to_owned() });
+                self.context.record(Event::Refused { call, code: body["code"].as_str().unwrap_or_default().to_owned() });
                 return None;
             }
             // `not_before` is now too close to the end of the window. An earlier attempt may still have been accepted.
             400 if engagement.body["not_before"].is_u64() && body.to_string().contains("not_before") => {
                 coverage::count("not_before_too_late");
-                self.context.record(What::Unanswered { call, why: "its not_before was refused".to_owned() });
+                self.context.record(Event::Unanswered { call, why: "its not_before was refused".to_owned() });
                 return None;
             }
             _ => {
@@ -153,7 +153,7 @@ impl Publisher {
         let key = Key::of(&engagement.user, body).unwrap_or_else(|| panic!("no key in {body}"));
         let window = key.window.clone();
         let (state, step, closes_at) = (body["state"].as_str().map(str::to_owned), body["step"].as_u64(), body["closes_at"].as_u64());
-        self.context.record(What::Published { call, status, key: Some(key), state, step, closes_at });
+        self.context.record(Event::Published { call, status, key: Some(key), state, step, closes_at });
         coverage::count(if status == 201 { "created" } else { "duplicate" });
         if engagement.body["payload"]["named"] != "something else" {
             self.remember(Accepted { engagement: engagement.clone(), window: Some(window.clone()) });
@@ -169,7 +169,7 @@ impl Publisher {
         let items: Vec<Engagement> = users.iter().map(|user| engagement.for_user(user)).collect();
         let calls: Vec<u64> = items.iter().map(|_| self.context.history().next_call()).collect();
         for (item, call) in items.iter().zip(&calls) {
-            self.context.record(What::Publish(item.to_record(*call)));
+            self.context.record(Event::Publish(item.to_record(*call)));
         }
         let with_user = |item: &Engagement| {
             let mut body = item.body.clone();
@@ -193,7 +193,7 @@ impl Publisher {
                 self.record_response(call, item, (status, result));
                 continue;
             }
-            self.context.record(What::Unanswered { call, why: format!("in a call for many: {result}") });
+            self.context.record(Event::Unanswered { call, why: format!("in a call for many: {result}") });
             let request = Request { method: "POST", path: item.publish_path(), body: Some(item.body.clone()) };
             if let Some(response) = caller.call(call, &request).await {
                 self.record_response(call, item, (response.status, &parse_json(&response)));
@@ -206,14 +206,14 @@ impl Publisher {
         self.accepted.borrow_mut().retain(|other| (&other.engagement.user, &other.engagement.id) != (&engagement.user, &engagement.id));
         let call = self.context.history().next_call();
         let (user, id) = (engagement.user.clone(), engagement.id.clone());
-        self.context.record(What::TakeBack { call, user: user.clone(), id: id.clone() });
+        self.context.record(Event::TakeBack { call, user: user.clone(), id: id.clone() });
         let request = Request { method: "DELETE", path: engagement.resource_path(), body: None };
         let Some(response) = caller.call(call, &request).await else { return };
         match response.status {
             200 => {
                 let state = parse_json(&response)["state"].as_str().expect("the response has a state").to_owned();
                 coverage::count("taken_back");
-                self.context.record(What::TakenBack { call, user, id, state });
+                self.context.record(Event::TakenBack { call, user, id, state });
             }
             404 => coverage::count("take_back_unknown"),
             status => self.context.report_violation(format!("withdrawal {call} returned {status}")),
@@ -231,7 +231,7 @@ impl Publisher {
             let key = delivery_key(&accepted.engagement.user, body["device"].as_str().unwrap_or_default(), &body);
             let state = body["state"].as_str().unwrap_or_default();
             if let Some(key) = key.filter(|key| is_settled(state) && key.device.is_none()) {
-                self.context.record(What::Last { key, state: state.to_owned() });
+                self.context.record(Event::Last { key, state: state.to_owned() });
             }
             return;
         }
@@ -239,12 +239,13 @@ impl Publisher {
             return self.context.report_violation(format!("{} returned {}", request.path, response.status));
         }
         let call = self.context.history().next_call();
-        self.context.record(What::Publish(accepted.engagement.to_record(call)));
+        self.context.record(Event::Publish(accepted.engagement.to_record(call)));
         let publish = Request { method: "POST", path: accepted.engagement.publish_path(), body: Some(accepted.engagement.body.clone()) };
         let Some(response) = caller.call(call, &publish).await else { return };
         let window = self.record_response(call, &accepted.engagement, (response.status, &parse_json(&response)));
         if response.status == 200 && window == accepted.window {
-            self.context.report_violation(format!("{} returned 404 between two publishes that both returned window {window:?}", request.path));
+            self.context
+                .report_violation(format!("{} returned 404 between two publishes that both returned window {window:?}", request.path));
         }
     }
 

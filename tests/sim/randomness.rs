@@ -6,10 +6,7 @@
 //!
 //! `sched_getaffinity` is how std counts the cores. The count determines how many shards dashmap uses, and thus its
 //! iteration order.
-#![expect(
-    unsafe_code,
-    reason = "overriding a C function needs an unsafe attribute and writes through a raw pointer"
-)]
+#![expect(unsafe_code, reason = "overriding a C function needs an unsafe attribute and writes through a raw pointer")]
 
 use std::cell::Cell;
 use std::sync::LazyLock;

@@ -1,10 +1,10 @@
 //! Parses the server's messages and records them in the history, regardless of how the device reacts to them.
 
-use engage::history::key::Key;
-use engage::history::record::{Leave, Session, What, Window};
+use engage::tools::history::key::Key;
+use engage::tools::history::record::{Event, Leave, Session, Window};
 use serde_json::Value;
 
-use crate::client_net::{SocketEvent, Socket};
+use crate::client_net::{Socket, SocketEvent};
 use crate::context::{Context, delivery_key};
 use crate::device_state::{Confirmed, DeviceState, NEVER};
 
@@ -56,7 +56,7 @@ pub fn confirm(context: &Context, device_id: DeviceId<'_>, session: Session, mes
     let (step, at, reference) = (number(message, "step"), number(message, "at"), message["ref"].as_i64());
     context.observe_ledger_time(device_id.0, at);
     let yours = message["yours"].as_bool().unwrap_or_else(|| panic!("no yours in {message}"));
-    context.record(What::Confirm {
+    context.record(Event::Confirm {
         session,
         key: key.clone(),
         step,
@@ -73,13 +73,13 @@ pub fn confirm(context: &Context, device_id: DeviceId<'_>, session: Session, mes
 pub fn error(context: &Context, (user, device): DeviceId<'_>, session: Session, message: &Value) -> ErrorMessage {
     let (code, retry) = (text(message, "code").to_owned(), message["retry"] == true);
     let reference = message["ref"].as_i64();
-    context.record(What::Error { session, code, retry, reference });
+    context.record(Event::Error { session, code, retry, reference });
     ErrorMessage { retry, reference, key: delivery_key(user, device, message) }
 }
 
 /// Records a `welcome` message, and its responses to the hello's acks and dismissals.
 pub fn welcome(context: &Context, device_id: DeviceId<'_>, session: Session, message: &Value) -> Vec<Result<ConfirmMessage, ErrorMessage>> {
-    context.record(What::Welcome { session, window: Some(parse_window(message)) });
+    context.record(Event::Welcome { session, window: Some(parse_window(message)) });
     let mut responses = Vec::new();
     for response in ["acks", "dismissals"].into_iter().filter_map(|list| message[list].as_array()).flatten() {
         responses.push(match response["type"].as_str() {
@@ -97,7 +97,7 @@ pub fn offer(context: &Context, device_id: DeviceId<'_>, session: Session, messa
     context.observe_ledger_time(device_id.0, at);
     let is_per_device = message["scope"] == "device";
     assert_eq!(is_per_device, key.device.is_some(), "the offer's scope differs from the published scope: {message}");
-    context.record(What::Offer {
+    context.record(Event::Offer {
         session,
         key: key.clone(),
         offer: number(message, "offer"),
@@ -113,13 +113,13 @@ pub fn offer(context: &Context, device_id: DeviceId<'_>, session: Session, messa
 pub fn withdraw(context: &Context, device_id: DeviceId<'_>, session: Session, message: &Value) -> Key {
     let (key, at) = (expect_key(device_id, message), number(message, "at"));
     context.observe_ledger_time(device_id.0, at);
-    context.record(What::Withdraw { session, key: key.clone(), reason: text(message, "reason").to_owned(), at });
+    context.record(Event::Withdraw { session, key: key.clone(), reason: text(message, "reason").to_owned(), at });
     key
 }
 
 /// Records that the server or the network ended the connection.
 pub fn disconnect(context: &Context, session: Session, code: Option<u16>) {
-    context.record(What::Ended { session, code });
+    context.record(Event::Ended { session, code });
 }
 
 /// Records the messages on a replaced connection until it ends or `LISTEN_MS` has passed.
@@ -129,13 +129,15 @@ pub async fn until_closed(context: &Context, device_id: DeviceId<'_>, session: S
         let remaining_us = until_us - context.now_us();
         let event = tokio::time::timeout(std::time::Duration::from_micros(remaining_us), socket.receive()).await;
         match event {
-            Ok(SocketEvent::Text(text)) => parse_frame(&text).iter().for_each(|message| record_message(context, device_id, session, message)),
+            Ok(SocketEvent::Text(text)) => {
+                parse_frame(&text).iter().for_each(|message| record_message(context, device_id, session, message))
+            }
             Ok(SocketEvent::Closed(code)) => return disconnect(context, session, Some(code)),
             Ok(SocketEvent::Lost) => return disconnect(context, session, None),
             Err(_) => break,
         }
     }
-    context.record(What::End { session, leave: Leave::Lost });
+    context.record(Event::End { session, leave: Leave::Lost });
 }
 
 fn record_message(context: &Context, device_id: DeviceId<'_>, session: Session, message: &Value) {
@@ -144,8 +146,8 @@ fn record_message(context: &Context, device_id: DeviceId<'_>, session: Session, 
         Some("withdraw") => drop(withdraw(context, device_id, session, message)),
         Some("confirm") => drop(confirm(context, device_id, session, message)),
         Some("welcome") => drop(welcome(context, device_id, session, message)),
-        Some("caught_up") => context.record(What::CaughtUp { session }),
-        Some("window") => context.record(What::Window { session, window: parse_window(message) }),
+        Some("caught_up") => context.record(Event::CaughtUp { session }),
+        Some("window") => context.record(Event::Window { session, window: parse_window(message) }),
         Some("error") => drop(error(context, device_id, session, message)),
         _ => {}
     }

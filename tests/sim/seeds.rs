@@ -28,7 +28,8 @@ impl Seeds {
 
     /// Returns the regression seeds, which have found a bug before.
     pub fn found() -> Vec<u64> {
-        let parse_line = |line: &str| line.split_whitespace().next().map(|seed| seed.parse().expect("each line of seeds.txt must start with a seed"));
+        let parse_line =
+            |line: &str| line.split_whitespace().next().map(|seed| seed.parse().expect("each line of seeds.txt must start with a seed"));
         FOUND.lines().filter(|line| !line.starts_with('#')).filter_map(parse_line).collect()
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use engage::clock;
+use engage::util::clock;
 
 use crate::arguments::Arguments;
 use crate::child::SeedResult;
@@ -73,7 +73,8 @@ impl Summary {
 
     /// Returns the missed coverage gates. They apply only if enough seeds ran, with all their faults.
     fn missed_gates(&self, arguments: &Arguments) -> Vec<String> {
-        let gates_apply = arguments.only.is_empty() && arguments.without.is_empty() && (arguments.continues_after_failure() || !self.has_failed());
+        let gates_apply =
+            arguments.only.is_empty() && arguments.without.is_empty() && (arguments.continues_after_failure() || !self.has_failed());
         let gates_apply = gates_apply && self.done >= gates::SEEDS_MIN;
         if gates_apply { gates::missed(&self.counts) } else { Vec::new() }
     }

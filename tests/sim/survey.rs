@@ -3,8 +3,8 @@
 //! The responses are exported after each respondent, so G11 is checked during the faults too. Every respondent is
 //! erased by the end, which exempts them from the rules that need the outcome feed.
 
-use engage::history::key::Key;
-use engage::history::record::What;
+use engage::tools::history::key::Key;
+use engage::tools::history::record::Event;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::json;
@@ -106,7 +106,7 @@ impl Survey {
     /// Merges an ID into a new one, and returns the new ID.
     async fn sign_in(&mut self, from: &str) -> String {
         let user = format!("signed-in-{from}");
-        self.context.record(What::Merge { user: user.clone(), from: from.to_owned() });
+        self.context.record(Event::Merge { user: user.clone(), from: from.to_owned() });
         let merge = Request { method: "POST", path: format!("/v1/users/{user}/merge"), body: Some(json!({"from": from})) };
         if self.caller.retry_until_success(&merge).await {
             coverage::count("respondent_merged");
@@ -115,9 +115,9 @@ impl Survey {
     }
 
     async fn erase(&mut self, user: &str) {
-        self.context.record(What::Erase { user: user.to_owned() });
+        self.context.record(Event::Erase { user: user.to_owned() });
         if self.caller.retry_until_success(&Request { method: "DELETE", path: format!("/v1/users/{user}"), body: None }).await {
-            self.context.record(What::Erased { user: user.to_owned() });
+            self.context.record(Event::Erased { user: user.to_owned() });
         }
     }
 }

@@ -14,8 +14,8 @@ mod watchdog;
 use std::collections::BTreeMap;
 use std::process::{Command, Output};
 
-use engage::history::file;
-use engage::history::record::{Transport, What};
+use engage::tools::history::file;
+use engage::tools::history::record::{Event, Transport};
 
 fn sim(arguments: &[&str]) -> Output {
     // An optimised build is ten times as fast.
@@ -89,8 +89,8 @@ fn posted_acks_record_their_node() {
     let mut posted_to = Vec::new();
     for entry in &entries {
         match &entry.what {
-            What::Fault { node, .. } => nodes.push(node),
-            What::Hello { node, transport: Transport::Stream, .. } => posted_to.push(node),
+            Event::Fault { node, .. } => nodes.push(node),
+            Event::Hello { node, transport: Transport::Stream, .. } => posted_to.push(node),
             _ => {}
         }
     }

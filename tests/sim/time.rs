@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::time::Instant;
 
-use engage::clock;
+use engage::util::clock;
 
 thread_local! {
     /// The start of the current tick, in virtual time and on the clock of the running host.

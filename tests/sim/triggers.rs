@@ -2,7 +2,7 @@
 //!
 //! Every event is retried until it succeeds. Some are sent again deliberately, and some do not match the trigger.
 
-use engage::history::record::What;
+use engage::tools::history::record::Event;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
@@ -44,7 +44,7 @@ pub fn start(context: &Context, plan: TriggerPlan, seed: u64) -> JoinHandle<()> 
 /// Creates the campaign. Returns false if the request failed.
 async fn create(context: &Context, plan: &TriggerPlan, rng: &mut StdRng) -> bool {
     let payload = json!({"campaign": ID});
-    context.record(What::Campaign { id: ID.to_owned(), payload: payload.clone() });
+    context.record(Event::Campaign { id: ID.to_owned(), payload: payload.clone() });
     // Clock jumps cannot add up to this expiry.
     let trigger = json!({
         "event": EVENT, "match": {"total": {"$gt": THRESHOLD}}, "count": plan.count, "delay": format!("{}s", plan.delay_s), "expires": "30d",
@@ -53,7 +53,7 @@ async fn create(context: &Context, plan: &TriggerPlan, rng: &mut StdRng) -> bool
     let mut caller = Caller::new(context.clone(), StdRng::seed_from_u64(rng.random()));
     let is_created = caller.retry_until_success(&Request { method: "PUT", path: campaign_path(ID), body: Some(body) }).await;
     if is_created {
-        context.record(What::Trigger { campaign: ID.to_owned(), count: plan.count });
+        context.record(Event::Trigger { campaign: ID.to_owned(), count: plan.count });
     }
     is_created
 }
@@ -105,7 +105,7 @@ impl Sender {
             sleep_ms(self.rng.random_range(BETWEEN_EVENTS_MS)).await;
         }
         let (campaign, user, matches) = (ID.to_owned(), self.user.clone(), event.name == EVENT && event.total > THRESHOLD);
-        self.context.record(What::Track { campaign: campaign.clone(), user: user.clone(), id: event.id.clone(), matches });
+        self.context.record(Event::Track { campaign: campaign.clone(), user: user.clone(), id: event.id.clone(), matches });
         let request = Request { method: "POST", path: format!("/v1/users/{user}/events"), body: Some(event.body()) };
         if !self.caller.attempt(&request).await.is_ok_and(|response| response.status == 200) {
             coverage::count("event_retried");
@@ -113,6 +113,6 @@ impl Sender {
                 return;
             }
         }
-        self.context.record(What::Tracked { campaign, user, id: event.id });
+        self.context.record(Event::Tracked { campaign, user, id: event.id });
     }
 }

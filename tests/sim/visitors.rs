@@ -2,15 +2,15 @@
 //! open ones must continue, even if a fault interrupts the merge. Visitors ack over HTTP, like a page without a
 //! connection.
 
-use engage::history::key::Key;
-use engage::history::record::{Publish, Scope, Targets, What};
+use engage::tools::history::key::Key;
+use engage::tools::history::record::{Event, Publish, Scope, Targets};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
 use crate::caller::{Caller, is_retryable, parse_json};
-use crate::client_net::{Response, Lost, Request};
+use crate::client_net::{Lost, Request, Response};
 use crate::context::{Context, sleep_ms};
 use crate::coverage;
 use crate::posted_ack::PostedAck;
@@ -50,7 +50,7 @@ pub fn start(context: &Context, seed: u64) -> JoinHandle<()> {
 
 impl Visitor {
     async fn run(&mut self) {
-        self.context.record(What::Merge { user: self.user_id.clone(), from: self.anonymous_id.clone() });
+        self.context.record(Event::Merge { user: self.user_id.clone(), from: self.anonymous_id.clone() });
         let mut published = Vec::new();
         for number in 1..=self.rng.random_range(1..=ENGAGEMENTS_MAX) {
             sleep_ms(self.rng.random_range(BETWEEN_ACTIONS_MS)).await;
@@ -80,7 +80,7 @@ impl Visitor {
     async fn publish(&mut self, user: &str, id: &str) -> Option<Key> {
         let call = self.context.history().next_call();
         let payload = json!({"visitor": id});
-        self.context.record(What::Publish(Publish {
+        self.context.record(Event::Publish(Publish {
             call,
             user: user.to_owned(),
             id: id.to_owned(),
@@ -96,7 +96,7 @@ impl Visitor {
         let response = self.caller.call(call, &request).await?;
         let (status, body) = (response.status, parse_json(&response));
         if status == 507 {
-            self.context.record(What::Refused { call, code: body["code"].as_str().unwrap_or_default().to_owned() });
+            self.context.record(Event::Refused { call, code: body["code"].as_str().unwrap_or_default().to_owned() });
             return None;
         }
         let Some(key) = Key::of(user, &body).filter(|_| matches!(status, 200 | 201)) else {
@@ -104,7 +104,7 @@ impl Visitor {
             return None;
         };
         let (state, step, closes_at) = (body["state"].as_str().map(str::to_owned), body["step"].as_u64(), body["closes_at"].as_u64());
-        self.context.record(What::Published { call, status, key: Some(key.clone()), state, step, closes_at });
+        self.context.record(Event::Published { call, status, key: Some(key.clone()), state, step, closes_at });
         Some(key)
     }
 
@@ -114,7 +114,8 @@ impl Visitor {
         let request = ack.request();
         loop {
             let response = ack.post(&self.context, &mut self.caller).await;
-            let is_confirmed = response.as_ref().is_ok_and(|response| response.status == 200 && parse_json(response)[0]["type"] == "confirm");
+            let is_confirmed =
+                response.as_ref().is_ok_and(|response| response.status == 200 && parse_json(response)[0]["type"] == "confirm");
             if is_confirmed || !self.wait_to_retry(&request, &response).await {
                 return;
             }

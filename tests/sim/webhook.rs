@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use engage::history::record::What;
-use engage::hooks::{Outgoing, Post, Received};
+use engage::services::webhooks::{Outgoing, Post, Received};
+use engage::tools::history::record::Event;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -16,7 +16,7 @@ use crate::caller::Caller;
 use crate::client_net::Request;
 use crate::context::{Context, Phase, sleep_ms};
 use crate::coverage;
-use crate::message::{Address, Message, CLIENT_HOST};
+use crate::message::{Address, CLIENT_HOST, Message};
 use crate::net::Net;
 use crate::pending::PendingRequests;
 
@@ -89,7 +89,7 @@ pub async fn run(context: Context, seed: u64) {
     tokio::task::spawn_local(receive(context.clone(), rng));
     while context.is_active() {
         match caller.attempt(&put()).await {
-            Ok(response) if matches!(response.status, 200 | 201) => return context.record(What::Hooked { hook: NAME.to_owned() }),
+            Ok(response) if matches!(response.status, 200 | 201) => return context.record(Event::Hooked { hook: NAME.to_owned() }),
             Ok(response) if response.status < 500 && response.status != 429 => {
                 return context.report_violation(format!("creating the webhook failed: {}", String::from_utf8_lossy(&response.body)));
             }
@@ -134,6 +134,6 @@ fn record_outcomes(context: &Context, outgoing: &Outgoing) {
     let body: Value = serde_json::from_slice(&outgoing.body).expect("the webhook body is JSON");
     for outcome in body["data"].as_array().expect("the webhook body has outcomes") {
         let cursor = outcome["cursor"].as_str().expect("each outcome has a cursor").to_owned();
-        context.record(What::Received { hook: NAME.to_owned(), cursor });
+        context.record(Event::Received { hook: NAME.to_owned(), cursor });
     }
 }

@@ -10,12 +10,12 @@ use std::rc::Rc;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use engage::dice;
-use engage::history::record::{Clocks, Overflow, Run, What};
-use engage::history::recorder::Recorder;
-use engage::history::{file, check_history};
-use engage::ledger::ids::ShardId;
-use engage::ledger::limits;
+use engage::ledger::model::ids::ShardId;
+use engage::ledger::model::limits;
+use engage::tools::history::record::{Clocks, Event, Overflow, Run};
+use engage::tools::history::recorder::Recorder;
+use engage::tools::history::{check_history, file};
+use engage::util::rng;
 use serde::{Deserialize, Serialize};
 
 use crate::backups;
@@ -83,7 +83,7 @@ pub fn run(plan: Plan, options: Options) -> Report {
         eprintln!("{text}\n{}", std::backtrace::Backtrace::capture());
         PANICS.lock().expect("lock poisoned").push(text);
     }));
-    dice::simulate(plan.seed);
+    rng::simulate(plan.seed);
     let mut world = World::new(plan);
     let findings = world.run_until_finished();
     world.compare_replicas();
@@ -164,7 +164,9 @@ impl World {
             if findings.is_some() {
                 return findings;
             }
-            if healed_at_us.is_some_and(|healed_at_us| self.now_us > healed_at_us + FINISH_TIMEOUT_US) || !PANICS.lock().expect("lock poisoned").is_empty() {
+            if healed_at_us.is_some_and(|healed_at_us| self.now_us > healed_at_us + FINISH_TIMEOUT_US)
+                || !PANICS.lock().expect("lock poisoned").is_empty()
+            {
                 return None;
             }
         }
@@ -204,8 +206,10 @@ impl World {
                 }
                 for (node, state) in states {
                     let state_hash = format!("{:016x}", state.state_hash);
-                    self.history
-                        .note_at(self.now_us, What::Replica { node, shard: state.shard.0, applied_index: state.applied_index, state_hash });
+                    self.history.note_at(
+                        self.now_us,
+                        Event::Replica { node, shard: state.shard.0, applied_index: state.applied_index, state_hash },
+                    );
                 }
                 return;
             }
@@ -262,7 +266,7 @@ async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan) {
     while !signals.is_healed.get() {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
-    let checks = Checks { feed: responses.feed_bytes.is_none(), webhook: has_webhook };
+    let checks = Checks { feed: responses.feed_bytes.is_none(), webhook: has_webhook, deleted_campaigns: responses.store_bytes.is_none() };
     let findings = final_checks::run(&context, workloads, seed ^ 0x636c_6f73, checks).await;
     *signals.findings.borrow_mut() = Some(findings);
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use engage::ledger::ids::ShardId;
+use engage::ledger::model::ids::ShardId;
 
 use crate::plan::fault::MachineIndex;
 use crate::plan::zones::{ZONE_COUNT, ZonePlan, zone_of};

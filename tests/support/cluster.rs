@@ -9,11 +9,11 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::api::Api;
+use super::host::Host;
 use super::member::{Member, ProcessState};
 use super::network::{Network, NodeIndex};
 use super::node::{ADMIN_KEY, Address, Settings};
 use super::runner::{self, CommandOutput, Running};
-use super::host::Host;
 use super::view::View;
 use super::wait;
 
@@ -218,7 +218,11 @@ impl Cluster {
 
     /// Returns the cluster address of another running member.
     fn peer_for(&self, index: NodeIndex) -> String {
-        let peer = self.running().into_iter().find(|peer| *peer != index && self.expected_members.contains(peer)).expect("another member is running");
+        let peer = self
+            .running()
+            .into_iter()
+            .find(|peer| *peer != index && self.expected_members.contains(peer))
+            .expect("another member is running");
         self.members[peer].cluster_address()
     }
 
@@ -301,20 +305,24 @@ impl Cluster {
 
     /// Stops a node gracefully and returns how long that took.
     pub async fn stop(&mut self, index: NodeIndex) -> Duration {
-        let start = engage::clock::monotonic();
+        let start = engage::util::clock::monotonic();
         self.members[index].request_stop();
         let member = &mut self.members[index];
         let status = wait::until("the node exits", || std::future::ready(member.has_stopped())).await;
         assert!(status.success(), "expected exit code 0 after a stop, got {status}");
-        engage::clock::monotonic() - start
+        engage::util::clock::monotonic() - start
     }
 
     /// Waits until a node reports that it is ready.
     pub async fn until_ready(&mut self, index: NodeIndex) {
         let member = &mut self.members[index];
         let name = member.name.clone();
-        wait::until_with_deadline(CHANGE_DEADLINE, || std::future::ready(member.is_ready_now().then_some(())), || format!("{name} is ready"))
-            .await;
+        wait::until_with_deadline(
+            CHANGE_DEADLINE,
+            || std::future::ready(member.is_ready_now().then_some(())),
+            || format!("{name} is ready"),
+        )
+        .await;
     }
 
     /// Returns the cluster status from one node, or `None` if the request fails.
@@ -336,13 +344,16 @@ impl Cluster {
     pub async fn until_healthy(&mut self) -> View {
         let names: Vec<String> = self.expected_members.iter().map(|index| self.name(*index)).collect();
         let voters = names.len().min(self.plan.replication);
-        let start = engage::clock::monotonic();
+        let start = engage::util::clock::monotonic();
         loop {
             let problem = match self.check_health(&names, voters).await {
                 Ok(view) => return view,
                 Err(problem) => problem,
             };
-            assert!(engage::clock::monotonic() - start < CHANGE_DEADLINE, "the cluster is not healthy after {CHANGE_DEADLINE:?}: {problem}");
+            assert!(
+                engage::util::clock::monotonic() - start < CHANGE_DEADLINE,
+                "the cluster is not healthy after {CHANGE_DEADLINE:?}: {problem}"
+            );
             wait::pass(Duration::from_millis(100)).await;
         }
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use engage::clock;
+use engage::util::clock;
 
 use super::cluster::CHANGE_DEADLINE;
 use super::member::Member;

@@ -8,10 +8,10 @@ use std::time::Duration;
 use rustix::process::Signal;
 
 use super::api::Api;
+use super::host::Host;
 use super::node::{ADMIN_KEY, Address, PUBLISH_KEY, Settings, is_ready};
 use super::ports::reserve_port;
 use super::process::{Process, Start, log_path, tail};
-use super::host::Host;
 
 /// The state of a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

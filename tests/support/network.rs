@@ -17,7 +17,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
 use tokio::sync::{mpsc, watch};
 
-use engage::clock;
+use engage::util::clock;
 
 use super::wait;
 
@@ -138,7 +138,8 @@ struct Pair {
 /// Returns the node whose process owns the socket that connects `end` to `to`.
 fn owner_of(end: SocketAddr, to: SocketAddr, processes: &Mutex<HashMap<NodeIndex, u32>>) -> Option<NodeIndex> {
     let inode = inode_of(end, to)?;
-    let processes: Vec<(NodeIndex, u32)> = processes.lock().expect("the lock is not poisoned").iter().map(|(index, id)| (*index, *id)).collect();
+    let processes: Vec<(NodeIndex, u32)> =
+        processes.lock().expect("the lock is not poisoned").iter().map(|(index, id)| (*index, *id)).collect();
     processes.into_iter().find(|(_, id)| has_socket(*id, inode)).map(|(index, _)| index)
 }
 

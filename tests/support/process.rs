@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
-use engage::clock;
+use engage::util::clock;
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::runner;
 use super::host::Host;
+use super::runner;
 use super::wait::until_blocking;
 
 /// The options for starting a process.

@@ -85,7 +85,11 @@ impl Running {
         let ended = || self.process.try_wait().expect("read the exit status");
         let code = super::wait::until_blocking_for(deadline, &format!("{arguments:?} exits"), ended);
         let collect = |lines: &Receiver<String>| lines.iter().map(|line| line + "\n").collect();
-        CommandOutput { code: code.code().expect("the process was not killed by a signal"), stdout: collect(&self.stdout), stderr: collect(&self.stderr) }
+        CommandOutput {
+            code: code.code().expect("the process was not killed by a signal"),
+            stdout: collect(&self.stdout),
+            stderr: collect(&self.stderr),
+        }
     }
 
     pub fn id(&self) -> u32 {

@@ -4,7 +4,7 @@ use jsonwebtoken::Algorithm;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::api::{ApiResponse, Api};
+use super::api::{Api, ApiResponse};
 use super::device::Device;
 use super::hello::Hello;
 use super::node::{ADMIN_KEY, Address};

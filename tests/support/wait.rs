@@ -3,7 +3,7 @@
 use std::future::Future;
 use std::time::Duration;
 
-use engage::clock;
+use engage::util::clock;
 
 use super::DEADLINE;
 

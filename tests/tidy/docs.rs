@@ -56,7 +56,7 @@ fn every_path_in_the_docs_exists() {
 #[test]
 fn architecture_page_lists_every_module() {
     let text = std::fs::read_to_string(root().join("docs/internals/architecture.md")).expect("the architecture page exists");
-    let modules: BTreeSet<String> = files("src", ".rs").iter().map(|source| source.room().to_owned()).collect();
+    let modules: BTreeSet<String> = files("src", ".rs").iter().map(Source::module).collect();
     let found: Vec<String> = modules
         .into_iter()
         .filter(|module| !text.contains(&format!("`src/{module}/`")) && !text.contains(&format!("`src/{module}.rs`")))
@@ -68,7 +68,8 @@ fn architecture_page_lists_every_module() {
 #[test]
 fn testing_page_lists_every_browser_test() {
     let manual = std::fs::read_to_string(root().join("docs/internals/testing.md")).expect("the testing page exists");
-    let section = manual.split("\n## Browser\n").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("the page has a Browser section");
+    let section =
+        manual.split("\n## Browser\n").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("the page has a Browser section");
     let files = std::fs::read_dir(root().join("tests/browser")).expect("the folder can be listed");
     let names = files.filter_map(|entry| Some(entry.ok()?.file_name().to_str()?.strip_suffix(".test.mjs")?.to_owned()));
     let found: Vec<String> = names.filter(|name| !section.contains(&format!("`{name}`"))).collect();

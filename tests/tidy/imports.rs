@@ -1,138 +1,141 @@
-//! Who may import whom. The table is the architecture; an edge that is not in it is a wall that was broken through.
+//! Enforces which modules may import each other.
 
-use crate::source::{Source, files, nothing_in};
+use crate::source::{GROUPS, Source, files, nothing_in};
 
-/// Each room, and the rooms that its code may name. Tests inside a room may name any.
-const TABLE: &[(&str, &[&str])] = &[
-    ("mutant", &[]),
-    ("ledger", &[]),
-    ("clock", &["ledger"]),
-    ("rng", &[]),
-    ("backoff", &["rng"]),
-    ("blocking", &["clock"]),
-    ("in_progress", &[]),
-    ("outbound", &["clock"]),
-    ("ports", &["ledger"]),
-    ("telemetry", &[]),
-    ("traces", &["ledger", "clock", "rng", "blocking", "outbound", "telemetry"]),
-    ("protocol", &["ledger"]),
-    ("config", &["ledger", "protocol", "telemetry"]),
-    ("shard", &["ledger", "ports", "clock", "telemetry", "rng", "blocking", "in_progress"]),
-    ("cluster", &["shard", "protocol", "ledger", "ports", "clock", "telemetry", "rng", "backoff"]),
-    ("owner", &["ledger", "ports", "clock", "telemetry", "traces", "rng", "in_progress"]),
-    ("edge", &["owner", "events", "ledger", "protocol", "ports", "clock", "telemetry", "traces", "rng"]),
-    ("feed", &["ledger", "ports", "protocol"]),
-    ("hooks", &["feed", "ledger", "ports", "protocol", "config", "clock", "rng", "backoff", "outbound", "telemetry"]),
-    ("campaigns", &["ledger", "ports", "clock", "telemetry"]),
-    ("backup", &["shard", "ledger", "ports", "config", "clock", "rng", "telemetry"]),
-    ("merges", &["ledger", "ports"]),
-    ("events", &["ledger", "ports", "clock", "rng", "telemetry"]),
+/// Each module, and the modules that its code may import. Unit tests may import anything.
+const ALLOWED: &[(&str, &str)] = &[
+    ("mutant", ""),
+    ("ledger", ""),
+    ("util", ""),
+    ("util/clock", "ledger"),
+    ("util/rng", ""),
+    ("util/backoff", "util/rng"),
+    ("util/blocking", "util/clock"),
+    ("util/in_flight", ""),
+    ("util/outbound", "util/clock"),
+    ("interfaces", "ledger"),
+    ("telemetry", ""),
+    ("telemetry/traces", "ledger util/clock util/rng util/blocking util/outbound telemetry"),
+    ("protocol", "ledger"),
+    ("config", "ledger protocol telemetry"),
+    ("shard", "ledger interfaces telemetry util/clock util/rng util/blocking util/in_flight"),
+    ("cluster", "shard protocol ledger interfaces telemetry util/clock util/rng util/backoff"),
+    ("owner", "ledger interfaces telemetry telemetry/traces util/clock util/rng util/in_flight"),
+    ("edge", "owner services/tracking ledger protocol interfaces telemetry telemetry/traces util/clock util/rng"),
+    ("services", ""),
+    ("services/outcome_feed", "ledger interfaces protocol"),
+    (
+        "services/webhooks",
+        "services/outcome_feed ledger interfaces protocol config telemetry util/clock util/rng util/backoff util/outbound",
+    ),
+    ("services/campaigns", "ledger interfaces telemetry util/clock"),
+    ("services/merges", "ledger interfaces"),
+    ("services/tracking", "ledger interfaces telemetry util/clock util/rng"),
+    ("backup", "shard ledger interfaces config telemetry util/clock util/rng"),
     (
         "http",
-        &[
-            "campaigns",
-            "merges",
-            "events",
-            "feed",
-            "hooks",
-            "edge",
-            "owner",
-            "protocol",
-            "ports",
-            "ledger",
-            "config",
-            "clock",
-            "telemetry",
-            "traces",
-            "rng",
-        ],
+        "services/campaigns services/merges services/tracking services/outcome_feed services/webhooks edge owner protocol \
+         interfaces ledger config telemetry telemetry/traces util/clock util/rng",
     ),
-    ("client", &[]),
-    ("history", &["clock"]),
-    // It starts nodes as processes and speaks to them as anybody does: nothing of the server's inside is its business.
-    ("fleet", &["client", "config", "clock", "rng"]),
-    ("demo", &["client", "clock", "rng", "fleet"]),
-    // Its job `commit` leaves sockets and clients out, and so goes in where a node's own edge does.
-    ("bench", &["backoff", "client", "clock", "config", "fleet", "ledger", "node", "ports", "shard", "telemetry"]),
-    ("cli", &["backoff", "backup", "bench", "client", "config", "demo", "fleet", "history", "node", "clock", "telemetry", "mutant"]),
     (
         "node",
-        &[
-            "ledger",
-            "clock",
-            "ports",
-            "telemetry",
-            "traces",
-            "protocol",
-            "config",
-            "shard",
-            "cluster",
-            "edge",
-            "owner",
-            "campaigns",
-            "merges",
-            "feed",
-            "hooks",
-            "backup",
-            "http",
-            "rng",
-            "blocking",
-        ],
+        "services/campaigns services/merges services/outcome_feed services/webhooks http backup edge owner cluster shard config \
+         protocol interfaces ledger telemetry telemetry/traces util/clock util/rng util/blocking",
     ),
-    ("lib", &[]),
-    ("main", &["cli"]),
+    ("client", ""),
+    ("tools", ""),
+    ("tools/history", "util/clock"),
+    // It starts nodes as processes and uses only their public API.
+    ("tools/local_cluster", "client config util/clock util/rng"),
+    ("tools/demo", "client tools/local_cluster util/clock util/rng"),
+    // The `commit` job bypasses sockets and clients, so it needs the node's internals.
+    ("tools/bench", "client config tools/local_cluster ledger node interfaces shard telemetry util/backoff util/clock"),
+    ("cli", "tools/bench tools/demo tools/history tools/local_cluster backup client config node telemetry mutant util/backoff util/clock"),
+    ("lib", ""),
+    ("main", "cli"),
 ];
 
 #[test]
-fn rooms_import_only_what_the_table_allows() {
+fn modules_import_only_what_is_allowed() {
     let mut found = Vec::new();
     let mut edges = 0;
-    for source in files("src", ".rs") {
-        let Some((_, allowed)) = TABLE.iter().find(|(room, _)| *room == source.room()) else {
-            found.push(format!("{}: the room {} is not in the table", source.path, source.room()));
+    for source in files("src", ".rs").into_iter().filter(|source| source.module() != "compat") {
+        let Some((_, allowed)) = ALLOWED.iter().find(|(module, _)| *module == source.module()) else {
+            found.push(format!("{}: the module {} is not in the table", source.path, source.module()));
             continue;
         };
-        for room in named_rooms(&source) {
+        let own_name = if source.path == "src/main.rs" { "engage::" } else { "crate::" };
+        for module in imported(&source.production_code(), own_name) {
             edges += 1;
-            if room != source.room() && !allowed.contains(&room.as_str()) {
-                found.push(format!("{}: {} may not import {room}", source.path, source.room()));
+            if module != source.module() && !allowed.split_whitespace().any(|name| name == module) {
+                found.push(format!("{}: {} may not import {module}", source.path, source.module()));
             }
         }
     }
-    assert!(edges > 0, "no import was found: the scanner is broken");
-    nothing_in(&found, "keep the walls");
+    assert!(edges > 0, "the scanner found no imports");
+    nothing_in(&found, "remove the import, or change the architecture and this table");
 }
 
-/// The rooms that a file's code names, by `crate::room` or `engage::room`, alone or in a group.
-fn named_rooms(source: &Source) -> Vec<String> {
-    let code = source.production_code();
-    let own_name = if source.path == "src/main.rs" { "engage::" } else { "crate::" };
-    let mut rooms: Vec<String> = code.match_indices(own_name).flat_map(|(at, _)| first_names(&code[at + own_name.len()..])).collect();
-    rooms.sort();
-    rooms.dedup();
-    rooms
+#[test]
+fn released_module_paths_are_not_used() {
+    let is_current = |module: &str| ALLOWED.iter().any(|(name, _)| *name == module);
+    let sources = ["tests", "benches"].into_iter().flat_map(|folder| files(folder, ".rs"));
+    let old_paths = |source: Source| {
+        let modules = imported(&source.text, "use engage::").into_iter().filter(|module| !module.is_empty() && !is_current(module));
+        modules.map(|module| format!("{}: {module}", source.path)).collect::<Vec<_>>()
+    };
+    nothing_in(&sources.filter(|source| source.path != file!()).flat_map(old_paths).collect::<Vec<_>>(), "use the current path");
 }
 
-fn first_names(path: &str) -> Vec<String> {
-    let name = |text: &str| text.trim().chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect::<String>();
-    let Some(group) = path.strip_prefix('{') else { return vec![name(path)] };
-    let mut depth = 0_usize;
-    let mut names = vec![name(group)];
-    for (at, c) in group.char_indices() {
+/// Returns the modules that `code` names after `prefix`.
+fn imported(code: &str, prefix: &str) -> Vec<String> {
+    let mut modules: Vec<String> = code.match_indices(prefix).flat_map(|(at, _)| modules_of(&code[at + prefix.len()..])).collect();
+    modules.sort();
+    modules.dedup();
+    modules
+}
+
+/// Returns the modules that a path, or a list of paths in braces, starts with.
+fn modules_of(path: &str) -> Vec<String> {
+    let mut modules = Vec::new();
+    for item in items_of(path) {
+        let first = name_of(item);
+        match item[first.len()..].strip_prefix("::") {
+            Some(rest) if GROUPS.contains(&first) => modules.extend(items_of(rest).iter().map(|item| format!("{first}/{}", name_of(item)))),
+            Some(rest) if first == "telemetry" => {
+                let is_traces = |item: &&str| name_of(item) == "traces";
+                modules.extend(items_of(rest).iter().map(|item| if is_traces(item) { "telemetry/traces" } else { first }.to_owned()));
+            }
+            _ => modules.push(first.to_owned()),
+        }
+    }
+    modules
+}
+
+/// Returns the text from the start of each item of a list in braces, or else `path` itself.
+fn items_of(path: &str) -> Vec<&str> {
+    let Some(list) = path.strip_prefix('{') else { return vec![path] };
+    let (mut items, mut depth) = (vec![list.trim_start()], 0_usize);
+    for (at, c) in list.char_indices() {
         match c {
             '{' => depth += 1,
             '}' if depth == 0 => break,
             '}' => depth -= 1,
-            ',' if depth == 0 => names.push(name(&group[at + 1..])),
+            ',' if depth == 0 => items.push(list[at + 1..].trim_start()),
             _ => {}
         }
     }
-    names.retain(|name| !name.is_empty());
-    names
+    items.retain(|item| !name_of(item).is_empty());
+    items
+}
+
+fn name_of(path: &str) -> &str {
+    path.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default()
 }
 
 #[test]
-fn groups_of_imports_are_read() {
-    assert_eq!(first_names("ledger::ids::{A, B};"), ["ledger"]);
-    assert_eq!(first_names("{edge::{a, b}, ports, shard::x,\n};"), ["edge", "ports", "shard"]);
+fn lists_of_imports_are_parsed() {
+    assert_eq!(modules_of("ledger::ids::{A, B};"), ["ledger"]);
+    assert_eq!(modules_of("{edge::{a, b}, util::{rng, clock::x}, shard::x,\n};"), ["edge", "util/rng", "util/clock", "shard"]);
+    assert_eq!(modules_of("telemetry::{names, traces::Span};"), ["telemetry", "telemetry/traces"]);
 }

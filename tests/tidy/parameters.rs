@@ -5,8 +5,12 @@ use crate::source::{line_of, nothing_in, rust};
 /// `&mut` parameters do not count.
 const PARAMETERS_MAX: usize = 4;
 /// Functions that may take more parameters. An RPC needs a node, a lane, a service, a body and a timeout.
-const MANY_PARAMETERS_ALLOWED: &[(&str, &str)] =
-    &[("src/ports/peers.rs", "ask"), ("src/cluster/links/mod.rs", "ask"), ("src/shard/alone.rs", "ask"), ("src/node/raft_gate.rs", "ask")];
+const MANY_PARAMETERS_ALLOWED: &[(&str, &str)] = &[
+    ("src/interfaces/peers.rs", "ask"),
+    ("src/cluster/links/mod.rs", "ask"),
+    ("src/shard/alone.rs", "ask"),
+    ("src/node/raft_gate.rs", "ask"),
+];
 /// Functions that may take a bool: an assertion helper, and a method of serde's `Visitor`.
 const BOOL_ALLOWED: &[(&str, &str)] = &[("src/ledger/invariants.rs", "ensure"), ("src/protocol/json.rs", "visit_bool")];
 

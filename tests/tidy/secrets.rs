@@ -59,8 +59,9 @@ fn variable_time_comparisons(source: &Source) -> Vec<String> {
     let code = source.production_code();
     let mut found = Vec::new();
     for text in SECRET_EXPRESSIONS {
-        let occurrences =
-            code.match_indices(text).filter(|(at, _)| !code[..*at].ends_with(is_identifier_char) && !code[at + text.len()..].starts_with(is_identifier_char));
+        let occurrences = code
+            .match_indices(text)
+            .filter(|(at, _)| !code[..*at].ends_with(is_identifier_char) && !code[at + text.len()..].starts_with(is_identifier_char));
         let compared = occurrences.filter(|(at, _)| is_compared(&code, *at, at + text.len()));
         found.extend(compared.map(|(at, _)| format!("{}:{}: {text}", source.path, line_of(&code, at))));
     }

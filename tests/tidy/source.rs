@@ -3,6 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+/// The top-level modules that only group other modules.
+pub const GROUPS: [&str; 3] = ["services", "tools", "util"];
+
 /// A file of the repository.
 pub struct Source {
     /// The path relative to the repository root.
@@ -37,10 +40,11 @@ impl Source {
         if self.is_test() { String::new() } else { without_tests(&self.code) }
     }
 
-    /// Returns the top-level module: `ledger` for `src/ledger/user/state.rs`.
-    pub fn room(&self) -> &str {
-        let inside = self.path.strip_prefix("src/").unwrap_or(&self.path);
-        inside.split('/').next().unwrap_or_default().trim_end_matches(".rs")
+    /// The module of a file in `src/`, such as `ledger` or `util/clock`.
+    pub fn module(&self) -> String {
+        let path = self.path.strip_prefix("src/").unwrap_or(&self.path).trim_end_matches(".rs").trim_end_matches("/mod");
+        let is_nested = GROUPS.iter().any(|group| path.starts_with(group)) || path.starts_with("telemetry/traces");
+        path.split('/').take(if is_nested { 2 } else { 1 }).collect::<Vec<_>>().join("/")
     }
 }
 

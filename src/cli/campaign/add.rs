@@ -7,9 +7,9 @@ use anyhow::{Context as _, bail};
 use clap::Args;
 
 use super::contents;
+use crate::cli::polling::{WaitLimit, is_transient};
 use crate::cli::target::{Permission, Target};
 use crate::cli::user_list::ListOptions;
-use crate::cli::polling::{WaitLimit, is_transient};
 use crate::cli::{output, value_parsers};
 use crate::client::{Api, ApiError, ManyItem};
 use crate::config::Span;

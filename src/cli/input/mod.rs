@@ -18,8 +18,8 @@ use clap::builder::TypedValueParser;
 use self::number::Decimal;
 pub(super) use self::time::DateAs;
 use super::output;
-use crate::clock;
 use crate::config::Span;
+use crate::util::clock;
 
 const FOREVER: &str = "forever";
 /// The largest count in a value like `3m` that could be meant as months.

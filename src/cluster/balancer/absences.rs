@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 
 /// How long each member has been absent.
 #[derive(Debug, Default)]
@@ -57,7 +57,7 @@ impl Absences {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::clock;
+    use crate::util::clock;
 
     const NODE: NodeId = NodeId(2);
 

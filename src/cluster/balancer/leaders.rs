@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::zones::Zones;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::NodeId;
 
 /// The leader of each shard. Shards without an eligible voter are omitted.
 pub(crate) type Leaders = BTreeMap<ShardId, NodeId>;
@@ -42,7 +42,8 @@ struct Choice {
 impl Choice {
     fn new(may_lead: &BTreeSet<NodeId>, voters: &BTreeMap<ShardId, Vec<NodeId>>) -> Choice {
         let eligible = |voters: &Vec<NodeId>| voters.iter().copied().filter(|node| may_lead.contains(node)).collect::<Vec<_>>();
-        let candidates = voters.iter().map(|(shard, voters)| (*shard, eligible(voters))).filter(|(_, eligible)| !eligible.is_empty()).collect();
+        let candidates =
+            voters.iter().map(|(shard, voters)| (*shard, eligible(voters))).filter(|(_, eligible)| !eligible.is_empty()).collect();
         Choice { candidates, leaders: BTreeMap::new(), loads: may_lead.iter().map(|node| (*node, 0)).collect() }
     }
 

@@ -1,7 +1,7 @@
 //! Chooses the voters of the metadata group.
 
 use super::placement::{Nodes, Placement};
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 
 /// The possible numbers of voters, largest first.
 const COUNTS: [usize; 3] = [5, 3, 1];

@@ -27,11 +27,11 @@ use super::directory::Directory;
 use super::meta::command::{Command, MetaRejection, Reply};
 use super::meta::group::{MetaLog, propose};
 use super::meta::{Member, MemberStatus, MetaState};
-use crate::clock;
+use crate::interfaces::members::NodeState;
+use crate::interfaces::owners::Owners;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::ports::members::NodeState;
-use crate::ports::owners::Owners;
-use crate::ports::peers::NodeId;
+use crate::util::clock;
 
 /// Maximum number of groups changed concurrently.
 const CONCURRENT_GROUPS_MAX: usize = 4;

@@ -13,8 +13,8 @@ use tokio::sync::Semaphore;
 use tracing::debug;
 
 use crate::cluster::format;
+use crate::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::{Lane, NodeId, PeerResponder, PeerError, Peers, Serve, Service};
 
 /// A step may need a quorum in both the old and the new membership.
 const STEP_TIMEOUT: Duration = Duration::from_secs(5);

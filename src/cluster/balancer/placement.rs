@@ -14,8 +14,8 @@ use super::leaders;
 pub use super::meta_voters::meta_voters;
 use super::zones::Zones;
 use crate::cluster::meta::{MemberStatus, MetaState, ShardPlacement};
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::NodeId;
 
 /// The nodes available for placement.
 #[derive(Clone, Debug, Default)]

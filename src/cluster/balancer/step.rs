@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::ops::{GroupMembers, Step};
 use super::zones::Zones;
 use crate::cluster::directory::catch_up::CAUGHT_UP_LAG;
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 
 /// The desired membership of a group.
 #[derive(Clone, Debug, Default)]

@@ -11,9 +11,9 @@ use crate::cluster::directory::heartbeat::{Heartbeats, LocalReport, Owned};
 use crate::cluster::meta::command::Reach;
 use crate::cluster::meta::group::Meta;
 use crate::cluster::testing::{
-    FakeGroups, FakeLocalReport, FakeMetaLog, FakeOps, Logged, Net, SHARDS, directory, apply_to, meta_with_shards, until,
+    FakeGroups, FakeLocalReport, FakeMetaLog, FakeOps, Logged, Net, SHARDS, apply_to, directory, meta_with_shards, until,
 };
-use crate::ports::peers::Service;
+use crate::interfaces::peers::Service;
 
 const REPLACE_AFTER: Duration = Duration::from_secs(40);
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cluster::meta::MetaState;
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 
 /// The zone of each node that has one. A node without a zone counts as a zone of its own.
 #[derive(Clone, Debug, Default)]

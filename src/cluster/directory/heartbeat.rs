@@ -11,12 +11,12 @@ use tokio::sync::watch;
 use tracing::debug;
 
 use super::Directory;
-use crate::clock;
 use crate::cluster::balancer::ops::GroupMembers;
 use crate::cluster::format;
+use crate::interfaces::members::NodeState;
+use crate::interfaces::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
 use crate::ledger::model::ids::{EdgeId, ShardId};
-use crate::ports::members::NodeState;
-use crate::ports::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
+use crate::util::clock;
 
 /// Minimum interval between heartbeats.
 const MIN_INTERVAL: Duration = Duration::from_millis(5);

@@ -5,8 +5,8 @@
 //! before measuring that age. The timestamp minus the age is never later than the actual acknowledgement, so a lease
 //! counted from there never outlasts the real one.
 
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::NodeId;
 
 /// A node's ownership of a shard during one term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -27,11 +27,11 @@ use self::problems::Reported;
 use self::transit::TransitEstimate;
 use super::meta::MetaState;
 use super::meta::group::Meta;
-use crate::clock;
+use crate::interfaces::owners::{Owner, Owners};
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::{EdgeId, ShardId, UserId};
 use crate::ledger::model::time::Millis;
-use crate::ports::owners::{Owner, Owners};
-use crate::ports::peers::NodeId;
+use crate::util::clock;
 
 /// The inputs of [`Directory::new`].
 pub struct DirectoryParts {

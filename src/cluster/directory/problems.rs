@@ -11,10 +11,10 @@ use bytes::Bytes;
 use tracing::debug;
 
 use super::Directory;
-use crate::clock;
 use crate::cluster::format;
-use crate::ports::health::{HealthProblem, codes};
-use crate::ports::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
+use crate::interfaces::health::{HealthProblem, codes};
+use crate::interfaces::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
+use crate::util::clock;
 
 const REPEAT_INTERVAL: Duration = Duration::from_secs(1);
 const EXPIRES_AFTER_MS: u64 = 5_000;

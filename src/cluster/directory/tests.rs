@@ -7,9 +7,9 @@ use crate::cluster::balancer::ops::GroupMembers;
 use crate::cluster::directory::heartbeat::Heartbeats;
 use crate::cluster::meta::ShardPlacement;
 use crate::cluster::meta::command::Command;
-use crate::cluster::testing::{FakeLocalReport, LEASE_MS, Net, SHARDS, directory, apply_to, introduction, meta_of, settings, until};
-use crate::ports::members::NodeState;
-use crate::ports::peers::Service;
+use crate::cluster::testing::{FakeLocalReport, LEASE_MS, Net, SHARDS, apply_to, directory, introduction, meta_of, settings, until};
+use crate::interfaces::members::NodeState;
+use crate::interfaces::peers::Service;
 
 const S: ShardId = ShardId(0);
 const N2: NodeId = NodeId(2);

@@ -6,13 +6,13 @@ use std::sync::atomic::Ordering;
 use super::catch_up::CatchUp;
 use super::heartbeat::{NodeReport, Owned};
 use super::{Directory, PeerHeartbeat};
-use crate::clock;
 use crate::cluster::balancer::ops::GroupMembers;
 use crate::cluster::meta::MemberStatus;
+use crate::interfaces::members::NodeState;
+use crate::interfaces::owners::{Owner, Owners};
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::ports::members::NodeState;
-use crate::ports::owners::{Owner, Owners};
-use crate::ports::peers::NodeId;
+use crate::util::clock;
 
 /// A handover or election should finish within this time. A shard without an owner for longer affects readiness.
 const HANDED_OVER_WITHIN_MS: u64 = 2_000;

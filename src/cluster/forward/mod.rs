@@ -13,10 +13,12 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use tokio::sync::watch;
 
-use self::wire::{Call, DELIVERIES_MAX, OwnerResponse, OUTCOMES_MAX, OutcomesOrOldest, OwnerRequest};
+use self::wire::{Call, DELIVERIES_MAX, OUTCOMES_MAX, OutcomesOrOldest, OwnerRequest, OwnerResponse};
 use super::format;
-use crate::backoff::Backoff;
-use crate::clock;
+use crate::interfaces::calls::{CallError, Users};
+use crate::interfaces::owners::{Owner, Owners};
+use crate::interfaces::peers::{Lane, PeerError, Peers, Service};
+use crate::interfaces::{Read, ReadError, ShardStatus};
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::{Engagement, Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
@@ -29,10 +31,8 @@ use crate::ledger::privacy::export::ExportPage;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ledger::{Applied, Command};
-use crate::ports::calls::{CallError, Users};
-use crate::ports::owners::{Owner, Owners};
-use crate::ports::peers::{Lane, PeerError, Peers, Service};
-use crate::ports::{Read, ReadError, ShardStatus};
+use crate::util::backoff::Backoff;
+use crate::util::clock;
 
 /// The initial backoff before retrying an owner.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
@@ -195,7 +195,8 @@ impl Router {
     /// response.
     fn check_owner_version(&self, shard: ShardId, command: &Command) -> Result<(), CallError> {
         let needed = command.version();
-        let is_too_new = needed >= Version::TARGETING && self.is_owner_older_than(shard, needed) && self.for_owner(shard, command).is_none();
+        let is_too_new =
+            needed >= Version::TARGETING && self.is_owner_older_than(shard, needed) && self.for_owner(shard, command).is_none();
         if is_too_new { Err(CallError::TooNew) } else { Ok(()) }
     }
 

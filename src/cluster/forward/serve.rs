@@ -8,17 +8,17 @@ use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tracing::debug;
 
-use super::wire::{Call, DELIVERIES_MAX, SEARCH_RESULTS_MAX, OwnerResponse, OUTCOMES_MAX, OwnerRequest, encode_response};
+use super::wire::{Call, DELIVERIES_MAX, OUTCOMES_MAX, OwnerRequest, OwnerResponse, SEARCH_RESULTS_MAX, encode_response};
 use crate::cluster::format;
+use crate::interfaces::calls::{CallError, Users};
+use crate::interfaces::peers::{NodeId, PeerResponder, Serve};
+use crate::interfaces::{Read, ReadError};
 use crate::ledger::Applied;
-use crate::ports::calls::{CallError, Users};
-use crate::ports::peers::{NodeId, PeerResponder, Serve};
-use crate::ports::{Read, ReadError};
 
 /// Maximum concurrent calls from other nodes. More are rejected as overloaded.
 const CALLS_MAX: usize = 16_384;
 
-/// Serves [`crate::ports::peers::Service::Call`] from this node's users and ledgers.
+/// Serves [`crate::interfaces::peers::Service::Call`] from this node's users and ledgers.
 pub struct ServeCalls {
     local: Arc<Local>,
     runtime: Handle,
@@ -73,9 +73,13 @@ impl Local {
             OwnerRequest::Campaigns(shard, which) => self.read.campaigns(shard, &which).await.map(OwnerResponse::Campaigns),
             OwnerRequest::Merges(shard) => self.read.merges(shard).await.map(OwnerResponse::Merges),
             OwnerRequest::MergedInto(user) => self.read.merged_into(&user).await.map(OwnerResponse::MergedInto),
-            OwnerRequest::UsersWith { shard, part, limit } => self.read.users_with(shard, &part, limit.min(SEARCH_RESULTS_MAX)).await.map(OwnerResponse::Users),
+            OwnerRequest::UsersWith { shard, part, limit } => {
+                self.read.users_with(shard, &part, limit.min(SEARCH_RESULTS_MAX)).await.map(OwnerResponse::Users)
+            }
             OwnerRequest::FeedState(shard) => self.read.feed_state(shard).await.map(OwnerResponse::FeedState),
-            OwnerRequest::Notice { user, id, payload, targets } => return self.users.notice(user, id, payload, targets).await.map(OwnerResponse::Sent),
+            OwnerRequest::Notice { user, id, payload, targets } => {
+                return self.users.notice(user, id, payload, targets).await.map(OwnerResponse::Sent);
+            }
             OwnerRequest::User(user) => self.read.user(&user).await.map(OwnerResponse::User),
             OwnerRequest::Deliveries { user, after, limit } => {
                 self.read.deliveries(&user, after, limit.min(DELIVERIES_MAX)).await.map(OwnerResponse::Deliveries)
@@ -84,12 +88,16 @@ impl Local {
             OwnerRequest::Past { user, id } => self.read.past(&user, &id).await.map(OwnerResponse::Past),
             OwnerRequest::Responses(shard, query) => self.read.responses(shard, &query).await.map(OwnerResponse::Responses),
             OwnerRequest::Targeting(shard, query) => self.read.targeting(shard, &query).await.map(OwnerResponse::Targeting),
-            OwnerRequest::Export { user, after } => self.read.export(&user, after).await.map(|page| OwnerResponse::Export(page.map(Box::new))),
+            OwnerRequest::Export { user, after } => {
+                self.read.export(&user, after).await.map(|page| OwnerResponse::Export(page.map(Box::new)))
+            }
             OwnerRequest::Outcomes { shard, after, limit } => {
                 let outcomes = self.read.outcomes(shard, after, limit.min(OUTCOMES_MAX)).await;
                 outcomes.map(|outcomes| OwnerResponse::Outcomes(outcomes.map_err(|expired| expired.oldest)))
             }
-            OwnerRequest::OutcomesBeforeOldest(shard) => self.read.outcomes_before_oldest(shard).await.map(OwnerResponse::OutcomesBeforeOldest),
+            OwnerRequest::OutcomesBeforeOldest(shard) => {
+                self.read.outcomes_before_oldest(shard).await.map(OwnerResponse::OutcomesBeforeOldest)
+            }
             OwnerRequest::TryPublish { user, engagement } => self.read.try_publish(&user, &engagement).await.map(OwnerResponse::TryPublish),
         };
         response.map_err(|ReadError| CallError::Unavailable)

@@ -9,6 +9,7 @@ use tokio::runtime::Handle;
 use super::*;
 use crate::cluster::forward::serve::ServeCalls;
 use crate::cluster::testing::{Net, shard_of, until};
+use crate::interfaces::peers::NodeId;
 use crate::ledger::Ledger;
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::command::{Ack, By};
@@ -16,7 +17,6 @@ use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{DeviceId, EdgeId};
 use crate::ledger::model::reply::{PublishReply, Reply};
 use crate::ledger::model::time::{LedgerTime, Millis};
-use crate::ports::peers::NodeId;
 
 const SHARDS: u16 = 4;
 

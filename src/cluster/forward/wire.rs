@@ -7,6 +7,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::format;
+use crate::interfaces::calls::CallError;
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::{Engagement, Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
@@ -18,7 +19,6 @@ use crate::ledger::privacy::export::ExportPage;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ledger::{Applied, Command};
-use crate::ports::calls::CallError;
 
 /// Maximum size of a response.
 const RESPONSE_MAX_BYTES: usize = 4 * 1024 * 1024;

@@ -11,9 +11,9 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::{AbortHandle, JoinSet};
 use tracing::{error, warn};
 
-use super::joiner_service::JoinerCall;
 use super::handshake::{self, HandshakeError, Peer, Proven, RejectedDialer};
 use super::hello::{Hello, Role};
+use super::joiner_service::JoinerCall;
 use super::rejection::LinkRejection;
 use super::shared::LinkState;
 use super::socket::{Duplex, secure_accepted, tune};
@@ -103,7 +103,9 @@ fn check_dialer(shared: &LinkState, hello: &Hello<'_>, joiner_permit: &mut Optio
     let (node, name) = (hello.from.node, hello.from.name);
     match result {
         Err(why @ LinkRejection::WrongUuid) if shared.rejections.should_log(node, why) => error!(%node, name, "two nodes use the same id"),
-        Err(why @ LinkRejection::Removed) if shared.rejections.should_log(node, why) => warn!(%node, name, %why, "rejected a removed member"),
+        Err(why @ LinkRejection::Removed) if shared.rejections.should_log(node, why) => {
+            warn!(%node, name, %why, "rejected a removed member")
+        }
         _ => {}
     }
     result?;

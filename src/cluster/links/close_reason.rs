@@ -7,7 +7,7 @@ use super::frame::FrameError;
 use super::inbox::InboxError;
 use super::rejection::LinkRejection;
 use super::shared::LinkState;
-use crate::ports::network::LinkUp;
+use crate::interfaces::network::LinkUp;
 
 /// Why a link ended.
 #[derive(Debug)]

@@ -8,8 +8,8 @@ use zeroize::Zeroizing;
 
 use super::super::known_disks::KnownDisks;
 use super::tls::LinkTls;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
-use crate::ports::peers::NodeId;
 
 /// The cluster secret, or several during a rotation. A peer that proves any of them is accepted.
 ///

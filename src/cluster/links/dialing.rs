@@ -14,9 +14,9 @@ use super::link::Link;
 use super::rejection::LinkRejection;
 use super::shared::LinkState;
 use super::socket::{Duplex, connect, secure_dialed, tune};
-use crate::backoff::Backoff;
-use crate::clock;
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
+use crate::util::backoff::Backoff;
+use crate::util::clock;
 
 /// Why a dial failed.
 #[derive(Debug, thiserror::Error)]
@@ -72,7 +72,10 @@ impl Dialer {
             };
             let accepts_another_process = matches!(
                 &link,
-                Err((_, DialError::Handshake(HandshakeError::RejectedBy { rejection: LinkRejection::RunsElsewhere, proof: Proven::Yes, .. })))
+                Err((
+                    _,
+                    DialError::Handshake(HandshakeError::RejectedBy { rejection: LinkRejection::RunsElsewhere, proof: Proven::Yes, .. })
+                ))
             );
             if accepts_another_process {
                 self.shared.record_conflict(self.node);

@@ -11,7 +11,7 @@ use super::lanes::Outgoing;
 use super::link::Link;
 use super::rejection::LinkRejection;
 use super::shared::LinkState;
-use crate::ports::peers::{Lane, PeerResponder, Serve, Service};
+use crate::interfaces::peers::{Lane, PeerResponder, Serve, Service};
 
 /// The handler of each service.
 #[derive(Default)]

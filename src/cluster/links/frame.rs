@@ -5,7 +5,7 @@
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use crate::ports::peers::{Lane, Service};
+use crate::interfaces::peers::{Lane, Service};
 
 pub const HEADER_BYTES: usize = 24;
 /// Maximum payload of one fragment.

@@ -20,9 +20,9 @@ use super::hello::{
 };
 use super::proof::{PROOF_BYTES, Proof, Side, matching_secret, prove, verify};
 use super::rejection::LinkRejection;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
-use crate::ports::peers::NodeId;
-use crate::rng::rng;
+use crate::util::rng::rng;
 
 const VERDICT_HEAD_BYTES: usize = 4;
 const READY: u8 = 0;

@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::rejection::LinkRejection;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
 use crate::ledger::model::version::Version;
-use crate::ports::peers::NodeId;
 
 /// The protocol version of this build. Each new version adds one, and older ones stay supported for a release.
 ///
@@ -35,7 +35,7 @@ pub enum Role {
     /// Ask to be dialed. The node with the lower ID knocks while it has no link, which is also how it learns that it
     /// was removed.
     Knock,
-    /// Send one request to [`crate::ports::peers::Service::Join`].
+    /// Send one request to [`crate::interfaces::peers::Service::Join`].
     Joiner,
 }
 

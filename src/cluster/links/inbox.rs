@@ -9,8 +9,8 @@ use bytes::{Bytes, BytesMut};
 use tokio::io::{AsyncRead, AsyncReadExt};
 
 use super::frame::{FRAGMENT_MAX_BYTES, FrameError, HEADER_BYTES, Header, Kind, Rest, index_of};
-use crate::clock;
-use crate::ports::peers::Lane;
+use crate::interfaces::peers::Lane;
+use crate::util::clock;
 
 const BUFFER_BYTES: usize = 2 * (FRAGMENT_MAX_BYTES + HEADER_BYTES);
 

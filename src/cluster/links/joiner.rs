@@ -11,16 +11,16 @@ use tokio::net::{TcpStream, lookup_host};
 
 use super::config::{LinkSecret, LinkTuning};
 use super::frame::{FrameError, Kind};
-use super::joiner_frame::{read, write};
 use super::handshake::{self, DialRequest, HandshakeError, Me, Peer, Wire};
 use super::hello::{HelloExtension, Identity, Role};
 use super::inbox::InboxError;
+use super::joiner_frame::{read, write};
 use super::rejection::LinkRejection;
 use super::socket::{Duplex, connect, is_here, is_self_connection, secure_dialed, tune};
 use super::tls::LinkTls;
 use super::unformed::SETTINGS_REQUEST;
+use crate::interfaces::peers::{NodeId, Service};
 use crate::ledger::model::ids::EdgeId;
-use crate::ports::peers::{NodeId, Service};
 
 /// The identity and timeouts of a joiner.
 #[derive(Clone, Debug)]
@@ -205,7 +205,11 @@ async fn request_at(resolved: SocketAddr, address: &str, config: &JoinerConfig, 
 }
 
 /// Connects and identifies the peer.
-async fn connect_and_identify(resolved: SocketAddr, address: &str, config: &JoinerConfig) -> Result<(Box<dyn Duplex>, NodeInfo), JoinerError> {
+async fn connect_and_identify(
+    resolved: SocketAddr,
+    address: &str,
+    config: &JoinerConfig,
+) -> Result<(Box<dyn Duplex>, NodeInfo), JoinerError> {
     let to_owned = || address.to_owned();
     let stream = connect(&resolved.to_string(), config.connect_timeout_ms)
         .await

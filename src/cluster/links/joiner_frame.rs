@@ -6,7 +6,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use super::frame::{FRAGMENT_MAX_BYTES, FrameError, HEADER_BYTES, Header, Kind, Rest};
 use super::handshake::Wire;
 use super::inbox::InboxError;
-use crate::ports::peers::Lane;
+use crate::interfaces::peers::Lane;
 
 /// Maximum size of a joiner request or response.
 pub const JOINER_MAX_BYTES: usize = FRAGMENT_MAX_BYTES;

@@ -10,12 +10,12 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use tracing::debug;
 
 use super::frame::{FrameError, Kind};
-use super::joiner_frame::{read, write};
 use super::inbox::InboxError;
+use super::joiner_frame::{read, write};
 use super::rejection::LinkRejection;
 use super::shared::LinkState;
 use super::socket::Duplex;
-use crate::ports::peers::{NodeId, PeerResponder, Service};
+use crate::interfaces::peers::{NodeId, PeerResponder, Service};
 
 /// One joiner connection.
 pub struct JoinerCall {

@@ -15,7 +15,7 @@ use tokio::sync::Notify;
 
 use super::config::LaneLimit;
 use super::frame::{FRAGMENT_MAX_BYTES, HEADER_BYTES, Header, Kind, LANES, Rest, index_of};
-use crate::ports::peers::Lane;
+use crate::interfaces::peers::Lane;
 
 /// Target size of one write. The last fragment may exceed it.
 pub const WRITE_BYTES: usize = 256 * 1024;

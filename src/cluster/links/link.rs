@@ -14,19 +14,19 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tracing::{error, info};
 
-use super::pending_requests::{PendingRequest, PendingRequests};
 use super::close_reason::CloseReason;
+use super::dispatch::dispatch;
 use super::frame::{Header, Kind, Rest, index_of};
 use super::inbox::Inbox;
 use super::lanes::{Fragment, Lanes, Outgoing, WRITE_BYTES};
 use super::meters::Meters;
+use super::pending_requests::{PendingRequest, PendingRequests};
 use super::rejection::LinkRejection;
-use super::dispatch::dispatch;
 use super::shared::LinkState;
 use super::socket::{Duplex, Reading, Writing};
-use crate::clock;
-use crate::ports::network::LinkUp;
-use crate::ports::peers::{Lane, PeerError, Service};
+use crate::interfaces::network::LinkUp;
+use crate::interfaces::peers::{Lane, PeerError, Service};
+use crate::util::clock;
 
 /// A link to one peer.
 pub struct Link {

@@ -10,7 +10,7 @@ use tokio::task::AbortHandle;
 
 use super::hello::{Hello, Identity, OLDEST_VERSION, Role, VERSION};
 use super::rejection::LinkRejection;
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 
 /// Maximum number of nodes assumed to join while this node is offline.
 const UNKNOWN_NEWER_IDS_MAX: u64 = 1_000;
@@ -220,7 +220,11 @@ mod tests {
         members.raise_highest_known(NodeId(12));
         members.entry(NodeId(12)).address = None;
         assert_eq!(check_hello(&mut members, Role::Member, 12, "f"), Err(LinkRejection::Removed));
-        assert_eq!(check_hello(&mut members, Role::Member, 11, "g"), Err(LinkRejection::Stranger), "removed nodes also raise the highest known ID");
+        assert_eq!(
+            check_hello(&mut members, Role::Member, 11, "g"),
+            Err(LinkRejection::Stranger),
+            "removed nodes also raise the highest known ID"
+        );
     }
 
     #[test]

@@ -55,16 +55,16 @@ use tokio::task::JoinHandle;
 use tracing::error;
 
 pub use config::{LaneLimit, LinkConfig, LinkSecret, LinkTuning};
-pub use joiner::{JoinerConfig, JoinerError, NodeInfo, ProbedAddress, ProbeResult, send_join_request, members_at, probe_address};
+pub use joiner::{JoinerConfig, JoinerError, NodeInfo, ProbeResult, ProbedAddress, members_at, probe_address, send_join_request};
 pub(super) use meters::Meters;
 pub use rejection::LinkRejection;
-pub use starting::{StartupListener, Starting};
+pub use starting::{Starting, StartupListener};
 pub use tls::{LinkTls, LinkTlsError, LinkTlsFiles};
 pub use unformed::Unformed;
 
+use crate::interfaces::network::{IdentityRejection, LinkUp, LinkWatch, Network};
+use crate::interfaces::peers::{Lane, NodeId, PeerError, Peers, Serve, Service};
 use crate::ledger::model::version::Version;
-use crate::ports::network::{IdentityRejection, LinkUp, LinkWatch, Network};
-use crate::ports::peers::{Lane, NodeId, PeerError, Peers, Serve, Service};
 use dialing::Dialer;
 use shared::LinkState;
 
@@ -260,4 +260,8 @@ impl Network for Links {
 
 // Names of released versions.
 #[doc(hidden)]
-pub use self::{JoinerConfig as GuestConfig, JoinerError as GuestError, LaneLimit as LaneBound, LinkRejection as LinkRefusal, NodeInfo as Host, ProbeResult as Seen, ProbedAddress as Place, StartupListener as Answering, members_at as hosts_at, probe_address as look_at, send_join_request as ask_as_guest};
+pub use self::{
+    JoinerConfig as GuestConfig, JoinerError as GuestError, LaneLimit as LaneBound, LinkRejection as LinkRefusal, NodeInfo as Host,
+    ProbeResult as Seen, ProbedAddress as Place, StartupListener as Answering, members_at as hosts_at, probe_address as look_at,
+    send_join_request as ask_as_guest,
+};

@@ -79,7 +79,8 @@ mod tests {
         both.replace([b"old".to_vec(), b"new".to_vec()]);
         let transcript: [&[u8]; 1] = [b"hello"];
         for side in [&old, &new] {
-            let matched = matching_secret(&both, Side::Dialer, &transcript, &prove(side, Side::Dialer, &transcript)).expect("secret is known");
+            let matched =
+                matching_secret(&both, Side::Dialer, &transcript, &prove(side, Side::Dialer, &transcript)).expect("secret is known");
             assert!(verify(side, Side::Acceptor, &transcript, &prove(&matched, Side::Acceptor, &transcript)));
         }
         assert!(!verify(&new, Side::Dialer, &transcript, &prove(&both, Side::Dialer, &transcript)));

@@ -11,9 +11,9 @@ use std::time::{Duration, Instant};
 
 use tracing::warn;
 
-use crate::clock;
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 use crate::telemetry::names;
+use crate::util::clock;
 
 /// Why a connection is rejected or a link is closed. The discriminants are part of the wire format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]

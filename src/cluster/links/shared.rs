@@ -12,17 +12,17 @@ use tracing::{error, warn};
 
 use super::super::known_disks::DiskState;
 use super::config::LinkConfig;
+use super::dispatch::Services;
 use super::handshake::{Me, Peer, RejectedDialer, RejectingPeer};
 use super::hello::{HelloExtension, Identity};
 use super::link::Link;
 use super::members::Members;
 use super::rejection::{LinkRejection, RejectionLog};
-use super::dispatch::Services;
 use super::socket::Duplex;
-use crate::clock;
+use crate::interfaces::network::{IdentityRejection, LinkUp, LinkWatch};
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
-use crate::ports::network::{IdentityRejection, LinkUp, LinkWatch};
-use crate::ports::peers::NodeId;
+use crate::util::clock;
 
 type LinkTable = BTreeMap<NodeId, Arc<Link>>;
 
@@ -213,7 +213,8 @@ impl LinkState {
         // Of two processes with one identity, the newcomer stops. The accepted one continues while it has a link,
         // unless its disk is now behind the newcomer's.
         if why == IdentityRejection::DiskWentBack || !self.is_accepted() || self.links().is_empty() {
-            self.identity_rejection.send_if_modified(|identity_rejection| identity_rejection.is_none() && identity_rejection.replace(why).is_none());
+            self.identity_rejection
+                .send_if_modified(|identity_rejection| identity_rejection.is_none() && identity_rejection.replace(why).is_none());
         }
     }
 

@@ -10,15 +10,15 @@ use tokio::sync::oneshot;
 use tokio::task::{JoinHandle, JoinSet};
 
 use super::config::{LinkSecret, LinkTuning};
-use super::joiner_frame::read;
 use super::handshake::{self, Me, RejectedDialer};
 use super::hello::{Hello, HelloExtension, Identity, Role};
+use super::joiner_frame::read;
 use super::rejection::LinkRejection;
 use super::socket::{secure_accepted, tune};
 use super::tls::LinkTls;
 use super::unformed::serve_connections;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
-use crate::ports::peers::NodeId;
 
 /// A member whose links are not listening yet.
 pub struct Starting {
@@ -81,7 +81,8 @@ impl Starting {
         let Starting { cluster_id, node, uuid, name, .. } = self;
         let identity = Identity { cluster_id, node: *node, uuid, run: EdgeId(0), name, extension: HelloExtension::default() };
         // A member retries and then reaches the links.
-        let check_dialer = |hello: &Hello<'_>| if hello.role == Role::Joiner { Ok(()) } else { Err(RejectedDialer::from(LinkRejection::Busy)) };
+        let check_dialer =
+            |hello: &Hello<'_>| if hello.role == Role::Joiner { Ok(()) } else { Err(RejectedDialer::from(LinkRejection::Busy)) };
         handshake::accept(&mut stream, &Me { identity, secret: &self.secret }, check_dialer).await.ok()?;
         // Closing with an unread request would discard the handshake data already sent.
         read(&mut stream).await.ok().map(drop)

@@ -12,14 +12,14 @@ use tokio::task::JoinSet;
 
 use super::config::{LinkSecret, LinkTuning};
 use super::frame::Kind;
-use super::joiner_frame::{read, write};
 use super::handshake::{self, Me, RejectedDialer};
 use super::hello::{HelloExtension, Identity, Role};
+use super::joiner_frame::{read, write};
 use super::rejection::LinkRejection;
 use super::socket::{secure_accepted, tune};
 use super::tls::LinkTls;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
-use crate::ports::peers::NodeId;
 
 /// Requests the node's settings. Earlier versions treat it as a join request.
 pub(super) const SETTINGS_REQUEST: &[u8] = b"settings";

@@ -21,7 +21,7 @@ use crate::cluster::directory::heartbeat::NodeReport;
 use crate::cluster::format;
 use crate::cluster::meta::command::Introduction;
 use crate::cluster::meta::{Member, MemberStatus};
-use crate::ports::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
+use crate::interfaces::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
 
 /// How often to check for addresses to send.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -110,9 +110,9 @@ mod tests {
     use std::sync::Mutex;
 
     use super::*;
-    use crate::clock;
     use crate::cluster::directory::heartbeat::{Heartbeat, NodeReport};
     use crate::cluster::testing::{Net, directory, meta_of};
+    use crate::util::clock;
 
     /// Records the addresses at which members were seen.
     #[derive(Default)]

@@ -1,15 +1,15 @@
 //! Handles a membership request on the leader of the metadata group. Adds the facts that the replicated state lacks,
 //! which are node reachability and shard quorums, and proposes the command.
 
-use super::wire::{Decision, JoinRequest, DecisionError, Request};
+use super::wire::{Decision, DecisionError, JoinRequest, Request};
 use crate::cluster::balancer::ops::GroupMembers;
 use crate::cluster::directory::Directory;
 use crate::cluster::meta::command::{Command, Reach, Reply};
 use crate::cluster::meta::group::{MetaLog, propose};
 use crate::cluster::meta::{MemberStatus, MetaState};
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::version::Version;
-use crate::ports::peers::NodeId;
 
 /// Validates and proposes a request. This node must lead the metadata group.
 pub(crate) async fn decide(directory: &Directory, log: &dyn MetaLog, request: Request) -> Decision {
@@ -21,7 +21,9 @@ pub(crate) async fn decide(directory: &Directory, log: &dyn MetaLog, request: Re
             let same_name = state.named(&introduction.name).map(|(node, _)| node);
             Command::AddNode { introduction, settings, replaces: same_name.filter(|node| !directory.is_reachable(*node)) }
         }
-        Request::SetProfile { .. } if log.version().max(state.version()) < Version::NODE_PROFILES => return Err(DecisionError::Unsupported),
+        Request::SetProfile { .. } if log.version().max(state.version()) < Version::NODE_PROFILES => {
+            return Err(DecisionError::Unsupported);
+        }
         Request::SetProfile { node, profile } => Command::SetProfile { node, profile },
         Request::Drain { name } => Command::Drain { node: named(&state, &name)? },
         Request::Remove { name } => {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::cluster::links::Meters;
 use crate::cluster::meta::{MemberStatus, MetaState};
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 use crate::telemetry;
 
 /// The names of the other members at the last update.

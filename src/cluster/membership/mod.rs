@@ -21,15 +21,15 @@ use tracing::{debug, info, warn};
 
 use self::decide::decide;
 use self::metric_series::MetricSeries;
-use self::wire::{Decision, JoinResponse, JoinRequest, DecisionError, Request, Welcome};
+use self::wire::{Decision, DecisionError, JoinRequest, JoinResponse, Request, Welcome};
 use super::directory::Directory;
 use super::format;
 use super::meta::command::{Introduction, MetaRejection, Reply};
 use super::meta::group::MetaLog;
 use super::meta::{MemberStatus, Settings};
-use crate::clock;
-use crate::ports::members::MembershipError;
-use crate::ports::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
+use crate::interfaces::members::MembershipError;
+use crate::interfaces::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
+use crate::util::clock;
 
 /// Timeout of one attempt.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -211,7 +211,7 @@ impl Membership {
         Some(Welcome { cluster_id: self.parts.cluster_id.clone(), node, settings, members })
     }
 
-    /// See [`crate::ports::members::Members::drain`].
+    /// See [`crate::interfaces::members::Members::drain`].
     pub(super) async fn drain_named(&self, name: &str) -> Result<(), MembershipError> {
         // Announcing a restart ends any drain, so wait for a pending announcement before starting a new drain.
         let deadline = clock::monotonic() + SETTLE_TIMEOUT;
@@ -221,7 +221,7 @@ impl Membership {
         to_result(self.request(Request::Drain { name: name.to_owned() }).await)
     }
 
-    /// See [`crate::ports::members::Members::remove`].
+    /// See [`crate::interfaces::members::Members::remove`].
     pub(super) async fn remove_named(&self, name: &str) -> Result<(), MembershipError> {
         let deadline = clock::monotonic() + SETTLE_TIMEOUT;
         loop {

@@ -9,8 +9,8 @@ use super::Membership;
 use super::wire::{DecisionError, Request};
 use crate::cluster::meta::command::Reply;
 use crate::cluster::meta::{MemberStatus, NodeProfile};
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::version::Version;
-use crate::ports::peers::NodeId;
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 

@@ -11,7 +11,7 @@ use crate::cluster::membership::wire::{JoinError, decode_join_response};
 use crate::cluster::meta::command::Command;
 use crate::cluster::meta::group::Meta;
 use crate::cluster::meta::{Difference, ShardPlacement};
-use crate::cluster::testing::{FakeLocalReport, FakeMetaLog, Net, SHARDS, directory, apply_to, introduction, meta_of, settings, until};
+use crate::cluster::testing::{FakeLocalReport, FakeMetaLog, Net, SHARDS, apply_to, directory, introduction, meta_of, settings, until};
 use crate::ledger::model::ids::{EdgeId, ShardId};
 
 struct Cluster {

@@ -75,14 +75,14 @@ mod tests {
     use std::sync::Mutex;
 
     use super::*;
-    use crate::clock;
     use crate::cluster::balancer::ops::GroupMembers;
     use crate::cluster::directory::heartbeat::{Echo, Heartbeat, NodeReport, Owned};
     use crate::cluster::meta::ShardPlacement;
     use crate::cluster::meta::command::Command;
-    use crate::cluster::testing::{directory, apply_to, meta_of};
+    use crate::cluster::testing::{apply_to, directory, meta_of};
+    use crate::interfaces::peers::NodeId;
     use crate::ledger::model::ids::EdgeId;
-    use crate::ports::peers::NodeId;
+    use crate::util::clock;
 
     #[derive(Default)]
     struct FakeReplicas(Mutex<BTreeMap<ShardId, u64>>);

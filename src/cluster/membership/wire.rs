@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use crate::cluster::format;
 use crate::cluster::meta::command::{Introduction, MetaRejection, Reply};
 use crate::cluster::meta::{NodeProfile, Settings};
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::NodeId;
 
 /// Maximum length of each string in a join request.
 const TEXT_MAX_BYTES: usize = 256;
@@ -135,4 +135,7 @@ pub(crate) enum DecisionError {
 
 // Names of released versions.
 #[doc(hidden)]
-pub use self::{decode_bootstrap_settings as read_founder_settings, decode_join_response as read_answer, encode_bootstrap_settings as founder_settings, encode_retry_later as not_now};
+pub use self::{
+    decode_bootstrap_settings as read_founder_settings, decode_join_response as read_answer, encode_bootstrap_settings as founder_settings,
+    encode_retry_later as not_now,
+};

@@ -2,7 +2,7 @@
 
 use super::command::{Command, Introduction, MetaRejection, Reach, Reply};
 use super::{Member, MemberStatus, MetaState, NODES_MAX, NodeProfile, Settings, TOMBSTONES_MAX};
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 
 impl MetaState {
     /// Applies a command. Every command is idempotent.

@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-use super::{Difference, NodeProfile, ShardPlacement, Settings};
+use super::{Difference, NodeProfile, Settings, ShardPlacement};
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::{EdgeId, ShardId};
-use crate::ports::peers::NodeId;
 
 /// A change to the cluster metadata.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,9 +10,9 @@ use tracing::warn;
 use super::MetaState;
 use super::command::{Command, MetaRejection, Reply};
 use crate::cluster::format::{self, Unreadable};
+use crate::interfaces::ProposeError;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::version::Version;
-use crate::ports::ProposeError;
-use crate::ports::peers::NodeId;
 use crate::shard::{Replicated, SavedStateError};
 
 /// This node's replica of the cluster metadata. Reads are cheap, and watchers are notified of changes.

@@ -13,9 +13,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 pub use self::profile::NodeProfile;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ledger::model::version::Version;
-use crate::ports::peers::NodeId;
 
 /// Maximum number of members, not counting removed nodes.
 pub const NODES_MAX: usize = 128;

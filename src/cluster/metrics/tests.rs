@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::*;
-use crate::clock::testing::SimulatedClocks;
 use crate::cluster::testing::{Net, directory, meta_of};
+use crate::util::clock::testing::SimulatedClocks;
 
 /// A node that reports a fixed uptime, with its clock ahead by the same amount.
 struct UpFor(u64);

@@ -6,14 +6,14 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use super::*;
-use crate::clock;
 use crate::cluster::balancer::ops::GroupMembers;
 use crate::cluster::directory::heartbeat::{Echo, Heartbeat, NodeReport};
 use crate::cluster::membership::MembershipParts;
 use crate::cluster::meta::ShardPlacement;
 use crate::cluster::meta::command::Command;
 use crate::cluster::meta::group::Meta;
-use crate::cluster::testing::{FakeMetaLog, Net, SHARDS, directory, apply_to, meta_of};
+use crate::cluster::testing::{FakeMetaLog, Net, SHARDS, apply_to, directory, meta_of};
+use crate::interfaces::ReadError;
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{EdgeId, EngagementId, UserId};
@@ -21,7 +21,7 @@ use crate::ledger::model::reply::PublishReply;
 use crate::ledger::model::view::{Counts, DeliveryView, EngagementView, FeedState, MergeView, UserView};
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::outcomes::past::PastView;
-use crate::ports::ReadError;
+use crate::util::clock;
 
 /// Replicas that only report their status.
 struct Replicas;

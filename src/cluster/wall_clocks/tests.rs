@@ -1,8 +1,8 @@
 //! Tests of clock agreement and offset detection.
 
 use super::*;
-use crate::clock::{Agreement, Clocks};
 use crate::cluster::testing::{Net, directory, meta_of, until};
+use crate::util::clock::{Agreement, Clocks};
 
 const HOUR: i64 = 3_600_000;
 /// The rounding error of a comparison without network delay.

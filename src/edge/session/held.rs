@@ -1,10 +1,10 @@
 //! The client state that a new owner needs: held deliveries and their steps, the window, and whether it has caught up.
 
+use crate::interfaces::session::Hold;
 use crate::ledger::model::command::{Attach, Greeting, Key};
 use crate::ledger::model::effect::Offer;
 use crate::ledger::model::ids::WindowId;
 use crate::ledger::model::reply::Confirm;
-use crate::ports::session::Hold;
 
 /// The deliveries that a client holds.
 #[derive(Debug, Default)]

@@ -7,18 +7,18 @@ use super::{Hello, Session, Stage, too_many_pending};
 use crate::edge::admission::HelloAcks;
 use crate::edge::outbox::Ending;
 use crate::edge::outbox::Output;
+use crate::interfaces::session::{AttachRefused, Hold, Item};
 use crate::ledger::model::command::Key;
 use crate::ledger::model::effect::{Action, CloseReason};
 use crate::ledger::model::reply::AckReply;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::window::Window;
 use crate::owner::limits::Limits;
-use crate::ports::session::{AttachRefused, Hold, Item};
 use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::{AckResponse, Bye, ServerMessage, Welcome};
 use crate::telemetry::names;
-use crate::traces;
+use crate::telemetry::traces;
 
 /// Edge-side values needed to build messages for the client.
 #[derive(Clone, Copy, Debug)]
@@ -114,7 +114,13 @@ impl Session {
         self.send_welcome((window, acks), hello.hello_acks, context, output);
     }
 
-    fn send_welcome(&mut self, (window, acks): (Window, Vec<AckReply>), hello_acks: HelloAcks, context: &EdgeContext<'_>, output: &mut Output) {
+    fn send_welcome(
+        &mut self,
+        (window, acks): (Window, Vec<AckReply>),
+        hello_acks: HelloAcks,
+        context: &EdgeContext<'_>,
+        output: &mut Output,
+    ) {
         self.held.window = Some(window.id);
         let (acks, dismissals) = hello_responses(acks, hello_acks);
         let welcome = Welcome {
@@ -157,10 +163,13 @@ impl Session {
             AttachRefused::Overloaded => limited("user_queue", too_many_pending()),
             AttachRefused::Replaced => Ending::bye(bye(CloseReason::Replaced)),
             AttachRefused::Merged => Ending::bye(bye(CloseReason::Merged)),
-            AttachRefused::SignedOut => {
-                Ending::refused(&Rejection::new(Code::Unauthorized, "the user signed out after this token was issued; hint: get a new token"))
+            AttachRefused::SignedOut => Ending::refused(&Rejection::new(
+                Code::Unauthorized,
+                "the user signed out after this token was issued; hint: get a new token",
+            )),
+            AttachRefused::Late => {
+                Ending::refused(&Rejection::new(Code::Unavailable, "the device reconnected while this hello was delayed"))
             }
-            AttachRefused::Late => Ending::refused(&Rejection::new(Code::Unavailable, "the device reconnected while this hello was delayed")),
         });
     }
 

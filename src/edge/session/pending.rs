@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 use std::time::Instant;
 
+use crate::interfaces::session::DeviceMessage;
 use crate::ledger::model::command::{Attach, Greeting, Key};
-use crate::ports::session::DeviceMessage;
 
 /// Maximum total size of pending data, chosen so that an attach fits into one message to the owner.
 const BYTES_MAX: usize = 256 * 1024;

@@ -4,10 +4,11 @@ use serde_json::Value;
 use std::time::Duration;
 
 use super::*;
-use crate::clock;
 use crate::edge::outbox::Output;
 use crate::edge::testing::fakes::{ack, attach, confirm, device, engagement, offer, session as window_of, window};
 use crate::edge::testing::harness::{ME, OTHER, admitted, owner};
+use crate::interfaces::session::DeviceMessage;
+use crate::interfaces::session::{AttachRefused, Hold, Item, NewToken};
 use crate::ledger::Command;
 use crate::ledger::model::command::{By, Greeting};
 use crate::ledger::model::effect::{Action, CloseReason, WithdrawReason};
@@ -15,8 +16,7 @@ use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::reply::{AckReply, State};
 use crate::ledger::model::window::Window;
 use crate::owner::limits::Limits;
-use crate::ports::session::DeviceMessage;
-use crate::ports::session::{AttachRefused, Hold, Item, NewToken};
+use crate::util::clock;
 
 const LEASE_MS: u64 = 10_000;
 

@@ -4,9 +4,15 @@ use super::*;
 use crate::edge::schedule::REATTACHES_MAX;
 use crate::edge::session::ClientRequest;
 use crate::edge::testing::fakes::{
-    FakeLedger, ack, attach, connection, device, effect, engagement, offer, until, user, window, success, success_with,
+    FakeLedger, ack, attach, connection, device, effect, engagement, offer, success, success_with, until, user, window,
 };
 use crate::edge::testing::harness::{FakeOutbox, ME, OTHER, SHARD, TestNode, owner};
+use crate::interfaces::calls::CallError;
+use crate::interfaces::calls::Users;
+use crate::interfaces::peers::{NodeId, Serve as _};
+use crate::interfaces::session::{AttachRefused, Attempt, DeviceMessage, Item, NewToken};
+use crate::interfaces::testing::LoneLedger;
+use crate::interfaces::{EffectSink as _, ProposeError};
 use crate::ledger::Command;
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::model::command::{Attach, By, Greeting, Key, Visibility};
@@ -18,12 +24,6 @@ use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::owner::limits::Limits;
 use crate::owner::payload_cache::PayloadCache;
 use crate::owner::session_message::SessionMessage;
-use crate::ports::calls::CallError;
-use crate::ports::calls::Users;
-use crate::ports::peers::{NodeId, Serve as _};
-use crate::ports::session::{AttachRefused, Attempt, DeviceMessage, Item, NewToken};
-use crate::ports::testing::LoneLedger;
-use crate::ports::{EffectSink as _, ProposeError};
 use futures_util::poll;
 use std::time::Duration;
 
@@ -184,7 +184,9 @@ async fn session_follows_owner_to_other_node_and_back() {
     send_item(attempt.number, 2, Item::Do(Action::CaughtUp));
     assert_eq!(outbox.kinds().len(), 3);
     send_ack(&handle, "a");
-    assert!(matches!(&node.peers.take()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Said { said: messages, .. }))] if messages.len() == 1));
+    assert!(
+        matches!(&node.peers.take()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Said { said: messages, .. }))] if messages.len() == 1)
+    );
     // A message from another term triggers a re-attach.
     send_item(attempt.number, 3, Item::Do(Action::CaughtUp));
     until(
@@ -344,7 +346,8 @@ async fn delayed_hello_does_not_replace_newer_connection() {
     let (ledger, now_ms) = (Arc::<LoneLedger>::default(), clock::cluster_ms());
     ledger.apply(Command::Attach { user: user("u1"), attach: attach("laptop", 7) }, LedgerTime(now_ms - 2_000));
     let shared_ledger = Arc::clone(&ledger);
-    let node = TestNode::new(FakeLedger::new(move |command| Some(Ok(shared_ledger.apply(command.clone(), LedgerTime(clock::cluster_ms()))))));
+    let node =
+        TestNode::new(FakeLedger::new(move |command| Some(Ok(shared_ledger.apply(command.clone(), LedgerTime(clock::cluster_ms()))))));
     node.receive_delayed(Millis(5_000), remote_hello(1));
     assert_eq!(node.next_sent().await.items, [Item::Refused { why: AttachRefused::Late, acks: Vec::new() }]);
     let devices = ledger.ledger().user(&user("u1")).unwrap().devices;

@@ -4,7 +4,8 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use crate::clock;
+use crate::interfaces::testing::LoneLedger;
+use crate::interfaces::{Done, Propose, ProposeError};
 use crate::ledger::model::command::{Ack, Attach};
 use crate::ledger::model::effect::{Action, Effect, Offer};
 use crate::ledger::model::engagement::{Payload, Scope, SettleOn};
@@ -14,8 +15,7 @@ use crate::ledger::model::reply::{AckReply, AttachReply, Confirm, Reply, State};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::window::Window;
 use crate::ledger::{Applied, Command};
-use crate::ports::testing::LoneLedger;
-use crate::ports::{Done, Propose, ProposeError};
+use crate::util::clock;
 
 /// Returns the fake ledger's result for a command, or `None` to hold the command.
 pub type Script = Box<dyn FnMut(&Command) -> Option<Result<Applied, ProposeError>> + Send>;

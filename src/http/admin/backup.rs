@@ -13,8 +13,8 @@ use futures_util::stream;
 use tokio::sync::mpsc::Receiver;
 use tokio::sync::{OwnedSemaphorePermit, TryAcquireError};
 
+use crate::interfaces::backup::{BackupError, CutError, CutId};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::backup::{BackupError, CutError, CutId};
 use crate::protocol::code::Code;
 
 use super::cluster::Cluster;

@@ -10,17 +10,17 @@ use serde::Serialize;
 use tokio::sync::Semaphore;
 use utoipa::ToSchema;
 
-use crate::ports::backup::{Backup, Cuts, EXPORTS_MAX};
-use crate::ports::metrics::ClusterMetricsSource;
-use crate::ports::health::{ClusterHealth, HealthProblem, HealthState};
-use crate::ports::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView, ZoneView};
-use crate::ports::peers::NodeId;
-use crate::ports::replicas::Replicas;
+use crate::interfaces::backup::{Backup, Cuts, EXPORTS_MAX};
+use crate::interfaces::health::{ClusterHealth, HealthProblem, HealthState};
+use crate::interfaces::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView, ZoneView};
+use crate::interfaces::metrics::ClusterMetricsSource;
+use crate::interfaces::peers::NodeId;
+use crate::interfaces::replicas::Replicas;
 use crate::protocol::code::Code;
 
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Run};
-use crate::http::spec::openapi::{schemas, enums};
+use crate::http::spec::openapi::{enums, schemas};
 
 /// Limit on concurrent `/v1/cluster/figures` requests. Each request collects metrics from every node.
 const METRICS_REQUESTS_MAX: usize = 16;

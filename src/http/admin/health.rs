@@ -9,10 +9,10 @@ use actix_web::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use actix_web::{HttpRequest, HttpResponse, web};
 use serde_json::json;
 
-use crate::ports::health::ClusterHealth;
-use crate::ports::members::{ClusterView, Members, ShardView, ZoneView};
-use crate::ports::peers::NodeId;
-use crate::ports::{Read, ShardStatus};
+use crate::interfaces::health::ClusterHealth;
+use crate::interfaces::members::{ClusterView, Members, ShardView, ZoneView};
+use crate::interfaces::peers::NodeId;
+use crate::interfaces::{Read, ShardStatus};
 use crate::protocol::code::Code;
 use crate::telemetry::{self, names};
 

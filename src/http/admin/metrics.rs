@@ -9,9 +9,9 @@ use actix_web::{HttpResponse, web};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use crate::interfaces::metrics::{LinkMetrics, MemberMetrics, NodeMetrics, OwnedShardMetrics};
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::ports::metrics::{LinkMetrics, MemberMetrics, NodeMetrics, OwnedShardMetrics};
-use crate::ports::peers::NodeId;
 use crate::protocol::api::cursor::Cursor;
 use crate::protocol::code::Code;
 use crate::telemetry::SECONDS_BUCKETS;

@@ -7,7 +7,7 @@ use actix_web::{HttpResponse, web};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::ports::replicas::{ReplicaState, ReplicaStates};
+use crate::interfaces::replicas::{ReplicaState, ReplicaStates};
 use crate::protocol::code::Code;
 
 use super::cluster::Cluster;

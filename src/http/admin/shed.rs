@@ -4,7 +4,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::ports::shed::{SHED_COUNT_MAX, Shed, ShedError};
+use crate::interfaces::shed::{SHED_COUNT_MAX, Shed, ShedError};
 use crate::protocol::code::Code;
 
 use crate::http::problem::Problem;

@@ -2,11 +2,11 @@
 
 use bytes::Bytes;
 
-use crate::campaigns::Answer;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::responses::{Response, ResponseRecord};
 use crate::protocol::kinds;
 use crate::protocol::server_message;
+use crate::services::campaigns::Answer;
 
 use super::campaign_answers::state;
 use crate::http::export::table::{self, Cell};

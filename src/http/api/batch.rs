@@ -17,15 +17,15 @@ use tracing::warn;
 use utoipa::ToSchema;
 
 use super::{merge, targeting};
-use crate::events::Triggers;
 use crate::http::middleware::auth::Caller;
 use crate::http::problem::Problem;
 use crate::http::request::body;
 use crate::http::state::Api;
 use crate::ledger::Command;
-use crate::merges::{MergeError, Merges};
 use crate::protocol::api::analytics::{Batch, EventFilter, Item, ItemError, Operation, Rejections};
 use crate::protocol::code::Code;
+use crate::services::merges::{MergeError, Merges};
+use crate::services::tracking::Triggers;
 use crate::telemetry::names::EVENTS_TOTAL;
 
 /// Limit on the body before and after decompression. The SDKs aim for at most 4 MB, and can exceed that by one item.

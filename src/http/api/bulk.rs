@@ -5,7 +5,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use futures_util::StreamExt;
 use futures_util::stream;
 
-use crate::protocol::api::bulk::{Item, BulkPublish};
+use crate::protocol::api::bulk::{BulkPublish, Item};
 
 use super::publish::{Publisher, span_of};
 use super::responses::{ItemOutcome, ItemResult, Published, Results};

@@ -7,11 +7,11 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-use crate::campaigns::{Answer, Campaigns};
+use crate::interfaces::ReadError;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::OutcomeKind;
-use crate::ports::ReadError;
+use crate::services::campaigns::{Answer, Campaigns};
 
 use super::answer_table::AnswerColumns;
 use super::campaigns::to_problem;
@@ -19,8 +19,8 @@ use super::delivery_responses::raw_json;
 use crate::http::export::{self, Format, json};
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
-use crate::http::spec::openapi::schemas;
 use crate::http::spec::openapi::enums;
+use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
 
 /// One user's answers.

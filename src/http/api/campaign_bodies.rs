@@ -7,8 +7,6 @@ use serde_json::value::RawValue;
 use serde_json::{Number, Value};
 use utoipa::ToSchema;
 
-use crate::campaigns::Storage;
-use crate::clock;
 use crate::ledger::campaign::registry::CampaignView;
 use crate::ledger::campaign::totals::Totals;
 use crate::ledger::campaign::{Audience, CampaignEnd, CampaignState, Reached};
@@ -18,6 +16,8 @@ use crate::ledger::targeting::condition::Condition;
 use crate::ledger::targeting::trigger::Trigger;
 use crate::protocol::api::publish::FOREVER;
 use crate::protocol::duration;
+use crate::services::campaigns::Storage;
+use crate::util::clock;
 
 use super::delivery_responses::raw_json;
 use crate::http::spec::openapi::enums;

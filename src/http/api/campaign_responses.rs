@@ -10,13 +10,13 @@ use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-use crate::campaigns::{CampaignError, Campaigns, Responses, SummaryRequest};
+use crate::interfaces::ReadError;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::reply::State;
 use crate::ledger::responses::Response;
 use crate::ledger::responses::query::TimeRange;
 use crate::ledger::responses::summary::ATTRIBUTES_MAX;
-use crate::ports::ReadError;
+use crate::services::campaigns::{CampaignError, Campaigns, Responses, SummaryRequest};
 
 use super::answer_table::ResponseColumns;
 use super::campaigns::to_problem;
@@ -24,7 +24,7 @@ use super::delivery_responses::raw_json;
 use crate::http::export::{self, Format, json};
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
-use crate::http::spec::openapi::{schemas, enums};
+use crate::http::spec::openapi::{enums, schemas};
 use crate::http::state::Api;
 
 const LIMIT_MAX: u64 = 1_000;

@@ -7,9 +7,9 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::campaigns::{Campaigns, Summary, SummaryRequest};
 use crate::ledger::responses::questions::Question;
 use crate::ledger::responses::summary::{GroupKey, GroupTally, Interval, Progress, QuestionTally};
+use crate::services::campaigns::{Campaigns, Summary, SummaryRequest};
 
 use super::campaigns::to_problem;
 use crate::http::export::{self, json};
@@ -128,11 +128,7 @@ impl SummaryBody {
             (question.id.clone(), QuestionProgress { skipped, left, open })
         });
         let progress = progress.collect();
-        SummaryBody {
-            groups: tally.groups.into_iter().map(group).collect(),
-            attributes: tally.attributes.into_iter().collect(),
-            progress,
-        }
+        SummaryBody { groups: tally.groups.into_iter().map(group).collect(), attributes: tally.attributes.into_iter().collect(), progress }
     }
 }
 

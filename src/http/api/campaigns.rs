@@ -1,4 +1,4 @@
-//! Campaign routes. The ledger implements campaign behaviour, and [`crate::campaigns`] keeps the shards consistent.
+//! Campaign routes. The ledger implements campaign behaviour, and [`crate::services::campaigns`] keeps the shards consistent.
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpRequest, HttpResponse, web};
@@ -8,8 +8,6 @@ use serde::Serialize;
 use serde_json::Value;
 use utoipa::ToSchema;
 
-use crate::campaigns::{CampaignError, Campaigns, PutOutcome, field_of};
-use crate::clock;
 use crate::ledger::campaign::registry::CampaignView;
 use crate::ledger::campaign::{Audience, CampaignSpec, CampaignState, Change};
 use crate::ledger::model::engagement::Engagement;
@@ -20,12 +18,14 @@ use crate::protocol::api::campaign;
 use crate::protocol::api::fields::BodyError;
 use crate::protocol::code::Code;
 use crate::protocol::kinds::{self, Fault};
+use crate::services::campaigns::{CampaignError, Campaigns, PutOutcome, field_of};
+use crate::util::clock;
 
 use super::campaign_bodies::{CampaignBody, CampaignsBody};
 use crate::http::middleware::{audit, warnings};
 use crate::http::problem::Problem;
 use crate::http::request::{body, input};
-use crate::http::spec::openapi::{schemas, enums};
+use crate::http::spec::openapi::{enums, schemas};
 use crate::http::state::Api;
 
 /// Limit on users that one request adds concurrently. Each occupies a slot in the queues of the user and the shard.

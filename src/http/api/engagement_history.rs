@@ -4,6 +4,7 @@
 use futures_util::future::join_all;
 
 use crate::http::state::Api;
+use crate::interfaces::ReadError;
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::reply::State;
@@ -11,7 +12,6 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::view::{DeliveryView, EngagementView};
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
 use crate::ledger::outcomes::past::PastView;
-use crate::ports::ReadError;
 
 /// Fills the gaps in the ledger's view of an engagement from outcomes. Most views are complete and need no extra read.
 ///

@@ -8,9 +8,9 @@ use crate::http::request::{body, input};
 use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
 use crate::ledger::model::ids::UserId;
-use crate::merges::{MergeError, Merges};
 use crate::protocol::api::fields::{BodyError, Fields, new_id};
 use crate::protocol::code::Code;
+use crate::services::merges::{MergeError, Merges};
 
 /// Merge another ID into a user
 ///
@@ -34,7 +34,8 @@ pub async fn merge(
 ) -> Result<HttpResponse, Problem> {
     let user = input::publishes_to(&request)?;
     let bounds = &api.limits.bounds;
-    let body = body::read_json(&request, payload, body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await?;
+    let body =
+        body::read_json(&request, payload, body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await?;
     let from = Fields::read(&body, &["from"])?.id("from", UserId::parse)?;
     new_id(from.as_str(), UserId::parse).map_err(|must| BodyError::bad("from", must))?;
     if from == user {

@@ -9,13 +9,13 @@ use actix_web::http::header::{CACHE_CONTROL, CONTENT_ENCODING, ContentEncoding};
 use bytes::Bytes;
 use futures_util::stream;
 
-use crate::clock;
-use crate::feed::pages::FeedError;
+use crate::interfaces::ReadError;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::DeviceId;
 use crate::ledger::outcomes::outcome::{Outcome, Reason};
-use crate::ports::ReadError;
 use crate::protocol::api::cursor::Cursor;
+use crate::services::outcome_feed::pages::FeedError;
+use crate::util::clock;
 
 use super::outcomes::{CURSOR_HEADER, ServedReader, WakeReason, json_line};
 use crate::http::export::Format;

@@ -11,13 +11,13 @@ use actix_web::middleware::Next;
 use actix_web::{HttpRequest, HttpResponse, web};
 use tokio::sync::watch;
 
-use crate::clock;
-use crate::feed::filter::Filter;
-use crate::feed::pages::{Feed, FeedError, READ_DELAY, Page};
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind};
 use crate::protocol::api::cursor::Cursor;
 use crate::protocol::code::Code;
+use crate::services::outcome_feed::filter::Filter;
+use crate::services::outcome_feed::pages::{Feed, FeedError, Page, READ_DELAY};
+use crate::util::clock;
 
 use super::delivery_responses::OutcomeLine;
 use super::outcome_streams::{Begin, events, rows, table};

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::responses::Published;
-use crate::clock;
 use crate::http::middleware::auth::Caller;
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
@@ -26,7 +25,8 @@ use crate::protocol::api::publish::{Notice, Publish, WINDOW, equivalent_form};
 use crate::protocol::code::Code;
 use crate::protocol::duration::{self, DAY};
 use crate::telemetry::names::{PUBLISH_SECONDS, PUBLISHES_TOTAL};
-use crate::traces::RequestSpan;
+use crate::telemetry::traces::RequestSpan;
+use crate::util::clock;
 
 /// Publish an engagement to a user
 ///
@@ -235,7 +235,9 @@ fn different(user: &UserId, id: &EngagementId, window: &str, state: State) -> Pr
 fn full(user: &UserId, bound: ExceededLimit) -> Problem {
     let (what, key) = match bound {
         ExceededLimit::BufferDeliveries => (format!("user {user:?} has too many unsettled deliveries"), "buffer.max_deliveries"),
-        ExceededLimit::BufferBytes => (format!("the unsettled deliveries of user {user:?} have reached the size limit"), "buffer.max_bytes"),
+        ExceededLimit::BufferBytes => {
+            (format!("the unsettled deliveries of user {user:?} have reached the size limit"), "buffer.max_bytes")
+        }
         ExceededLimit::Records => (format!("user {user:?} has too many deliveries in open windows"), "limits.records_per_user"),
         ExceededLimit::Ledger => ("the ledger of this user's shard is full".to_owned(), "limits.ledger_bytes_per_shard"),
     };

@@ -6,11 +6,11 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::feed::pages::Feed;
-use crate::feed::readers::{self, NoteError, ReaderStatus};
 use crate::ledger::model::ids::{ReaderName, ShardId};
 use crate::protocol::api::fields::{Fields, new_id};
 use crate::protocol::code::Code;
+use crate::services::outcome_feed::pages::Feed;
+use crate::services::outcome_feed::readers::{self, NoteError, ReaderStatus};
 
 use super::outcomes::cursor;
 use crate::http::middleware::audit;
@@ -97,7 +97,8 @@ pub async fn list(api: web::Data<Api>) -> Result<HttpResponse, Problem> {
 pub async fn note(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let name = input::reader(&request)?;
     let bounds = &api.limits.bounds;
-    let body = body::read_json(&request, payload, body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await?;
+    let body =
+        body::read_json(&request, payload, body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await?;
     let fields = Fields::read(&body, &["cursor"])?;
     let bad = |problem: Problem| problem.field("cursor");
     let text = fields.text("cursor")?.ok_or_else(|| bad(Problem::new(Code::BadRequest, "`cursor` is required")))?;

@@ -7,12 +7,10 @@ use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
 use super::campaigns::to_problem;
-use crate::campaigns::CampaignError;
-use crate::events::EventError;
 use crate::http::middleware::auth::Caller;
 use crate::http::problem::Problem;
 use crate::http::request::{body, input};
-use crate::http::spec::openapi::{schemas, enums};
+use crate::http::spec::openapi::{enums, schemas};
 use crate::http::state::{Api, CallError};
 use crate::ledger::campaign::explain::{Cause, Explanation};
 use crate::ledger::model::ids::UserId;
@@ -23,6 +21,8 @@ use crate::ledger::{Command, Reply};
 use crate::protocol::api::fields::{BodyError, Fields};
 use crate::protocol::api::targeting;
 use crate::protocol::code::Code;
+use crate::services::campaigns::CampaignError;
+use crate::services::tracking::EventError;
 
 /// A user's stored attributes.
 #[derive(Serialize, ToSchema)]

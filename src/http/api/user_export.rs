@@ -14,17 +14,17 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
-use crate::campaigns::Campaigns;
-use crate::clock;
+use crate::interfaces::{Read, ReadError};
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::view::DeliveryView;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::privacy::export::UserState;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ledger::responses::{Response, ResponseKey};
-use crate::ports::{Read, ReadError};
 use crate::protocol::api::cursor::Cursor;
 use crate::protocol::code::Code;
+use crate::services::campaigns::Campaigns;
+use crate::util::clock;
 
 use super::campaign_responses::{ResponseLine, empty_object};
 use super::delivery_responses::{DeliveryBody, OutcomeLine, raw_json};
@@ -34,7 +34,7 @@ use super::users::device_body;
 use crate::http::export::{self, json};
 use crate::http::problem::Problem;
 use crate::http::request::input;
-use crate::http::spec::openapi::{schemas, enums};
+use crate::http::spec::openapi::{enums, schemas};
 use crate::http::state::{Api, CallError};
 
 /// Everything held about one user.

@@ -5,7 +5,6 @@ use actix_web::{HttpRequest, HttpResponse, web};
 
 use super::delivery_responses::raw_json;
 use super::responses::{WasReset, WasSignedOut};
-use crate::clock;
 use crate::http::request::body;
 use crate::ledger::Command;
 use crate::ledger::model::engagement::Scope;
@@ -13,13 +12,14 @@ use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::Reply;
 use crate::ledger::model::view::{DeliveryView, DeviceView, EngagementView, UserView};
 use crate::ledger::outcomes::outcome::Outcome;
-use crate::merges::Merges;
 use crate::protocol::api::fields::{BodyError, Fields};
 use crate::protocol::code::Code;
+use crate::services::merges::Merges;
+use crate::util::clock;
 
 use super::delivery_responses::{Deliveries, DeliveryBody, EngagementBody, Event};
-use super::merge;
 use super::engagement_history;
+use super::merge;
 use super::responses::{Buffered, DeviceBody, UserBody, WindowBody, Withdrawn};
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;

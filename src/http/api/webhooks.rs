@@ -1,15 +1,15 @@
-//! Webhook routes. [`crate::hooks`] stores webhooks and delivers their messages.
+//! Webhook routes. [`crate::services::webhooks`] stores webhooks and delivers their messages.
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::config::Secret;
-use crate::hooks::{HookError, HookStatus, Hooks, WebhookSpec};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::protocol::api::fields::{BodyError, Fields, new_id};
 use crate::protocol::code::Code;
+use crate::services::webhooks::{HookError, HookStatus, Hooks, WebhookSpec};
 
 use super::outcomes::{cursor, unknown_outcome};
 use super::readers::to_problem;
@@ -202,7 +202,12 @@ fn parse_spec(body: &[u8]) -> Result<WebhookSpec, BodyError> {
     })
 }
 
-fn parse_list<T>(fields: &Fields<'_>, name: &str, max_count: usize, parse: impl Fn(&str) -> Result<T, String>) -> Result<Vec<T>, BodyError> {
+fn parse_list<T>(
+    fields: &Fields<'_>,
+    name: &str,
+    max_count: usize,
+    parse: impl Fn(&str) -> Result<T, String>,
+) -> Result<Vec<T>, BodyError> {
     let list = fields.list(name, max_count)?.unwrap_or_default();
     let word = |value: &&serde_json::value::RawValue| {
         serde_json::from_str::<String>(value.get()).map_err(|_| "must contain only strings".to_owned())

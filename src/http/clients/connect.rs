@@ -9,9 +9,9 @@ use futures_util::stream;
 use std::sync::Arc;
 
 use super::edge::ClientEdge;
+use crate::edge::client_handler::ClientHandler;
 use crate::edge::client_queue::Kind;
 use crate::edge::connection::Connection;
-use crate::edge::client_handler::ClientHandler;
 use crate::edge::frames::Received;
 use crate::edge::socket::Socket;
 use crate::edge::socket_handle::SocketHandle;

@@ -7,7 +7,6 @@ use metrics::counter;
 use std::sync::Arc;
 
 use super::{connect, messages, stream};
-use crate::clock;
 use crate::edge::Edge;
 use crate::edge::admission;
 use crate::edge::connections::AdmissionError;
@@ -16,11 +15,12 @@ use crate::http::middleware::origin;
 use crate::http::middleware::origin::Allowed;
 use crate::http::problem::{self, Problem};
 use crate::http::request::body;
-use crate::ports::calls::Users;
+use crate::interfaces::calls::Users;
 use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::token::{Claims, TokenError};
 use crate::telemetry::names;
+use crate::util::clock;
 
 /// State of the client routes, shared by all workers. Handlers receive it as `web::Data<ClientEdge>`.
 pub struct ClientEdge {

@@ -12,20 +12,19 @@ use std::time::Instant;
 use tokio::task::JoinHandle;
 
 use super::edge::{ClientEdge, reject};
-use crate::clock;
 use crate::edge::admission;
 use crate::edge::rate::Verdict;
 use crate::edge::tracking::ClientEvent;
 use crate::http::middleware::origin;
 use crate::http::problem::Problem;
 use crate::http::request::input::Run;
+use crate::interfaces::calls::CallError;
+use crate::interfaces::session::{DeviceMessage, NewToken, ToOwner};
 use crate::ledger::model::command::{By, Key};
 use crate::ledger::model::ids::{DeviceId, UserId};
 use crate::ledger::model::reply::Reply;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::{Applied, Command};
-use crate::ports::calls::CallError;
-use crate::ports::session::{DeviceMessage, NewToken, ToOwner};
 use crate::protocol::batch::Batch;
 use crate::protocol::client_message::{ClientMessage, Token};
 use crate::protocol::code::Code;
@@ -33,6 +32,7 @@ use crate::protocol::post::{self, Post};
 use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::{AckResponse, ServerMessage};
 use crate::telemetry::names;
+use crate::util::clock;
 
 pub(crate) async fn messages(request: HttpRequest, payload: web::Payload, edge: web::Data<ClientEdge>) -> Result<HttpResponse, Problem> {
     let origin = origin::check(&request, &edge.allowed_origins)?;
@@ -97,7 +97,9 @@ impl PendingResponse<'_> {
         match self {
             PendingResponse::Done => {}
             PendingResponse::Rejected(rejection) => responses.push(&ServerMessage::Error(&rejection)),
-            PendingResponse::Pong { reference } => responses.push(&ServerMessage::Pong { reference, server_time: LedgerTime(clock::cluster_ms()) }),
+            PendingResponse::Pong { reference } => {
+                responses.push(&ServerMessage::Pong { reference, server_time: LedgerTime(clock::cluster_ms()) })
+            }
             PendingResponse::Tracked(task) => match task.await {
                 Ok(response) => responses.append(&response),
                 Err(_) => responses.push(&ServerMessage::Error(&Rejection::new(Code::Internal, "internal server error"))),
@@ -114,8 +116,9 @@ impl PendingResponse<'_> {
 }
 
 fn to_ack_response(result: Result<Applied, CallError>, key: &Key, reference: Option<i64>) -> AckResponse {
-    let rejected =
-        |code, message: &'static str| AckResponse::Error(Rejection::new(code, message).with_reference(reference).with_key(&key.id, key.window));
+    let rejected = |code, message: &'static str| {
+        AckResponse::Error(Rejection::new(code, message).with_reference(reference).with_key(&key.id, key.window))
+    };
     match result {
         Ok(Applied { reply: Reply::Ack(reply), .. }) => with_reference(reply.into(), reference),
         Ok(_) => rejected(Code::Internal, "internal server error"),
@@ -173,9 +176,10 @@ impl<'a> Poster<'a> {
                 PendingResponse::Tracked(tokio::spawn(async move { event.submit(&events).await }))
             }
             ClientMessage::Ping { reference } => PendingResponse::Pong { reference },
-            ClientMessage::Hello(_) => {
-                PendingResponse::Rejected(Rejection::new(Code::BadMessage, "a hello is not accepted on this route; hint: send it to /v1/stream"))
-            }
+            ClientMessage::Hello(_) => PendingResponse::Rejected(Rejection::new(
+                Code::BadMessage,
+                "a hello is not accepted on this route; hint: send it to /v1/stream",
+            )),
         }
     }
 
@@ -201,7 +205,10 @@ impl<'a> Poster<'a> {
     fn send_to_owner(&self, message: ToOwner) -> PendingResponse<'a> {
         match self.edge.edge.sessions.post(message) {
             Ok(()) => PendingResponse::Done,
-            Err(_) => PendingResponse::Rejected(Rejection::new(Code::Unavailable, "the user's shard is unreachable; hint: send it again in a second")),
+            Err(_) => PendingResponse::Rejected(Rejection::new(
+                Code::Unavailable,
+                "the user's shard is unreachable; hint: send it again in a second",
+            )),
         }
     }
 

@@ -5,7 +5,6 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use std::sync::Arc;
 
 use super::edge::{ClientEdge, reject};
-use crate::clock;
 use crate::edge::admission::{self, HelloOrigin};
 use crate::edge::client_queue::Kind;
 use crate::edge::sessions::OpenSession;
@@ -19,6 +18,7 @@ use crate::protocol::client_message::{self, ClientMessage};
 use crate::protocol::code::Code;
 use crate::protocol::frame;
 use crate::protocol::hello::Hello;
+use crate::util::clock;
 
 pub(crate) async fn stream(request: HttpRequest, payload: web::Payload, edge: web::Data<ClientEdge>) -> Result<HttpResponse, Problem> {
     let origin = origin::check(&request, &edge.allowed_origins)?;

@@ -14,7 +14,7 @@ use futures_util::{Stream, StreamExt as _};
 use super::middleware::limits::Permit;
 use super::problem::Problem;
 use super::request::accept;
-use crate::ports::ReadError;
+use crate::interfaces::ReadError;
 use crate::protocol::code::Code;
 
 /// Deadline for all reads that precede the first byte of a response. `http.request_timeout` limits each single read.

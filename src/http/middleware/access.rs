@@ -15,9 +15,9 @@ use tracing::info;
 
 use super::request_id::RequestId;
 use super::sender::Sender;
-use crate::clock;
 use crate::config::AccessLog;
 use crate::http::request::sanitize::Sanitized;
+use crate::util::clock;
 
 /// Longest logged segment of an unrouted path. Keys and tokens pasted into a path by mistake are longer than this.
 const STRAY_PART_MAX_BYTES: usize = 15;

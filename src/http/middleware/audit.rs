@@ -20,7 +20,7 @@ use crate::ledger::Command;
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::model::ids::ShardId;
 use crate::protocol::percent;
-use crate::rng::rng;
+use crate::util::rng::rng;
 
 /// The shard that stores the audit log.
 pub(crate) const AUDIT_SHARD: ShardId = ShardId(0);

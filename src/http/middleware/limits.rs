@@ -7,10 +7,10 @@ use std::time::Duration;
 use metrics::counter;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::clock;
 use crate::edge::rate::{Bucket, Rate, Verdict};
 use crate::protocol::code::Code;
 use crate::telemetry::names::LIMITED_TOTAL;
+use crate::util::clock;
 
 use super::auth::Caller;
 use crate::http::problem::Problem;

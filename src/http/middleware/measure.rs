@@ -9,9 +9,9 @@ use actix_web::{Error, HttpMessage as _};
 use metrics::{counter, histogram};
 use std::sync::Arc;
 
-use crate::clock;
 use crate::telemetry::names;
-use crate::traces::{self, RequestSpan};
+use crate::telemetry::traces::{self, RequestSpan};
+use crate::util::clock;
 
 /// Route label for paths that match no route.
 const NO_ROUTE: &str = "none";

@@ -11,7 +11,6 @@ use metrics::counter;
 use tracing::warn;
 
 use super::exchange::Exchange;
-use crate::clock;
 use crate::edge::rate::{Bucket, Rate, Verdict};
 use crate::http::clients::edge::ClientEdge;
 use crate::http::problem::Problem;
@@ -19,6 +18,7 @@ use crate::http::request::sanitize::Sanitized;
 use crate::protocol::code::Code;
 use crate::protocol::origin::{self, Origin as Page};
 use crate::telemetry::names;
+use crate::util::clock;
 
 /// The origin that browsers send for local files and other opaque origins.
 const NULL: &str = "null";

@@ -5,7 +5,7 @@ use std::fmt;
 use actix_web::http::header::{HeaderMap, HeaderName, HeaderValue};
 use rand::RngExt as _;
 
-use crate::rng::rng;
+use crate::util::rng::rng;
 
 /// The request and response header that carries the ID.
 pub const HEADER: HeaderName = HeaderName::from_static("x-request-id");

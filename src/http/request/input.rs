@@ -5,13 +5,13 @@ use std::time::Duration;
 use actix_web::{HttpMessage as _, HttpRequest, web};
 use std::ops::RangeInclusive;
 
-use crate::hooks;
 use crate::ledger::model::ids::{EngagementId, IdError, NoteName, ReaderName, UserId};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::responses::query::TimeRange;
 use crate::protocol::api::fields::new_id;
 use crate::protocol::code::Code;
 use crate::protocol::{duration, percent};
+use crate::services::webhooks;
 
 use crate::http::api::readers::reader_name;
 use crate::http::problem::Problem;
@@ -77,7 +77,7 @@ pub fn reader(request: &HttpRequest) -> Result<ReaderName, Problem> {
 /// # Errors
 /// [`Code::BadRequest`] if the name is invalid or too long.
 pub fn webhook(request: &HttpRequest) -> Result<NoteName, Problem> {
-    id(request, WEBHOOK_SEGMENT, "name", hooks::note_name)
+    id(request, WEBHOOK_SEGMENT, "name", webhooks::note_name)
 }
 
 /// Parses the campaign ID in `/v1/campaigns/{id}…`.

@@ -12,12 +12,12 @@ use super::fakes::{SHARD_COUNT, node};
 use super::{Campaigns, Millis, admin, campaigns, send, start};
 use crate::http::middleware::audit::AUDIT_SHARD;
 use crate::http::middleware::warnings;
+use crate::interfaces::Read as _;
 use crate::ledger::Command;
 use crate::ledger::campaign::registry::CampaignFilter;
 use crate::ledger::campaign::{Audience, CampaignSpec, Change};
 use crate::ledger::model::engagement::{Engagement, Payload};
 use crate::ledger::model::ids::{EngagementId, ShardId};
-use crate::ports::Read as _;
 
 #[tokio::test(start_paused = true)]
 async fn campaign_created_during_reconciliation_survives() {

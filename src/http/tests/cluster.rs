@@ -7,8 +7,8 @@ use serde_json::json;
 
 use super::fakes::{FakeNode, node};
 use super::{admin, send};
+use crate::interfaces::members::{MembershipError, NodeState};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::members::{MembershipError, NodeState};
 use crate::protocol::api::cursor::Cursor;
 
 const DRAIN: &str = "/v1/cluster/nodes/n2/drain";

@@ -8,14 +8,14 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, watch};
 
 use super::fakes::SHARD_COUNT;
+use crate::interfaces::backup::{Backup, BackupError};
+use crate::interfaces::health::ClusterHealth;
+use crate::interfaces::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView};
+use crate::interfaces::metrics::{ClusterMetricsSource, ConfiguredLimits, LinkMetrics, MemberMetrics, NodeMetrics, OwnedShardMetrics};
+use crate::interfaces::owners::{Owner, Owners};
+use crate::interfaces::peers::NodeId;
+use crate::interfaces::replicas::{ReplicaBusy, ReplicaState, ReplicaStates, Replicas};
 use crate::ledger::model::ids::{EdgeId, ShardId, UserId};
-use crate::ports::backup::{Backup, BackupError};
-use crate::ports::metrics::{ConfiguredLimits, ClusterMetricsSource, LinkMetrics, MemberMetrics, NodeMetrics, OwnedShardMetrics};
-use crate::ports::health::ClusterHealth;
-use crate::ports::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView};
-use crate::ports::owners::{Owner, Owners};
-use crate::ports::peers::NodeId;
-use crate::ports::replicas::{ReplicaBusy, ReplicaState, ReplicaStates, Replicas};
 
 /// Nodes n1, n2 and n3, which own shards 0, 1 and 2. The local node is n1.
 pub struct FakeMembers {

@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use tokio::sync::watch;
 
 use crate::config::{ApiKey, Role, Secret};
+use crate::interfaces::{Read, ReadError, ShardStatus};
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::{Engagement, Payload, Targets};
 use crate::ledger::model::ids::{DeviceId, EngagementId, ReaderName, ShardId, UserId};
@@ -19,7 +20,6 @@ use crate::ledger::outcomes::outcome::{CursorExpired, Outcome, OutcomeKind};
 use crate::ledger::outcomes::past::PastView;
 use crate::ledger::search;
 use crate::ledger::{Applied, Command, Ledger};
-use crate::ports::{Read, ReadError, ShardStatus};
 
 use crate::http::admin::cluster::Cluster;
 use crate::http::middleware::auth::ApiKeys;

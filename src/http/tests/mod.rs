@@ -24,10 +24,10 @@ use std::sync::Arc;
 use self::fakes::FakeNode;
 use super::admin::health;
 use super::clients::edge;
-use super::{console, views, problem, routes};
-use crate::campaigns::{self, Campaigns};
+use super::{console, problem, routes, views};
 use crate::ledger::model::time::Millis;
-use crate::merges::Merges;
+use crate::services::campaigns::{self, Campaigns};
+use crate::services::merges::Merges;
 
 /// A fully read response.
 struct TestResponse {

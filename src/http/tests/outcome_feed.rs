@@ -17,12 +17,12 @@ use tokio::time::timeout;
 
 use super::fakes::{FakeNode, node, node_with};
 use super::{TestResponse, admin, send, start};
-use crate::feed::filter::Filter;
-use crate::feed::pages::Feed;
-use crate::feed::readers;
 use crate::http::middleware::limits::Bounds;
 use crate::ledger::model::ids::{ReaderName, ShardId};
 use crate::protocol::api::cursor::Cursor;
+use crate::services::outcome_feed::filter::Filter;
+use crate::services::outcome_feed::pages::Feed;
+use crate::services::outcome_feed::readers;
 
 const LONG: Duration = Duration::from_secs(20);
 

@@ -11,7 +11,7 @@ use crate::http::state::CallError;
 use crate::ledger::Command;
 use crate::ledger::model::engagement::Targets;
 use crate::ledger::model::ids::{UserId, WindowId};
-use crate::ledger::model::reply::{ExceededLimit, EndState, PublishReply, Reply, State};
+use crate::ledger::model::reply::{EndState, ExceededLimit, PublishReply, Reply, State};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::Reason;
 
@@ -194,7 +194,8 @@ async fn bulk_publish_accepts_up_to_ten_thousand_users() {
     let node = node();
     node.users.will_reply_with(|_| Ok(queued()));
     let users: Vec<String> = (0..10_000).map(|number| format!("u{number}")).collect();
-    let response = send(&node, admin(Method::POST, "/v1/engagements").set_json(json!({"users": users, "engagement": survey()}))).await.json();
+    let response =
+        send(&node, admin(Method::POST, "/v1/engagements").set_json(json!({"users": users, "engagement": survey()}))).await.json();
     let results = response["results"].as_array().unwrap();
     assert!(results.iter().zip(&users).all(|(result, user)| result["user"] == **user && result["status"] == "queued"));
     assert_eq!(results.len(), 10_000);

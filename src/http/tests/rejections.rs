@@ -189,7 +189,8 @@ async fn oversized_body_returns_413() {
     let node = node_with(Bounds { body_max_bytes: 100, batch_max_bytes: 200, ..Bounds::default() });
     let long = |bytes: usize| json!({"id": "nps", "payload": "x".repeat(bytes)}).to_string();
     for path in ["/v1/users/u1/engagements", "/v1/engagements"] {
-        let with_length = admin(Method::POST, path).insert_header((CONTENT_TYPE, "application/json")).insert_header(("content-length", 300));
+        let with_length =
+            admin(Method::POST, path).insert_header((CONTENT_TYPE, "application/json")).insert_header(("content-length", 300));
         send(&node, with_length.set_payload(long(300))).await.problem(413, "too_large");
         let without_length = admin(Method::POST, path).insert_header((CONTENT_TYPE, "application/json"));
         send(&node, without_length.set_payload(long(300))).await.problem(413, "too_large");

@@ -14,14 +14,14 @@ use tokio::time::{sleep, timeout};
 
 use super::fakes::{FakeNode, FakeUsers, node};
 use crate::config::Secret;
-use crate::hooks::{self, Hooks, HooksParts, Outgoing, Post, Received, Sealer, WebhookSpec};
 use crate::http::api::outcomes::json_line;
+use crate::interfaces::Read as _;
+use crate::interfaces::calls::{CallError, Users};
 use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, NoteName, ReaderName, ShardId, UserId};
 use crate::ledger::{Applied, Command};
-use crate::ports::Read as _;
-use crate::ports::calls::{CallError, Users};
 use crate::protocol::api::cursor::Cursor;
+use crate::services::webhooks::{self, Hooks, HooksParts, Outgoing, Post, Received, Sealer, WebhookSpec};
 
 /// A webhook message and the channel for its response.
 type Message = (Outgoing, oneshot::Sender<Received>);
@@ -125,7 +125,7 @@ fn all(secrets: &[&str]) -> Vec<Secret> {
 }
 
 fn crm() -> NoteName {
-    hooks::note_name("crm").unwrap()
+    webhooks::note_name("crm").unwrap()
 }
 
 /// Returns a webhook filtered to `campaigns`. An empty list means no filter.

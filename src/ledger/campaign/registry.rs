@@ -458,7 +458,8 @@ impl Campaigns {
     /// Like [`Campaigns::count`], but selects the campaign by ID and number.
     pub fn count_of(&mut self, id: &EngagementId, number: u64, change: impl FnOnce(&mut Totals)) {
         let stored = self.by_id.get_mut(id);
-        if let Some(stored) = stored.filter(|stored| stored.snapshot.campaign.number == number && !stored.snapshot.campaign.is_withdrawn()) {
+        if let Some(stored) = stored.filter(|stored| stored.snapshot.campaign.number == number && !stored.snapshot.campaign.is_withdrawn())
+        {
             change(&mut stored.snapshot.totals);
         }
     }

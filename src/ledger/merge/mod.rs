@@ -284,11 +284,13 @@ impl User {
         let mut deliveries: Vec<Delivery> = real.map(|delivery| delivery.without_holders(self.off_screens_at(delivery))).collect();
         deliveries.sort_by_key(|delivery| delivery.sequence);
         let User { settled, spreads, profile, .. } = std::mem::take(self);
-        let Profile { listed, groups, signed_out, merges, key_aliases, targeting, .. } = profile.map(|profile| *profile).unwrap_or_default();
+        let Profile { listed, groups, signed_out, merges, key_aliases, targeting, .. } =
+            profile.map(|profile| *profile).unwrap_or_default();
         // Only this shard can tell whether a record still blocks its campaign, because window IDs are per shard.
         let is_blocking_campaign =
             |record: &Settled| !context.settings.version.merge_voids_stale_records() || context.campaigns.is_blocked_by(&record.id, record);
-        let void_if_stale = |record: Settled| if is_blocking_campaign(&record) { record } else { Settled { reason: Some(Reason::Reset), ..record } };
+        let void_if_stale =
+            |record: Settled| if is_blocking_campaign(&record) { record } else { Settled { reason: Some(Reason::Reset), ..record } };
         let mut records: Vec<Settled> = settled.iter().map(void_if_stale).collect();
         records.sort_by_key(|record| record.sequence);
         let moving = records.into_iter().map(Moved::Settled).chain(deliveries.into_iter().map(Moved::Delivery));
@@ -380,7 +382,8 @@ impl User {
         }
         let (id, window) = (record.id.clone(), record.window);
         self.count_for_spread(context, &mut record);
-        let duplicate = self.replay.position(|own| own.is_of(&id) && own.content.scope() == record.scope && own.device() == device_of(&record));
+        let duplicate =
+            self.replay.position(|own| own.is_of(&id) && own.content.scope() == record.scope && own.device() == device_of(&record));
         if let Some(index) = duplicate {
             let own = self.replay.get(index).window;
             if !is_final(context, &record) {

@@ -165,7 +165,8 @@ impl Tally {
     }
 
     fn keep_if_newest(&mut self, spec: &SummarySpec, response: &Response) {
-        let index = self.newest.partition_point(|other| (Reverse(other.record.at), &other.key) < (Reverse(response.record.at), &response.key));
+        let index =
+            self.newest.partition_point(|other| (Reverse(other.record.at), &other.key) < (Reverse(response.record.at), &response.key));
         if index < spec.newest {
             self.newest.insert(index, response.clone());
             self.newest.truncate(spec.newest);

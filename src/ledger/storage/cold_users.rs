@@ -6,7 +6,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::snapshot::{UserExtension, DecodedUserExtension};
+use super::snapshot::{DecodedUserExtension, UserExtension};
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
@@ -57,7 +57,8 @@ impl ColdUser {
 
     /// Deserializes the user, and computes record expiry times from `carry`.
     pub fn load(&self, carry: Millis) -> User {
-        let (mut user, newer): (User, DecodedUserExtension) = postcard::from_bytes(&self.user).expect("invariant: the bytes are a serialized user");
+        let (mut user, newer): (User, DecodedUserExtension) =
+            postcard::from_bytes(&self.user).expect("invariant: the bytes are a serialized user");
         user.take_newer(newer);
         user.settled.recompute_due(carry);
         User { due: self.due, ..user }

@@ -190,7 +190,13 @@ impl<'a> Slot<'a> {
         let times = Times { settled_at: LedgerTime(settled_at), closes_at: LedgerTime(closes_at), may_be_carried };
         let turn = (self.marks()[0] & TURN != 0).then(|| {
             let (campaign_number, round) = (number(&mut rest), number(&mut rest));
-            Turn { campaign_number, round: (round >> 3) as u32, was_offered: round & 4 != 0, was_seen: round & 1 != 0, is_cut_off: round & 2 != 0 }
+            Turn {
+                campaign_number,
+                round: (round >> 3) as u32,
+                was_offered: round & 4 != 0,
+                was_seen: round & 1 != 0,
+                is_cut_off: round & 2 != 0,
+            }
         });
         let data = (self.marks()[0] & DATA != 0).then(|| SettledData {
             hash: number(&mut rest) as u32,

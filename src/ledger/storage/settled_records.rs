@@ -94,7 +94,9 @@ impl SettledRecords {
         let order = (record.id.as_bytes(), record.window, record.device.as_ref());
         let after = self.chunks.partition_point(|chunk| chunk.slots().next().is_some_and(|slot| self.order(slot) <= order));
         let before_bytes: usize = match after.checked_sub(1) {
-            Some(chunk_index) => self.chunks[chunk_index].slots().take_while(|slot| self.order(*slot) <= order).map(|slot| slot.as_bytes().len()).sum(),
+            Some(chunk_index) => {
+                self.chunks[chunk_index].slots().take_while(|slot| self.order(*slot) <= order).map(|slot| slot.as_bytes().len()).sum()
+            }
             None => 0,
         };
         let packed = Packed::of(record, record.device.as_ref().map(|device| self.names.take(device)));

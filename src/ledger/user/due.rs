@@ -96,7 +96,8 @@ impl User {
             }
             let is_blocked =
                 context.settings.version.unseen_waits_while_blocked() && !context.campaigns.may_offer(&delivery.content, delivery.state);
-            let may_be_offered_later = is_blocked && context.campaigns.is_paused(&delivery.content) || !self.is_still_targeted(context, delivery);
+            let may_be_offered_later =
+                is_blocked && context.campaigns.is_paused(&delivery.content) || !self.is_still_targeted(context, delivery);
             let is_unseen = !delivery.is_seen();
             if is_unseen && !is_blocked && !may_be_offered_later {
                 context.report(OutcomeKind::Unseen, OutcomeSubject::delivery(delivery, None));

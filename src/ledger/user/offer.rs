@@ -41,7 +41,9 @@ impl User {
                 None => index += 1,
                 // The last permitted offer is still on screen, so wait for its result.
                 Some(_) if delivery.has_reached_max_offers() && !delivery.holders().is_empty() => index += 1,
-                Some(_) if delivery.has_reached_max_offers() => self.settle(context, index, Ending::because(State::Expired, Reason::MaxOffers)),
+                Some(_) if delivery.has_reached_max_offers() => {
+                    self.settle(context, index, Ending::because(State::Expired, Reason::MaxOffers))
+                }
                 Some(candidate) => {
                     candidate.free_slots -= 1;
                     self.offer(context, index, candidate);

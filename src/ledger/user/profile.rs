@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::merge::aliases::KeyAlias;
-use crate::ledger::merge::{REDIRECT_RETENTION, Merge, Merged, Moved, Stage};
+use crate::ledger::merge::{Merge, Merged, Moved, REDIRECT_RETENTION, Stage};
 use crate::ledger::model::ids::{EngagementId, GroupName};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::targeting::Targeting;

@@ -43,9 +43,8 @@ impl User {
         }
         // A delivery from the previous window that is still on screen keeps its content.
         let (at, version) = (context.at, context.settings.version);
-        let is_earlier = |delivery: &Delivery| {
-            delivery.window != window && delivery.is_overdue(at) && version.publish_ignores_overdue_deliveries()
-        };
+        let is_earlier =
+            |delivery: &Delivery| delivery.window != window && delivery.is_overdue(at) && version.publish_ignores_overdue_deliveries();
         let is_edited = |delivery: &Delivery| delivery.is_of(&engagement.id) && delivery.content != content && !is_earlier(delivery);
         while let Some(index) = self.replay.position(is_edited) {
             let mut delivery = self.replay.remove(index);

@@ -112,7 +112,8 @@ impl User {
     /// Sends an update if the payload has a newer revision than the client's.
     fn send_update_if_behind(&self, context: &mut Context<'_>, attach: &Attach, key: &Key, client_revision: u64) {
         let held = self.replay.find(key, &attach.device).map(|index| self.replay.get(index));
-        if let Some(delivery) = held.filter(|delivery| delivery.is_held_by(&attach.device) && delivery.content.revision() > client_revision) {
+        if let Some(delivery) = held.filter(|delivery| delivery.is_held_by(&attach.device) && delivery.content.revision() > client_revision)
+        {
             context.send(attach.connection, update_of(delivery));
         }
     }
@@ -153,7 +154,12 @@ fn is_open(attach: &Attach, delivery: &Delivery) -> bool {
 }
 
 /// Sends a progress message if another device may have advanced the delivery.
-fn send_progress_if_behind(context: &mut Context<'_>, Attach { connection, device, .. }: &Attach, delivery: &Delivery, shown_step: ShownStep) {
+fn send_progress_if_behind(
+    context: &mut Context<'_>,
+    Attach { connection, device, .. }: &Attach,
+    delivery: &Delivery,
+    shown_step: ShownStep,
+) {
     let step = u32::from(delivery.step);
     let is_behind = match shown_step {
         ShownStep::Step(shown_step) => step > shown_step,

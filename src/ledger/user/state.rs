@@ -14,7 +14,7 @@ use crate::ledger::model::effect::{Action, CloseReason, WithdrawReason};
 use crate::ledger::model::engagement::{Engagement, Scope};
 use crate::ledger::model::ids::{EngagementId, WindowId};
 use crate::ledger::model::limits::{BufferLimits, FOREVER_MAX, Overflow, Settings};
-use crate::ledger::model::reply::{ExceededLimit, EndState, PublishReply, State};
+use crate::ledger::model::reply::{EndState, ExceededLimit, PublishReply, State};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::model::window::Window;
@@ -86,7 +86,9 @@ impl User {
         let has_data = !self.settled.is_empty() || !self.replay.is_empty() || !self.spreads.is_empty() || !self.devices.is_empty();
         let is_otherwise_empty = |profile: &Profile| Profile { signed_out: None, merges: Vec::new(), ..profile.clone() }.is_empty();
         let has_merged = |profile: &Profile| profile.merges.iter().any(|merge| !merge.is_forgotten());
-        !has_data && self.window.is_none() && self.profile.as_deref().is_some_and(|profile| is_otherwise_empty(profile) && !has_merged(profile))
+        !has_data
+            && self.window.is_none()
+            && self.profile.as_deref().is_some_and(|profile| is_otherwise_empty(profile) && !has_merged(profile))
     }
 
     /// Returns whether the user can be packed as a cold user: nothing is open or pending, and there are few records.
@@ -273,8 +275,9 @@ impl User {
             // A merge can leave the buffer over its limit. Evict only enough for this delivery, not the whole excess.
             (count_max, bytes_max) = (count_max.max(self.buffered_count()), bytes_max.max(self.buffered_bytes()));
         }
-        let fits =
-            |count: u64, held: u64| if count + 1 > count_max { Err(ExceededLimit::BufferDeliveries) } else { fits_bytes(held + bytes, bytes_max) };
+        let fits = |count: u64, held: u64| {
+            if count + 1 > count_max { Err(ExceededLimit::BufferDeliveries) } else { fits_bytes(held + bytes, bytes_max) }
+        };
         let full = match fits(self.buffered_count(), self.buffered_bytes()) {
             Ok(()) => return Ok(()),
             Err(full) => full,
@@ -334,8 +337,11 @@ impl User {
 
     /// Inserts a delivery that was already accepted. If it does not fit, it settles immediately as dropped.
     pub fn insert_or_drop(&mut self, context: &mut Context<'_>, delivery: Delivery, limits: BufferLimits) {
-        let reserved =
-            if delivery.is_of_campaign() { self.reserve_campaign_delivery(context) } else { self.reserve_buffer_space(context, delivery.bytes(), limits) };
+        let reserved = if delivery.is_of_campaign() {
+            self.reserve_campaign_delivery(context)
+        } else {
+            self.reserve_buffer_space(context, delivery.bytes(), limits)
+        };
         let (sequence, device) = (delivery.sequence, delivery.device().cloned());
         self.replay.insert(delivery);
         if reserved.is_err() {
@@ -468,7 +474,8 @@ impl User {
         let profile = self.profile.get_or_insert_default();
         let before = profile.signed_out.map_or(before, |earlier| earlier.before.max(before));
         profile.signed_out = Some(SignedOut { before, at: context.at });
-        let signed_out_devices: Vec<_> = self.devices.iter().filter(|device| device.issued_at < before).map(|device| device.id.clone()).collect();
+        let signed_out_devices: Vec<_> =
+            self.devices.iter().filter(|device| device.issued_at < before).map(|device| device.id.clone()).collect();
         for device in signed_out_devices {
             if let Some(connection) = self.devices.connection_of(&device) {
                 context.send(connection, Action::Close(CloseReason::SignedOut));

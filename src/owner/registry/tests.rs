@@ -4,7 +4,7 @@ use futures_util::poll;
 use std::sync::atomic::AtomicU64;
 
 use super::*;
-use crate::edge::testing::fakes::{FakeLedger, ack, attach, device, until, user, success};
+use crate::edge::testing::fakes::{FakeLedger, ack, attach, device, success, until, user};
 use crate::edge::testing::harness::{self, FakeOwners, TestNode};
 use crate::ledger::model::command::By;
 use crate::ledger::targeting::attributes::AttributePatch;

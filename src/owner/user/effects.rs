@@ -6,13 +6,13 @@ use metrics::counter;
 use tracing::{debug, error};
 
 use super::User;
+use crate::interfaces::session::{Attempt, Item};
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::effect::{Action, Effect, Offer};
 use crate::ledger::model::ids::{ConnectionId, DeviceId};
 use crate::owner::attached::AttachedConnection;
 use crate::owner::edge_sender::NotDelivered;
 use crate::owner::work::{ConnectionItems, StepOutput};
-use crate::ports::session::{Attempt, Item};
 use crate::telemetry::names;
 
 impl User {

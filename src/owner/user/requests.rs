@@ -3,7 +3,9 @@
 use metrics::counter;
 
 use super::User;
-use crate::clock;
+use crate::interfaces::calls::CallError;
+use crate::interfaces::peers::NodeId;
+use crate::interfaces::session::{AttachRefused, Attempt, DeviceMessage, Item};
 use crate::ledger::model::command::{Defer, Departure, Greeting, Visibility};
 use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId};
 use crate::ledger::model::reply::{EndState, Reply, State};
@@ -12,11 +14,9 @@ use crate::ledger::outcomes::outcome::{NoticeOutcome, Reason};
 use crate::ledger::{Applied, Command};
 use crate::owner::attached::{AttachedConnection, reattach_request};
 use crate::owner::work::StepOutput;
-use crate::owner::work::{AttachResponse, AttachRequest, Call, Notice, PostingDevice, ReplyTo, QueuedCommand};
-use crate::ports::calls::CallError;
-use crate::ports::peers::NodeId;
-use crate::ports::session::{AttachRefused, Attempt, DeviceMessage, Item};
+use crate::owner::work::{AttachRequest, AttachResponse, Call, Notice, PostingDevice, QueuedCommand, ReplyTo};
 use crate::telemetry::names;
+use crate::util::clock;
 
 impl User {
     pub(super) fn handle_attach(&mut self, request: AttachRequest) {
@@ -61,7 +61,9 @@ impl User {
                 DeviceMessage::Seen(id) => self.handle_seen(&device, id),
                 DeviceMessage::Defer(defer) => self.queue_defer(&device, attempt.connection, defer),
                 request => {
-                    let (Some(number), Some(command)) = (request.number(), request.command(self.user.clone(), by.clone())) else { continue };
+                    let (Some(number), Some(command)) = (request.number(), request.command(self.user.clone(), by.clone())) else {
+                        continue;
+                    };
                     let reply_to = ReplyTo::Device { attempt, device: device.clone(), number };
                     self.queue_or_reject(&mut output, QueuedCommand { command, asker: reply_to });
                 }

@@ -5,15 +5,15 @@
 use actix::{ActorFutureExt as _, AsyncContext as _, Context, WrapFuture as _};
 
 use super::User;
+use crate::interfaces::ProposeError;
+use crate::interfaces::calls::CallError;
+use crate::interfaces::session::{AttachRefused, Attempt, Hold, Item};
 use crate::ledger::model::command::{By, Departure, Key, Visibility};
 use crate::ledger::model::ids::{ConnectionId, DeviceId};
 use crate::ledger::model::reply::{AckReply, AttachReply, Reply};
 use crate::ledger::{Applied, Command};
 use crate::owner::work::StepOutput;
 use crate::owner::work::{AttachResponse, CommandResult, PostingDevice, ReplyTo};
-use crate::ports::ProposeError;
-use crate::ports::calls::CallError;
-use crate::ports::session::{AttachRefused, Attempt, Hold, Item};
 
 impl User {
     pub(super) fn handle_result(&mut self, command_result: CommandResult, context: &mut Context<Self>) {
@@ -35,7 +35,9 @@ impl User {
         match (reply_to, applied.reply) {
             (ReplyTo::Attach { attempt, .. }, Reply::Merged(forwarded)) => self.forward_hello(attempt, *forwarded, context),
             (ReplyTo::Device { .. }, Reply::Merged(forwarded)) => self.forward_command(*forwarded),
-            (ReplyTo::Attach { attempt, word: response }, Reply::Attach(reply)) => self.handle_attach_reply(&mut output, attempt, response, reply),
+            (ReplyTo::Attach { attempt, word: response }, Reply::Attach(reply)) => {
+                self.handle_attach_reply(&mut output, attempt, response, reply)
+            }
             (ReplyTo::Device { attempt, device, number }, Reply::Ack(reply)) => {
                 self.record_confirm(&reply, &device);
                 if self.attached.of_attempt(attempt).is_some() {

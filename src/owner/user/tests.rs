@@ -4,9 +4,13 @@ use super::*;
 use crate::edge::session::ClientRequest;
 use crate::edge::session_handle::SessionHandle;
 use crate::edge::testing::fakes::{
-    FakeLedger, ack, attach, confirm, connection, device, effect, engagement, offer, until, user, window, success, success_with,
+    FakeLedger, ack, attach, confirm, connection, device, effect, engagement, offer, success, success_with, until, user, window,
 };
 use crate::edge::testing::harness::{FakeOutbox, TestNode};
+use crate::interfaces::calls::CallError;
+use crate::interfaces::calls::Users as _;
+use crate::interfaces::session::DeviceMessage;
+use crate::interfaces::{EffectSink as _, ProposeError};
 use crate::ledger::Applied;
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::model::command::{Attach, By, Key, Visibility};
@@ -14,10 +18,6 @@ use crate::ledger::model::effect::{Action, CloseReason, WithdrawReason};
 use crate::ledger::model::engagement::{Payload, Scope, Targets};
 use crate::ledger::model::reply::{AckReply, AttachReply, Reply, State};
 use crate::owner::limits::Limits;
-use crate::ports::calls::CallError;
-use crate::ports::calls::Users as _;
-use crate::ports::session::DeviceMessage;
-use crate::ports::{EffectSink as _, ProposeError};
 use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
 
@@ -191,7 +191,8 @@ async fn unknown_result_reattaches_all_devices() {
     assert_eq!((phone.close_code(), laptop.close_code(), laptop.kinds()), (None, None, vec!["welcome".to_owned()]));
     // The ack is proposed before its connection re-attaches.
     let proposed = node.proposed()[3..].to_vec();
-    let (ack, phone) = (proposed.iter().position(|summary| summary == "ack a"), proposed.iter().position(|summary| summary == "attach phone"));
+    let (ack, phone) =
+        (proposed.iter().position(|summary| summary == "ack a"), proposed.iter().position(|summary| summary == "attach phone"));
     assert!(ack.is_some() && ack < phone && proposed.contains(&"attach laptop".to_owned()), "{proposed:?}");
 }
 

@@ -47,7 +47,11 @@ impl<'a> BulkPublish<'a> {
     }
 
     /// Like [`BulkPublish::read`], and also accepts links with one of `link_schemes`.
-    pub(crate) fn read_with_schemes(text: &'a [u8], window_length: Millis, link_schemes: &'a [String]) -> Result<BulkPublish<'a>, BodyError> {
+    pub(crate) fn read_with_schemes(
+        text: &'a [u8],
+        window_length: Millis,
+        link_schemes: &'a [String],
+    ) -> Result<BulkPublish<'a>, BodyError> {
         let fields = Fields::read(text, BULK_FIELDS)?;
         let users = fields.list("users", ITEMS_MAX)?;
         let items = fields.list("items", ITEMS_MAX)?;
@@ -77,7 +81,9 @@ impl<'a> BulkPublish<'a> {
     /// Parses the items lazily, in order.
     pub fn items(&self) -> Box<dyn ExactSizeIterator<Item = Item> + Send + '_> {
         match self {
-            BulkPublish::Users { users, publish, .. } => Box::new(users.iter().enumerate().map(|(index, user)| parse_user_item(index, user, publish))),
+            BulkPublish::Users { users, publish, .. } => {
+                Box::new(users.iter().enumerate().map(|(index, user)| parse_user_item(index, user, publish)))
+            }
             BulkPublish::Items { items, window_length, link_schemes } => {
                 Box::new(items.iter().enumerate().map(|(index, item)| parse_item(index, item, *window_length, link_schemes)))
             }

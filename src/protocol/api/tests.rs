@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
+use super::bulk::{BulkPublish, ITEMS_MAX, Item};
 use super::campaign;
 use super::fields::BodyError;
-use super::bulk::{ITEMS_MAX, Item, BulkPublish};
 use super::publish::{Publish, equivalent_form};
 use crate::ledger::model::engagement::{Engagement, PAYLOAD_MAX_BYTES, Scope, SettleOn, Targets};
 use crate::ledger::model::ids::EngagementId;

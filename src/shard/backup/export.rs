@@ -13,15 +13,16 @@ use tokio::sync::mpsc::{self, Receiver, Sender};
 use tokio::sync::oneshot;
 use tracing::{error, info, warn};
 
+use crate::interfaces::backup::{Backup, BackupError, FrozenShard, PausedShard};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::backup::{Backup, BackupError, FrozenShard, PausedShard};
 use crate::shard::group::read::confirm_ownership;
 use crate::shard::group::shard_group::Group;
 use crate::shard::shards::Shards;
 use crate::shard::snapshot::format::{self, Header};
 use crate::shard::state::content::Frozen;
 use crate::shard::state::machine::blocking;
-use crate::{blocking, clock};
+use crate::util::blocking;
+use crate::util::clock;
 
 /// Maximum number of buffered chunks. A slow reader costs only these, the chunk being filled and the frozen ledger
 /// view.

@@ -16,7 +16,6 @@ use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{NoteName, ShardId};
 use crate::ledger::storage::snapshot::View;
 use crate::ledger::{Command, Ledger};
-use crate::rng::rng;
 use crate::shard::data_dir::files;
 use crate::shard::data_dir::identity::{FIRST_NODE, FolderLock, IdentityFile};
 use crate::shard::data_dir::set_aside::{self, SetAsideError};
@@ -28,6 +27,7 @@ use crate::shard::snapshot::store::{RESPONSES_FOLDER, SnapshotStore};
 use crate::shard::state::content::{Content, DetachedState, Proposed};
 use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::types::{Batch, Data, LogId, Membership, Node, SnapshotMeta};
+use crate::util::rng::rng;
 
 const READ_BUFFER_BYTES: usize = 256 * 1024;
 /// Range of the random offset added to a restored shard's outcome numbers. The offset exceeds anything that the old

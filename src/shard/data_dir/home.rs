@@ -10,8 +10,7 @@ use tracing::error;
 
 use super::identity::{FolderLock, Identity, IdentityFile};
 use super::set_aside;
-use crate::blocking;
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 use crate::shard::error::ShardError;
 use crate::shard::log::committer::{Committer, CommitterThread, Request};
 use crate::shard::log::disk::Disk;
@@ -20,6 +19,7 @@ use crate::shard::log::raft_log::LogDisk;
 use crate::shard::log::ram_disk::RamDisk;
 use crate::shard::log::store::LogStore;
 use crate::shard::log::swap::Swap;
+use crate::util::blocking;
 
 /// A node's data directory and identity. With `storage = "memory"` there is no directory, and every start creates a new
 /// node.

@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::files;
-use crate::ports::peers::NodeId;
-use crate::rng::rng;
+use crate::interfaces::peers::NodeId;
 use crate::shard::error::ShardError;
+use crate::util::rng::rng;
 
 /// Format version of `node.json`. Version 2 had no checksum.
 const VERSION: u32 = 3;

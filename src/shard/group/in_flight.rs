@@ -7,14 +7,14 @@ use metrics::{Counter, Histogram, counter, histogram};
 use openraft::errors::ClientWriteError;
 use tokio::sync::oneshot;
 
-use crate::clock;
+use crate::interfaces::{Done, ProposeError};
 use crate::ledger::Applied;
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::version::Version;
-use crate::ports::{Done, ProposeError};
 use crate::shard::types::{Replies, WriteReceiver, WriteResult, group_name};
 use crate::telemetry::names;
+use crate::util::clock;
 
 /// The recipient of a command's result. All variants except `Caller` are the proposer's own commands.
 pub enum Waiter {

@@ -10,7 +10,7 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 use tracing::{error, info, warn};
 
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 use crate::shard::config::Tuning;
 use crate::shard::log::raft_log::LogShared;
 use crate::shard::replication::rejoin_guard::RejoinGuard;
@@ -19,7 +19,8 @@ use crate::shard::snapshot::in_transit::Sending;
 use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::state::machine::MachineShared;
 use crate::shard::types::{Raft, group_name};
-use crate::{blocking, clock};
+use crate::util::blocking;
+use crate::util::clock;
 
 /// Maximum time for which outgoing snapshots may delay the next snapshot and purge.
 const SENDING_MAX: Duration = Duration::from_secs(600);

@@ -11,8 +11,8 @@ use tokio::sync::{Semaphore, watch};
 use tokio::task::AbortHandle;
 
 use super::raft_group::{Common, GroupState, RaftGroup, Source};
-use crate::ports::peers::NodeId;
-use crate::ports::{ProposeError, ReadError};
+use crate::interfaces::peers::NodeId;
+use crate::interfaces::{ProposeError, ReadError};
 use crate::shard::error::ShardError;
 use crate::shard::replication::changes::ChangeError;
 use crate::shard::replication::members::Members;

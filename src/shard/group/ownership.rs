@@ -3,8 +3,8 @@
 use tokio::sync::watch;
 
 use super::shard_group::Owned;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::NodeId;
 use crate::shard::error::ShardError;
 use crate::shard::replication::changes::ChangeError;
 use crate::shard::replication::members::Members;

@@ -15,8 +15,8 @@ use tracing::{debug, info, warn};
 
 use super::in_flight::{InFlight, OwnResult, Waiter};
 use super::queue::{Queue, Queued};
-use crate::clock::{self, Stamper};
-use crate::in_progress::{InProgress, InProgressGuard};
+use crate::interfaces::peers::Peers;
+use crate::interfaces::{EffectSink, ProposeError};
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::ShardId;
@@ -24,9 +24,6 @@ use crate::ledger::model::limits::{HashKey, Settings};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::{Command, Ledger};
-use crate::ports::peers::Peers;
-use crate::ports::{EffectSink, ProposeError};
-use crate::rng::rng;
 use crate::shard::config::Tuning;
 use crate::shard::log::raft_log::LogShared;
 use crate::shard::replication::hand_over::Hold;
@@ -34,6 +31,9 @@ use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::state::machine::MachineShared;
 use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Batch, CommittedLeader, Data, Raft, Replies, TypeConfig, WriteResult};
+use crate::util::clock::{self, Stamper};
+use crate::util::in_flight::{InProgress, InProgressGuard};
+use crate::util::rng::rng;
 
 /// A newly elected leader may reject writes for a few ms.
 const TAKEOVER_RETRY_FIRST: Duration = Duration::from_millis(2);
@@ -638,7 +638,8 @@ mod tests {
     fn upgrade_delay_starts_when_all_members_are_upgraded() {
         let start = clock::monotonic();
         let (mut upgrade_delay, minute) = (UpgradeDelay::default(), Duration::from_secs(60));
-        let mut is_over = |supported_by_all, minutes: u32| upgrade_delay.is_over((Version::THIRD, supported_by_all), start + minutes * minute);
+        let mut is_over =
+            |supported_by_all, minutes: u32| upgrade_delay.is_over((Version::THIRD, supported_by_all), start + minutes * minute);
         // This node has owned the shard for a long time when the last member is upgraded.
         assert!(!is_over(Version::THIRD, 0) && !is_over(Version::THIRD, 60));
         assert!(!is_over(Version::FOURTH, 61) && !is_over(Version::FOURTH, 70) && is_over(Version::FOURTH, 71));

@@ -12,12 +12,12 @@ use std::time::Instant;
 
 use tokio::sync::{Notify, oneshot};
 
-use crate::clock;
-use crate::in_progress::InProgress;
+use crate::interfaces::{Done, ProposeError};
 use crate::ledger::Command;
-use crate::ports::{Done, ProposeError};
 use crate::shard::config::Tuning;
 use crate::shard::types::command_bytes;
+use crate::util::clock;
+use crate::util::in_flight::InProgress;
 
 /// An empty hello waits for at most the quiet delay divided by this: 100 ms by default.
 const EMPTY_HELLO_DELAY_DIVISOR: u64 = 10;

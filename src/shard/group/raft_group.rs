@@ -15,11 +15,9 @@ use tokio::task::JoinHandle;
 use tracing::warn;
 
 use super::maintenance::Maintenance;
-use crate::blocking;
-use crate::in_progress::InProgress;
+use crate::interfaces::EffectSink;
+use crate::interfaces::peers::{NodeId, Peers};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::EffectSink;
-use crate::ports::peers::{NodeId, Peers};
 use crate::shard::config::{ShardsConfig, Tuning};
 use crate::shard::data_dir::files;
 use crate::shard::erasure::Erasures;
@@ -40,6 +38,8 @@ use crate::shard::state::machine::{Machine, MachineShared};
 use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Metrics, Node, Raft, SnapshotMeta, TypeConfig, Vote, group_name};
 use crate::telemetry::names;
+use crate::util::blocking;
+use crate::util::in_flight::InProgress;
 
 /// Configuration and resources shared by all groups of a node.
 pub struct Common {
@@ -162,7 +162,12 @@ impl RaftGroup {
         let log_shared = log.shared();
         let (machine, shared) = Machine::new(id, snapshots.clone(), restored, content);
         let sending = Sending::default();
-        let network = Network { group: id, peers: common.peers.clone(), sending: sending.clone(), version_mismatch_log: common.version_mismatch_log.clone() };
+        let network = Network {
+            group: id,
+            peers: common.peers.clone(),
+            sending: sending.clone(),
+            version_mismatch_log: common.version_mismatch_log.clone(),
+        };
         let raft = Raft::build(common.me.0, common.raft.clone(), network.clone(), log, machine).await;
         let raft = raft.map_err(|error| failed(error.to_string()))?;
         let guard = Arc::new(guard);

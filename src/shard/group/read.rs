@@ -9,8 +9,7 @@ use tokio::sync::watch;
 use tracing::error;
 
 use super::shard_group::Group;
-use crate::blocking;
-use crate::clock;
+use crate::interfaces::{Read, ReadError, ShardStatus};
 use crate::ledger::Ledger;
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::Engagement;
@@ -24,9 +23,10 @@ use crate::ledger::outcomes::past::PastView;
 use crate::ledger::privacy::export::ExportPage;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
-use crate::ports::{Read, ReadError, ShardStatus};
 use crate::shard::hash;
 use crate::shard::shards::Shards;
+use crate::util::blocking;
+use crate::util::clock;
 
 /// Callers retry a failed read. This gives a damaged replica time to hand over its leadership.
 const FAILED_READ_PAUSE: std::time::Duration = std::time::Duration::from_secs(1);

@@ -9,15 +9,15 @@ use tracing::warn;
 use super::proposer::{Leadership, Proposer, ProposerParts};
 use super::queue::Queue;
 use super::raft_group::{Common, Emptied, GroupState, RaftGroup, Source};
-use crate::clock;
+use crate::interfaces::ShardStatus;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::outcomes::outcome::OutcomeKind;
-use crate::ports::ShardStatus;
 use crate::shard::error::ShardError;
 use crate::shard::replication::hand_over::Hold;
 use crate::shard::replication::members;
 use crate::shard::responses::ResponseStore;
 use crate::shard::state::ledger_cell::LedgerCell;
+use crate::util::clock;
 
 /// A group that takes longer than this to stop has failed, however slow the disk is.
 const END_TIMEOUT: Duration = Duration::from_secs(120);

@@ -6,7 +6,7 @@ use std::time::Duration;
 use openraft::metrics::WaitError;
 
 use super::raft_group::RaftGroup;
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 use crate::shard::types::{Metrics, group_name};
 
 /// Maximum wait for a snapshot or a purge.

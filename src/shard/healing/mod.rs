@@ -20,8 +20,8 @@ pub(super) use self::repair::{STAGING_EXTENSION, send_copy};
 use super::Shards;
 use super::group::raft_group::RaftGroup;
 use super::types::group_name;
-use crate::clock;
 use crate::ledger::model::ids::ShardId;
+use crate::util::clock;
 
 const ROUND: Duration = Duration::from_millis(500);
 /// The pause after a failed repair doubles up to this limit.

@@ -19,9 +19,8 @@ use rand::RngExt as _;
 use tokio::sync::{oneshot, watch};
 use tracing::{debug, error};
 
+use crate::interfaces::peers::{Lane, NodeId};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::{Lane, NodeId};
-use crate::rng::rng;
 use crate::shard::Shards;
 use crate::shard::data_dir::files;
 use crate::shard::erasure::Erasures;
@@ -39,6 +38,7 @@ use crate::shard::state::content::Content as _;
 use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::state::machine::blocking;
 use crate::shard::types::{LogId, Vote};
+use crate::util::rng::rng;
 
 /// Added to the name of a group's folder, for the staging folder.
 pub const STAGING_EXTENSION: &str = "repair";

@@ -26,7 +26,8 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::error::ShardError;
 use crate::shard::types::{Entry, LogId, TypeConfig, Vote};
 use crate::telemetry::names;
-use crate::{blocking, clock};
+use crate::util::blocking;
+use crate::util::clock;
 
 /// Maximum number of pending requests. A group waits while the queue is full.
 const QUEUE_MAX: usize = 4096;

@@ -14,10 +14,10 @@ use super::recovery::{MarkKind, Records, Recovery, encode_mark, entry_key, index
 use super::slow_disk;
 use super::store::{Change, Durability, Loaded, LogStore, Write};
 use super::swap::Swap;
-use crate::clock;
 use crate::ledger::model::ids::ShardId;
 use crate::shard::error::{LogLocation, ShardError};
 use crate::shard::types::Entry;
+use crate::util::clock;
 
 /// Stored among the marks. It cannot collide with a group's keys, which are three bytes long.
 const SYNC_COUNT_KEY: &[u8] = b"sync_count";

@@ -22,7 +22,8 @@ use super::tail::{Lookup, Tail};
 use crate::ledger::model::ids::ShardId;
 use crate::shard::error::ShardError;
 use crate::shard::types::{Entry, LogId, TypeConfig, Vote, group_name};
-use crate::{blocking, clock};
+use crate::util::blocking;
+use crate::util::clock;
 
 /// Approximate size of an entry without its commands.
 const ENTRY_BYTES: u64 = 32;

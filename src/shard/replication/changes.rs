@@ -9,7 +9,7 @@ use std::time::Duration;
 use tracing::debug;
 
 use super::members::Members;
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 use crate::shard::group::raft_group::RaftGroup;
 use crate::shard::types::{Node, TypeConfig, group_name};
 

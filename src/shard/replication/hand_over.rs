@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 use tracing::debug;
 
 use super::changes::ChangeError;
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 use crate::shard::group::meta_group::MetaGroup;
 use crate::shard::group::shard_group::Group;
 use crate::shard::shards::Shards;
@@ -102,7 +102,12 @@ impl Shards {
     }
 
     fn led_groups(&self) -> Vec<LedGroup> {
-        self.groups.iter().map(LedGroup::Shard).chain([LedGroup::Meta(self.groups.meta.clone())]).filter(LedGroup::needs_hand_over).collect()
+        self.groups
+            .iter()
+            .map(LedGroup::Shard)
+            .chain([LedGroup::Meta(self.groups.meta.clone())])
+            .filter(LedGroup::needs_hand_over)
+            .collect()
     }
 }
 

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use openraft::{Instant, ServerState};
 use serde::{Deserialize, Serialize};
 
-use crate::ports::ShardStatus;
-use crate::ports::peers::NodeId;
+use crate::interfaces::ShardStatus;
+use crate::interfaces::peers::NodeId;
 use crate::shard::types::Metrics;
 
 /// A group's members as seen by one node. Only the leader knows the progress of the others.

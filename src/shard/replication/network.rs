@@ -19,8 +19,8 @@ use tracing::warn;
 
 use super::postpone::postponed;
 use super::wire::{self, GroupRejection, Kind, WireAppendResponse, WireVoteRequest};
+use crate::interfaces::peers::{Lane, NodeId, PeerError, Peers, Service};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::{Lane, NodeId, PeerError, Peers, Service};
 use crate::shard::snapshot::data::SnapshotData;
 use crate::shard::snapshot::in_transit::Sending;
 use crate::shard::snapshot::sender::SnapshotSender;
@@ -94,7 +94,12 @@ impl Network {
 }
 
 impl Client {
-    async fn send_request<R: DeserializeOwned>(&self, kind: Kind, message: &impl Serialize, timeout: Duration) -> Result<R, RPCError<TypeConfig>> {
+    async fn send_request<R: DeserializeOwned>(
+        &self,
+        kind: Kind,
+        message: &impl Serialize,
+        timeout: Duration,
+    ) -> Result<R, RPCError<TypeConfig>> {
         let body = wire::encode_request(self.network.group, kind, message);
         Ok(self.network.ask((self.target, Lane::Raft), body, timeout).await?)
     }

@@ -10,9 +10,9 @@ use futures_util::stream::{self, BoxStream, Fuse};
 use futures_util::{Stream, StreamExt as _};
 use openraft::raft::AppendEntriesRequest;
 
-use crate::clock;
 use crate::shard::runtime;
 use crate::shard::types::{LogId, TypeConfig};
+use crate::util::clock;
 
 /// Minimum delay. It is extended to the next aligned tick, so that the delayed appends of all groups share a write.
 /// The delay is harmless because followers serve no reads.

@@ -16,8 +16,8 @@ use tracing::warn;
 use super::rejoin_guard::RejoinGuard;
 use super::wire;
 use super::wire::{GroupRejection, Kind, WireAppendResponse, WireVoteRequest};
+use crate::interfaces::peers::{NodeId, PeerResponder, Serve};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::{NodeId, PeerResponder, Serve};
 use crate::shard::group::groups::Groups;
 use crate::shard::healing;
 use crate::shard::snapshot::receiver::{ReceivedCopy, SnapshotReceiver};
@@ -28,7 +28,7 @@ use crate::shard::types::{Raft, TypeConfig, group_name};
 /// Maximum number of concurrent messages per group: enough for a heartbeat, an append and a vote from several nodes.
 const MESSAGES_PER_GROUP: usize = 32;
 
-/// The service [`crate::ports::peers::Service::Raft`].
+/// The service [`crate::interfaces::peers::Service::Raft`].
 pub struct RaftService(Arc<ServiceParts>);
 
 struct ServiceParts {

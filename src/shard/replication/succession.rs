@@ -12,7 +12,7 @@ use openraft::async_runtime::watch::WatchReceiver;
 use openraft::raft::TransferLeaderRequest;
 use tracing::{debug, info};
 
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 use crate::shard::group::raft_group::RaftGroup;
 use crate::shard::shards::Shards;
 use crate::shard::types::{Vote, group_name};

@@ -13,11 +13,11 @@ use tracing::{info, warn};
 
 use super::changes::ChangeError;
 use super::members::Members;
-use crate::clock;
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 use crate::shard::group::raft_group::RaftGroup;
 use crate::shard::group::shard_group::Group;
 use crate::shard::types::group_name;
+use crate::util::clock;
 
 /// Maximum lag of the target, in entries, including those in flight.
 const LAG_MAX: u64 = 64;
@@ -64,7 +64,8 @@ impl RaftGroup {
             return Err(ChangeError::Busy);
         }
         let response_age_max_ms = 3 * self.tuning.heartbeat_ms;
-        let is_fresh = members.follower(to).and_then(|follower| follower.answered_ms_ago).is_some_and(|age_ms| age_ms <= response_age_max_ms);
+        let is_fresh =
+            members.follower(to).and_then(|follower| follower.answered_ms_ago).is_some_and(|age_ms| age_ms <= response_age_max_ms);
         if !is_fresh || !self.is_caught_up(members, to, LAG_MAX) {
             return Err(ChangeError::Lagging { node: to });
         }

@@ -237,7 +237,9 @@ pub fn encode_rejection(rejection: GroupRejection) -> Bytes {
 pub fn parse_response<T: DeserializeOwned>(body: &[u8]) -> Result<T, GroupRejection> {
     match body {
         [VERSION, 0, value @ ..] => message(value),
-        [VERSION, code, ..] => Err(GroupRejection::ALL.into_iter().find(|rejection| *rejection as u8 == *code).unwrap_or(GroupRejection::Version)),
+        [VERSION, code, ..] => {
+            Err(GroupRejection::ALL.into_iter().find(|rejection| *rejection as u8 == *code).unwrap_or(GroupRejection::Version))
+        }
         [_, ..] => Err(GroupRejection::Version),
         [] => Err(GroupRejection::Unreadable),
     }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 use crate::shard::throttle::LogThrottle;
 
 /// Tracks one group's outgoing snapshots.

@@ -13,8 +13,8 @@ use tracing::{info, warn};
 
 use super::data::{LENGTH_MAX_BYTES, SnapshotData, Spool};
 use super::format::{self, ReadError};
+use crate::interfaces::peers::{NodeId, PeerResponder};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::{NodeId, PeerResponder};
 use crate::shard::replication::service::GroupEndpoint;
 use crate::shard::replication::wire::{self, GroupRejection, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
 use crate::shard::state::machine::blocking;

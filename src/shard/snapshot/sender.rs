@@ -17,14 +17,14 @@ use serde::de::DeserializeOwned;
 use tracing::info;
 
 use super::data::SnapshotData;
-use crate::clock;
-use crate::ports::peers::{Lane, NodeId, Service};
-use crate::rng::rng;
-use crate::shard::replication::network::{RequestError, Network};
+use crate::interfaces::peers::{Lane, NodeId, Service};
+use crate::shard::replication::network::{Network, RequestError};
 use crate::shard::replication::wire::{self, GroupRejection, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
 use crate::shard::state::machine::blocking;
 use crate::shard::types::{SnapshotMeta, TypeConfig, Vote, group_name};
 use crate::telemetry::names;
+use crate::util::clock;
+use crate::util::rng::rng;
 
 const CHUNK_BYTES: usize = 128 * 1024;
 /// Timeout for the announcement and for each chunk.
@@ -98,7 +98,9 @@ impl SnapshotSender {
         let bytes = self.send_chunks(data.into_reader()).await?;
         let end = wire::encode_request(self.network.group, Kind::SnapshotEnd, &SnapshotEnd { id: self.id });
         let vote = match self.network.ask((self.target, Lane::Snapshot), end, self.install_timeout).await {
-            Err(RequestError::Rejected(rejection @ GroupRejection::Damaged)) => return Err(self.pause_for_repair(io::Error::other(rejection)).await),
+            Err(RequestError::Rejected(rejection @ GroupRejection::Damaged)) => {
+                return Err(self.pause_for_repair(io::Error::other(rejection)).await);
+            }
             response => response.map_err(RPCError::from)?,
         };
         let took_ms = clock::monotonic().saturating_duration_since(started).as_millis() as u64;

@@ -12,7 +12,6 @@ use tokio::sync::watch;
 use tracing::warn;
 
 use super::content::{Content, DetachedState, Frozen, Proposed, Rebuild};
-use crate::clock;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::log::Spillable;
@@ -24,6 +23,7 @@ use crate::shard::snapshot::format::ReadError;
 use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Batch, Data, Replies};
 use crate::telemetry::names;
+use crate::util::clock;
 
 /// The value of `next_due` when no timer is pending.
 const NEVER: u64 = u64::MAX;

@@ -11,12 +11,12 @@ use tokio::sync::watch;
 use tracing::info;
 
 use super::content::{Content, Frozen, Proposed};
-use crate::clock;
 use crate::ledger::model::ids::ShardId;
 use crate::shard::snapshot::data::SnapshotData;
 use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::types::{Entry, LogId, Membership, Replies, SnapshotMeta, TypeConfig, group_name};
 use crate::telemetry::names;
+use crate::util::clock;
 
 /// Number of entries applied between yields, so that a long replay does not starve other tasks.
 const ENTRIES_PER_YIELD: u32 = 16;
@@ -213,7 +213,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
         let index = self.shared.applied_index();
         info!(shard = group_name(self.shared.shard), index, responses, took_ms, "snapshot installed");
         // Dropping a whole ledger is slow, so do it in the background.
-        tokio::spawn(crate::blocking::run(move || drop(old)));
+        tokio::spawn(crate::util::blocking::run(move || drop(old)));
         Ok(())
     }
 
@@ -257,5 +257,5 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
 
 /// Runs blocking I/O on the blocking thread pool.
 pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
-    crate::blocking::run(work).await.map_err(io::Error::other)?
+    crate::util::blocking::run(work).await.map_err(io::Error::other)?
 }

@@ -13,9 +13,9 @@ use memmap2::Mmap;
 use tracing::{info, warn};
 
 use super::ledger_cell::LedgerCell;
-use crate::blocking;
 use crate::ledger::outcomes::log::Spillable;
 use crate::shard::group::groups::Groups;
+use crate::util::blocking;
 
 const ROUND: Duration = Duration::from_secs(2);
 /// Minimum size worth spilling.

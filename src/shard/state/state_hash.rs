@@ -7,11 +7,11 @@ use std::time::Duration;
 use async_trait::async_trait;
 use xxhash_rust::xxh3::Xxh3;
 
-use crate::blocking;
+use crate::interfaces::replicas::{ReplicaBusy, ReplicaState, ReplicaStates, Replicas};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::replicas::{ReplicaBusy, ReplicaState, ReplicaStates, Replicas};
 use crate::shard::group::shard_group::Group;
 use crate::shard::shards::Shards;
+use crate::util::blocking;
 
 /// An apply takes microseconds, so this many collisions with one indicate a real problem.
 const TRIES_MAX: u32 = 100;

@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use super::support::*;
+use crate::interfaces::backup::{Backup, BackupError};
+use crate::interfaces::{Propose, Read};
 use crate::ledger::Command;
 use crate::ledger::campaign::registry::CampaignFilter;
 use crate::ledger::campaign::{Audience, CampaignSpec, Change};
@@ -10,8 +12,6 @@ use crate::ledger::model::command::{Ack, By};
 use crate::ledger::model::engagement::{Engagement, Payload};
 use crate::ledger::model::ids::{DeviceId, EdgeId, EngagementId, ShardId};
 use crate::ledger::model::reply::State;
-use crate::ports::backup::{Backup, BackupError};
-use crate::ports::{Propose, Read};
 use crate::shard::backup::file::{BackupHeader, Writer};
 use crate::shard::backup::restore::{self, NewNode, RestoreError};
 use crate::shard::data_dir::set_aside;

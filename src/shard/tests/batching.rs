@@ -7,9 +7,9 @@ use tokio::time::sleep;
 
 use super::cluster::*;
 use super::support::*;
-use crate::clock;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::NodeId;
+use crate::util::clock;
 
 const SHARD: ShardId = ShardId(0);
 const NEAR: NodeId = NodeId(2);

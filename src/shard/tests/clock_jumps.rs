@@ -7,15 +7,15 @@ use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 
 use super::cluster::*;
 use super::support::*;
-use crate::clock::{self, Clocks};
+use crate::interfaces::ProposeError;
 use crate::ledger::Command;
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::view::DeliveryView;
-use crate::ports::ProposeError;
 use crate::telemetry::names;
+use crate::util::clock::{self, Clocks};
 
 const SHARD: ShardId = ShardId(0);
 const HOUR_MS: i64 = 3_600_000;

@@ -12,17 +12,17 @@ use tokio::sync::oneshot;
 
 use super::net::{Net, Port};
 use super::support::*;
-use crate::clock::testing::SimulatedClocks;
+use crate::interfaces::peers::NodeId;
+use crate::interfaces::{EffectSink, Propose, ProposeError, Read};
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::version::Version;
 use crate::ledger::model::view::DeliveryView;
 use crate::ledger::{Applied, Command};
-use crate::ports::peers::NodeId;
-use crate::ports::{EffectSink, Propose, ProposeError, Read};
 use crate::shard::group::shard_group::Group;
 use crate::shard::log::ram_disk::RamDisk;
 use crate::shard::{ChangeError, Home, Members, Replicated, SavedStateError, ShardPorts, Shards, ShardsConfig};
+use crate::util::clock::testing::SimulatedClocks;
 
 /// A notification to a node's actors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -110,8 +110,8 @@ pub struct Cluster {
 
 impl Cluster {
     fn empty(folder: Option<&Path>, disks: &[RamDisk], tune: fn(&mut ShardsConfig)) -> Cluster {
-        crate::rng::simulate(1);
-        let _clocks = (!crate::clock::is_simulated()).then(SimulatedClocks::start);
+        crate::util::rng::simulate(1);
+        let _clocks = (!crate::util::clock::is_simulated()).then(SimulatedClocks::start);
         Cluster { net: Arc::default(), nodes: Vec::new(), folder: folder.map(Path::to_owned), disks: disks.to_vec(), tune, _clocks }
     }
 

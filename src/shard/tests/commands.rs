@@ -4,9 +4,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
 use super::support::*;
+use crate::interfaces::{Propose, ProposeError, Read};
 use crate::ledger::Command;
 use crate::ledger::model::reply::{PublishReply, Reply};
-use crate::ports::{Propose, ProposeError, Read};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn command_gets_its_own_reply() {

@@ -9,14 +9,14 @@ use tokio::time::{sleep, sleep_until};
 
 use super::cluster::*;
 use super::support::*;
-use crate::clock::{self, Clocks};
+use crate::interfaces::{Propose as _, ProposeError, Read as _};
 use crate::ledger::Command;
 use crate::ledger::model::command::{Ack, By};
 use crate::ledger::model::ids::{EdgeId, NoteName, ShardId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::Millis;
-use crate::ports::{Propose as _, ProposeError, Read as _};
 use crate::shard::ShardsConfig;
+use crate::util::clock::{self, Clocks};
 
 const SHARD: ShardId = ShardId(0);
 const DELAY_MS: u64 = 50;

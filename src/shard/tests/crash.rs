@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use super::support::*;
+use crate::interfaces::{Propose, Read};
 use crate::ledger::Command;
-use crate::ports::{Propose, Read};
 use crate::shard::Shards;
 
 /// Copies files before folders. The node keeps writing during the copy, and `log.witness` must not be newer than the

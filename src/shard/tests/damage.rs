@@ -9,10 +9,9 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, watch};
 
 use super::support::*;
-use crate::in_progress::InProgress;
+use crate::interfaces::Read;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::ports::Read;
-use crate::ports::peers::NodeId;
 use crate::shard::ShardError;
 use crate::shard::alone::NoPeers;
 use crate::shard::group::raft_group::{Common, raft_config};
@@ -22,6 +21,7 @@ use crate::shard::log::disk::Disk;
 use crate::shard::log::raft_log::LogDisk;
 use crate::shard::log::store::{Loaded, LogStore, Write};
 use crate::shard::types::Entry;
+use crate::util::in_flight::InProgress;
 
 async fn filled(folder: &Path) {
     let mut config = config(Some(folder));

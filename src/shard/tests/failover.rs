@@ -7,10 +7,10 @@ use tokio::sync::oneshot;
 
 use super::cluster::*;
 use super::support::*;
+use crate::interfaces::{Propose, ProposeError, Read};
 use crate::ledger::Applied;
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ledger::model::reply::{PublishReply, Reply};
-use crate::ports::{Propose, ProposeError, Read};
 
 const SHARD: ShardId = ShardId(0);
 
@@ -162,7 +162,7 @@ async fn cluster_restart_keeps_all_state() {
         cluster.propose(publish(&name, &format!("e{number}"))).await;
     }
     for node in [1, 2, 3] {
-        cluster.restart(crate::ports::peers::NodeId(node)).await;
+        cluster.restart(crate::interfaces::peers::NodeId(node)).await;
     }
     cluster.propose(publish(&name, "after it")).await;
     cluster.settle(SHARD).await;

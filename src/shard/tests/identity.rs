@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 
 use super::support::*;
-use crate::ports::peers::NodeId;
+use crate::interfaces::peers::NodeId;
 use crate::shard::{Home, ShardError, ShardPorts, Shards};
 
 #[test]

@@ -9,8 +9,8 @@ use openraft::{Membership, ServerState};
 
 use super::cluster::*;
 use super::support::*;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::NodeId;
 use crate::shard::types::{CommittedLeader, Entry, LogId, Node};
 use crate::shard::{ChangeError, Leave};
 

@@ -6,8 +6,8 @@ use bytes::Bytes;
 
 use super::cluster::*;
 use super::support::*;
-use crate::ports::ProposeError;
-use crate::ports::peers::NodeId;
+use crate::interfaces::ProposeError;
+use crate::interfaces::peers::NodeId;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 

@@ -9,8 +9,8 @@ use bytes::Bytes;
 use openraft::raft::AppendEntriesRequest;
 use tokio::sync::oneshot;
 
+use crate::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
 use crate::ledger::model::version::Version;
-use crate::ports::peers::{Lane, NodeId, PeerResponder, PeerError, Peers, Serve, Service};
 use crate::shard::replication::wire::{self, Kind};
 use crate::shard::types::TypeConfig;
 

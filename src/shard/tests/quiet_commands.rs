@@ -6,11 +6,11 @@ use tokio::sync::oneshot;
 
 use super::cluster::*;
 use super::support::*;
-use crate::clock;
+use crate::interfaces::Propose as _;
 use crate::ledger::Command;
 use crate::ledger::model::ids::{EdgeId, ShardId};
-use crate::ports::Propose as _;
 use crate::shard::hash::shard_of;
+use crate::util::clock;
 
 const SHARD: ShardId = ShardId(0);
 const EDGE: EdgeId = EdgeId(1);

@@ -13,9 +13,9 @@ use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::support::*;
+use crate::interfaces::Read;
 use crate::ledger::model::view::DeliveryView;
 use crate::ledger::outcomes::outcome::Outcome;
-use crate::ports::Read;
 use crate::shard::ShardsConfig;
 use crate::shard::log::disk::Disk;
 

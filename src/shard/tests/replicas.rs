@@ -8,11 +8,11 @@ use bytes::Bytes;
 
 use super::cluster::*;
 use super::support::*;
+use crate::interfaces::ProposeError;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::Command;
 use crate::ledger::model::engagement::{Engagement, Payload};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::ProposeError;
-use crate::ports::peers::NodeId;
 use crate::shard::replication::wire::Kind;
 use crate::shard::{ChangeError, ShardsConfig};
 

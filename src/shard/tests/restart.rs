@@ -1,9 +1,9 @@
 //! A restarted node keeps all committed state.
 
 use super::support::*;
+use crate::interfaces::Read;
 use crate::ledger::model::ids::EdgeId;
 use crate::ledger::model::reply::{PublishReply, Reply};
-use crate::ports::Read;
 use crate::shard::ShardError;
 
 #[tokio::test(flavor = "multi_thread")]

@@ -11,10 +11,8 @@ use tokio::sync::{Semaphore, watch};
 
 use super::cluster::{Cluster, try_propose, user_of};
 use super::support::*;
-use crate::clock::{self, Clocks};
-use crate::in_progress::InProgress;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::NodeId;
 use crate::shard::ShardError;
 use crate::shard::alone::NoPeers;
 use crate::shard::group::raft_group::{Common, raft_config};
@@ -26,6 +24,8 @@ use crate::shard::log::ram_disk::RamDisk;
 use crate::shard::log::store::{Loaded, LogStore, Write};
 use crate::shard::replication::wipe::{self, Leave};
 use crate::shard::types::{Entry, Vote};
+use crate::util::clock::{self, Clocks};
+use crate::util::in_flight::InProgress;
 
 const SHARD: ShardId = ShardId(0);
 const SHORT: Duration = Duration::from_millis(50);

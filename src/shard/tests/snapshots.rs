@@ -3,7 +3,7 @@
 use futures_util::future::try_join_all;
 
 use super::support::*;
-use crate::ports::Read;
+use crate::interfaces::Read;
 use crate::shard::{Shards, ShardsConfig};
 
 fn small(data_dir: Option<&std::path::Path>) -> ShardsConfig {

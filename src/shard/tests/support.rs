@@ -10,6 +10,7 @@ use bytes::Bytes;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
+use crate::interfaces::{EffectSink, Propose, ProposeError, Read};
 use crate::ledger::model::command::Attach;
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::engagement::{Engagement, Payload};
@@ -19,7 +20,6 @@ use crate::ledger::model::time::Millis;
 use crate::ledger::model::view::DeliveryView;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::{Applied, Command};
-use crate::ports::{EffectSink, Propose, ProposeError, Read};
 use crate::shard::{Home, ShardError, ShardPorts, Shards, ShardsConfig};
 
 /// Timeout for every wait in a test.

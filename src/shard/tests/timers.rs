@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use super::support::*;
+use crate::interfaces::Read;
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::ids::EdgeId;
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::Millis;
 use crate::ledger::outcomes::outcome::OutcomeKind;
-use crate::ports::Read;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn timers_fire_and_run_effects() {
@@ -35,7 +35,7 @@ async fn reads_never_see_overdue_state() {
     for round in 0..20 {
         let id = format!("e{round}");
         let published = propose(&shards, publish_for("ann", &id, Millis(3))).await.unwrap();
-        eventually("the delivery is due to expire", async || crate::clock::wall_ms() >= published.at.0 + 3).await;
+        eventually("the delivery is due to expire", async || crate::util::clock::wall_ms() >= published.at.0 + 3).await;
         let deliveries = shards.deliveries(&user("ann"), 0, 100).await.unwrap();
         assert!(deliveries.iter().all(|delivery| delivery.state == State::Expired), "round {round}");
     }

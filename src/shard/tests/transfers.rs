@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use super::cluster::*;
 use super::support::*;
-use crate::clock;
+use crate::interfaces::peers::NodeId;
+use crate::interfaces::{Propose, ProposeError};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::peers::NodeId;
-use crate::ports::{Propose, ProposeError};
 use crate::shard::log::ram_disk::RamDisk;
 use crate::shard::replication::wire::Kind;
 use crate::shard::{ChangeError, Shards};
+use crate::util::clock;
 
 const SHARD: ShardId = ShardId(0);
 

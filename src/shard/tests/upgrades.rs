@@ -5,10 +5,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::cluster::*;
 use super::support::*;
+use crate::interfaces::ProposeError;
 use crate::ledger::Command;
 use crate::ledger::model::ids::{EngagementId, ShardId};
 use crate::ledger::model::version::Version;
-use crate::ports::ProposeError;
 use crate::shard::replication::wire::Kind;
 
 const SHARD: ShardId = ShardId(0);

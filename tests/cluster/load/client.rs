@@ -13,7 +13,7 @@ use super::{Behaviour, Shared, is_set};
 use crate::support::device::{Device, SUBPROTOCOL};
 use crate::support::hello::Hello;
 use crate::support::wait::pass;
-use engage::history::record::{Key, Session, Transport, What};
+use engage::tools::history::record::{Event, Key, Session, Transport};
 
 /// Without a timeout, connecting to a paused node would hang.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -107,7 +107,7 @@ impl Client {
         let max_in_flight = if self.is_erratic() { self.rng.random_range(1..8) } else { 8 };
         // The screen never holds more deliveries than a hello may list as open.
         let open: Vec<Key> = self.screen.keys().cloned().collect();
-        self.shared.history.note(What::Hello {
+        self.shared.history.note(Event::Hello {
             session,
             user: self.user.clone(),
             device: self.device.clone(),
@@ -121,7 +121,7 @@ impl Client {
         let keys: Vec<Value> = open.iter().map(|key| json!({"id": key.id, "window": key.window})).collect();
         let hello = Hello::new(&self.user, &self.device).acks(&acks).max_in_flight(max_in_flight).with("open", json!(keys));
         if device.try_send(hello.message()).await.is_err() {
-            self.shared.history.note(What::Ended { session, code: None });
+            self.shared.history.note(Event::Ended { session, code: None });
             return Duration::ZERO;
         }
         Connection::new(self, device, session).run().await
@@ -139,7 +139,7 @@ impl Client {
             pending.session = session;
             let (key, data) = (pending.key.clone(), json!({"step": pending.step}));
             acks.push(json!({"id": key.id, "window": key.window, "step": pending.step, "data": data}));
-            self.shared.history.note(What::Ack { session, key, step: pending.step, data, reference: None, data_step: 0 });
+            self.shared.history.note(Event::Ack { session, key, step: pending.step, data, reference: None, data_step: 0 });
         }
         acks
     }

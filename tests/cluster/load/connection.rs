@@ -2,14 +2,14 @@
 
 use std::time::{Duration, Instant};
 
-use engage::clock;
+use engage::util::clock;
 use rand::RngExt;
 use serde_json::{Value, json};
 
-use super::client::{Pending, Client, OnScreen};
+use super::client::{Client, OnScreen, Pending};
 use super::{is_set, key_of};
 use crate::support::device::{Device, Event};
-use engage::history::record::{Key, Leave, Session, What, Window, is_settled};
+use engage::tools::history::record::{Event, Key, Leave, Session, Window, is_settled};
 
 /// How often an idle client wakes up.
 const TICK: Duration = Duration::from_millis(500);
@@ -110,14 +110,14 @@ impl<'a> Connection<'a> {
     }
 
     fn ended(self, code: Option<u16>) -> Duration {
-        self.record(What::Ended { session: self.session, code });
+        self.record(Event::Ended { session: self.session, code });
         self.reconnect_delay
     }
 
     /// Ends the connection. After a clean close, messages in flight are still recorded.
     async fn leave(&mut self) {
         let leave = if self.client.chance(0.3) { Leave::Lost } else { Leave::Closed };
-        self.record(What::End { session: self.session, leave });
+        self.record(Event::End { session: self.session, leave });
         if leave == Leave::Closed {
             self.device.start_close().await;
             self.drain().await;
@@ -156,7 +156,7 @@ impl<'a> Connection<'a> {
                 self.act(&key_of(&self.client.user, message)).await
             }
             Some("caught_up") => {
-                self.record(What::CaughtUp { session });
+                self.record(Event::CaughtUp { session });
                 Next::Continue
             }
             Some("withdraw") => {
@@ -186,7 +186,7 @@ impl<'a> Connection<'a> {
     }
 
     async fn on_welcome(&mut self, message: &Value) -> Next {
-        self.record(What::Welcome { session: self.session, window: Some(window_of(&message["window"])) });
+        self.record(Event::Welcome { session: self.session, window: Some(window_of(&message["window"])) });
         for reply in message["acks"].as_array().into_iter().flatten() {
             match reply["type"].as_str() {
                 Some("confirm") => self.on_confirm(reply),
@@ -211,7 +211,7 @@ impl<'a> Connection<'a> {
         if wants_visible != self.is_visible {
             self.visible_until = clock::monotonic() + AFTER_HIDING;
             self.is_visible = wants_visible;
-            self.record(What::Visible { session: self.session, visible: wants_visible });
+            self.record(Event::Visible { session: self.session, visible: wants_visible });
             if self.send(&json!({"type": "visible", "visible": wants_visible})).await == Next::Close {
                 return Next::Close;
             }
@@ -247,7 +247,7 @@ impl<'a> Connection<'a> {
         let (step, data) = if is_dismissed { (None, Value::Null) } else { (Some(step), json!({"step": step})) };
         self.client.pending.retain(|earlier| earlier.key != *key);
         self.client.pending.push(Pending { key: key.clone(), step, reference, session: self.session, needs_retry: false });
-        self.record(What::Ack {
+        self.record(Event::Ack {
             session: self.session,
             key: key.clone(),
             step,
@@ -275,7 +275,7 @@ impl<'a> Connection<'a> {
         let key = key_of(&self.client.user, message);
         self.client.screen.remove(&key);
         let reason = message["reason"].as_str().unwrap_or_default().to_owned();
-        self.record(What::Withdraw { session: self.session, key, reason, at: number(message, "at") });
+        self.record(Event::Withdraw { session: self.session, key, reason, at: number(message, "at") });
     }
 
     fn on_confirm(&mut self, message: &Value) {
@@ -290,7 +290,7 @@ impl<'a> Connection<'a> {
             shown.step = shown.step.max(step + 1);
         }
         let yours = message["yours"].as_bool().unwrap_or_else(|| panic!("no yours in {message}"));
-        self.record(What::Confirm { session: self.session, key, step, state, yours, at, reference, stored: None });
+        self.record(Event::Confirm { session: self.session, key, step, state, yours, at, reference, stored: None });
     }
 
     fn on_error(&mut self, message: &Value) {
@@ -305,16 +305,16 @@ impl<'a> Connection<'a> {
         } else {
             self.client.pending.retain(|pending| !is_referenced(pending));
         }
-        self.record(What::Error { session: self.session, code, retry, reference });
+        self.record(Event::Error { session: self.session, code, retry, reference });
     }
 
-    fn record(&self, what: What) {
+    fn record(&self, what: Event) {
         self.client.shared.history.note(what);
     }
 }
 
-fn offer_of(session: Session, user: &str, message: &Value) -> What {
-    What::Offer {
+fn offer_of(session: Session, user: &str, message: &Value) -> Event {
+    Event::Offer {
         session,
         key: key_of(user, message),
         offer: number(message, "offer"),

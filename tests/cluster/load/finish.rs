@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use engage::clock;
+use engage::util::clock;
 use reqwest::Method;
 use serde_json::Value;
 
@@ -11,7 +11,7 @@ use super::{Shared, key_of};
 use crate::support::api::{Api, encode, engagement};
 use crate::support::cluster::{CHANGE_DEADLINE, Cluster};
 use crate::support::wait::{pass, until, until_with_deadline};
-use engage::history::record::{Key, What, is_settled};
+use engage::tools::history::record::{Event, Key, is_settled};
 
 /// The number of feed lines per request.
 const PAGE: usize = 1_000;
@@ -24,10 +24,10 @@ pub(super) async fn until_settled(shared: &Shared, cluster: &Cluster) -> Vec<Str
     let mut next_entry = 0;
     loop {
         next_entry = shared.history.since(next_entry, |entry| match &entry.what {
-            What::Published { status: 200 | 201, key: Some(key), .. } => {
+            Event::Published { status: 200 | 201, key: Some(key), .. } => {
                 open.insert(key.clone());
             }
-            What::Confirm { key, state, .. } if is_settled(state) => {
+            Event::Confirm { key, state, .. } if is_settled(state) => {
                 settled.insert(key.clone());
             }
             _ => {}
@@ -41,7 +41,7 @@ pub(super) async fn until_settled(shared: &Shared, cluster: &Cluster) -> Vec<Str
         for key in open.iter().take(16) {
             let state = state_of(&api, key).await;
             if state.as_deref().is_ok_and(is_settled) {
-                shared.history.note(What::Last { key: key.clone(), state: state.clone().unwrap_or_default() });
+                shared.history.note(Event::Last { key: key.clone(), state: state.clone().unwrap_or_default() });
                 settled.insert(key.clone());
             }
             shown.push(format!("{key}: {state:?}"));
@@ -82,7 +82,7 @@ fn record_outcome(shared: &Shared, line: &Value) {
     let state = is_settled(&outcome).then(|| outcome.clone());
     let reason = line["reason"].as_str().map(str::to_owned);
     let key = key_of(text(line, "user"), line);
-    shared.history.note(What::Outcome { key, outcome, state, cursor: text(line, "cursor").to_owned(), at: line["at"].as_u64(), reason });
+    shared.history.note(Event::Outcome { key, outcome, state, cursor: text(line, "cursor").to_owned(), at: line["at"].as_u64(), reason });
 }
 
 fn text<'a>(line: &'a Value, field: &str) -> &'a str {
@@ -104,7 +104,7 @@ pub(super) async fn record_replicas(shared: &Shared, cluster: &Cluster) {
                 let (shard, applied_index) = (number("shard"), number("applied_index"));
                 applied.entry(shard).or_default().insert(applied_index);
                 let (shard, state_hash) = (u16::try_from(shard).expect("a shard's number"), text(replica, "state_hash").to_owned());
-                shared.history.note(What::Replica { node: node.clone(), shard, applied_index, state_hash });
+                shared.history.note(Event::Replica { node: node.clone(), shard, applied_index, state_hash });
             }
         }
         let is_even = !applied.is_empty() && applied.values().all(|indexes| indexes.len() == 1);

@@ -6,8 +6,8 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
-use engage::history;
-use engage::history::record::{Entry, What};
+use engage::tools::history;
+use engage::tools::history::record::{Entry, Event};
 use serde_json::{Value, json};
 
 use super::Shared;
@@ -107,7 +107,7 @@ fn js_history_path(folder: &Path) -> PathBuf {
 }
 
 fn plan(options: JsClientOptions, shared: &Shared, (folder, seed): (&Path, u64)) -> Value {
-    let Some(Entry { what: What::Run(run), .. }) = shared.history.entries().into_iter().next() else {
+    let Some(Entry { what: Event::Run(run), .. }) = shared.history.entries().into_iter().next() else {
         panic!("a history must start with a run entry")
     };
     let nodes: Vec<Value> =

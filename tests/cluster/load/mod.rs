@@ -15,14 +15,14 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::task::JoinSet;
 
-use self::js_clients::{JsClients, JsClientOptions};
+use self::js_clients::{JsClientOptions, JsClients};
 use crate::support::cluster::{CHANGE_DEADLINE, Cluster, Roster};
-use crate::support::wait::until_with_deadline;
 use crate::support::number_from_env;
-use engage::history::key::Key;
-use engage::history::record::{Clocks, Entry, Fault, What};
-use engage::history::recorder::Recorder;
-use engage::history::{self, Verdict};
+use crate::support::wait::until_with_deadline;
+use engage::tools::history::key::Key;
+use engage::tools::history::record::{Clocks, Entry, Event, Fault};
+use engage::tools::history::recorder::Recorder;
+use engage::tools::history::{self, Verdict};
 use serde_json::Value;
 
 /// The lease and request timeout of a cluster with the default `Plan`.
@@ -130,24 +130,24 @@ impl Load {
     /// Waits until there were as many welcomes as there are devices, and some confirms.
     pub async fn until_warmed_up(&self) {
         let devices = self.shared.size.users * self.shared.size.devices_each;
-        self.until_recorded(0, devices, "welcomes", |what| matches!(what, What::Welcome { .. })).await;
-        self.until_recorded(0, devices / 4, "confirms", |what| matches!(what, What::Confirm { .. })).await;
+        self.until_recorded(0, devices, "welcomes", |what| matches!(what, Event::Welcome { .. })).await;
+        self.until_recorded(0, devices / 4, "confirms", |what| matches!(what, Event::Confirm { .. })).await;
     }
 
     /// Waits until `count` more publishes have received a response.
     pub async fn until_more_publishes(&self, count: usize) {
         let now = self.shared.history.since(usize::MAX, |_| {});
-        self.until_recorded(now, count, "publishes", |what| matches!(what, What::Published { .. })).await;
+        self.until_recorded(now, count, "publishes", |what| matches!(what, Event::Published { .. })).await;
     }
 
     /// Returns a future that completes once `count` more devices have been welcomed, counting from this call.
     pub fn until_more_welcomes(&self, count: usize) -> impl Future<Output = ()> {
         let now = self.shared.history.since(usize::MAX, |_| {});
-        self.until_recorded(now, count, "welcomes", |what| matches!(what, What::Welcome { .. }))
+        self.until_recorded(now, count, "welcomes", |what| matches!(what, Event::Welcome { .. }))
     }
 
     /// Waits until the history has `expected` matching entries at or after index `from`.
-    async fn until_recorded(&self, from: usize, expected: usize, name: &str, matches: fn(&What) -> bool) {
+    async fn until_recorded(&self, from: usize, expected: usize, name: &str, matches: fn(&Event) -> bool) {
         let (mut next, mut count) = (from, 0);
         let poll = || {
             next = self.shared.history.since(next, |entry| count += usize::from(matches(&entry.what)));
@@ -190,12 +190,12 @@ impl Load {
     /// Keeps the load running until it has the samples that [`assert_enough_samples`] requires.
     async fn until_enough_samples(&self) {
         // Each new delivery gives at least two outcomes.
-        self.until_recorded(0, 100, "new deliveries", |what| matches!(what, What::Published { status: 201, .. })).await;
+        self.until_recorded(0, 100, "new deliveries", |what| matches!(what, Event::Published { status: 201, .. })).await;
         if self.js_clients.is_none() {
-            self.until_recorded(0, 100, "hellos", |what| matches!(what, What::Hello { .. })).await;
+            self.until_recorded(0, 100, "hellos", |what| matches!(what, Event::Hello { .. })).await;
         }
-        self.until_recorded(0, 100, "offers", |what| matches!(what, What::Offer { .. })).await;
-        self.until_recorded(0, 100, "confirms", |what| matches!(what, What::Confirm { .. })).await;
+        self.until_recorded(0, 100, "offers", |what| matches!(what, Event::Offer { .. })).await;
+        self.until_recorded(0, 100, "confirms", |what| matches!(what, Event::Confirm { .. })).await;
     }
 }
 
@@ -212,7 +212,7 @@ pub struct LoadResult {
 impl LoadResult {
     /// Records that the nodes' clocks differ from each other and from the history's clock.
     pub fn with_clocks_apart(mut self) -> LoadResult {
-        if let Some(Entry { what: What::Run(run), .. }) = self.entries.first_mut() {
+        if let Some(Entry { what: Event::Run(run), .. }) = self.entries.first_mut() {
             run.clocks = Clocks::Apart;
         }
         self
@@ -255,7 +255,10 @@ impl LoadResult {
         }
         if let Some(first) = verdict.violations.first() {
             let related = history::about(&self.entries, first);
-            eprintln!("history entries for the first violation:\n{}", related.iter().map(|entry| format!("  {entry:?}\n")).collect::<String>());
+            eprintln!(
+                "history entries for the first violation:\n{}",
+                related.iter().map(|entry| format!("  {entry:?}\n")).collect::<String>()
+            );
         }
         for open in self.unsettled.iter().take(SHOWN_MAX) {
             eprintln!("not settled: {open}");

@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use engage::clock;
+use engage::util::clock;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
 
 use super::{REQUEST_TIMEOUT_MS, Shared, is_set, key_of};
-use crate::support::api::{ApiResponse, Api, engagement, engagements};
+use crate::support::api::{Api, ApiResponse, engagement, engagements};
 use crate::support::node::PUBLISH_KEY;
 use crate::support::wait::pass;
-use engage::history::record::{Publish, Targets, What};
+use engage::tools::history::record::{Event, Publish, Targets};
 
 /// An attempt that takes longer is retried at another node.
 const TRY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -96,7 +96,7 @@ impl Publisher {
         let PastPublish { user, id, body, targets } = past;
         let payload = body["payload"].clone();
         let user_of_call = user.clone();
-        self.shared.history.note(What::Publish(Publish { call, user: user_of_call, id, targets, payload, ..Publish::default() }));
+        self.shared.history.note(Event::Publish(Publish { call, user: user_of_call, id, targets, payload, ..Publish::default() }));
         let path = engagements(&user);
         let response = self.call(call, |api| api.request(Method::POST, &path).json(&body)).await;
         let Some(response) = response else { return };
@@ -105,18 +105,18 @@ impl Publisher {
         let key = (status != 409).then(|| key_of(&user, &body));
         let state = body["state"].as_str().map(str::to_owned);
         let (step, closes_at) = (body["step"].as_u64(), body["closes_at"].as_u64());
-        self.shared.history.note(What::Published { call, status, key, state, step, closes_at });
+        self.shared.history.note(Event::Published { call, status, key, state, step, closes_at });
     }
 
     async fn withdraw(&mut self, past: PastPublish) {
         let call = self.shared.history.next_call();
         let PastPublish { user, id, .. } = past;
-        self.shared.history.note(What::TakeBack { call, user: user.clone(), id: id.clone() });
+        self.shared.history.note(Event::TakeBack { call, user: user.clone(), id: id.clone() });
         let path = engagement(&user, &id);
         let response = self.call(call, |api| api.request(Method::DELETE, &path)).await;
         if let Some(response) = response.filter(|response| response.status == 200) {
             let state = response.json()["state"].as_str().expect("a state").to_owned();
-            self.shared.history.note(What::TakenBack { call, user, id, state });
+            self.shared.history.note(Event::TakenBack { call, user, id, state });
         }
     }
 
@@ -131,7 +131,9 @@ impl Publisher {
             let (node, address) = &nodes[turn % nodes.len()];
             let api = self.apis.entry(node.clone()).or_insert_with(|| Api::at(address, Some(PUBLISH_KEY)));
             let why = match api.try_send(request(api).timeout(TRY_TIMEOUT)).await {
-                Ok(response) if matches!(response.status, 408 | 429 | 503 | 507) => format!("{node}: {} {}", response.status, response.text),
+                Ok(response) if matches!(response.status, 408 | 429 | 503 | 507) => {
+                    format!("{node}: {} {}", response.status, response.text)
+                }
                 Ok(response) => return Some(response),
                 Err(error) => format!("{node}: {error}"),
             };
@@ -139,10 +141,10 @@ impl Publisher {
                 failed_late.insert(node.clone());
             }
             if nodes.iter().all(|(name, _)| failed_late.contains(name)) {
-                self.shared.history.note(What::GaveUp { call, why });
+                self.shared.history.note(Event::GaveUp { call, why });
                 return None;
             }
-            self.shared.history.note(What::Unanswered { call, why });
+            self.shared.history.note(Event::Unanswered { call, why });
             turn += 1;
             pass(BETWEEN_TRIES).await;
         }

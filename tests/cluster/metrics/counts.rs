@@ -74,7 +74,10 @@ async fn node_labels_list_only_current_members() {
     for name in ["n2", "n3"] {
         assert!(node_labels(&cluster, 0).await.contains(&name.to_owned()));
     }
-    assert!(node_labels(&cluster, 0).await.iter().all(|name| ["n1", "n2", "n3"].contains(&name.as_str())), "a node label must contain only the node's name");
+    assert!(
+        node_labels(&cluster, 0).await.iter().all(|name| ["n1", "n2", "n3"].contains(&name.as_str())),
+        "a node label must contain only the node's name"
+    );
     cluster.run_cli(2, &["drain", "n3"]).await.succeeds();
     cluster.expect_removal(2);
     cluster.run_cli(2, &["remove", "n3"]).await.succeeds();

@@ -9,9 +9,9 @@ use std::sync::{Mutex, PoisonError};
 
 use tempfile::TempDir;
 
+use crate::support::host::Host;
 use crate::support::member::Member;
 use crate::support::node::Settings;
-use crate::support::host::Host;
 use crate::support::{runner, wait};
 
 /// Names a folder that contains `engage-<commit>` for each release. The value `build` builds them from Git instead.

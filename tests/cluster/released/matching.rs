@@ -22,7 +22,9 @@ impl Placeholders {
             Value::Object(fields) => return fields.iter().find_map(|(name, recorded)| self.difference_in(actual, name, recorded)),
             Value::Array(items) => {
                 let actual_items = actual.as_array().filter(|actual| actual.len() == items.len());
-                let Some(actual_items) = actual_items else { return Some(format!(": {actual} does not have the {} items of {recorded}", items.len())) };
+                let Some(actual_items) = actual_items else {
+                    return Some(format!(": {actual} does not have the {} items of {recorded}", items.len()));
+                };
                 let mut pairs = actual_items.iter().zip(items).enumerate();
                 return pairs.find_map(|(index, (actual, recorded))| Some(format!("[{index}]{}", self.difference(actual, recorded)?)));
             }

@@ -4,13 +4,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use engage::clock;
+use engage::util::clock;
 use reqwest::RequestBuilder;
 use serde_json::{Value, json};
 
 use super::fixture_path;
 use super::matching::Placeholders;
-use crate::support::api::{ApiResponse, Api};
+use crate::support::api::{Api, ApiResponse};
 use crate::support::device::{Device, Event, SUBPROTOCOL};
 use crate::support::node::{ADMIN_KEY, Address, Node, PUBLISH_KEY, READ_KEY, Settings};
 use crate::support::stream::Stream;
@@ -182,7 +182,8 @@ impl Replay {
     }
 
     fn difference(&mut self, response: &ApiResponse, recorded: &Value) -> Option<String> {
-        let missing = recorded["has"].as_array().into_iter().flatten().find(|part| !response.text.contains(part.as_str().expect("a string")));
+        let missing =
+            recorded["has"].as_array().into_iter().flatten().find(|part| !response.text.contains(part.as_str().expect("a string")));
         if let Some(missing) = missing {
             return Some(format!(": there is no {missing} in {}", response.text));
         }

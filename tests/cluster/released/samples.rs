@@ -5,7 +5,7 @@ use std::future::ready;
 use std::path::PathBuf;
 use std::process::Command;
 
-use engage::clock;
+use engage::util::clock;
 use jsonwebtoken::Algorithm;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -15,10 +15,10 @@ use super::matching::Placeholders;
 use crate::support::api::{Api, engagements};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::hello::Hello;
+use crate::support::host::Host;
 use crate::support::member::Member;
 use crate::support::node::{Address, Settings};
 use crate::support::runner::run;
-use crate::support::host::Host;
 use crate::support::{DEADLINE, token, wait};
 
 /// The number of log lines printed when a test fails.
@@ -227,10 +227,17 @@ async fn assert_user_unchanged(api: &Api, user: &Value) {
         difference.replace(Placeholders::default().difference(&actual, &recorded));
         difference.borrow().is_none().then_some(())
     };
-    wait::until_with_deadline(DEADLINE, poll, || format!("{name} matches the sample{}", difference.borrow().as_deref().unwrap_or_default())).await;
+    wait::until_with_deadline(DEADLINE, poll, || {
+        format!("{name} matches the sample{}", difference.borrow().as_deref().unwrap_or_default())
+    })
+    .await;
     for again in list(user, "again") {
         let response = api.publish(name, &again["engagement"]).await.ok(200);
-        assert_eq!(Placeholders::default().difference(&response, &again["answer"]), None, "a repeated publish for {name} must be a duplicate");
+        assert_eq!(
+            Placeholders::default().difference(&response, &again["answer"]),
+            None,
+            "a repeated publish for {name} must be a duplicate"
+        );
     }
 }
 

@@ -4,7 +4,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::binary::{self, Installation};
-use crate::support::api::{ApiResponse, Api};
+use crate::support::api::{Api, ApiResponse};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::wait;
 

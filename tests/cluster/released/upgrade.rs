@@ -3,7 +3,7 @@
 use super::binary::{self, Installation};
 use crate::load::{Load, Size, assert_enough_samples};
 use crate::support::cluster::{Cluster, Plan};
-use engage::history::record::Fault;
+use engage::tools::history::record::Fault;
 
 const NODES: usize = 3;
 

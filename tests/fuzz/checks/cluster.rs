@@ -8,11 +8,11 @@ use super::balancer::ops::{GroupMembers, LeaderRequest, OpError};
 use super::directory::heartbeat::Heartbeat;
 use super::format::{self, Unreadable};
 use super::forward::wire::{Call, OwnerResponse, encode_response};
-use super::membership::wire::{Decision, JoinResponse, JoinRequest, Request};
+use super::membership::wire::{Decision, JoinRequest, JoinResponse, Request};
 use super::meta::MetaState;
 use super::meta::command::{Command, Reply};
 use super::meta::group::Meta;
-use crate::ports::calls::CallError;
+use crate::interfaces::calls::CallError;
 use crate::shard::Replicated as _;
 
 /// The maximum size of a response to a forwarded call, including its header.
@@ -87,8 +87,8 @@ mod tests {
     use crate::cluster::meta::command::{MetaRejection, Reach};
     use crate::cluster::testing::{introduction, meta_of, settings};
     use crate::fuzz_corpus::walk;
+    use crate::interfaces::peers::NodeId;
     use crate::ledger::model::ids::{EdgeId, EngagementId, ShardId, UserId};
-    use crate::ports::peers::NodeId;
 
     fn body(kind: u8, message: &impl Serialize) -> Vec<u8> {
         [&[kind][..], &format::encode(message)].concat()

@@ -72,11 +72,11 @@ mod tests {
     use crate::edge::testing::fakes::{ack, attach, connection, offer, session, user};
     use crate::edge::wire::tests::masked;
     use crate::fuzz_corpus::walk;
+    use crate::interfaces::session::{AttachRefused, Attempt, DeviceMessage, Item, ToEdge, ToOwner};
     use crate::ledger::model::command::{Departure, Key, Visibility};
     use crate::ledger::model::engagement::{Payload, Scope};
     use crate::ledger::model::ids::{DeviceId, EngagementId, ShardId};
     use crate::ledger::model::time::LedgerTime;
-    use crate::ports::session::{AttachRefused, Attempt, DeviceMessage, Item, ToEdge, ToOwner};
 
     #[test]
     fn websocket_frame_corpus_passes() {

@@ -10,17 +10,17 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::config::LinkSecret;
 use super::frame::{FRAGMENT_MAX_BYTES, Header, Rest};
-use super::joiner_frame;
 use super::handshake::{self, DialRequest, HandshakeError, Me};
 use super::hello::{
     BODY_MAX_BYTES, CHALLENGE_BYTES, Hello, HelloExtension, Identity, PREFIX_BYTES, Role, read_challenge, read_identity, read_prefix,
     write_identity,
 };
 use super::inbox::{Inbox, InboxError};
+use super::joiner_frame;
 use super::proof::{PROOF_BYTES, Side, prove};
 use super::rejection::LinkRejection;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
-use crate::ports::peers::NodeId;
 
 /// The size limit for link messages in these checks.
 const MESSAGE_MAX_BYTES: usize = 100_000;
@@ -209,7 +209,7 @@ mod tests {
     use super::super::hello::{NONCE_BYTES, write_challenge};
     use super::*;
     use crate::fuzz_corpus::walk;
-    use crate::ports::peers::Lane;
+    use crate::interfaces::peers::Lane;
 
     fn frame(header: Header, fragment: &[u8]) -> Vec<u8> {
         let mut out = Vec::new();

@@ -3,9 +3,9 @@
 
 use serde_json::Value;
 
+use super::api::bulk::{BulkPublish, ITEMS_MAX};
 use super::api::cursor::Cursor;
 use super::api::fields::BodyError;
-use super::api::bulk::{ITEMS_MAX, BulkPublish};
 use super::api::publish::{PRIORITY, Publish, STEPS, WAIT, WINDOW};
 use super::client_message::ClientMessage;
 use super::frame::{self, FRAME_MESSAGES_MAX, Messages};

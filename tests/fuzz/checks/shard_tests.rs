@@ -94,7 +94,10 @@ fn raft_message_corpus_passes() {
         ("append", wire::encode_request(SHARD, Kind::Append, &append).to_vec()),
         ("vote", wire::encode_request(SHARD, Kind::Vote, &vote_request).to_vec()),
         ("pre_vote", wire::encode_request(SHARD, Kind::PreVote, &vote_request).to_vec()),
-        ("transfer", wire::encode_request(SHARD, Kind::TransferLeader, &TransferLeaderRequest::<TypeConfig>::new(vote, 2, Some(id(6)))).to_vec()),
+        (
+            "transfer",
+            wire::encode_request(SHARD, Kind::TransferLeader, &TransferLeaderRequest::<TypeConfig>::new(vote, 2, Some(id(6)))).to_vec(),
+        ),
         ("snapshot_begin", wire::encode_request(SHARD, Kind::SnapshotBegin, &begin).to_vec()),
         ("snapshot_chunk", SnapshotChunk::encode(SHARD, 5, 100, b"some bytes").to_vec()),
         ("snapshot_end", wire::encode_request(SHARD, Kind::SnapshotEnd, &SnapshotEnd { id: 5 }).to_vec()),

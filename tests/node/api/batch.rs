@@ -8,7 +8,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::nodes::{common, dedicated};
-use crate::support::api::{ApiResponse, Api};
+use crate::support::api::{Api, ApiResponse};
 use crate::support::device::Device;
 use crate::support::fresh;
 use crate::support::node::{Node, PUBLISH_KEY, READ_KEY};

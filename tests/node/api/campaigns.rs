@@ -5,7 +5,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::nodes::common;
-use crate::support::api::{ApiResponse, Api};
+use crate::support::api::{Api, ApiResponse};
 use crate::support::device::Device;
 use crate::support::hello::Hello;
 use crate::support::token::{SECRET, seconds_from_now, signed};
@@ -49,7 +49,10 @@ async fn campaign_is_delivered_edited_counted_and_deleted() {
     let fields = "id state revision audience engagement starts_at ends_at stop_after ended_by created_at deleted_at blocked_by responses totals \
         name kind draft percent trigger record";
     assert_eq!(keys(&created), words(fields));
-    assert_eq!((&created["state"], &created["revision"], &created["engagement"]["window"]), (&json!("running"), &json!(1), &json!("forever")));
+    assert_eq!(
+        (&created["state"], &created["revision"], &created["engagement"]["window"]),
+        (&json!("running"), &json!(1), &json!("forever"))
+    );
     let offer = first.expect("offer").await;
     assert_eq!((&offer["id"], &offer["revision"]), (&json!(id), &json!(1)));
     first.ack(&offer, 1).await;
@@ -69,7 +72,10 @@ async fn campaign_is_delivered_edited_counted_and_deleted() {
     second.expect("caught_up").await;
     second.ack(&offer, 2).await;
     let counts = totals(&api, &id).await;
-    assert_eq!((&counts["offered"], &counts["open"], &counts["completed"], &counts["steps"]), (&json!(2), &json!(1), &json!(1), &json!([2, 1])));
+    assert_eq!(
+        (&counts["offered"], &counts["open"], &counts["completed"], &counts["steps"]),
+        (&json!(2), &json!(1), &json!(1), &json!([2, 1]))
+    );
 
     let deleted = call(&api, Method::DELETE, &format!("/v1/campaigns/{id}"), &json!({})).await.ok(200);
     assert_eq!((&deleted["state"], &deleted["ended_by"]), (&json!("ended"), &json!("publisher")));
@@ -219,7 +225,7 @@ async fn not_before_schedules_the_campaign_and_can_be_removed() {
     let (api, id) = (Api::publisher(common()), fresh("campaign"));
     let mut device = connect_tagged(&fresh("ann"), "phone", &id).await;
     device.expect("caught_up").await;
-    let not_before = engage::clock::wall_ms() + 2 * 86_400_000;
+    let not_before = engage::util::clock::wall_ms() + 2 * 86_400_000;
     let later = for_tag(&id, &json!({"payload": 1, "not_before": not_before, "ttl": "1d"}));
     let created = put(&api, &id, &later).await.ok(201);
     assert_eq!((&created["state"], &created["starts_at"]), (&json!("scheduled"), &json!(not_before)));
@@ -315,7 +321,7 @@ async fn recipes_in_the_manual_are_accepted() {
 async fn sign_out_rejects_older_tokens() {
     let (api, ann) = (Api::publisher(common()), fresh("ann"));
     let with = |issued_at: u64| json!({"iat": issued_at});
-    let now = engage::clock::wall_ms() / 1_000;
+    let now = engage::util::clock::wall_ms() / 1_000;
     let mut device = with_claims(&ann, "phone", &with(now)).connect(common()).await;
     device.expect("caught_up").await;
     let path = format!("/v1/users/{ann}/sign-out");
@@ -325,7 +331,7 @@ async fn sign_out_rejects_older_tokens() {
     rejected.send(with_claims(&ann, "phone", &with(now)).message()).await;
     rejected.expect_error("unauthorized").await;
     rejected.expect_closed(4401).await;
-    let after_sign_out = engage::clock::wall_ms() / 1_000 + 2;
+    let after_sign_out = engage::util::clock::wall_ms() / 1_000 + 2;
     with_claims(&ann, "phone", &with(after_sign_out)).connect(common()).await.expect("caught_up").await;
     call(&api, Method::POST, &path, &json!({"before": (now + 1_000) * 1_000})).await.problem(400, "bad_request");
 }
@@ -333,7 +339,7 @@ async fn sign_out_rejects_older_tokens() {
 #[tokio::test]
 async fn renewed_token_updates_tags_and_obeys_sign_out() {
     let (api, ann, id) = (Api::publisher(common()), fresh("ann"), fresh("offer"));
-    let now = engage::clock::wall_ms() / 1_000;
+    let now = engage::util::clock::wall_ms() / 1_000;
     let with = |plan: &str, issued_at: u64| with_claims(&ann, "phone", &json!({"iat": issued_at, "tags": {"plan": plan}}));
     let renewal = |plan: &str, issued_at: u64| json!({"type": "token", "token": with(plan, issued_at).message()["token"]});
     let mut device = with("free", now - 100).connect(common()).await;
@@ -362,12 +368,12 @@ async fn renewed_token_updates_tags_and_obeys_sign_out() {
 async fn signed_out_user_cannot_ack_together_with_a_hello() {
     let (api, ann) = (Api::publisher(common()), fresh("ann"));
     let queued = api.queue_plain(&ann, "x").await;
-    let before = with_claims(&ann, "phone", &json!({"iat": engage::clock::wall_ms() / 1_000}));
+    let before = with_claims(&ann, "phone", &json!({"iat": engage::util::clock::wall_ms() / 1_000}));
     call(&api, Method::POST, &format!("/v1/users/{ann}/sign-out"), &json!({})).await.ok(200);
     let mut device = Device::open(common()).await;
     let ack = json!({"type": "ack", "id": "x", "window": queued["window"], "step": 0});
     device.send(&json!([before.message(), ack])).await;
     device.expect_error("unauthorized").await;
     device.expect_closed(4401).await;
-    with_claims(&ann, "phone", &json!({"iat": engage::clock::wall_ms() / 1_000 + 2})).connect(common()).await.expect("offer").await;
+    with_claims(&ann, "phone", &json!({"iat": engage::util::clock::wall_ms() / 1_000 + 2})).connect(common()).await.expect("offer").await;
 }

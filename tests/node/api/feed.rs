@@ -6,7 +6,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::nodes::{common, dedicated, short_feed, small_buffer};
-use crate::support::api::{ApiResponse, Api, encode};
+use crate::support::api::{Api, ApiResponse, encode};
 use crate::support::device::Device;
 use crate::support::stream::Stream;
 use crate::support::{fresh, keys, wait, words};
@@ -128,9 +128,9 @@ async fn long_poll_times_out_empty() {
     let node = dedicated(&[]);
     let api = Api::admin(&node);
     let path = format!("/v1/outcomes?wait=1s&after={}", encode(&newest_cursor(&api).await));
-    let start = engage::clock::monotonic();
+    let start = engage::util::clock::monotonic();
     let lines = wait::within("the wait ends", api.get(&path)).await.lines();
-    let elapsed = engage::clock::monotonic() - start;
+    let elapsed = engage::util::clock::monotonic() - start;
     assert!(lines.is_empty() && elapsed >= Duration::from_secs(1), "{lines:?} after {elapsed:?}");
 }
 

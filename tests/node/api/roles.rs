@@ -4,7 +4,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::nodes::{common, dedicated};
-use crate::support::api::{ApiResponse, Api, engagement, engagements};
+use crate::support::api::{Api, ApiResponse, engagement, engagements};
 use crate::support::fresh;
 use crate::support::token::token;
 

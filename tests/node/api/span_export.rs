@@ -7,10 +7,10 @@ use prost::Message as _;
 use tokio::net::TcpListener;
 
 use super::self_signed;
+use crate::support::host::Host;
 use crate::support::member::Member;
 use crate::support::node::Settings;
 use crate::support::received::Received;
-use crate::support::host::Host;
 use crate::support::wait;
 
 const LOST: &str = "engage_spans_lost_total";

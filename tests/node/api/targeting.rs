@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::responses::start_survey;
 use crate::nodes::{common, dedicated};
-use crate::support::api::{ApiResponse, Api};
+use crate::support::api::{Api, ApiResponse};
 use crate::support::device::Device;
 use crate::support::hello::Hello;
 use crate::support::node::Node;

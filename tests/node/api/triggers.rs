@@ -1,11 +1,11 @@
 //! Campaigns that are triggered by events from servers and clients.
 
-use engage::clock;
+use engage::util::clock;
 use serde_json::{Value, json};
 
 use super::targeting::Campaign;
 use crate::nodes::{common, dedicated, strict};
-use crate::support::api::{ApiResponse, Api};
+use crate::support::api::{Api, ApiResponse};
 use crate::support::device::{Device, Event};
 use crate::support::survey::columns;
 use crate::support::token::token;

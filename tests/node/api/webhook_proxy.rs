@@ -12,10 +12,10 @@ use tokio::net::{TcpListener, TcpStream};
 
 use super::self_signed;
 use crate::support::api::Api;
+use crate::support::host::Host;
 use crate::support::member::Member;
 use crate::support::node::Settings;
 use crate::support::received::Received;
-use crate::support::host::Host;
 use crate::support::wait;
 
 /// A proxy with Basic authentication. It connects only to one receiver, whatever the request names.

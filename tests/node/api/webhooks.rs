@@ -6,10 +6,10 @@ use tokio::net::TcpListener;
 
 use crate::nodes::common;
 use crate::support::api::{Api, engagement};
+use crate::support::host::Host;
 use crate::support::member::Member;
 use crate::support::node::{Node, Settings};
 use crate::support::received::Received;
-use crate::support::host::Host;
 use crate::support::{fresh, wait};
 
 /// A mock webhook receiver. It responds with each of `statuses` in turn, and then with 204.

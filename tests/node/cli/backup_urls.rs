@@ -86,7 +86,7 @@ fn restore_skips_a_future_dated_backup_and_mentions_erasures() {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let node = Node::start(Settings::new());
     let [older, newer] = [(); 2].map(|()| back_up(&node, folder.path()));
-    let future = redate(Path::new(&older), engage::clock::wall_ms() + DAY_MS);
+    let future = redate(Path::new(&older), engage::util::clock::wall_ms() + DAY_MS);
     let restored = restore(&url(folder.path()));
     assert_eq!(summary(&restored)["file"], newer);
     assert!(restored.stderr.contains("dated in the future") && restored.stderr.contains("repeat those erasures"), "{}", restored.stderr);
@@ -127,7 +127,7 @@ async fn schedule_takes_the_age_from_the_destination() {
     node.kill();
 
     // Make the backup a day old, which is still within the interval.
-    let aged = redate(&first, engage::clock::wall_ms() - DAY_MS);
+    let aged = redate(&first, engage::util::clock::wall_ms() - DAY_MS);
     node.start_again();
     let api = Api::admin(&node);
     let is_a_day_old = || async { (api.metric("engage_backup_age_seconds").await > 86_000.0).then_some(()) };

@@ -98,7 +98,10 @@ async fn restore_sets_old_data_aside_and_keeps_the_directory_owner() {
     let environment = [("ENGAGE_CLUSTER__SHARDS", "4"), ("ENGAGE_NODE__DATA_DIR", path_str(&data_dir))];
     let mismatched = run(&["restore", path_str(&file), "--set-aside"], &[("ENGAGE_CLUSTER__SHARDS", "5"), environment[1]]);
     assert!(mismatched.code == 1 && mismatched.stderr.contains("set cluster.shards to 4"), "{}", mismatched.stderr);
-    assert!(data_dir.join("node.json").exists() && !data_dir.join("set-aside").exists(), "an incompatible backup must not move the existing data");
+    assert!(
+        data_dir.join("node.json").exists() && !data_dir.join("set-aside").exists(),
+        "an incompatible backup must not move the existing data"
+    );
     run(&["restore", path_str(&file), "--set-aside"], &environment).succeeds();
     let owner = |path: &Path| std::fs::metadata(path).expect("the path exists").uid();
     for name in ["node.json", "snapshots/0/snapshot", "set-aside"] {

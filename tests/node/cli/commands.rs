@@ -34,10 +34,17 @@ async fn generated_token_authenticates_its_user() {
 #[test]
 fn token_command_rejects_invalid_claims() {
     let (long_tag, long_id) = (format!("k={}", "x".repeat(2_000)), "u".repeat(129));
-    for (arguments, cause) in [(&["--user", "ann", "--tag", &long_tag][..], "tags exceed 1 KiB"), (&["--user", &long_id], "sub is not valid")]
+    for (arguments, cause) in
+        [(&["--user", "ann", "--tag", &long_tag][..], "tags exceed 1 KiB"), (&["--user", &long_id], "sub is not valid")]
     {
         let output = run(&[&["token"][..], arguments].concat(), &[("ENGAGE_AUTH__JWT_SECRET", SECRET)]);
-        assert!(output.code == 1 && output.stdout.is_empty() && output.stderr.contains(cause), "{}: {}{}", output.code, output.stdout, output.stderr);
+        assert!(
+            output.code == 1 && output.stdout.is_empty() && output.stderr.contains(cause),
+            "{}: {}{}",
+            output.code,
+            output.stdout,
+            output.stderr
+        );
     }
 }
 
@@ -181,10 +188,12 @@ fn failure_exits_with_1_and_reports_the_cause() {
     assert_eq!(rejected.code, 1, "{}", rejected.stdout);
     assert!(rejected.stderr.contains("forbidden") || rejected.stderr.contains("403"), "{}", rejected.stderr);
     assert!(rejected.stdout.is_empty(), "{}", rejected.stdout);
-    let unreachable = run(&["publish", "--user", "u", "--id", "x", "--payload", "1", "--url", "http://127.0.0.1:1", "--key", PUBLISH_KEY], &[]);
+    let unreachable =
+        run(&["publish", "--user", "u", "--id", "x", "--payload", "1", "--url", "http://127.0.0.1:1", "--key", PUBLISH_KEY], &[]);
     assert_eq!(unreachable.code, 1, "{}", unreachable.stdout);
     assert!(unreachable.stderr.contains("127.0.0.1:1"), "the error names the address: {}", unreachable.stderr);
-    let secret_in_message = [&rejected, &unreachable].iter().any(|output| output.stderr.contains(PUBLISH_KEY) || output.stderr.contains(READ_KEY));
+    let secret_in_message =
+        [&rejected, &unreachable].iter().any(|output| output.stderr.contains(PUBLISH_KEY) || output.stderr.contains(READ_KEY));
     assert!(!secret_in_message, "no key is printed");
 }
 

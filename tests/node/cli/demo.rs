@@ -28,7 +28,8 @@ impl Demo {
         let folder = tempfile::tempdir().expect("a temporary directory");
         let temp_dir = folder.path().to_str().expect("a UTF-8 path");
         // The demo must ignore the user's settings. No node could start with these.
-        let invalid_settings = [("ENGAGE_CLUSTER__SHARDS", "none"), ("ENGAGE_CONFIG", "/nowhere/engage.toml"), ("ENGAGE_HTTP__LISTEN", "nowhere")];
+        let invalid_settings =
+            [("ENGAGE_CLUSTER__SHARDS", "none"), ("ENGAGE_CONFIG", "/nowhere/engage.toml"), ("ENGAGE_HTTP__LISTEN", "nowhere")];
         let environment: Vec<(&str, &str)> = invalid_settings.into_iter().chain([("TMPDIR", temp_dir)]).collect();
         let mut running = Running::start(&["demo", "--no-open"], &environment);
         let url = running.line();

@@ -38,7 +38,11 @@ fn id_column_is_found_and_reported() {
     let (id, user) = (listed_campaign(), fresh("user"));
     let output = add_file(&id, &format!("\u{feff}Testers\r\n\r\nname;user_id;seats\r\nLee, Ann;{user};3\r\nTotal;;3\r\n"), &[]);
     assert!(output.code == 0 && output.stdout.starts_with("1 user added"), "{}{}", output.stdout, output.stderr);
-    assert!(["column 2 (\"user_id\")", user.as_str(), "skipped 3 rows"].iter().all(|part| output.stderr.contains(*part)), "{}", output.stderr);
+    assert!(
+        ["column 2 (\"user_id\")", user.as_str(), "skipped 3 rows"].iter().all(|part| output.stderr.contains(*part)),
+        "{}",
+        output.stderr
+    );
     assert_listed(&id, &user);
 }
 

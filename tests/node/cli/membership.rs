@@ -21,7 +21,11 @@ fn join_checks_its_secrets_before_connecting() {
     let data = folder.path().join("data");
     let environment = [("ENGAGE_NODE__DATA_DIR", data.to_str().expect("a UTF-8 path"))];
     let output = run(&["join", "127.0.0.1:1"], &environment);
-    assert!(output.code == 1 && output.stderr.contains("cluster.secret is missing") && output.stderr.contains("--secrets"), "{}", output.stderr);
+    assert!(
+        output.code == 1 && output.stderr.contains("cluster.secret is missing") && output.stderr.contains("--secrets"),
+        "{}",
+        output.stderr
+    );
     let output = run(&["join", "127.0.0.1:1", "--secrets", "/nowhere/secrets.toml"], &environment);
     assert!(output.code == 1 && output.stderr.contains("secrets.toml does not exist"), "{}", output.stderr);
     assert!(!data.exists(), "no data directory was created");

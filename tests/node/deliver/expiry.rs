@@ -1,6 +1,6 @@
 //! Limits on when and how often a delivery is offered: `ttl`, `not_before`, `snooze`, `max_offers` and custom windows.
 
-use engage::clock;
+use engage::util::clock;
 use serde_json::{Value, json};
 
 use crate::nodes::{MARGIN_MS, common};

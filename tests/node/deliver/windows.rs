@@ -53,7 +53,10 @@ async fn window_close_is_announced_and_open_delivery_gets_the_carry() {
     assert_eq!(ms(&next["closes_at"]) - ms(&next["opened_at"]), length_ms);
     let withdraw = expect_ignoring_windows(&mut device, "withdraw").await;
     assert_eq!((&withdraw["id"], &withdraw["reason"]), (&json!("tour"), &json!("expired")));
-    assert!(ms(&withdraw["at"]) >= ms(&queued["closes_at"]) + carry_ms, "an open delivery is not withdrawn before the carry ends: {withdraw}");
+    assert!(
+        ms(&withdraw["at"]) >= ms(&queued["closes_at"]) + carry_ms,
+        "an open delivery is not withdrawn before the carry ends: {withdraw}"
+    );
 
     let late = ack_ignoring_windows(&mut device, &offer, 5).await;
     assert_eq!(

@@ -1,6 +1,6 @@
 //! A connection lost without a Close frame, on a node with a short lease.
 
-use engage::clock;
+use engage::util::clock;
 use serde_json::{Value, json};
 
 use crate::nodes::{MARGIN_MS, strict};

@@ -22,7 +22,7 @@ async fn page_views_share_log_entries() {
     let first = second_view(&node, "user").await;
     let window = first.welcome["window"].clone();
     first.close().await;
-    let (before, start) = (api.metric("engage_shard_applied_index").await, engage::clock::monotonic());
+    let (before, start) = (api.metric("engage_shard_applied_index").await, engage::util::clock::monotonic());
     for _ in 0..VIEWS {
         let device = Device::connect_idle(&node, "user", "laptop").await;
         assert_eq!(device.welcome["window"], window);
@@ -31,7 +31,7 @@ async fn page_views_share_log_entries() {
     api.until_disconnected("user").await;
     let entries = api.metric("engage_shard_applied_index").await - before;
     // Waiting commands are committed once a second, however long the views take.
-    let timed_entries = (engage::clock::monotonic() - start).as_secs_f64();
+    let timed_entries = (engage::util::clock::monotonic() - start).as_secs_f64();
     assert!(entries - timed_entries < f64::from(VIEWS / 2), "{entries} entries for {VIEWS} attaches and as many detaches");
 }
 

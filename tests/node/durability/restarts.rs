@@ -37,7 +37,10 @@ async fn crash_keeps_accepted_publishes_and_confirmed_acks() {
         offers
     })
     .await;
-    assert_eq!((&after_restart[0]["id"], &after_restart[0]["step"], &after_restart[0]["data"]), (&json!("half"), &json!(4), &json!({"q": 3})));
+    assert_eq!(
+        (&after_restart[0]["id"], &after_restart[0]["step"], &after_restart[0]["data"]),
+        (&json!("half"), &json!(4), &json!({"q": 3}))
+    );
     assert!(after_restart[0]["at"].as_u64() > half["at"].as_u64(), "ledger time never decreases");
     assert_eq!((&after_restart[1]["id"], &after_restart[1]["window"]), (&json!("waiting"), &waiting["window"]));
     assert_eq!(device.ack(&after_restart[0], 5).await["state"], "completed");

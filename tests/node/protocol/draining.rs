@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use engage::clock;
+use engage::util::clock;
 use futures_util::StreamExt;
 use serde_json::json;
 use tokio::net::UnixDatagram;
@@ -14,11 +14,11 @@ use crate::nodes::{MARGIN_MS, settings};
 use crate::support::api::Api;
 use crate::support::device::{Device, Event};
 use crate::support::hello::Hello;
+use crate::support::host::Host;
 use crate::support::member::Member;
 use crate::support::node::{Node, Settings};
-use crate::support::host::Host;
 use crate::support::stream::Stream;
-use crate::support::{DEADLINE, wait, number_from_env};
+use crate::support::{DEADLINE, number_from_env, wait};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn stopping_node_sends_bye_to_every_client_and_exits() {
@@ -89,7 +89,10 @@ async fn stopping_node_notifies_systemd_and_serves_during_the_grace_period() {
     let systemd = UnixDatagram::bind(&path).expect("a socket");
     let next_notification = async || {
         let mut buffer = [0; 64];
-        let count = tokio::time::timeout(DEADLINE, systemd.recv(&mut buffer)).await.expect("a notification before the deadline").expect("a message");
+        let count = tokio::time::timeout(DEADLINE, systemd.recv(&mut buffer))
+            .await
+            .expect("a notification before the deadline")
+            .expect("a message");
         String::from_utf8_lossy(&buffer[..count]).trim().to_owned()
     };
     let host = Host::on_loopback().with("NOTIFY_SOCKET", path.to_str().expect("a UTF-8 path"));

@@ -18,9 +18,9 @@ use crate::nodes::MARGIN_MS;
 use crate::support::api::{Api, engagements};
 use crate::support::device::Device;
 use crate::support::hello::Hello;
+use crate::support::host::Host;
 use crate::support::member::Member;
 use crate::support::node::{Node, Settings};
-use crate::support::host::Host;
 use crate::support::token::{seconds_from_now, signed};
 use crate::support::wait::{pass, until};
 

@@ -106,9 +106,9 @@ async fn binary_frame_is_an_error() {
 #[tokio::test]
 async fn pong_carries_the_server_time() {
     let (_, mut device, _) = device_with_offer().await;
-    let before = engage::clock::wall_ms();
+    let before = engage::util::clock::wall_ms();
     let server_time = device.server_time().await;
-    assert!((before..=engage::clock::wall_ms()).contains(&server_time), "{server_time}, requested at {before}");
+    assert!((before..=engage::util::clock::wall_ms()).contains(&server_time), "{server_time}, requested at {before}");
     device.send(&json!({"type": "ping"})).await;
     assert!(device.expect("pong").await["ref"].is_null());
 }

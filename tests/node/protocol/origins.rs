@@ -89,7 +89,10 @@ async fn same_origin_is_recognized_behind_a_trusted_proxy() {
     ] {
         assert_eq!(may_post(&trusting, same_origin, headers).await, is_allowed, "{headers:?}");
     }
-    assert!(!may_post(common(), same_origin, &[("host", "n1.internal"), ("x-forwarded-host", "engage.example")]).await, "this node trusts no proxy");
+    assert!(
+        !may_post(common(), same_origin, &[("host", "n1.internal"), ("x-forwarded-host", "engage.example")]).await,
+        "this node trusts no proxy"
+    );
 }
 
 #[tokio::test]

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use socket2::SockRef;
 
 use crate::nodes::{common, dedicated};
-use crate::support::api::{ApiResponse, Api};
+use crate::support::api::{Api, ApiResponse};
 use crate::support::device::Device;
 use crate::support::hello::Hello;
 use crate::support::node::{Node, Settings};
@@ -46,7 +46,10 @@ async fn stream_and_posts_work_like_a_websocket() {
     let responses = responses.as_array().expect("an array");
     assert_eq!(responses.len(), 3, "{responses:?}");
     assert_eq!((&responses[0]["type"], &responses[0]["ref"], &responses[0]["step"]), (&json!("confirm"), &json!(7), &json!(2)));
-    assert_eq!((&responses[1]["type"], &responses[1]["ref"], &responses[1]["code"]), (&json!("error"), &json!(8), &json!("unknown_delivery")));
+    assert_eq!(
+        (&responses[1]["type"], &responses[1]["ref"], &responses[1]["code"]),
+        (&json!("error"), &json!(8), &json!("unknown_delivery"))
+    );
     assert_eq!(responses[2]["code"], "step_out_of_range");
 
     api.queue_plain(&user, "live").await;
@@ -140,7 +143,8 @@ async fn abandoned_hello_does_not_replace_a_newer_stream() {
     let hello = Hello::new(&user, "d1");
     let body = hello.message().to_string();
     let mut abandoned = TcpStream::connect(common().address()).expect("the node accepts the connection");
-    write!(abandoned, "POST /v1/stream HTTP/1.1\r\nhost: engage\r\ncontent-length: {}\r\n\r\n{}", body.len() + 1, body).expect("the socket is writable");
+    write!(abandoned, "POST /v1/stream HTTP/1.1\r\nhost: engage\r\ncontent-length: {}\r\n\r\n{}", body.len() + 1, body)
+        .expect("the socket is writable");
     let mut stream = Stream::connect(common(), &hello).await;
     stream.expect("welcome").await;
     stream.expect("caught_up").await;

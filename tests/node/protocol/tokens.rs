@@ -154,7 +154,8 @@ async fn renewed_token_keeps_the_connection() {
 #[tokio::test]
 async fn renewal_with_an_invalid_or_foreign_token_is_rejected() {
     let user = fresh("user");
-    let invalid: [Value; 4] = [json!(token::token(&fresh("other"))), json!(unsigned(&user)), json!(token_expiring_in(&user, -60)), json!("x")];
+    let invalid: [Value; 4] =
+        [json!(token::token(&fresh("other"))), json!(unsigned(&user)), json!(token_expiring_in(&user, -60)), json!("x")];
     for token in invalid {
         let mut device = Device::connect_idle(common(), &user, "d1").await;
         device.send(&json!({"type": "token", "token": token})).await;

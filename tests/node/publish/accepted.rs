@@ -1,6 +1,6 @@
 //! Accepted publishes, duplicates, and conflicting content under the same key (G3).
 
-use engage::clock;
+use engage::util::clock;
 use serde_json::{Value, json};
 
 use crate::nodes::common;

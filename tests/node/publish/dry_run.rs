@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::nodes::{common, small_buffer};
-use crate::support::api::{ApiResponse, Api, engagement, engagements};
+use crate::support::api::{Api, ApiResponse, engagement, engagements};
 use crate::support::device::Device;
 use crate::support::fresh;
 

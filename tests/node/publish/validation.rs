@@ -1,6 +1,6 @@
 //! Invalid publishes are rejected with their documented error and leave no state.
 
-use engage::clock;
+use engage::util::clock;
 use reqwest::Method;
 use serde_json::{Value, json};
 

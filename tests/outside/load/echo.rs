@@ -17,12 +17,12 @@ use engage::edge::frames::{Frames, Incoming, Received};
 use engage::edge::socket::{self, Socket, Writer};
 use engage::edge::socket_handle::SocketHandle;
 use engage::edge::wire::Violation;
-use engage::http::connect::upgrade;
-use engage::http::exchange::Manners;
+use engage::http::clients::connect::upgrade;
+use engage::http::middleware::exchange::ExchangeSettings;
 use engage::http::problem::Problem;
+use engage::http::server::socket::on_connect;
 use engage::http::server::{Server, Settings, Site, bind};
-use engage::http::socket::on_connect;
-use engage::ledger::ids::EdgeId;
+use engage::ledger::model::ids::EdgeId;
 use engage::owner::limits::Limits;
 
 use crate::Failures;
@@ -117,7 +117,7 @@ pub async fn run() -> Failures {
         header_timeout: Duration::from_secs(5),
         body_timeout: Duration::from_secs(30),
         keep_alive: Duration::from_secs(75),
-        manners: Manners::default(),
+        manners: ExchangeSettings::default(),
     };
     let data = web::Data::new(Arc::clone(&connections));
     let routes = move |app: &mut web::ServiceConfig| {

@@ -89,5 +89,5 @@ pub fn quantile_ms(latencies: &mut [Duration], quantile: f64) -> f64 {
 }
 
 pub fn now() -> Instant {
-    engage::clock::monotonic()
+    engage::util::clock::monotonic()
 }

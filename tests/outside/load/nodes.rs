@@ -49,7 +49,8 @@ impl Nodes {
 fn is_balanced(view: &Value) -> bool {
     let count = |value: &Value| value.as_array().map_or(0, Vec::len);
     let shards = view["shards"].as_array().map(Vec::as_slice).unwrap_or_default();
-    let is_replicated = |shard: &Value| shard["leader"].is_string() && count(&shard["voters"]) == REPLICAS && count(&shard["learners"]) == 0;
+    let is_replicated =
+        |shard: &Value| shard["leader"].is_string() && count(&shard["voters"]) == REPLICAS && count(&shard["learners"]) == 0;
     let leaders: Vec<u64> = view["nodes"].as_array().into_iter().flatten().filter_map(|node| node["leaders"].as_u64()).collect();
     let is_spread = leaders.iter().max().zip(leaders.iter().min()).is_some_and(|(most, least)| most - least <= 1);
     !shards.is_empty() && shards.iter().all(is_replicated) && leaders.len() == NODES && is_spread

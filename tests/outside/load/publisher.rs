@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use engage::history::record::{Key, Publish, Targets, What};
+use engage::tools::history::record::{Event, Key, Publish, Targets};
 use serde_json::{Value, json};
 
 use crate::now;
@@ -55,7 +55,7 @@ impl Publisher {
         for user in users {
             let call = self.shared.history.next_call();
             let (targets, payload) = (Targets::Active, payload.clone());
-            self.shared.history.note(What::Publish(Publish {
+            self.shared.history.note(Event::Publish(Publish {
                 call,
                 user: user.clone(),
                 id: id.to_owned(),
@@ -83,7 +83,7 @@ impl Publisher {
             }
             tokio::time::sleep(RETRY_DELAY).await;
         }
-        calls.values().for_each(|call| self.shared.history.note(What::GaveUp { call: *call, why: "refused for too long".to_owned() }));
+        calls.values().for_each(|call| self.shared.history.note(Event::GaveUp { call: *call, why: "refused for too long".to_owned() }));
     }
 
     /// Records the response, and removes the accepted publishes from `calls`.
@@ -95,18 +95,18 @@ impl Publisher {
                 Some("queued") => 201,
                 Some("duplicate") => 200,
                 _ => {
-                    self.shared.history.note(What::Unanswered { call: calls[user], why: result.to_string() });
+                    self.shared.history.note(Event::Unanswered { call: calls[user], why: result.to_string() });
                     continue;
                 }
             };
             let call = calls.remove(user).expect("each result belongs to a call");
             let state = result["state"].as_str().map(str::to_owned);
             let key = Key::of(user, result);
-            self.shared.history.note(What::Published { call, status, key, state, step: result["step"].as_u64(), closes_at: None });
+            self.shared.history.note(Event::Published { call, status, key, state, step: result["step"].as_u64(), closes_at: None });
         }
     }
 
     fn record_failure(&self, calls: &HashMap<String, u64>, why: &str) {
-        calls.values().for_each(|call| self.shared.history.note(What::Unanswered { call: *call, why: why.to_owned() }));
+        calls.values().for_each(|call| self.shared.history.note(Event::Unanswered { call: *call, why: why.to_owned() }));
     }
 }

@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpListener};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use engage::ledger::ids::{DeviceId, UserId};
+use engage::ledger::model::ids::{DeviceId, UserId};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -112,7 +112,7 @@ impl Server {
 
     pub fn token(&self, user: &str) -> String {
         let user = UserId::parse(user).expect("a valid id");
-        let expires_at_s = engage::clock::wall_ms() / 1_000 + 3_600;
+        let expires_at_s = engage::util::clock::wall_ms() / 1_000 + 3_600;
         engage::protocol::token::mint_hs256(SECRET.as_bytes(), &user, None::<&DeviceId>, expires_at_s).expect("the token is signed")
     }
 

@@ -7,9 +7,9 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use engage::history::record::{Entry, Fault, Key, What, is_settled};
-use engage::history::recorder::Recorder;
-use engage::history::{self, Verdict};
+use engage::tools::history::record::{Entry, Event, Fault, Key, is_settled};
+use engage::tools::history::recorder::Recorder;
+use engage::tools::history::{self, Verdict};
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
 use serde_json::Value;
@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 use crate::nodes::{NODES, Nodes};
 use crate::publisher::{Publisher, REQUEST_TIMEOUT_MS};
 use crate::server::Storage;
-use crate::user::{Shared, Recovery, User};
+use crate::user::{Recovery, Shared, User};
 use crate::{Failures, Options, now, quantile_ms};
 
 /// All clients must reconnect within this time.
@@ -123,8 +123,8 @@ async fn settle(shared: &Shared) -> usize {
     let (mut position, started) = (0, now());
     loop {
         position = shared.history.since(position, |entry| match &entry.what {
-            What::Published { status: 200 | 201, key: Some(key), .. } => drop(open.insert(key.clone())),
-            What::Confirm { key, state, .. } if is_settled(state) => drop(settled.insert(key.clone())),
+            Event::Published { status: 200 | 201, key: Some(key), .. } => drop(open.insert(key.clone())),
+            Event::Confirm { key, state, .. } if is_settled(state) => drop(settled.insert(key.clone())),
             _ => {}
         });
         open.retain(|key: &Key| !settled.contains(key));
@@ -149,7 +149,7 @@ async fn read_feed(nodes: &Nodes, shared: &Shared) {
             let state = is_settled(&outcome).then(|| outcome.clone());
             let reason = line["reason"].as_str().map(str::to_owned);
             let key = Key::new(&text("user"), &text("id"), &text("window"));
-            shared.history.note(What::Outcome { key, outcome, state, cursor: text("cursor"), at: line["at"].as_u64(), reason });
+            shared.history.note(Event::Outcome { key, outcome, state, cursor: text("cursor"), at: line["at"].as_u64(), reason });
         }
     }
 }
@@ -169,7 +169,7 @@ async fn replicas_agree(nodes: &Nodes, shared: &Shared) {
                 applied.entry(shard).or_default().insert(applied_index);
                 let (node, state_hash) = (text(&response["node"]), text(&replica["state_hash"]));
                 let shard = u16::try_from(shard).expect("the shard ID fits in a u16");
-                shared.history.note(What::Replica { node, shard, applied_index, state_hash });
+                shared.history.note(Event::Replica { node, shard, applied_index, state_hash });
             }
         }
         if !applied.is_empty() && applied.values().all(|indexes| indexes.len() == 1) {
@@ -215,7 +215,10 @@ fn failures_of(recoveries: &[Recovery], open: usize, clients: usize) -> Failures
     if lost.len() != clients {
         failures.push(format!("{} clients lost their connection, but the killed node had {clients}", lost.len()));
     }
-    let late = lost.iter().filter(|recovery| recovery.reconnected_after.is_none_or(|reconnected_after| reconnected_after > RECONNECT_DEADLINE)).count();
+    let late = lost
+        .iter()
+        .filter(|recovery| recovery.reconnected_after.is_none_or(|reconnected_after| reconnected_after > RECONNECT_DEADLINE))
+        .count();
     if late > 0 {
         failures.push(format!("{late} clients had not reconnected after {RECONNECT_DEADLINE:?}"));
     }

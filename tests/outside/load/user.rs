@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use engage::history::record::{Key, Session, Transport, What, is_settled};
-use engage::history::recorder::Recorder;
+use engage::tools::history::record::{Event, Key, Session, Transport, is_settled};
+use engage::tools::history::recorder::Recorder;
 use rand::RngExt as _;
 use rand::rngs::StdRng;
 use serde::Deserialize;
@@ -171,7 +171,7 @@ impl User {
             self.shared.connected.fetch_sub(1, Ordering::Relaxed);
         }
         if !ended_normally {
-            self.shared.history.note(What::Ended { session, code: socket.closed });
+            self.shared.history.note(Event::Ended { session, code: socket.closed });
             if self.shared.killed.get().is_some() && !self.recovery.was_lost {
                 self.recovery.was_lost = true;
             }
@@ -183,7 +183,7 @@ impl User {
     fn hello(&mut self, session: Session, node: &str) -> String {
         let open: Vec<Key> = self.displayed.keys().cloned().collect();
         let shown: Vec<Value> = open.iter().map(|key| json!({"id": key.id, "window": key.window})).collect();
-        self.shared.history.note(What::Hello {
+        self.shared.history.note(Event::Hello {
             session,
             user: self.name.clone(),
             device: "phone".to_owned(),
@@ -198,7 +198,7 @@ impl User {
             let data = json!({"step": pending.step});
             acks.push(json!({"id": key.id, "window": key.window, "step": pending.step, "data": data}));
             (pending.sent, pending.should_retry) = (now(), false);
-            self.shared.history.note(What::Ack {
+            self.shared.history.note(Event::Ack {
                 session,
                 key: key.clone(),
                 step: Some(pending.step),
@@ -233,7 +233,7 @@ impl Connection<'_> {
                 }
             }
             if self.user.shared.stop.load(Ordering::Relaxed) {
-                self.note(What::End { session: self.session, leave: engage::history::record::Leave::Lost });
+                self.note(Event::End { session: self.session, leave: engage::tools::history::record::Leave::Lost });
                 return Ok(());
             }
             if self.is_welcomed {
@@ -245,7 +245,7 @@ impl Connection<'_> {
         }
     }
 
-    fn note(&self, what: What) {
+    fn note(&self, what: Event) {
         self.user.shared.history.note(what);
     }
 
@@ -254,29 +254,29 @@ impl Connection<'_> {
         let key = || Key::new(&self.user.name, &message.id, message.window.as_str().unwrap_or_default());
         match message.kind.as_str() {
             "welcome" => {
-                self.note(What::Welcome { session, window: None });
+                self.note(Event::Welcome { session, window: None });
                 self.is_welcomed = true;
                 self.user.shared.connected.fetch_add(1, Ordering::Relaxed);
                 message.acks.into_iter().for_each(|response| self.handle(response));
             }
             "caught_up" => {
-                self.note(What::CaughtUp { session });
+                self.note(Event::CaughtUp { session });
                 self.caught_up();
             }
             "offer" => {
                 let (key, ServerMessage { offer, step, steps, at, data, payload, .. }) = (key(), message);
                 self.user.displayed.insert(key.clone(), (step, steps));
-                self.note(What::Offer { session, key, offer, step, at, data, payload });
+                self.note(Event::Offer { session, key, offer, step, at, data, payload });
             }
             "confirm" => self.handle_confirm(key(), &message),
             "withdraw" => {
                 let key = key();
                 self.user.displayed.remove(&key);
-                self.note(What::Withdraw { session, key, reason: message.reason, at: message.at });
+                self.note(Event::Withdraw { session, key, reason: message.reason, at: message.at });
             }
             "error" => {
                 let key = key();
-                self.note(What::Error { session, code: message.code, retry: message.retry, reference: message.reference });
+                self.note(Event::Error { session, code: message.code, retry: message.retry, reference: message.reference });
                 match self.user.pending.get_mut(&key) {
                     Some(pending) if message.retry => pending.should_retry = true,
                     _ => drop(self.user.pending.remove(&key)),
@@ -309,7 +309,7 @@ impl Connection<'_> {
             *step = (*step).max(message.step + 1);
         }
         let ServerMessage { step, yours, at, reference, .. } = *message;
-        self.note(What::Confirm { session: self.session, key, step, state: message.state.clone(), yours, at, reference, stored: None });
+        self.note(Event::Confirm { session: self.session, key, step, state: message.state.clone(), yours, at, reference, stored: None });
     }
 
     /// Returns the acks that are due.
@@ -339,7 +339,7 @@ impl Connection<'_> {
         user.pending.insert(key.clone(), Pending { step, sent: now(), should_retry: false });
         let data = json!({"step": step});
         let message = json!({"type": "ack", "id": key.id, "window": key.window, "step": step, "data": data, "ref": reference});
-        self.note(What::Ack { session: self.session, key, step: Some(step), data, reference: Some(reference), data_step: 0 });
+        self.note(Event::Ack { session: self.session, key, step: Some(step), data, reference: Some(reference), data_step: 0 });
         message
     }
 }

@@ -116,14 +116,17 @@ pub const PATHS: &[(&str, u64)] = &[
 pub fn missed(counts: &Counts) -> Vec<String> {
     let faults = Kind::ALL.into_iter().map(|kind| (kind.counter(), 1));
     let is_missed = |(name, minimum): &(&str, u64)| counts.get(*name).copied().unwrap_or(0) < *minimum;
-    let describe = |(name, minimum): (&str, u64)| format!("{name} occurred {} times, expected at least {minimum}", counts.get(name).copied().unwrap_or(0));
+    let describe = |(name, minimum): (&str, u64)| {
+        format!("{name} occurred {} times, expected at least {minimum}", counts.get(name).copied().unwrap_or(0))
+    };
     faults.chain(PATHS.iter().copied()).filter(is_missed).map(describe).collect()
 }
 
 /// Returns a violation for each counter that must be zero but is not.
 #[must_use]
 pub fn violations(counts: &Counts) -> Vec<String> {
-    let forbidden = [("redelivery_after_ack", "a node offered a delivery after confirming it as settled"), (PANICS, "a thread or task panicked")];
+    let forbidden =
+        [("redelivery_after_ack", "a node offered a delivery after confirming it as settled"), (PANICS, "a thread or task panicked")];
     let has_happened = |(name, _): &(&str, &str)| counts.get(*name).is_some_and(|count| *count > 0);
     forbidden.into_iter().filter(has_happened).map(|(_, text)| text.to_owned()).collect()
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use engage::history::record::{Entry, Key, Leave, Session, What, Window, is_settled};
+use engage::tools::history::record::{Entry, Event, Key, Leave, Session, Window, is_settled};
 
 use super::{Counts, accumulate};
 
@@ -51,19 +51,19 @@ impl<'a> Tracker<'a> {
     fn observe(&mut self, entry: &Entry) {
         self.track_outage(entry);
         match &entry.what {
-            What::Publish(_) | What::Published { .. } | What::Refused { .. } | What::Unanswered { .. } | What::GaveUp { .. } => {
+            Event::Publish(_) | Event::Published { .. } | Event::Refused { .. } | Event::Unanswered { .. } | Event::GaveUp { .. } => {
                 self.observe_publisher(&entry.what);
             }
-            What::Hello { session, user, open, .. } => {
+            Event::Hello { session, user, open, .. } => {
                 self.users.insert(*session, user.clone());
                 self.count_if(!open.is_empty(), "hello_with_open");
             }
-            What::Welcome { session, window: Some(window) } => self.observe_window(*session, window),
-            What::Window { session, window } => {
+            Event::Welcome { session, window: Some(window) } => self.observe_window(*session, window),
+            Event::Window { session, window } => {
                 self.count("window_told");
                 self.observe_window(*session, window);
             }
-            What::Offer { session, key, offer, step, .. } => {
+            Event::Offer { session, key, offer, step, .. } => {
                 let previous = self.offered.insert(key.clone(), *session);
                 self.count_if(*offer > 1, "offered_again");
                 self.count_if(*step > 1, "resumed");
@@ -71,24 +71,24 @@ impl<'a> Tracker<'a> {
                 let was_snoozed = self.snoozed.remove(key);
                 self.count_if(was_snoozed, "snooze_over");
             }
-            What::Withdraw { reason, .. } => self.count(&format!("withdraw_{reason}")),
-            What::Ack { session, key, step, reference, .. } => self.observe_ack(*session, (key, *step), *reference),
-            What::Confirm { key, state, yours, .. } => self.observe_confirm(key, state, *yours),
-            What::Error { code, .. } => self.count(&format!("error_{code}")),
-            What::End { session, leave: Leave::Lost } | What::Ended { session, code: None } => {
+            Event::Withdraw { reason, .. } => self.count(&format!("withdraw_{reason}")),
+            Event::Ack { session, key, step, reference, .. } => self.observe_ack(*session, (key, *step), *reference),
+            Event::Confirm { key, state, yours, .. } => self.observe_confirm(key, state, *yours),
+            Event::Error { code, .. } => self.count(&format!("error_{code}")),
+            Event::End { session, leave: Leave::Lost } | Event::Ended { session, code: None } => {
                 self.lost.insert(*session);
                 self.count("lost_without_close");
             }
-            What::Ended { code: Some(code), .. } => self.count(&format!("closed_{code}")),
-            What::Response { state, late, .. } => {
+            Event::Ended { code: Some(code), .. } => self.count(&format!("closed_{code}")),
+            Event::Response { state, late, .. } => {
                 self.count("response_checked");
                 if *late {
                     self.count("response_late");
                 }
                 self.count(&format!("response_{state}"));
             }
-            What::Erased { .. } => self.count("user_erased"),
-            What::Outcome { outcome, reason, .. } => {
+            Event::Erased { .. } => self.count("user_erased"),
+            Event::Outcome { outcome, reason, .. } => {
                 let reason = reason.as_ref().map(|reason| format!("_{reason}")).unwrap_or_default();
                 self.count(&format!("outcome_{outcome}{reason}"));
             }
@@ -96,9 +96,9 @@ impl<'a> Tracker<'a> {
         }
     }
 
-    fn observe_publisher(&mut self, what: &What) {
+    fn observe_publisher(&mut self, what: &Event) {
         match what {
-            What::Published { call, status, key, state, .. } => {
+            Event::Published { call, status, key, state, .. } => {
                 self.count(&format!("published_{status}"));
                 self.count_if(*status == 200 && self.unanswered.contains(call), "duplicate_after_unknown");
                 self.count_if(*status == 200 && state.as_deref().is_some_and(is_settled), "duplicate_of_settled");
@@ -106,12 +106,12 @@ impl<'a> Tracker<'a> {
                 let is_carried = *status == 200 && key.as_ref().is_some_and(is_old);
                 self.count_if(is_carried, "carry_blocked");
             }
-            What::Refused { code, .. } => self.count(&format!("refused_{code}")),
-            What::Unanswered { call, .. } => {
+            Event::Refused { code, .. } => self.count(&format!("refused_{code}")),
+            Event::Unanswered { call, .. } => {
                 self.unanswered.insert(*call);
                 self.count("call_unanswered");
             }
-            What::GaveUp { .. } => self.count("call_given_up"),
+            Event::GaveUp { .. } => self.count("call_given_up"),
             _ => {}
         }
     }
@@ -148,11 +148,11 @@ impl<'a> Tracker<'a> {
     /// Tracks the longest outage: the time from a publish attempt to the next `Published` entry.
     fn track_outage(&mut self, entry: &Entry) {
         match &entry.what {
-            What::Publish(_) | What::Unanswered { .. } => {
+            Event::Publish(_) | Event::Unanswered { .. } => {
                 let since = *self.waiting_since_us.get_or_insert(entry.t);
                 self.outage_us = self.outage_us.max(entry.t - since);
             }
-            What::Published { .. } => {
+            Event::Published { .. } => {
                 if let Some(since) = self.waiting_since_us.take() {
                     self.outage_us = self.outage_us.max(entry.t - since);
                 }

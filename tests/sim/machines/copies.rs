@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
-use engage::ports::peers::NodeId;
+use engage::interfaces::peers::NodeId;
 use engage::shard::RamDisk;
 use tracing::info;
 
@@ -14,7 +14,7 @@ use super::{HistoryFault, Machines, WALL_MS, is_in_memory};
 use crate::coverage;
 use crate::host::Host;
 use crate::message::{Address, Message};
-use crate::node::{self, NodeSpec, Exit, Status};
+use crate::node::{self, Exit, NodeSpec, Status};
 
 /// Added to a machine's index to address its twin. Network faults therefore never affect twins.
 const TWIN_OFFSET: usize = 1_000;
@@ -54,7 +54,10 @@ impl Machines {
 
     /// Kills the node and restores its saved disk. This loses a replica, so it is only a crash if that is not safe.
     pub fn roll_back(&mut self, index: usize, now_us: u64) {
-        let saved_disk = self.machines[index].saved_disk.take().filter(|saved_disk| saved_disk.node == self.machines[index].node && self.can_lose_disk(index));
+        let saved_disk = self.machines[index]
+            .saved_disk
+            .take()
+            .filter(|saved_disk| saved_disk.node == self.machines[index].node && self.can_lose_disk(index));
         self.crash(index, now_us, false);
         let Some(saved_disk) = saved_disk else { return coverage::count("roll_back_spared") };
         let folder = node::data_dir(self.root.path(), index);

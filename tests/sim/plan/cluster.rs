@@ -1,7 +1,7 @@
 //! The part of a plan that sets the cluster's size, configuration and latencies.
 
 use engage::config::COMMIT_DELAY_MAX_MS;
-use engage::ledger::limits::Overflow;
+use engage::ledger::model::limits::Overflow;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use serde::Serialize;

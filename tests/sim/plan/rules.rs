@@ -82,7 +82,8 @@ pub fn exclusive_scope(fault: &Fault) -> Option<Option<MachineIndex>> {
 #[must_use]
 pub fn available_machines(cluster: &ClusterPlan, faults: &[TimedFault], from_ms: u64, to_ms: u64) -> Vec<MachineIndex> {
     let joined = faults.iter().filter(|timed| timed.fault == Fault::Join && timed.at_ms < from_ms).count();
-    let is_removed = |machine: MachineIndex| faults.iter().any(|timed| timed.fault == Fault::Remove { node: machine } && timed.at_ms <= to_ms);
+    let is_removed =
+        |machine: MachineIndex| faults.iter().any(|timed| timed.fault == Fault::Remove { node: machine } && timed.at_ms <= to_ms);
     (0..cluster.nodes.len() + joined).filter(|machine| !is_removed(*machine)).collect()
 }
 
@@ -159,7 +160,8 @@ fn established_members(cluster: &ClusterPlan, before: &[TimedFault], at_ms: u64)
 
 /// Returns whether the interval contains [`CALM_MS`] without a fault that could delay a repair.
 fn has_calm_period(faults: &[TimedFault], from_ms: u64, to_ms: u64) -> bool {
-    let delays_repair = |timed: &&TimedFault| !matches!(timed.fault.kind(), Kind::Join | Kind::DropClients | Kind::ClockJump | Kind::BreakLink);
+    let delays_repair =
+        |timed: &&TimedFault| !matches!(timed.fault.kind(), Kind::Join | Kind::DropClients | Kind::ClockJump | Kind::BreakLink);
     let mut calm_since = from_ms;
     for timed in faults.iter().filter(delays_repair) {
         if timed.ends_ms() <= calm_since || timed.at_ms >= to_ms {

@@ -4,7 +4,7 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 
 use super::cluster::ClusterPlan;
-use super::fault::{Fault, Kind, MachineIndex, TimedFault, Direction};
+use super::fault::{Direction, Fault, Kind, MachineIndex, TimedFault};
 use super::rules::{self, FIRST_MS};
 use super::zones::zone_of;
 
@@ -100,7 +100,8 @@ pub fn draw(rng: &mut StdRng, cluster: &ClusterPlan, safety_ms: u64) -> Vec<Time
     let fault_count = usize::try_from(safety_ms / rng.random_range(2_000..8_000)).expect("the fault count fits in a usize").max(2);
     let hot_spots_ms: Vec<u64> = (0..3).map(|_| rng.random_range(FIRST_MS..safety_ms)).collect();
     let mut draft = Draft { rng, cluster, safety_ms, hot_spots_ms, faults: Vec::new() };
-    let (members, others): (Vec<Kind>, Vec<Kind>) = (0..fault_count).map(|_| draft.draw_kind(theme)).partition(|kind| changes_members(*kind));
+    let (members, others): (Vec<Kind>, Vec<Kind>) =
+        (0..fault_count).map(|_| draft.draw_kind(theme)).partition(|kind| changes_members(*kind));
     // Schedule membership changes first, because all other faults depend on which machines exist.
     for kind in members.into_iter().chain(others) {
         draft.try_add(kind);
@@ -189,7 +190,9 @@ impl Draft<'_> {
             Kind::CutBoth => Fault::CutBoth { a: node, b: other, ms },
             Kind::Split => Fault::Split { side: self.draw_side(&available), ms },
             Kind::Partial => Fault::Partial { bridge: node, ms },
-            Kind::Isolate => Fault::Isolate { node, ms, way: [Direction::In, Direction::Out, Direction::Both][self.rng.random_range(0..3)] },
+            Kind::Isolate => {
+                Fault::Isolate { node, ms, way: [Direction::In, Direction::Out, Direction::Both][self.rng.random_range(0..3)] }
+            }
             Kind::Delay => Fault::Delay { node, ms, delay_ms: self.rng.random_range(5..=400) },
             Kind::Loss => Fault::Loss { node, ms, per_mille: self.rng.random_range(2..=100) },
             Kind::BreakLink => Fault::BreakLink { a: node, b: other },

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use super::{Fragment, LaneFull, Lanes, Outgoing, WRITE_BYTES};
 use crate::cluster::links::config::LaneLimit;
 use crate::cluster::links::frame::{FRAGMENT_MAX_BYTES, Header, Kind, Rest, index_of};
-use crate::ports::peers::Lane;
+use crate::interfaces::peers::Lane;
 use futures_util::FutureExt as _;
 
 const LIMIT: LaneLimit = LaneLimit { bytes: 4 * 1024 * 1024, frames: 100 };

@@ -116,7 +116,8 @@ async fn invalid_frame_ends_the_link_and_is_counted() {
     let node = Node::start(config);
     node.links.know(NodeId(9), reserve_port().to_string());
     let mut bad_sum = Vec::new();
-    let header = Header { kind: Kind::Message, lane: Lane::Session, service: Service::Session as u8, id: 0, len_bytes: 5, rest: Rest::None };
+    let header =
+        Header { kind: Kind::Message, lane: Lane::Session, service: Service::Session as u8, id: 0, len_bytes: 5, rest: Rest::None };
     header.write(b"hello", &mut bad_sum);
     *bad_sum.last_mut().unwrap() ^= 1;
     let mut too_long = Vec::new();
@@ -144,7 +145,7 @@ async fn service_panic_only_ends_the_link() {
         fn told(&self, _: NodeId, _: Bytes) {
             panic!("intentional panic");
         }
-        fn asked(&self, _: NodeId, _: Bytes, _: crate::ports::peers::PeerResponder) {}
+        fn asked(&self, _: NodeId, _: Bytes, _: crate::interfaces::peers::PeerResponder) {}
     }
     let (one, two) = (Node::start(config(1)), Node::start(config(2)));
     two.links.serve(Service::Meta, Arc::new(Panics));

@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 
 use super::super::*;
 use super::support::{DROP, KEEP, LONG, SOON, config, linked, pair, until};
-use crate::clock::testing::SteppedTime;
+use crate::util::clock::testing::SteppedTime;
 
 const COUNT: u32 = 5_000;
 

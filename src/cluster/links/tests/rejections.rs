@@ -11,7 +11,7 @@ use super::super::hello::{PREFIX_BYTES, Role};
 use super::super::*;
 use super::support::{Forged, Node, SOON, config, pair, reserve_port, skip_long_timeout, until};
 use crate::cluster::testing::Logged;
-use crate::ports::network::IdentityRejection;
+use crate::interfaces::network::IdentityRejection;
 
 /// Starts node 1 with node 9 as a known member.
 fn node() -> Node {
@@ -89,7 +89,8 @@ async fn second_process_is_rejected_with_the_first_address() {
         other => panic!("{:?}", other.map(|(_, peer)| peer)),
     }
     assert_eq!(node.links.up()[0].link, 1, "the first process keeps its link");
-    let is_recorded = tokio::time::timeout(Duration::from_secs(30), node.links.shared.config.disks.until_second_run(Duration::from_secs(600)));
+    let is_recorded =
+        tokio::time::timeout(Duration::from_secs(30), node.links.shared.config.disks.until_second_run(Duration::from_secs(600)));
     is_recorded.await.expect("the rejection triggers recording the sync count");
 }
 
@@ -181,7 +182,9 @@ fn prefix(newest: u16, oldest: u16, len: u16) -> [u8; PREFIX_BYTES] {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn hello_with_bad_version_or_length_is_rejected() {
     let node = node();
-    for (hello, rejection) in [(prefix(u16::MAX, u16::MAX - 1, 0), LinkRejection::Version), (prefix(1, 1, u16::MAX), LinkRejection::TooLong)] {
+    for (hello, rejection) in
+        [(prefix(u16::MAX, u16::MAX - 1, 0), LinkRejection::Version), (prefix(1, 1, u16::MAX), LinkRejection::TooLong)]
+    {
         let mut stream = TcpStream::connect(node.address).await.unwrap();
         stream.write_all(&hello).await.unwrap();
         let mut response = Vec::new();

@@ -12,10 +12,10 @@ use tokio::runtime::Handle;
 use super::super::handshake::{self, DialRequest, HandshakeError, Me, Peer};
 use super::super::hello::{HelloExtension, Identity, Role};
 use super::super::*;
-use crate::clock;
 use crate::cluster::known_disks::KnownDisks;
+use crate::interfaces::peers::PeerResponder;
 use crate::ledger::model::ids::EdgeId;
-use crate::ports::peers::PeerResponder;
+use crate::util::clock;
 
 pub const SECRET: &str = "a cluster's secret";
 pub const SOON: Duration = Duration::from_secs(30);

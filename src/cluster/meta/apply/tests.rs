@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use crate::cluster::meta::command::{Command, Introduction, MetaRejection, Reach, Reply};
-use crate::cluster::meta::{Difference, MemberStatus, MetaState, NODES_MAX, NodeProfile, ShardPlacement, Settings, TOMBSTONES_MAX};
+use crate::cluster::meta::{Difference, MemberStatus, MetaState, NODES_MAX, NodeProfile, Settings, ShardPlacement, TOMBSTONES_MAX};
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::{EdgeId, ShardId};
-use crate::ports::peers::NodeId;
 
 const N1: NodeId = NodeId(1);
 const N2: NodeId = NodeId(2);

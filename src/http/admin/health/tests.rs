@@ -7,6 +7,8 @@ use std::sync::Mutex;
 use tokio::sync::watch;
 
 use super::*;
+use crate::interfaces::ReadError;
+use crate::interfaces::members::{MembershipError, NodeState, NodeView};
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
@@ -14,8 +16,6 @@ use crate::ledger::model::reply::PublishReply;
 use crate::ledger::model::view::{Counts, DeliveryView, EngagementView, FeedState, MergeView, UserView};
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::outcomes::past::PastView;
-use crate::ports::ReadError;
-use crate::ports::members::{MembershipError, NodeState, NodeView};
 
 const THIS_NODE: u64 = 1;
 

@@ -16,12 +16,12 @@ use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async};
 
 use super::*;
 use crate::edge::connections::Connections;
-use crate::edge::testing::fakes::{FakeLedger, effect, offer, until, user, success, success_with};
+use crate::edge::testing::fakes::{FakeLedger, effect, offer, success, success_with, until, user};
 use crate::edge::testing::harness::{FakeOwners, TestNode};
 use crate::edge::token_keys::TokenKeys;
-use crate::events::Events;
 use crate::http::server;
 use crate::http::server::socket::on_connect;
+use crate::interfaces::testing::LoneLedger;
 use crate::ledger::Command;
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::effect::Action;
@@ -29,8 +29,8 @@ use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{DeviceId, EdgeId};
 use crate::owner::limits::Limits;
 use crate::owner::registry::Registry;
-use crate::ports::testing::LoneLedger;
 use crate::protocol::token::{Verifier, mint_hs256};
+use crate::services::tracking::Events;
 
 const SECRET: &[u8] = b"0123456789abcdef0123456789abcdef";
 
@@ -389,8 +389,10 @@ async fn posted_messages_get_responses_in_order() {
     let response = node.post("/v1/messages", &json!({"token": token(60), "device": "d1", "messages": messages})).await;
     assert_eq!(response.status().as_u16(), 200);
     let responses: Vec<Value> = serde_json::from_str(&response.text().await.unwrap()).unwrap();
-    let summary: Vec<_> =
-        responses.iter().map(|response| (response["type"].as_str().unwrap(), response["code"].as_str(), response["ref"].as_i64())).collect();
+    let summary: Vec<_> = responses
+        .iter()
+        .map(|response| (response["type"].as_str().unwrap(), response["code"].as_str(), response["ref"].as_i64()))
+        .collect();
     assert_eq!(
         summary,
         [
@@ -415,8 +417,10 @@ async fn posts_without_owner_get_retryable_error() {
     let messages = json!([{"type": "visible", "visible": false}, {"type": "token", "token": token(90)}, {"type": "ping", "ref": 1}]);
     let response = node.post("/v1/messages", &json!({"token": token(60), "device": "d1", "messages": messages})).await;
     let responses: Vec<Value> = serde_json::from_str(&response.text().await.unwrap()).unwrap();
-    let summary: Vec<_> =
-        responses.iter().map(|response| (response["type"].as_str().unwrap(), response["code"].as_str(), response["retry"].as_bool())).collect();
+    let summary: Vec<_> = responses
+        .iter()
+        .map(|response| (response["type"].as_str().unwrap(), response["code"].as_str(), response["retry"].as_bool()))
+        .collect();
     assert_eq!(summary, [("error", Some("unavailable"), Some(true)), ("error", Some("unavailable"), Some(true)), ("pong", None, None)]);
 }
 

@@ -6,13 +6,13 @@ use serde_json::Value;
 use utoipa::openapi::schema::{AdditionalProperties, SchemaType};
 use utoipa::openapi::{Array, ArrayBuilder, Object, ObjectBuilder, OneOfBuilder, Ref, Schema, Type};
 
+use crate::interfaces::health::HealthState;
+use crate::interfaces::members::NodeState;
 use crate::ledger::campaign::CampaignState;
 use crate::ledger::campaign::explain::Cause;
 use crate::ledger::model::engagement::{Scope, SettleOn, Targets};
 use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
-use crate::ports::health::HealthState;
-use crate::ports::members::NodeState;
 use crate::protocol::code::Code;
 
 const STATES: [State; 9] = [

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value, json};
 use utoipa::PartialSchema as _;
 
-use super::{schemas as described, enums};
+use super::{enums, schemas as described};
 
 /// Extension for the schema of each item in a streamed body. OpenAPI 3.2 has `itemSchema`, but 3.1 has no equivalent.
 pub const ITEM_SCHEMA: &str = "x-item-schema";

@@ -23,7 +23,13 @@ fn record(number: u64, settled_at: u64) -> Settled {
         step: 1,
         steps: 1,
         is_of_campaign: number.is_multiple_of(5),
-        turn: number.is_multiple_of(5).then_some(Turn { campaign_number: number, round: 1, was_offered: true, was_seen: true, is_cut_off: false }),
+        turn: number.is_multiple_of(5).then_some(Turn {
+            campaign_number: number,
+            round: 1,
+            was_offered: true,
+            was_seen: true,
+            is_cut_off: false,
+        }),
         data: number.is_multiple_of(4).then_some(SettledData { hash: number as u32, step: 1, sent_revision: number }),
     }
 }

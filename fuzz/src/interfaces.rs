@@ -1,0 +1,21 @@
+//! The interface types that appear in decoded messages.
+
+#[path = "../../src/interfaces/calls.rs"]
+pub mod calls;
+#[path = "../../src/interfaces/members.rs"]
+pub mod members;
+#[path = "../../src/interfaces/network.rs"]
+pub mod network;
+#[path = "../../src/interfaces/owners.rs"]
+pub mod owners;
+#[path = "../../src/interfaces/peers.rs"]
+pub mod peers;
+#[path = "../../src/interfaces/session.rs"]
+pub mod session;
+
+/// A stub of the server's type, because the fuzz targets propose no commands.
+pub enum ProposeError {
+    Unavailable,
+    Unknown,
+    TooNew,
+}

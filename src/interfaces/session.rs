@@ -1,0 +1,276 @@
+//! Messages between an edge and an owner about one connection.
+//!
+//! The edge holds the socket and tracks what it has written. The owner's user actor is authoritative. On the same node
+//! they call each other directly. Between nodes, each message is one frame on a link.
+//!
+//! The edge numbers each attach of a connection, and ignores messages for an earlier attempt.
+
+use serde::{Deserialize, Serialize};
+
+use crate::ledger::Command;
+use crate::ledger::campaign::tags::Tags;
+use crate::ledger::model::command::{Ack, Attach, By, Defer, Departure, Key, Visibility};
+use crate::ledger::model::effect::Action;
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, ShardId, UserId};
+use crate::ledger::model::reply::AckReply;
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::version::Version;
+use crate::ledger::model::window::Window;
+
+/// Identifies one attach of a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Attempt {
+    pub connection: ConnectionId,
+    pub number: u32,
+}
+
+/// A message that a device sends after its hello.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DeviceMessage {
+    /// An ack or dismiss. Expects a response with the same `number`, which the edge increments per connection.
+    Ack {
+        ack: Ack,
+        number: u64,
+    },
+    /// A dismiss from or to a node before rule version 8. Numbered like `Ack`.
+    Dismiss {
+        key: Key,
+        number: u64,
+    },
+    Visible(Visibility),
+    Seen(EngagementId),
+    /// A `Dismiss` that carries the user's data.
+    DismissWithData {
+        key: Key,
+        data: Payload,
+        number: u64,
+    },
+    /// Not retried by the edge or the owner. The client repeats it until the grant arrives.
+    Defer(Defer),
+}
+
+impl DeviceMessage {
+    /// Creates a dismiss that is not numbered yet.
+    #[must_use]
+    pub fn dismiss(key: Key, data: Option<Payload>) -> DeviceMessage {
+        DeviceMessage::Ack { ack: Ack::dismiss(key, data), number: 0 }
+    }
+
+    /// Downgrades an ack or dismiss for an older node.
+    fn downgrade(&mut self, version: Version) {
+        let DeviceMessage::Ack { ack, number } = self else { return };
+        ack.revision = 0;
+        if ack.is_dismiss {
+            let (key, number) = (ack.key(), *number);
+            *self = match ack.data.take().filter(|_| version.accepts_extended_device_messages()) {
+                Some(data) => DeviceMessage::DismissWithData { key, data, number },
+                None => DeviceMessage::Dismiss { key, number },
+            };
+        }
+    }
+
+    /// Returns the number of an ack or dismiss.
+    #[must_use]
+    pub fn number(&self) -> Option<u64> {
+        match self {
+            DeviceMessage::Ack { number, .. } | DeviceMessage::Dismiss { number, .. } | DeviceMessage::DismissWithData { number, .. } => {
+                Some(*number)
+            }
+            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) => None,
+        }
+    }
+
+    /// Sets the number of an ack or dismiss. Other messages are unchanged.
+    pub fn set_number(&mut self, new: u64) {
+        if let DeviceMessage::Ack { number, .. } | DeviceMessage::Dismiss { number, .. } | DeviceMessage::DismissWithData { number, .. } =
+            self
+        {
+            *number = new;
+        }
+    }
+
+    /// Returns the delivery that is acked or dismissed.
+    #[must_use]
+    pub fn key(&self) -> Option<Key> {
+        match self {
+            DeviceMessage::Ack { ack, .. } => Some(ack.key()),
+            DeviceMessage::Dismiss { key, .. } | DeviceMessage::DismissWithData { key, .. } => Some(key.clone()),
+            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) => None,
+        }
+    }
+
+    /// Converts an ack or dismiss into a ledger command. Returns `None` for other messages.
+    #[must_use]
+    pub fn command(self, user: UserId, by: By) -> Option<Command> {
+        Some(match self {
+            DeviceMessage::Ack { ack, .. } => Command::Ack { user, by, ack },
+            DeviceMessage::Dismiss { key: Key { id, window }, .. } => Command::Dismiss { user, by, id, window },
+            DeviceMessage::DismissWithData { key, data, .. } => Command::DismissWithData { user, by, key, data },
+            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) => return None,
+        })
+    }
+
+    /// Returns the length of the message's data.
+    #[must_use]
+    pub fn data_bytes(&self) -> usize {
+        match self {
+            DeviceMessage::Ack { ack, .. } => ack.data.as_ref().map_or(0, |data| data.0.len()),
+            DeviceMessage::DismissWithData { data, .. } => data.0.len(),
+            DeviceMessage::Dismiss { .. } | DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) => 0,
+        }
+    }
+}
+
+/// From an edge to an owner.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ToOwner {
+    /// Attaches a connection. `said` holds its pending messages. They are applied after a first hello, but before a
+    /// re-attach, so that acks are committed before the ledger decides what to offer.
+    Attach { user: UserId, attempt: Attempt, attach: Box<Attach>, said: Vec<DeviceMessage> },
+    /// Messages from a connected device, in order.
+    Said { user: UserId, attempt: Attempt, said: Vec<DeviceMessage> },
+    /// A connection ended. Includes the device, because the ledger may still have a connection that the actor has
+    /// already dropped.
+    Gone { user: UserId, device: DeviceId, attempt: Attempt, departure: Departure },
+    /// Messages that a device posted outside its connection. None of them expects a response.
+    Posted { user: UserId, device: DeviceId, said: Vec<DeviceMessage> },
+    /// A device posted a new token, which extends its connection, if any. Sent by or to nodes that do not support
+    /// `NewToken`.
+    Renew { user: UserId, device: DeviceId, expires_at_ms: u64 },
+    /// Like `Renew`, with all of the token's claims.
+    NewToken { user: UserId, device: DeviceId, token: NewToken },
+}
+
+/// The claims of a renewed token.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NewToken {
+    pub expires_at_ms: u64,
+    pub tags: Tags,
+    /// The `iat` claim in seconds since the epoch, or 0 if absent.
+    pub issued_at: u64,
+}
+
+impl ToOwner {
+    #[must_use]
+    pub fn user(&self) -> &UserId {
+        match self {
+            ToOwner::Attach { user, .. }
+            | ToOwner::Said { user, .. }
+            | ToOwner::Gone { user, .. }
+            | ToOwner::Posted { user, .. }
+            | ToOwner::Renew { user, .. }
+            | ToOwner::NewToken { user, .. } => user,
+        }
+    }
+}
+
+impl ToOwner {
+    /// Downgrades the message for an older node, which loses the fields and messages that the node does not support.
+    #[must_use]
+    pub fn for_version(mut self, version: Version) -> ToOwner {
+        if version >= Version::NEWEST {
+            return self;
+        }
+        if let ToOwner::Attach { said: messages, .. } | ToOwner::Said { said: messages, .. } | ToOwner::Posted { said: messages, .. } =
+            &mut self
+        {
+            messages.retain(|message| version.defers_deliveries() || !matches!(message, DeviceMessage::Defer(_)));
+            messages.iter_mut().filter(|_| version < Version::OFFLINE_ANSWERS).for_each(|message| message.downgrade(version));
+        }
+        match self {
+            ToOwner::NewToken { user, device, token } if !version.forwards_whole_token() => {
+                ToOwner::Renew { user, device, expires_at_ms: token.expires_at_ms }
+            }
+            ToOwner::Attach { user, attempt, attach, said: messages } => {
+                ToOwner::Attach { user, attempt, attach: Box::new(attach.for_version(version)), said: messages }
+            }
+            other => other,
+        }
+    }
+
+    /// Adds a transit delay to the age of an attach.
+    #[must_use]
+    pub fn after(mut self, delay: Millis) -> ToOwner {
+        if let ToOwner::Attach { attach, .. } = &mut self {
+            attach.waited = Millis(attach.waited.0.saturating_add(delay.0));
+        }
+        self
+    }
+}
+
+/// From an owner to an edge: everything that one ledger result or event produces for one connection.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ToEdge {
+    pub attempt: Attempt,
+    pub shard: ShardId,
+    /// The owner's term. The edge drops messages from a term older than the newest it knows.
+    pub term: u64,
+    /// In delivery order.
+    pub items: Vec<Item>,
+}
+
+/// One instruction or response for a connection.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Item {
+    /// The hello was accepted. `acks` has one reply per ack and dismiss that the ledger received, in order.
+    Welcome { window: Window, at: LedgerTime, acks: Vec<AckReply> },
+    /// A re-attach was accepted. The items that the connection missed follow.
+    Resumed,
+    /// The attach was rejected, and the connection ends.
+    Refused { why: AttachRefused, acks: Vec<AckReply> },
+    /// The owner cannot serve this attempt. The edge re-attaches after a backoff or to another owner.
+    NotNow,
+    /// The response to an ack or dismiss.
+    Answer { number: u64, reply: AckReply },
+    /// An ack or dismiss was rejected because the user's queue is full.
+    NotTaken { number: u64 },
+    /// The device posted an ack or dismiss outside its connection and already has the response. The edge only updates
+    /// its record of held deliveries.
+    Noted { key: Key, step: u32, hold: Hold },
+    /// A ledger effect.
+    Do(Action),
+    /// A fire-and-forget engagement.
+    Notice { id: EngagementId, payload: Payload, at: LedgerTime },
+    /// The device posted a new token with this expiry.
+    Renew { expires_at_ms: u64 },
+    /// Like `Renew`, with all of the token's claims.
+    NewToken(NewToken),
+    /// The device posted a visibility change. The owner reports it to the ledger.
+    Visible(Visibility),
+    /// Nothing is waiting for this hello, so the client may be welcomed before its commit. A `Welcome` still follows.
+    EarlyWelcome { window: Window, at: LedgerTime },
+    /// Another device has connected or become visible. If this one holds a delivery, it must prove that it is still there.
+    Probe,
+}
+
+/// Whether a device still holds a delivery after its ack or dismiss.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Hold {
+    Kept,
+    /// The delivery is settled or snoozed.
+    Over,
+}
+
+/// Why an attach was rejected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AttachRefused {
+    /// The user has reached the device limit.
+    TooManyDevices,
+    /// The shard has reached its size limit.
+    Full,
+    /// A newer connection of the device has replaced this one.
+    Replaced,
+    /// The user's queue is full.
+    Overloaded,
+    /// Timestamps suggest that the device has reconnected since this hello was sent. The client may retry.
+    Late,
+    /// The user signed out after the token was issued.
+    SignedOut,
+    /// The user was merged into another ID. The acks were applied to that ID.
+    Merged,
+}
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::DeviceMessage as Said;

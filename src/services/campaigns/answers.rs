@@ -1,0 +1,140 @@
+//! Lists each user's latest answer to a campaign.
+//!
+//! Answers come from the response store. The outcome feed supplies what the store does not hold: users who finished a
+//! banner or tour without data, and all users of a shard that still runs older rules.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use super::feed_answers::{FeedAnswers, user_hash};
+use crate::interfaces::{Read, ReadError};
+use crate::ledger::campaign::Campaign;
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::{ShardId, UserId};
+use crate::ledger::model::reply::State;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::outcomes::outcome::OutcomeKind;
+use crate::ledger::responses::query::{ResponseQuery, ResponseReply, TimeRange};
+use crate::ledger::responses::{Response, ResponseKey};
+
+/// A user's latest answer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Answer {
+    pub user: UserId,
+    pub step: u32,
+    /// The kind of the delivery's latest outcome.
+    pub what: OutcomeKind,
+    pub data: Option<Payload>,
+    pub at: LedgerTime,
+}
+
+/// Pages through a campaign's answers, shard by shard.
+pub struct Answers {
+    read: Arc<dyn Read>,
+    campaign: Arc<Campaign>,
+    /// Whether the store also holds the users who sent no data.
+    is_store_complete: bool,
+    shard: u16,
+    source: Source,
+}
+
+/// The position in the current shard.
+enum Source {
+    Store(StoreScan),
+    Feed(FeedAnswers),
+}
+
+#[derive(Default)]
+struct StoreScan {
+    after: Option<ResponseKey>,
+    /// The best record so far of the last user, whose records may continue on the next page.
+    pending: Option<Response>,
+    /// Hashes of the users found, if the feed must be read too.
+    listed: HashSet<u128>,
+}
+
+impl Answers {
+    pub(super) fn new(read: Arc<dyn Read>, campaign: Arc<Campaign>) -> Answers {
+        Answers { read, is_store_complete: campaign.asks_for_responses(), campaign, shard: 0, source: Source::Store(StoreScan::default()) }
+    }
+
+    /// Returns the next page, or `None` at the end.
+    ///
+    /// # Errors
+    /// [`ReadError`]. The call can be retried.
+    pub async fn next(&mut self) -> Result<Option<Vec<Answer>>, ReadError> {
+        while self.shard < self.read.shard_count() {
+            let answers = self.read_some().await?;
+            if !answers.is_empty() {
+                return Ok(Some(answers));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn read_some(&mut self) -> Result<Vec<Answer>, ReadError> {
+        let scan = match &mut self.source {
+            Source::Store(scan) => scan,
+            Source::Feed(feed) => {
+                let answers = feed.next().await?;
+                if answers.is_none() {
+                    self.next_shard();
+                }
+                return Ok(answers.unwrap_or_default());
+            }
+        };
+        let shard = ShardId(self.shard);
+        let query = ResponseQuery::Campaign { campaign: self.campaign.number, range: TimeRange::default(), after: scan.after.clone() };
+        let (answers, needs_feed) = match self.read.responses(shard, &query).await? {
+            ResponseReply::Page { responses, next } => (scan.take(responses, next), !self.is_store_complete),
+            ResponseReply::NoStore if scan.after.is_none() => (Vec::new(), true),
+            _ => return Err(ReadError),
+        };
+        if needs_feed {
+            scan.listed.extend(answers.iter().map(|answer| user_hash(&answer.user)));
+        }
+        if scan.after.is_none() && needs_feed {
+            let listed = std::mem::take(&mut scan.listed);
+            self.source = Source::Feed(FeedAnswers::new(Arc::clone(&self.read), Arc::clone(&self.campaign), shard, listed));
+        } else if scan.after.is_none() {
+            self.next_shard();
+        }
+        Ok(answers)
+    }
+
+    fn next_shard(&mut self) {
+        (self.shard, self.source) = (self.shard + 1, Source::Store(StoreScan::default()));
+    }
+}
+
+impl StoreScan {
+    /// Takes a page of records, and returns the answers of the users whose records are complete.
+    fn take(&mut self, responses: Vec<Response>, next: Option<ResponseKey>) -> Vec<Answer> {
+        // A record without data does not replace data from an earlier round.
+        let rank = |Response { record, .. }: &Response| (record.data.is_some(), !record.is_superseded, record.at);
+        let mut complete = Vec::new();
+        for response in responses {
+            match self.pending.as_ref().filter(|pending| pending.key.user == response.key.user) {
+                Some(pending) if rank(pending) > rank(&response) => {}
+                Some(_) => self.pending = Some(response),
+                None => complete.extend(self.pending.replace(response)),
+            }
+        }
+        complete.extend(self.pending.take_if(|_| next.is_none()));
+        self.after = next;
+        complete.into_iter().map(answer).collect()
+    }
+}
+
+fn answer(Response { key, record }: Response) -> Answer {
+    let what = match record.state {
+        State::Completed => OutcomeKind::Completed,
+        State::Dismissed => OutcomeKind::Dismissed,
+        State::Expired => OutcomeKind::Expired,
+        State::Withdrawn => OutcomeKind::Withdrawn,
+        State::Dropped => OutcomeKind::Dropped,
+        State::Queued | State::Offered | State::Shown | State::InProgress => OutcomeKind::Step,
+    };
+    let at = if record.state.is_settled() { record.changed_at } else { record.at };
+    Answer { user: key.user, step: record.step, what, data: record.data, at }
+}

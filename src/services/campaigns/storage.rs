@@ -1,0 +1,152 @@
+//! Measures the response store across all shards and enforces `responses.max_bytes`. Also reports full ledgers.
+
+use futures_util::future::{join_all, try_join, try_join_all};
+use metrics::gauge;
+use tracing::{info, warn};
+
+use super::{CampaignError, Campaigns, HOME, now};
+use crate::interfaces::ReadError;
+use crate::ledger::Command;
+use crate::ledger::campaign::{Campaign, CampaignState};
+use crate::ledger::capacity::Capacity;
+use crate::ledger::model::ids::ShardId;
+use crate::ledger::responses::query::{CampaignUsage, ResponseQuery, ResponseReply, StoreUsage};
+use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use crate::telemetry::names;
+
+/// The percentage of the limit at which the store counts as nearly full.
+const WARNING_PERCENT: u64 = 80;
+
+/// The contents of the response store, and the capacity of the ledgers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Storage {
+    /// Indexed by shard. `None` for a shard that runs older rules and has no store.
+    shards: Vec<Option<StoreUsage>>,
+    pub max_bytes: u64,
+    /// The capacity of the fullest ledger.
+    pub ledger: Capacity,
+}
+
+/// How full the store is.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Level {
+    #[default]
+    Normal,
+    NearlyFull,
+    Full,
+}
+
+impl Storage {
+    /// Returns the size of all responses.
+    #[must_use]
+    pub fn bytes(&self) -> u64 {
+        self.shards.iter().flatten().map(|usage| usage.bytes).sum()
+    }
+
+    /// Returns whether campaigns that collect responses are blocked.
+    #[must_use]
+    pub fn is_full(&self) -> bool {
+        self.shards.iter().flatten().any(|usage| usage.is_full)
+    }
+
+    /// Returns the number of responses to a campaign, or `None` until all shards have a store.
+    #[must_use]
+    pub fn responses_of(&self, campaign: &Campaign) -> Option<u64> {
+        self.shards.iter().all(Option::is_some).then(|| self.usage_of(campaign).map(|usage| usage.responses).sum())
+    }
+
+    /// Returns whether the store is full and the campaign collects responses.
+    #[must_use]
+    pub fn blocks(&self, campaign: &Campaign) -> bool {
+        self.is_full() && self.usage_of(campaign).any(|usage| usage.collects)
+    }
+
+    fn usage_of(&self, campaign: &Campaign) -> impl Iterator<Item = &CampaignUsage> {
+        let number = campaign.number;
+        self.shards.iter().flatten().filter_map(move |usage| usage.campaigns.iter().find(|usage| usage.campaign == number))
+    }
+
+    fn level(&self) -> Level {
+        match self.bytes() {
+            bytes if bytes >= self.max_bytes => Level::Full,
+            bytes if bytes >= self.max_bytes.saturating_mul(WARNING_PERCENT) / 100 => Level::NearlyFull,
+            _ => Level::Normal,
+        }
+    }
+}
+
+impl Campaigns {
+    /// Measures the response store and the ledgers.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub async fn storage(&self) -> Result<Storage, ReadError> {
+        let usage = try_join_all(self.shards().map(|shard| self.usage(shard)));
+        let (shards, ledgers) = try_join(usage, try_join_all(self.shards().map(|shard| self.capacity(shard)))).await?;
+        Ok(Storage { shards, max_bytes: self.parts.responses_max_bytes, ledger: ledgers.into_iter().max().unwrap_or_default() })
+    }
+
+    async fn capacity(&self, shard: ShardId) -> Result<Capacity, ReadError> {
+        match self.parts.read.targeting(shard, &TargetingQuery::Capacity).await? {
+            TargetingReply::Capacity(capacity) => Ok(capacity),
+            TargetingReply::Unsupported => Ok(Capacity::default()),
+            _ => Err(ReadError),
+        }
+    }
+
+    async fn usage(&self, shard: ShardId) -> Result<Option<StoreUsage>, ReadError> {
+        match self.parts.read.responses(shard, &ResponseQuery::Usage).await? {
+            ResponseReply::Usage(usage) => Ok(Some(usage)),
+            ResponseReply::NoStore => Ok(None),
+            _ => Err(ReadError),
+        }
+    }
+
+    /// Returns each shard's usage, after upgrading the shards that have no store yet.
+    pub(super) async fn upgraded_usage(&self) -> Result<Vec<StoreUsage>, CampaignError> {
+        let usage = |shard: ShardId| async move {
+            if let Some(usage) = self.usage(shard).await? {
+                return Ok(usage);
+            }
+            // Any command that needs the new rules makes the shard upgrade.
+            self.parts.users.call_shard(shard, Command::ResponseStore { is_full: false }).await?;
+            self.usage(shard).await?.ok_or(CampaignError::Read(ReadError))
+        };
+        try_join_all(self.shards().map(usage)).await
+    }
+
+    /// Blocks or unblocks the shards according to the store's size, and reports the size. `level` is the last result.
+    pub(super) async fn enforce_storage_limit(&self, level: &mut Level) {
+        // Failures are retried at the next check.
+        let Ok(storage) = self.storage().await else { return };
+        let (bytes, max_bytes, is_full) = (storage.bytes(), storage.max_bytes, storage.level() == Level::Full);
+        gauge!(names::RESPONSES_BYTES).set(bytes as f64);
+        if std::mem::replace(level, storage.level()) != *level {
+            match level {
+                Level::Normal => info!(bytes, max_bytes, "response store has enough space again"),
+                Level::NearlyFull => warn!(
+                    bytes,
+                    max_bytes, "response store is nearly full; hint: export and delete old campaigns, or raise responses.max_bytes"
+                ),
+                Level::Full => warn!(
+                    bytes,
+                    max_bytes,
+                    "response store is full; campaigns that collect responses are blocked; hint: export and delete old campaigns, or raise responses.max_bytes"
+                ),
+            }
+        }
+        let outdated = self.shards().zip(&storage.shards).filter(|(_, usage)| usage.as_ref().is_some_and(|usage| usage.is_full != is_full));
+        join_all(outdated.map(|(shard, _)| self.parts.users.call_shard(shard, Command::ResponseStore { is_full }))).await;
+    }
+
+    /// Removes the oldest ended campaign without responses, to make room for a new one.
+    pub(super) async fn evict_unanswered(&self) -> Result<(), CampaignError> {
+        let (all, storage) = (self.all().await?, self.storage().await?);
+        let is_expendable =
+            |campaign: &Campaign| campaign.state(now()) == CampaignState::Ended && storage.responses_of(campaign) == Some(0);
+        let oldest = all.iter().rfind(|view| view.totals.open == 0 && is_expendable(&view.campaign)).ok_or(CampaignError::TooManyStored)?;
+        let command = Command::DropCampaign { id: oldest.campaign.id().clone(), number: oldest.campaign.number };
+        self.parts.users.call_shard(HOME, command).await?;
+        Ok(())
+    }
+}

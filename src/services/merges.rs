@@ -1,0 +1,265 @@
+//! Merges two user IDs into one user, from any node.
+//!
+//! [`Merges`] passes each step between the two users' ledgers, which make the decisions. If a node fails partway, the
+//! owner of the target user finishes the merge. Start with [`Merges::merge`].
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tracing::{info, warn};
+
+use crate::interfaces::calls::{CallError, Users};
+use crate::interfaces::{Read, ReadError};
+use crate::ledger::Command;
+use crate::ledger::merge::{MERGES_MAX, MergeStep};
+use crate::ledger::model::ids::{ShardId, UserId};
+use crate::ledger::model::reply::{MergeReply, Reply};
+use crate::ledger::model::view::MergeView;
+use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
+
+/// Interval between checks for unfinished merges.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Maximum length of a chain of merged IDs to follow.
+const CHAIN_LENGTH_MAX: usize = 16;
+
+/// An error from merging or erasing users.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum MergeError {
+    #[error("both IDs already belong to the same user")]
+    Same,
+    /// The old ID was already merged into the given user.
+    #[error("the ID was already merged into {0:?}")]
+    Elsewhere(UserId),
+    #[error("the user has reached the limit of {MERGES_MAX} IDs, or a shard's ledger is full; hint: check limits.ledger_bytes_per_shard")]
+    Full,
+    #[error(transparent)]
+    Call(#[from] CallError),
+    #[error(transparent)]
+    Read(#[from] ReadError),
+}
+
+/// Coordinates user merges across shards.
+pub struct Merges {
+    users: Arc<dyn Users>,
+    read: Arc<dyn Read>,
+}
+
+impl Merges {
+    /// Creates the service. [`Merges::tend`] must run to finish interrupted merges.
+    #[must_use]
+    pub fn new(users: Arc<dyn Users>, read: Arc<dyn Read>) -> Arc<Merges> {
+        Arc::new(Merges { users, read })
+    }
+
+    /// Merges `from` into `into` and returns the user's current ID. Idempotent.
+    ///
+    /// # Errors
+    /// [`MergeError`]. After [`MergeError::Call`], the merge may still complete in the background.
+    pub async fn merge(&self, into: UserId, from: UserId) -> Result<UserId, MergeError> {
+        let mut into = into;
+        for _ in 0..CHAIN_LENGTH_MAX {
+            if into == from {
+                return Err(MergeError::Same);
+            }
+            match self.step(&into, &from, MergeStep::Begin).await? {
+                MergeReply::Taken(taken) => {
+                    self.resume(&MergeView { into: into.clone(), from, taken, is_forgotten: false }).await.map_err(as_unknown)?;
+                    return Ok(into);
+                }
+                MergeReply::Into(next) => into = next,
+                MergeReply::Full => return Err(MergeError::Full),
+                _ => return Err(CallError::Unavailable.into()),
+            }
+        }
+        Err(MergeError::Same)
+    }
+
+    /// Erases a user and all IDs merged into that user.
+    ///
+    /// # Errors
+    /// [`MergeError::Call`] or [`MergeError::Read`]. Once committed, the erasure continues in the background.
+    pub async fn forget(&self, user: &UserId) -> Result<(), MergeError> {
+        let shard = self.read.shard_of(user);
+        let before = self.read.merges(shard).await?;
+        // This comes first, because the erasure removes the only pointer to the target.
+        self.unlink(user).await?;
+        self.users.call(Command::Forget { user: user.clone() }).await?;
+        let merges = self.read.merges(shard).await.map_err(|error| as_unknown(error.into()))?;
+        for merge in merges.iter().filter(|merge| merge.into == *user) {
+            self.resume(merge).await.map_err(as_unknown)?;
+        }
+        // A concurrent task may have ended a merge just after the erasure, removing the last record of the old ID.
+        for merge in before.iter().filter(|merge| merge.into == *user) {
+            self.erase_dangling(&merge.from, user).await.map_err(as_unknown)?;
+        }
+        Ok(())
+    }
+
+    /// Removes a merged ID from the user that it was merged into.
+    async fn unlink(&self, user: &UserId) -> Result<(), MergeError> {
+        let mut target = user.clone();
+        for _ in 0..CHAIN_LENGTH_MAX {
+            let Some(next) = self.read.merged_into(&target).await? else { break };
+            target = next;
+        }
+        if target == *user {
+            return Ok(());
+        }
+        match self.step(&target, user, MergeStep::Unlink).await {
+            // Under older rules, the entry stays until it expires.
+            Ok(_) | Err(CallError::TooNew) => Ok(()),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    async fn resume(&self, merge: &MergeView) -> Result<(), MergeError> {
+        let MergeView { into, from, taken, is_forgotten } = merge;
+        if *is_forgotten {
+            self.step(from, into, MergeStep::Forget { taken: *taken }).await?;
+            return self.end(into, from).await;
+        }
+        let mut taken = *taken;
+        loop {
+            match self.step(from, into, MergeStep::Give { taken }).await? {
+                MergeReply::Part(part) if part.is_empty() => break,
+                MergeReply::Part(part) => match self.step(into, from, MergeStep::Take(part)).await? {
+                    MergeReply::Taken(now) => taken = now,
+                    _ => match self.restart(into, from).await? {
+                        Some(now) => taken = now,
+                        None => return Ok(()),
+                    },
+                },
+                MergeReply::Into(other) => {
+                    // The old ID may still resolve to the same user through another ID.
+                    if self.resolves_to(&other, into).await? {
+                        return self.end_step(into, from).await.map(drop);
+                    }
+                    self.step(into, from, MergeStep::GiveUp).await?;
+                    return Err(MergeError::Elsewhere(other));
+                }
+                // The old ID is itself a merge target. If two merges wait for each other, one must abort.
+                MergeReply::Busy if from < into => {
+                    self.step(into, from, MergeStep::GiveUp).await?;
+                    return Err(CallError::Unavailable.into());
+                }
+                // Abort: the caller gets an error, so the merge must not resume when capacity frees up.
+                MergeReply::Full => {
+                    self.step(into, from, MergeStep::GiveUp).await?;
+                    return Err(MergeError::Full);
+                }
+                // The old ID handed over everything and was then erased.
+                MergeReply::Unknown => return self.end(into, from).await,
+                _ => return Err(CallError::Unavailable.into()),
+            }
+        }
+        self.step(from, into, MergeStep::Given).await?;
+        self.end(into, from).await
+    }
+
+    /// Restarts a merge whose target rejected a part, because another task ended the merge or both IDs were erased.
+    ///
+    /// If the old ID still points to the target, it may hold data that nothing else will collect. Returns the position
+    /// to resume from, where nothing is left if everything was transferred.
+    async fn restart(&self, into: &UserId, from: &UserId) -> Result<Option<u32>, MergeError> {
+        if self.read.merged_into(from).await?.as_ref() != Some(into) {
+            return Ok(None);
+        }
+        match self.step(into, from, MergeStep::Begin).await? {
+            MergeReply::Taken(taken) => Ok(Some(taken)),
+            // The target is being erased or was merged into another ID. That operation also handles the old ID.
+            _ => Ok(None),
+        }
+    }
+
+    /// Ends a merge. If the target has no record of it, both IDs were erased in the meantime.
+    async fn end(&self, into: &UserId, from: &UserId) -> Result<(), MergeError> {
+        match self.end_step(into, from).await? {
+            MergeReply::Unknown => self.erase_dangling(from, into).await,
+            _ => Ok(()),
+        }
+    }
+
+    /// Applies the last step of a merge. Finished responses stay under the old ID, so the target must remember it.
+    async fn end_step(&self, into: &UserId, from: &UserId) -> Result<MergeReply, MergeError> {
+        let stored = self.read.responses(self.read.shard_of(from), &ResponseQuery::User { user: from.clone(), after: None }).await?;
+        let has_responses = matches!(stored, ResponseReply::Page { responses, .. } if !responses.is_empty());
+        Ok(self.step(into, from, if has_responses { MergeStep::EndAndKeep } else { MergeStep::End }).await?)
+    }
+
+    /// Erases an ID whose target was erased and has no record of it. The ID would otherwise dangle for months.
+    async fn erase_dangling(&self, id: &UserId, into: &UserId) -> Result<(), MergeError> {
+        // A target that was itself merged has passed its merged IDs to the next user.
+        if self.read.merged_into(id).await?.as_ref() != Some(into) || self.read.merged_into(into).await?.is_some() {
+            return Ok(());
+        }
+        let open = self.read.merges(self.read.shard_of(into)).await?;
+        if !open.iter().any(|merge| merge.into == *into && merge.from == *id) {
+            self.step(id, into, MergeStep::Forget { taken: u32::MAX }).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether `id` was merged into `into`, directly or through other IDs.
+    async fn resolves_to(&self, id: &UserId, into: &UserId) -> Result<bool, ReadError> {
+        let mut id = id.clone();
+        for _ in 0..CHAIN_LENGTH_MAX {
+            match self.read.merged_into(&id).await? {
+                Some(next) if next == *into => return Ok(true),
+                Some(next) => id = next,
+                None => break,
+            }
+        }
+        Ok(false)
+    }
+
+    async fn step(&self, user: &UserId, other: &UserId, step: MergeStep) -> Result<MergeReply, CallError> {
+        match self.users.call(Command::Merge { user: user.clone(), other: other.clone(), step }).await?.reply {
+            Reply::Merge(reply) => Ok(reply),
+            _ => Err(CallError::Unknown),
+        }
+    }
+
+    /// Finishes interrupted merges for the users that this node owns. Never returns.
+    pub async fn tend(self: Arc<Self>) {
+        let mut before = Vec::new();
+        // Consecutive failures, logged at powers of two.
+        let mut failures: u64 = 0;
+        loop {
+            tokio::time::sleep(POLL_INTERVAL).await;
+            let owned = self.read.status().into_iter().filter(|shard| shard.is_owner && shard.merging > 0);
+            let mut open = Vec::new();
+            for shard in owned.map(|shard| shard.shard).collect::<Vec<ShardId>>() {
+                // Failures are retried at the next check.
+                open.extend(self.read.merges(shard).await.unwrap_or_default());
+            }
+            // Resume only merges unchanged since the last check, to give the initiator time to finish.
+            for merge in open.iter().filter(|merge| before.contains(*merge)) {
+                match self.resume(merge).await {
+                    Ok(()) => {
+                        failures = 0;
+                        info!("interrupted merge completed");
+                    }
+                    Err(error) => {
+                        failures += 1;
+                        if failures.is_power_of_two() {
+                            warn!(%error, failures, "failed to complete merge; retrying every second");
+                        }
+                    }
+                }
+            }
+            before = open;
+        }
+    }
+}
+
+/// Maps an error after the first step to `Unknown`. The merge completes later, so the error must not imply that nothing
+/// changed.
+fn as_unknown(error: MergeError) -> MergeError {
+    match error {
+        MergeError::Call(CallError::Unavailable | CallError::Overloaded) | MergeError::Read(_) => CallError::Unknown.into(),
+        other => other,
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,7 @@
+//! Features that span shards. Each one drives the ledgers through [`crate::interfaces`].
+
+pub mod campaigns;
+pub mod merges;
+pub mod outcome_feed;
+pub mod tracking;
+pub mod webhooks;

@@ -1,0 +1,519 @@
+//! Webhooks: sends outcomes to publishers' URLs.
+//!
+//! Each [`Hook`] and its cursor are stored as a note in shard 0, and the owner of that shard sends. After a restart or
+//! failover, sending resumes after the last committed batch, so a batch may be sent twice.
+//!
+//! Start with [`Hooks`], which manages webhooks from any node, then read the delivery loop in `send`.
+
+mod addresses;
+mod gauges;
+mod hook;
+mod post;
+mod secret;
+mod send;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use metrics::gauge;
+use tokio::sync::Notify;
+use tokio::task::JoinHandle;
+use tracing::{info, warn};
+
+pub use addresses::{Addresses, Lookup, SystemLookup};
+pub use hook::{Failure, Hook, WebhookSpec};
+pub use post::{HttpPost, Outgoing, Post, Received};
+pub use secret::Sealer;
+
+use crate::config::Secret;
+use crate::interfaces::calls::{CallError, Users};
+use crate::interfaces::owners::Owners;
+use crate::interfaces::{Read, ReadError};
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::{NoteName, ReaderName, ShardId};
+use crate::ledger::model::view::FeedState;
+use crate::ledger::outcomes::outcome::Outcome;
+use crate::ledger::storage::notes::{Note, NoteReply};
+use crate::ledger::{Command, Reply};
+use crate::protocol::api::cursor::Cursor;
+use crate::protocol::api::fields::new_id;
+use crate::services::outcome_feed::pages::{Feed, FeedError, states};
+use crate::services::outcome_feed::readers::{self, NoteError};
+use crate::telemetry::names;
+use crate::util::clock;
+
+/// The shard that stores webhooks.
+const WEBHOOK_SHARD: ShardId = ShardId(0);
+/// Prefix of a webhook's note name and reader name.
+const PREFIX: &str = "webhook/";
+/// Maximum length of a webhook name.
+pub const NAME_MAX_BYTES: usize = 64 - PREFIX.len();
+/// Polling interval for changes made through other nodes.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Interval between checks for readers at risk of losing outcomes. Each check reads every shard.
+const READER_CHECK_INTERVAL: Duration = Duration::from_secs(10);
+/// Minimum interval between warnings about the same reader.
+const WARN_INTERVAL: Duration = Duration::from_secs(60);
+/// Maximum attempts at a write that conflicts with concurrent writes.
+const ATTEMPTS_MAX: usize = 8;
+/// Maximum retries of a PUT whose commit status is unknown.
+const UNKNOWN_RETRIES_MAX: usize = 2;
+/// How long the previous secret keeps signing after a rotation.
+const ROTATION_OVERLAP_MS: u64 = 24 * 3_600_000;
+
+/// The error reported while a webhook's secret cannot be decrypted.
+const UNDECRYPTABLE_SECRET: &str = "the webhook's secret is encrypted with a cluster.secret that this node does not have; \
+    hint: give all nodes the same secrets, with the old one below the new one; \
+    if the old one is lost, PUT the webhook with the secret that its receiver uses";
+
+/// An error from a webhook operation.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum HookError {
+    #[error("webhook not found")]
+    NotFound,
+    /// A field is invalid.
+    #[error("`{field}` {must}")]
+    Bad { field: &'static str, must: String },
+    #[error(transparent)]
+    Note(#[from] NoteError),
+    #[error(transparent)]
+    Feed(#[from] FeedError),
+}
+
+impl From<CallError> for HookError {
+    fn from(error: CallError) -> HookError {
+        HookError::Note(error.into())
+    }
+}
+
+impl From<ReadError> for HookError {
+    fn from(error: ReadError) -> HookError {
+        HookError::Feed(error.into())
+    }
+}
+
+/// Dependencies of [`Hooks`].
+pub struct HooksParts {
+    pub users: Arc<dyn Users>,
+    pub read: Arc<dyn Read>,
+    pub owners: Arc<dyn Owners>,
+    pub post: Arc<dyn Post>,
+    pub sealer: Sealer,
+    /// Encodes an outcome as JSON in the format of the outcome feed.
+    pub line: fn(&Cursor, &Outcome) -> String,
+}
+
+/// Manages the cluster's webhooks from any node.
+pub struct Hooks {
+    parts: HooksParts,
+    /// Wakes [`Hooks::tend`] after a local change.
+    changed: Notify,
+}
+
+/// A webhook and its progress.
+#[derive(Clone, Debug)]
+pub struct HookStatus {
+    pub name: String,
+    pub hook: Hook,
+    /// Number of outcomes not yet sent or skipped.
+    pub behind: u64,
+}
+
+/// The result of sending a test message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TestResult {
+    /// The HTTP status, if there was a response.
+    pub status: Option<u16>,
+    /// The reason that delivery failed.
+    pub error: Option<String>,
+    pub took: Duration,
+}
+
+/// Converts a webhook name from a URL path to its note name.
+///
+/// # Errors
+/// Returns the reason that the name is invalid.
+pub fn note_name(name: &str) -> Result<NoteName, String> {
+    if name.len() > NAME_MAX_BYTES {
+        return Err(format!("must be at most {NAME_MAX_BYTES} bytes"));
+    }
+    // Validate the bare name first: the prefix could mask a name that is invalid in a path.
+    new_id(name, NoteName::parse)?;
+    NoteName::parse(&format!("{PREFIX}{name}")).map_err(|error| format!("is not a valid ID: {error}"))
+}
+
+/// Shifts a webhook's cursor by `moved_by`, the amount by which a restore raised each shard's sequence numbers, so that
+/// sending resumes after the last delivered outcome. Returns `None` if the note needs no change.
+#[must_use]
+pub fn restored_note(name: &NoteName, text: &Payload, moved_by: &[u64]) -> Option<Payload> {
+    let mut hook: Hook = name.as_str().starts_with(PREFIX).then(|| serde_json::from_slice(&text.0).ok())??;
+    let cursor = Cursor::parse(&hook.cursor, u16::try_from(moved_by.len()).ok()?).ok()?;
+    let positions = cursor.positions().iter().zip(moved_by).map(|(position, by)| position.saturating_add(*by)).collect();
+    hook.cursor = Cursor::new(cursor.shard(), positions).to_string();
+    Some(text_of(&hook))
+}
+
+fn text_of(hook: &Hook) -> Payload {
+    Payload(serde_json::to_vec(hook).expect("a webhook contains only strings and numbers").into())
+}
+
+fn reader_of(name: &NoteName) -> ReaderName {
+    ReaderName::parse(name.as_str()).expect("note and reader names have the same limits")
+}
+
+impl Hooks {
+    /// Creates the service. Nothing is sent unless [`Hooks::tend`] runs.
+    #[must_use]
+    pub fn new(parts: HooksParts) -> Arc<Hooks> {
+        Arc::new(Hooks { parts, changed: Notify::new() })
+    }
+
+    /// Returns all webhooks, sorted by name.
+    ///
+    /// # Errors
+    /// [`HookError`].
+    pub async fn all(&self) -> Result<Vec<HookStatus>, HookError> {
+        let states = states(self.parts.read.as_ref()).await?;
+        let home = states.first().ok_or(ReadError)?;
+        Ok(hooks_of(home).map(|(name, _, hook)| status_of(name, hook, &states)).collect())
+    }
+
+    /// Returns a webhook and its progress.
+    ///
+    /// # Errors
+    /// [`HookError`].
+    pub async fn get(&self, name: &NoteName) -> Result<HookStatus, HookError> {
+        let hook = self.find(name).await?.ok_or(HookError::NotFound)?.1;
+        Ok(status_of(name, hook, &states(self.parts.read.as_ref()).await?))
+    }
+
+    /// Creates or updates a webhook. Also returns the secret if this call set it.
+    ///
+    /// # Errors
+    /// [`HookError`].
+    pub async fn put(&self, name: &NoteName, spec: WebhookSpec) -> Result<(HookStatus, Option<Secret>), HookError> {
+        self.parts.post.check(&spec.url).map_err(|must| HookError::Bad { field: "url", must })?;
+        let read = |text: &Secret| secret::read(text.expose()).map_err(|must| HookError::Bad { field: "secret", must });
+        let key = spec.secret.as_ref().map_or_else(|| Ok(secret::generate()), read)?;
+        let sealed = self.parts.sealer.seal(name, &key);
+        // Read before writing, so that a failed read cannot keep a committed secret from the caller.
+        let states = states(self.parts.read.as_ref()).await?;
+        let (mut start, mut unknown_count): (Option<String>, usize) = (None, 0);
+        let written = loop {
+            let change = |hook: Option<Hook>| {
+                let keeps_secret = hook.is_some() && spec.secret.is_none();
+                let create = || start.clone().map(|start| Hook::new(start, clock::cluster_ms()));
+                let mut hook = hook.or_else(create).ok_or(HookError::NotFound)?;
+                hook.apply_spec(&spec);
+                if !keeps_secret {
+                    hook.secrets = vec![sealed.clone()];
+                }
+                Ok(Some(hook))
+            };
+            let written = self.change(name, change).await;
+            match written {
+                // The webhook does not exist yet, or was deleted.
+                Err(HookError::NotFound) if start.is_none() => start = Some(self.start(name).await?),
+                // If the write was committed, the retry finds it and still returns its secret.
+                Err(HookError::Note(NoteError::Call(CallError::Unknown))) if unknown_count < UNKNOWN_RETRIES_MAX => unknown_count += 1,
+                written => break written?.expect("a PUT always stores a webhook"),
+            }
+        };
+        // When two calls create the webhook concurrently, the second updates it and may keep the first one's secret.
+        let has_new_secret = written.secrets.contains(&sealed);
+        Ok((status_of(name, written, &states), has_new_secret.then(|| secret::encode(&key))))
+    }
+
+    /// Registers a new webhook's reader at the end of the feed and returns that cursor.
+    async fn start(&self, name: &NoteName) -> Result<String, HookError> {
+        let newest = Feed::newest(Arc::clone(&self.parts.read)).await?.cursor();
+        // Register before storing the webhook, to retain its outcomes and to enforce the reader limit.
+        readers::store_position(self.parts.users.as_ref(), &reader_of(name), &newest).await?;
+        Ok(newest.to_string())
+    }
+
+    /// Deletes a webhook.
+    ///
+    /// # Errors
+    /// [`HookError`].
+    pub async fn end(&self, name: &NoteName) -> Result<(), HookError> {
+        let ended = self.change(name, |hook| hook.map(|_| None).ok_or(HookError::NotFound)).await.map(drop);
+        // Even if the webhook is gone, an interrupted call may have left its reader, which retains outcomes.
+        if matches!(ended, Ok(()) | Err(HookError::NotFound)) {
+            readers::end(self.parts.users.as_ref(), &reader_of(name), self.parts.read.shard_count()).await?;
+        }
+        ended
+    }
+
+    /// Resends the outcomes after a cursor.
+    ///
+    /// # Errors
+    /// [`HookError`].
+    pub async fn replay(&self, name: &NoteName, after: &Cursor) -> Result<HookStatus, HookError> {
+        let after = &Feed::after(Arc::clone(&self.parts.read), after).await?.cursor();
+        self.find(name).await?.ok_or(HookError::NotFound)?;
+        // Move the reader first, so that the outcomes to resend are retained.
+        readers::store_position(self.parts.users.as_ref(), &reader_of(name), after).await?;
+        self.change(name, |hook| {
+            let mut hook = hook.ok_or(HookError::NotFound)?;
+            // A webhook that its receiver ended stays ended. It resumes from this cursor on the next PUT.
+            (hook.cursor, hook.failure) = (after.to_string(), hook.failure.filter(|_| hook.is_ended));
+            Ok(Some(hook))
+        })
+        .await?;
+        self.get(name).await
+    }
+
+    /// Generates a new secret. Returns it with the time until which the previous secret also signs.
+    ///
+    /// # Errors
+    /// [`HookError`].
+    pub async fn rotate(&self, name: &NoteName) -> Result<(Secret, u64), HookError> {
+        let key = secret::generate();
+        let sealed = self.parts.sealer.seal(name, &key);
+        let now = clock::cluster_ms();
+        self.change(name, |hook| {
+            let mut hook = hook.ok_or(HookError::NotFound)?;
+            hook.rotate(sealed.clone(), now, now + ROTATION_OVERLAP_MS);
+            Ok(Some(hook))
+        })
+        .await?;
+        Ok((secret::encode(&key), now + ROTATION_OVERLAP_MS))
+    }
+
+    /// Sends a `test` message immediately, without retries.
+    ///
+    /// # Errors
+    /// [`HookError`].
+    pub async fn test(&self, name: &NoteName) -> Result<TestResult, HookError> {
+        let hook = self.find(name).await?.ok_or(HookError::NotFound)?.1;
+        let (started, now) = (clock::monotonic(), clock::cluster_ms());
+        let body = send::body("test", now, &[]);
+        let received = match self.outgoing(name, &hook, &format!("test_{now}"), body) {
+            Some(outgoing) => self.parts.post.post(outgoing).await,
+            None => Err(UNDECRYPTABLE_SECRET.to_owned()),
+        };
+        let took = clock::monotonic().saturating_duration_since(started);
+        Ok(TestResult { status: received.as_ref().ok().map(|received| received.status), error: send::failure_reason(&received), took })
+    }
+
+    /// Builds a signed message. Returns `None` if no secret can be decrypted.
+    fn outgoing(&self, name: &NoteName, hook: &Hook, id: &str, body: String) -> Option<Outgoing> {
+        let (keys, seconds) = (self.keys(name, hook), clock::cluster_ms() / 1_000);
+        let signature = secret::signature(&keys, id, seconds, &body);
+        (!keys.is_empty()).then(|| Outgoing { url: hook.url.clone(), id: id.to_owned(), seconds, signature, body: body.into() })
+    }
+
+    /// Returns the active signing keys that this node can decrypt.
+    fn keys(&self, name: &NoteName, hook: &Hook) -> Vec<secret::Key> {
+        hook.keys(clock::cluster_ms()).filter_map(|key| self.parts.sealer.open(name, key)).collect()
+    }
+
+    async fn find(&self, name: &NoteName) -> Result<Option<(u64, Hook)>, ReadError> {
+        let home = self.parts.read.feed_state(WEBHOOK_SHARD).await?;
+        let found = hooks_of(&home).find(|(known, _, _)| *known == name).map(|(_, revision, hook)| (revision, hook));
+        Ok(found)
+    }
+
+    /// Applies a requested change and returns the result. Increments the edition, which restarts the sender.
+    async fn change(
+        &self,
+        name: &NoteName,
+        change: impl Fn(Option<Hook>) -> Result<Option<Hook>, HookError>,
+    ) -> Result<Option<Hook>, HookError> {
+        let next = |hook: Hook| Hook { edition: hook.edition + 1, ..hook };
+        self.rewrite(name, |hook| Ok(change(hook)?.map(next))).await
+    }
+
+    /// Updates a webhook by compare-and-swap without incrementing the edition, so message IDs stay the same.
+    async fn rewrite(
+        &self,
+        name: &NoteName,
+        change: impl Fn(Option<Hook>) -> Result<Option<Hook>, HookError>,
+    ) -> Result<Option<Hook>, HookError> {
+        for _ in 0..ATTEMPTS_MAX {
+            let (revision, hook) = self.find(name).await?.map_or((0, None), |(revision, hook)| (revision, Some(hook)));
+            let changed = change(hook)?;
+            match self.write(name, revision, changed.as_ref()).await? {
+                NoteReply::Written(_) => {
+                    self.changed.notify_one();
+                    return Ok(changed);
+                }
+                NoteReply::Another(_) => {}
+                NoteReply::Full => return Err(NoteError::Full.into()),
+            }
+        }
+        Err(CallError::Overloaded.into())
+    }
+
+    async fn write(&self, name: &NoteName, expected_revision: u64, hook: Option<&Hook>) -> Result<NoteReply, CallError> {
+        let text = hook.map(text_of);
+        match self.parts.users.call_shard(WEBHOOK_SHARD, Command::Note { name: name.clone(), seen: expected_revision, text }).await?.reply {
+            Reply::Note(reply) => Ok(reply),
+            _ => Err(CallError::Unknown),
+        }
+    }
+
+    /// Replaces the cluster secrets and triggers re-encryption of the webhook secrets.
+    pub fn take_cluster_secrets(&self, secrets: &[Secret]) {
+        self.parts.sealer.replace(secrets);
+        self.changed.notify_one();
+    }
+
+    /// Re-encrypts any of a webhook's secrets that are not encrypted with the current cluster secrets.
+    async fn reseal(&self, name: &NoteName, hook: &Hook) {
+        let sealer = &self.parts.sealer;
+        if hook.secrets.iter().all(|key| sealer.reseal(name, key).is_none()) {
+            return;
+        }
+        let sealed = self.rewrite(name, |hook| {
+            let mut hook = hook.ok_or(HookError::NotFound)?;
+            for key in &mut hook.secrets {
+                if let Some(resealed) = sealer.reseal(name, key) {
+                    *key = resealed;
+                }
+            }
+            Ok(Some(hook))
+        });
+        match sealed.await {
+            Ok(_) => info!(hook = name.as_str(), "webhook secrets re-encrypted with the current cluster secrets"),
+            Err(error) => warn!(hook = name.as_str(), %error, "failed to re-encrypt webhook secrets with the current cluster secrets"),
+        }
+    }
+
+    /// Runs a sender for each webhook while this node owns shard 0. Never returns.
+    pub async fn tend(self: Arc<Self>) {
+        let mut running: BTreeMap<NoteName, SenderTask> = BTreeMap::new();
+        let mut readers = ReaderMonitor::default();
+        let mut state_gauges = gauges::StateGauges::default();
+        loop {
+            // A timeout is the normal case.
+            let _ = tokio::time::timeout(POLL_INTERVAL, self.changed.notified()).await;
+            let owners = &self.parts.owners;
+            if owners.owner_of(WEBHOOK_SHARD).is_none_or(|owner| owner.node != owners.me()) {
+                running.clear();
+                readers.reset();
+                state_gauges.update(&[]);
+                continue;
+            }
+            let Ok(home) = self.parts.read.feed_state(WEBHOOK_SHARD).await else { continue };
+            readers.check(self.parts.read.as_ref()).await;
+            let all: Vec<(&NoteName, u64, Hook)> = hooks_of(&home).collect();
+            state_gauges.update(&all);
+            // Include ended webhooks: a later PUT resumes them with their existing secret.
+            for (name, _, hook) in &all {
+                self.reseal(name, hook).await;
+            }
+            let sending = all.into_iter().filter(|(_, _, hook)| !hook.is_ended);
+            let hooks: BTreeMap<&NoteName, (u64, Hook)> = sending.map(|(name, revision, hook)| (name, (revision, hook))).collect();
+            running
+                .retain(|name, running| !running.task.is_finished() && hooks.get(name).is_some_and(|(_, hook)| running.is_current(hook)));
+            for (name, (revision, hook)) in hooks {
+                if !running.contains_key(name) {
+                    let (edition, secrets) = (hook.edition, hook.secrets.clone());
+                    let task = tokio::spawn(send::run(Arc::clone(&self), name.clone(), revision, hook));
+                    running.insert(name.clone(), SenderTask { edition, secrets, task });
+                }
+            }
+        }
+    }
+}
+
+/// A sender task, aborted on drop.
+struct SenderTask {
+    edition: u64,
+    secrets: Vec<hook::SealedKey>,
+    task: JoinHandle<()>,
+}
+
+impl SenderTask {
+    /// Returns whether the edition and secrets are unchanged since the sender started.
+    fn is_current(&self, hook: &Hook) -> bool {
+        hook.edition == self.edition && hook.secrets == self.secrets
+    }
+}
+
+impl Drop for SenderTask {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+fn hooks_of(home: &FeedState) -> impl Iterator<Item = (&NoteName, u64, Hook)> {
+    home.notes.iter().filter(|(name, _)| name.as_str().starts_with(PREFIX)).filter_map(|(name, Note { revision, text })| {
+        let Payload(text) = text;
+        match serde_json::from_slice(text) {
+            Ok(hook) => Some((name, *revision, hook)),
+            Err(error) => {
+                warn!(hook = name.as_str(), %error, "failed to decode webhook; hint: a newer version may have created it");
+                None
+            }
+        }
+    })
+}
+
+fn status_of(name: &NoteName, hook: Hook, states: &[FeedState]) -> HookStatus {
+    let shard_count = u16::try_from(states.len()).unwrap_or(u16::MAX);
+    let cursor = Cursor::parse(&hook.cursor, shard_count).ok();
+    let unread = |cursor: Cursor| states.iter().zip(cursor.positions()).map(|(state, position)| state.kept_after(*position)).sum();
+    let behind = cursor.map_or(0, unread);
+    HookStatus { name: name.as_str()[PREFIX.len()..].to_owned(), hook, behind }
+}
+
+/// Reports readers that are about to lose outcomes.
+#[derive(Default)]
+struct ReaderMonitor {
+    checked_at: Option<Instant>,
+    /// Readers with exported metrics, and the time of the last warning about each.
+    exported: BTreeMap<ReaderName, Option<Instant>>,
+}
+
+/// Returns whether `every` has elapsed since `last`, or `last` is `None`.
+fn is_due(last: Option<Instant>, now: Instant, every: Duration) -> bool {
+    last.is_none_or(|last| now.saturating_duration_since(last) >= every)
+}
+
+impl ReaderMonitor {
+    async fn check(&mut self, read: &dyn Read) {
+        let now = clock::monotonic();
+        if !is_due(self.checked_at, now, READER_CHECK_INTERVAL) {
+            return;
+        }
+        self.checked_at = Some(now);
+        // A failed read is retried at the next check.
+        let Ok(all) = readers::all(read).await else { return };
+        let mut exported = BTreeMap::new();
+        for (name, status) in all {
+            gauge!(names::OUTCOME_READER_HELD_PERCENT, "reader" => name.to_string()).set(status.held_percent as f64);
+            let mut warned_at = self.exported.remove(&name).flatten();
+            if status.is_at_risk() && is_due(warned_at, now, WARN_INTERVAL) {
+                warned_at = Some(now);
+                let (behind, held_percent) = (status.behind, status.held_percent);
+                warn!(
+                    reader = name.as_str(),
+                    behind,
+                    held_percent,
+                    "reader is about to lose outcomes; hint: catch up, raise outcomes.max_bytes, or delete the reader"
+                );
+            }
+            exported.insert(name, warned_at);
+        }
+        // The remaining entries are deleted readers.
+        std::mem::replace(&mut self.exported, exported).keys().for_each(reset_gauge);
+    }
+
+    /// Resets the metrics when another node takes over the checks.
+    fn reset(&mut self) {
+        std::mem::take(&mut self.exported).keys().for_each(reset_gauge);
+        self.checked_at = None;
+    }
+}
+
+fn reset_gauge(name: &ReaderName) {
+    gauge!(names::OUTCOME_READER_HELD_PERCENT, "reader" => name.to_string()).set(0.0);
+}
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::{TestResult as Tried, WebhookSpec as Wanted};

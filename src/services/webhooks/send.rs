@@ -1,0 +1,287 @@
+//! The delivery loop of one webhook.
+//!
+//! A batch is sent only after the previous one was delivered and its cursor committed. No outcome is skipped, and first
+//! deliveries are in order per user, even if two nodes briefly send concurrently.
+
+use std::fmt::Write as _;
+use std::sync::Arc;
+use std::time::{Duration, Instant, UNIX_EPOCH};
+
+use metrics::counter;
+use rand::RngExt as _;
+use tracing::{info, warn};
+use xxhash_rust::xxh3::xxh3_128;
+
+use super::post::Received;
+use super::{Failure, Hook, Hooks, POLL_INTERVAL, UNDECRYPTABLE_SECRET, reader_of};
+use crate::ledger::model::ids::NoteName;
+use crate::ledger::outcomes::outcome::Outcome;
+use crate::ledger::storage::notes::NoteReply;
+use crate::protocol::api::cursor::Cursor;
+use crate::services::outcome_feed::filter::Filter;
+use crate::services::outcome_feed::pages::{Feed, FeedError, READ_DELAY};
+use crate::services::outcome_feed::readers;
+use crate::telemetry::names;
+use crate::util::clock;
+use crate::util::rng::rng;
+
+const RETRY_DELAY_MIN: Duration = Duration::from_secs(5);
+const RETRY_DELAY_MAX: Duration = Duration::from_secs(3_600);
+/// Upper limit on a receiver's `Retry-After`.
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(24 * 3_600);
+/// Delay after a failed ledger read or write.
+const RETRY_PAUSE: Duration = Duration::from_millis(500);
+/// Interval for committing progress past filtered-out outcomes. After a crash, the rest is scanned again.
+const SAVE_INTERVAL: Duration = Duration::from_secs(30);
+/// A batch ends with the outcome that reaches this size, because receivers and proxies limit request bodies.
+const BODY_BYTES: usize = 64 * 1024;
+/// Stored errors are truncated to this length.
+const ERROR_CHARACTERS_MAX: usize = 300;
+
+/// Sends until the webhook ends or is changed elsewhere. [`Hooks::tend`] restarts the sender if needed.
+pub(super) async fn run(hooks: Arc<Hooks>, name: NoteName, revision: u64, hook: Hook) {
+    let feed = loop {
+        match open(&hooks, &name, &hook).await {
+            Ok(feed) => break feed,
+            Err(_) => tokio::time::sleep(RETRY_PAUSE).await,
+        }
+    };
+    let filter = hook.filter();
+    let mut sender = Sender { hooks, name, revision, hook, feed, filter, saved_at: clock::monotonic() };
+    while sender.send_next().await {}
+}
+
+/// Opens the feed after the last batch, or at the oldest retained outcome if later ones were dropped.
+///
+/// The cursor is invalid if a shard lost its log or was restored by an earlier version. In that case this uses the
+/// position of the webhook's reader, which lags slightly.
+async fn open(hooks: &Hooks, name: &NoteName, hook: &Hook) -> Result<Feed, FeedError> {
+    let read = &hooks.parts.read;
+    let lost = |gone: Option<u64>| warn!(hook = name.as_str(), gone, "webhook missed outcomes that are no longer retained");
+    if let Ok(cursor) = Cursor::parse(&hook.cursor, read.shard_count()) {
+        match Feed::after(Arc::clone(read), &cursor).await {
+            // Do not fall back to the reader: it may be far ahead during a replay.
+            Err(FeedError::Expired(expired)) if expired.gone.is_some() => {
+                lost(expired.gone);
+                return Feed::after(Arc::clone(read), &expired.oldest).await;
+            }
+            Err(FeedError::Expired(_)) => {}
+            other => return other,
+        }
+    }
+    match Feed::of_reader(Arc::clone(read), &reader_of(name)).await {
+        Err(FeedError::Expired(expired)) => {
+            lost(expired.gone);
+            Feed::after(Arc::clone(read), &expired.oldest).await
+        }
+        other => other,
+    }
+}
+
+struct Sender {
+    hooks: Arc<Hooks>,
+    name: NoteName,
+    /// The revision of the webhook's note when this sender last read or wrote it.
+    revision: u64,
+    hook: Hook,
+    feed: Feed,
+    filter: Filter,
+    saved_at: Instant,
+}
+
+/// The outcomes of one message.
+struct Batch {
+    /// Stable across retries and nodes. A requested replay gets a different ID.
+    id: String,
+    /// The outcomes, encoded as JSON.
+    lines: Vec<String>,
+    /// The position just before the first outcome.
+    start: Cursor,
+    /// The position after the last outcome.
+    end: Cursor,
+    /// Time of the last outcome, in ms since the epoch. Using it keeps the body identical across retries.
+    at: u64,
+}
+
+impl Sender {
+    /// Sends the next batch or waits for one. Returns `false` if this sender must stop.
+    async fn send_next(&mut self) -> bool {
+        let mut changed = self.hooks.parts.read.outcomes_changed();
+        let page = match self.feed.page(usize::from(self.hook.batch), &self.filter).await {
+            Ok(page) => page,
+            Err(FeedError::Read(_)) => {
+                tokio::time::sleep(RETRY_PAUSE).await;
+                return true;
+            }
+            // The restarted sender finds a valid position.
+            Err(FeedError::Expired(_)) => return false,
+        };
+        if page.outcomes.is_empty() {
+            let is_save_due = clock::monotonic().saturating_duration_since(self.saved_at) >= SAVE_INTERVAL;
+            if is_save_due && self.feed.cursor().to_string() != self.hook.cursor {
+                self.hook.cursor = self.feed.cursor().to_string();
+                return self.save().await;
+            }
+            if !page.has_more {
+                // Read again after either a timeout or a notification.
+                let _ = tokio::time::timeout(SAVE_INTERVAL, changed.changed()).await;
+                tokio::time::sleep(READ_DELAY).await;
+            }
+            return true;
+        }
+        let batch = self.batch(&page.outcomes);
+        self.deliver(batch).await
+    }
+
+    /// Builds a batch from as many outcomes as fit in one message.
+    fn batch(&self, page: &[(Cursor, Outcome)]) -> Batch {
+        let mut bytes = 0;
+        let mut lines = Vec::with_capacity(page.len());
+        // Hash only what identifies the outcomes. Scan positions in other shards differ between senders.
+        let mut names = format!("{}\n{}", self.name, self.hook.edition);
+        for (cursor, outcome) in page {
+            let line = (self.hooks.parts.line)(cursor, outcome);
+            bytes += line.len();
+            lines.push(line);
+            write!(names, "\n{}-{}", cursor.shard(), cursor.positions()[usize::from(cursor.shard().0)])
+                .expect("writing to a string cannot fail");
+            if bytes >= BODY_BYTES {
+                break;
+            }
+        }
+        let (first, _) = &page[0];
+        let mut before = first.positions().to_vec();
+        before[usize::from(first.shard().0)] -= 1;
+        let start = Cursor::new(first.shard(), before);
+        let (end, last) = &page[lines.len() - 1];
+        Batch { id: format!("msg_{:032x}", xxh3_128(names.as_bytes())), lines, start, end: end.clone(), at: last.at.0 }
+    }
+
+    /// Reads a batch again before a retry, because outcomes may have been dropped or users erased.
+    async fn read_again(&self, batch: &Batch) -> Result<Vec<(Cursor, Outcome)>, FeedError> {
+        let mut feed = Feed::after(Arc::clone(&self.hooks.parts.read), &batch.start).await?;
+        feed.end_at(batch.end.clone());
+        Ok(feed.page(batch.lines.len(), &self.filter).await?.outcomes)
+    }
+
+    /// Retries a batch until it is delivered or no longer retained. Returns `false` if this sender must stop.
+    async fn deliver(&mut self, mut batch: Batch) -> bool {
+        loop {
+            if let Some(failure) = &self.hook.failure {
+                tokio::time::sleep(Duration::from_millis(failure.next_try_at.saturating_sub(clock::cluster_ms()))).await;
+                match self.read_again(&batch).await {
+                    Ok(retained) if !retained.is_empty() => batch = self.batch(&retained),
+                    Err(FeedError::Read(_)) => {
+                        tokio::time::sleep(RETRY_PAUSE).await;
+                        continue;
+                    }
+                    // The restarted sender resumes at the oldest retained outcome.
+                    Ok(_) | Err(FeedError::Expired(_)) => return false,
+                }
+            }
+            let Batch { id, lines, end, at, .. } = &batch;
+            self.feed.go_back_to(end);
+            let Some(outgoing) = self.hooks.outgoing(&self.name, &self.hook, id, body("outcomes", *at, lines)) else {
+                if !self.wait_for_secret().await {
+                    return false;
+                }
+                continue;
+            };
+            let received = self.hooks.parts.post.post(outgoing).await;
+            let now = clock::cluster_ms();
+            let Some(error) = failure_reason(&received).filter(|_| !mutant!(RefusedCountsAsSent)) else {
+                counter!(names::WEBHOOK_OUTCOMES_TOTAL).increment(lines.len() as u64);
+                self.hook.sent += lines.len() as u64;
+                (self.hook.last_sent_at, self.hook.failure) = (Some(now), None);
+                self.hook.cursor = end.to_string();
+                return self.save().await;
+            };
+            counter!(names::WEBHOOK_FAILURES_TOTAL).increment(1);
+            if matches!(received, Ok(Received { status: 410, .. })) {
+                info!(hook = self.name.as_str(), "webhook ended because its receiver responded with 410");
+                (self.hook.is_ended, self.hook.failure) = (true, Some(self.failure(error, now, Duration::ZERO)));
+                let _ = self.save().await;
+                return false;
+            }
+            let retry_after = received.ok().and_then(|received| received.retry_after).unwrap_or_default();
+            self.hook.failure = Some(self.failure(error, now, retry_after));
+            if !self.save().await {
+                return false;
+            }
+        }
+    }
+
+    /// Records that no secret can be decrypted and waits for one. Returns `false` if [`Sender::save`] does.
+    async fn wait_for_secret(&mut self) -> bool {
+        counter!(names::WEBHOOK_FAILURES_TOTAL).increment(1);
+        warn!(hook = self.name.as_str(), error = UNDECRYPTABLE_SECRET, "webhook paused because its secret cannot be decrypted");
+        let now = clock::cluster_ms();
+        let since = self.hook.failure.as_ref().map_or(now, |failure| failure.since);
+        // Count no attempt and set no delay: the next owner may be able to decrypt the secret.
+        self.hook.failure =
+            Some(Failure { since, tries: 0, error: UNDECRYPTABLE_SECRET.to_owned(), next_try_at: now, is_throttled: false });
+        if !self.save().await {
+            return false;
+        }
+        let can_sign = async {
+            while self.hooks.keys(&self.name, &self.hook).is_empty() {
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+        };
+        // After the timeout, the caller repeats the warning so that it appears in recent logs.
+        let _ = tokio::time::timeout(RETRY_DELAY_MAX, can_sign).await;
+        true
+    }
+
+    fn failure(&self, error: String, now: u64, retry_after: Duration) -> Failure {
+        let (since, tries) = self.hook.failure.as_ref().map_or((now, 0), |failure| (failure.since, failure.tries));
+        let doubled = RETRY_DELAY_MIN.saturating_mul(1 << tries.min(16)).min(RETRY_DELAY_MAX);
+        let wait = doubled.mul_f64(rng().random_range(1.0..1.25)).max(retry_after.min(RETRY_AFTER_MAX));
+        let is_throttled = retry_after >= RETRY_DELAY_MAX;
+        if is_throttled {
+            warn!(hook = self.name.as_str(), delay_seconds = wait.as_secs(), error, "webhook delivery failed with a long Retry-After");
+        } else if tries.is_power_of_two() || tries == 0 {
+            warn!(hook = self.name.as_str(), tries = tries + 1, error, "webhook delivery failed");
+        }
+        let next_try_at = now.saturating_add(u64::try_from(wait.as_millis()).unwrap_or(u64::MAX));
+        Failure { since, tries: tries + 1, error: error.chars().take(ERROR_CHARACTERS_MAX).collect(), next_try_at, is_throttled }
+    }
+
+    /// Commits progress. Returns `false` if the webhook was changed or deleted elsewhere.
+    async fn save(&mut self) -> bool {
+        self.revision = loop {
+            match self.hooks.write(&self.name, self.revision, Some(&self.hook)).await {
+                Ok(NoteReply::Written(revision)) => break revision,
+                Ok(NoteReply::Another(_) | NoteReply::Full) => return false,
+                Err(_) => tokio::time::sleep(RETRY_PAUSE).await,
+            }
+        };
+        // Move the reader last, because a concurrent change to the webhook may have repositioned it.
+        if let Ok(cursor) = Cursor::parse(&self.hook.cursor, self.hooks.parts.read.shard_count())
+            && clock::monotonic().saturating_duration_since(self.saved_at) >= SAVE_INTERVAL
+            // A failure only retains extra outcomes until the next save.
+            && readers::store_position(self.hooks.parts.users.as_ref(), &reader_of(&self.name), &cursor).await.is_ok()
+        {
+            self.saved_at = clock::monotonic();
+        }
+        true
+    }
+}
+
+/// The body of a message.
+pub(super) fn body(kind: &str, now: u64, lines: &[String]) -> String {
+    let timestamp = humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(now));
+    format!("{{\"type\":\"{kind}\",\"timestamp\":\"{timestamp}\",\"data\":[{}]}}", lines.join(","))
+}
+
+/// Returns the reason that delivery failed, or `None` on success.
+pub(super) fn failure_reason(received: &Result<Received, String>) -> Option<String> {
+    match received {
+        Ok(Received { status: 200..=299, .. }) => None,
+        Ok(Received { status: status @ 300..=399, .. }) => {
+            Some(format!("receiver responded with {status}; hint: redirects are not followed, so use the final URL"))
+        }
+        Ok(Received { status, .. }) => Some(format!("receiver responded with {status}")),
+        Err(error) => Some(error.clone()),
+    }
+}

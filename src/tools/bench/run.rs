@@ -1,0 +1,100 @@
+//! Runs a benchmark job and returns its report.
+
+use std::fs;
+use std::path::Path;
+use std::sync::LazyLock;
+
+use super::options::{Job, LoadTarget, Options};
+use super::report::Report;
+use super::target_nodes::TargetNodes;
+use super::targeting::{attributes, conditions, events, triggers};
+use super::{BenchError, absent, answers, campaign, commit, deliver, failover, growth, idle, page_views, plot, recover};
+use crate::tools::local_cluster;
+use crate::util::clock;
+
+/// The progress of a run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Stage {
+    /// The nodes are starting.
+    Nodes(local_cluster::Progress),
+    /// `done` of `all` items are complete.
+    Count { done: u64, all: u64, what: &'static str },
+    /// A step of unknown duration.
+    Say(String),
+}
+
+/// A progress callback.
+pub type Show<'a> = &'a dyn Fn(Stage);
+
+/// Returns a user ID that is unique to this run. On an existing cluster, users from an earlier run would already have
+/// settled the same engagements.
+pub(super) fn user_name(number: usize) -> String {
+    static RUN: LazyLock<u64> = LazyLock::new(|| clock::wall_ms() / 1_000 % 10_000_000);
+    format!("bench-{}-{number}", *RUN)
+}
+
+/// Runs a job. Any nodes that it starts are stopped afterwards, and their files are removed.
+///
+/// # Errors
+/// Returns [`BenchError`] if the job cannot be completed.
+pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
+    if options.job == Job::Failover && matches!(options.place, LoadTarget::Given { .. }) {
+        return Err(BenchError::NeedsOwnNodes { job: options.job.name() });
+    }
+    if matches!(options.job, Job::PageViews | Job::Campaign | Job::Events | Job::Triggers)
+        && matches!(options.place, LoadTarget::Given { .. })
+    {
+        return Err(BenchError::CreatesCampaigns { job: options.job.name() });
+    }
+    match options.job {
+        Job::Commit => return commit::run(options, show).await,
+        Job::Absent => return absent::run(options, show).await,
+        Job::Answers => return run_answers(options, options.user_count, show).await,
+        Job::Growth => return growth::run(options, show).await,
+        Job::Events => return events::run(options, show).await,
+        Job::Triggers => return triggers::run(options, show).await,
+        Job::Attributes => return attributes::run(options, show).await,
+        Job::Idle | Job::Deliver | Job::Recover | Job::Failover | Job::PageViews | Job::Campaign => {}
+    }
+    let nodes = TargetNodes::prepare(options, &|progress| show(Stage::Nodes(progress))).await?;
+    match options.job {
+        Job::Idle => idle::run(&nodes, options, show).await,
+        Job::Deliver => deliver::run(&nodes, options, show).await,
+        Job::Recover => recover::run(&nodes, options, show).await,
+        Job::Failover => failover::run(&nodes, options, show).await,
+        Job::PageViews => page_views::run(&nodes, options, show).await,
+        Job::Campaign => campaign::run(&nodes, options, show).await,
+        Job::Commit | Job::Absent | Job::Answers | Job::Growth | Job::Events | Job::Triggers | Job::Attributes => {
+            unreachable!("these jobs return above")
+        }
+    }
+}
+
+/// Runs [`Job::Answers`] with this many stored responses. [`run()`] stores one per user.
+///
+/// # Errors
+/// Returns [`BenchError`] if the job cannot be completed.
+pub async fn run_answers(options: &Options, response_count: usize, show: Show<'_>) -> Result<Report, BenchError> {
+    answers::run(options, response_count.max(1), show).await
+}
+
+/// Runs [`Job::PageViews`] without campaigns, and then with this many campaigns that have conditions.
+///
+/// # Errors
+/// Returns [`BenchError`] if the job cannot be completed.
+pub async fn run_conditions(options: &Options, campaign_count: usize, show: Show<'_>) -> Result<Report, BenchError> {
+    if matches!(options.place, LoadTarget::Given { .. }) {
+        return Err(BenchError::CreatesCampaigns { job: options.job.name() });
+    }
+    conditions::run(options, campaign_count, show).await
+}
+
+/// Writes a latency plot to `path`. Returns false if the report has no latency data.
+///
+/// # Errors
+/// Returns [`BenchError::Write`] if the file cannot be written.
+pub fn draw(report: &Report, path: &Path) -> Result<bool, BenchError> {
+    let Some(svg) = plot::svg(report) else { return Ok(false) };
+    fs::write(path, svg).map_err(|error| BenchError::Write { path: path.to_owned(), error })?;
+    Ok(true)
+}

@@ -1,0 +1,111 @@
+//! G8: a client on a healthy node is unaffected by faults on other nodes.
+//!
+//! Its connection stays open, its hello and acks get timely responses, and it receives no errors. `live.rs` checks that
+//! it gets no repeated offers.
+//!
+//! Slow links or disks on any node excuse late responses, because they may affect the owner. They do not excuse closing
+//! a connection after its welcome.
+
+use crate::tools::history::Violation;
+use crate::tools::history::connection::Connection;
+use crate::tools::history::facts::Facts;
+use crate::tools::history::record::Event;
+
+/// How long a fault's effects may outlast it. Also the allowance beyond `request_timeout` for a busy machine.
+const GRACE_US: u64 = 3_000_000;
+
+/// The close code for a connection that was replaced by another from the same device.
+const REPLACED: u16 = 4409;
+
+#[must_use]
+pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+    let mut found = Vec::new();
+    for connection in &facts.connections {
+        found.extend(ended(facts, connection));
+        found.extend(errors(facts, connection));
+        found.extend(unanswered(facts, connection));
+    }
+    found
+}
+
+fn timeout_us(facts: &Facts<'_>) -> u64 {
+    facts.run.request_timeout_ms.saturating_mul(1_000)
+}
+
+/// Returns whether a fault suspends this guarantee for the connection during a time range.
+fn is_excused(facts: &Facts<'_>, connection: &Connection<'_>, (from, to): (u64, u64)) -> bool {
+    facts.faults.disturbs(connection.node, (from, to), GRACE_US)
+        || facts.faults.without_majority().meets(from, to, GRACE_US.saturating_add(timeout_us(facts)))
+}
+
+/// Returns whether a fault excuses a late response during a time range.
+fn may_be_late(facts: &Facts<'_>, connection: &Connection<'_>, (from, to): (u64, u64)) -> bool {
+    is_excused(facts, connection, (from, to)) || facts.faults.slow().meets(from, to, GRACE_US.saturating_add(timeout_us(facts)))
+}
+
+fn ended(facts: &Facts<'_>, connection: &Connection<'_>) -> Option<Violation> {
+    let (t, code) = connection.ended?;
+    let of_device = facts.connections_of(connection.user, connection.device);
+    let next = of_device.get(connection.index + 1).map(|position| &facts.connections[*position]);
+    let is_replaced = code == Some(REPLACED) && next.is_some_and(|next| next.hello <= t);
+    // A hello that times out ends its connection.
+    let is_late = connection.welcome.is_none() && may_be_late(facts, connection, (connection.hello, t));
+    if connection.end.is_some() || is_replaced || is_late || is_excused(facts, connection, (connection.hello, t)) {
+        return None;
+    }
+    let text =
+        format!("session {} of {} on {} was disconnected (close code {code:?})", connection.session, connection.user, connection.node);
+    Some(Violation::new("G8", t, text).on(connection.session))
+}
+
+fn errors(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violation> {
+    let is_excused = |t: u64, retry: bool| {
+        if retry { may_be_late(facts, connection, (t, t)) } else { is_excused(facts, connection, (t, t)) }
+    };
+    // The ledger may no longer have a delivery from an earlier window.
+    let is_forgotten = |code: &str| code == "unknown_delivery" && acks_of_other_windows(facts, connection);
+    let unexcused = connection.errors.iter().filter(|(t, code, retry)| !is_excused(*t, *retry) && !is_forgotten(code));
+    let report = |(t, code, _): &(u64, &str, bool)| {
+        let text = format!("session {} of {} on {} received error {code}", connection.session, connection.user, connection.node);
+        Violation::new("G8", *t, text).on(connection.session)
+    };
+    unexcused.map(report).collect()
+}
+
+fn acks_of_other_windows(facts: &Facts<'_>, connection: &Connection<'_>) -> bool {
+    let seen = || connection.seen.iter().map(|position| &facts.entries[*position].what);
+    let now = seen().find_map(|what| if let Event::Welcome { window: Some(window), .. } = what { Some(&window.id) } else { None });
+    seen().any(|what| matches!(what, Event::Ack { key, .. } if Some(&key.window) != now))
+}
+
+fn unanswered(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violation> {
+    let over = connection.over().unwrap_or(facts.last);
+    let is_late = |asked: u64, answered: Option<u64>| {
+        let until = answered.unwrap_or(over);
+        until > asked.saturating_add(timeout_us(facts).saturating_add(GRACE_US)) && !may_be_late(facts, connection, (asked, until))
+    };
+    let mut found = Vec::new();
+    let Connection { session, user, node, hello, .. } = connection;
+    if is_late(*hello, connection.welcome) {
+        let text = format!("the hello of session {session} of {user} on {node} got no response in time");
+        found.push(Violation::new("G8", *hello, text).on(*session));
+    }
+    for (reference, asked) in connection.asked.iter().filter(|(_, asked)| is_late(asked.t, asked.answered)) {
+        let text =
+            format!("ack {reference} for {} in session {session} on {node} got no response in time ({:?})", asked.key, asked.answered);
+        found.push(Violation::new("G8", asked.t, text).of(asked.key).on(*session));
+    }
+    found
+}
+
+/// Returns the longest time from an ack to its response on a node without faults.
+#[must_use]
+pub fn longest_ack_ms(facts: &Facts<'_>) -> u64 {
+    let mut longest = 0;
+    for connection in &facts.connections {
+        let answered = connection.asked.values().filter_map(|asked| Some((asked.t, asked.answered?)));
+        let took = answered.filter(|span| !may_be_late(facts, connection, *span)).map(|(from, to)| to.saturating_sub(from) / 1_000).max();
+        longest = longest.max(took.unwrap_or(0));
+    }
+    longest
+}
