@@ -65,8 +65,10 @@ pub mod names {
     /// Number of notices sent to devices.
     pub const NOTICES_SENT_TOTAL: &str = "engage_notices_sent_total";
     /// Number of notices that a device reported as seen.
-    pub const EVENTS_TOTAL: &str = "engage_events_total";
     pub const NOTICES_SEEN_TOTAL: &str = "engage_notices_seen_total";
+    /// Number of user events received, by result: committed (it matched a trigger), unmatched (it was dropped) or
+    /// invalid (a rejected item of a batch).
+    pub const EVENTS_TOTAL: &str = "engage_events_total";
     /// Number of rejected credentials, by kind: token, key, origin or role. {kind}
     pub const REFUSED_CREDENTIALS_TOTAL: &str = "engage_refused_credentials_total";
     /// Number of requests and messages rejected by a rate or capacity limit, by limit. {limit}
@@ -135,8 +137,9 @@ pub mod names {
     pub const HEALTH_PROBLEM: &str = "engage_health_problem";
     /// Number of log entries by which a replica lags behind the shard's leader, by node name and node ID. {shard, node,
     /// node_id}
-    pub const ZONE_GROUPS_AT_RISK: &str = "engage_zone_groups_at_risk";
     pub const SHARD_LAG: &str = "engage_shard_lag_entries";
+    /// Number of Raft groups (shards and the metadata group) that would lose their quorum if the zone were lost now.
+    pub const ZONE_GROUPS_AT_RISK: &str = "engage_zone_groups_at_risk";
     /// Time since a quorum last acknowledged this node as the shard's owner, in milliseconds. {shard}
     pub const SHARD_QUORUM_AGE_MS: &str = "engage_shard_quorum_age_ms";
     /// Index of the last log entry included in the shard's snapshot. {shard}

@@ -86,7 +86,7 @@ impl KnownDisks {
     ///
     /// # Errors
     /// [`DiskRollback`].
-    pub fn judge(&self, node: NodeId, reported: DiskState) -> Result<(), DiskRollback> {
+    pub fn check(&self, node: NodeId, reported: DiskState) -> Result<(), DiskRollback> {
         let known = self.peer_states().get(&node).copied();
         match known.filter(|known| known.run != reported.run && reported.began_at > 0 && reported.began_at <= known.sync_count) {
             Some(known) if !mutant!(RolledBackDiskAccepted) => Err(DiskRollback { found: reported.began_at, known: known.sync_count }),
@@ -137,7 +137,7 @@ impl KnownDisks {
     }
 
     /// Sends this node's count to its peers until dropped.
-    pub async fn tell(self: Arc<Self>, directory: Arc<Directory>, peers: Arc<dyn Network>) {
+    pub async fn announce(self: Arc<Self>, directory: Arc<Directory>, peers: Arc<dyn Network>) {
         let mut last_sent = DiskState { run: self.run, began_at: 0, sync_count: 0 };
         loop {
             tokio::time::sleep(REPORT_INTERVAL).await;
@@ -174,6 +174,16 @@ impl Serve for KnownDisks {
         debug!(node = from.0, "dropped request to the disk service");
     }
 }
+#[doc(hidden)]
+impl KnownDisks {
+    pub async fn tell(self: Arc<Self>, directory: Arc<Directory>, peers: Arc<dyn Network>) {
+        self.announce(directory, peers).await
+    }
+
+    pub fn judge(&self, node: NodeId, reported: DiskState) -> Result<(), DiskRollback> {
+        self.check(node, reported)
+    }
+}
 
 #[cfg(test)]
 mod tests {
@@ -192,36 +202,36 @@ mod tests {
 
     #[test]
     fn rollback_is_detected_by_sync_count() {
-        assert_eq!(known(1, 60).judge(NODE, state(2, 40)), Err(DiskRollback { found: 40, known: 60 }));
+        assert_eq!(known(1, 60).check(NODE, state(2, 40)), Err(DiskRollback { found: 40, known: 60 }));
         assert_eq!(
-            known(1, 60).judge(NODE, state(2, 60)),
+            known(1, 60).check(NODE, state(2, 60)),
             Err(DiskRollback { found: 60, known: 60 }),
             "two runs have counted the same sync"
         );
-        assert_eq!(known(1, 60).judge(NODE, state(2, 61)), Ok(()), "a restart");
-        assert_eq!(known(1, 60).judge(NODE, state(1, 40)), Ok(()), "an earlier report from the same run");
+        assert_eq!(known(1, 60).check(NODE, state(2, 61)), Ok(()), "a restart");
+        assert_eq!(known(1, 60).check(NODE, state(1, 40)), Ok(()), "an earlier report from the same run");
     }
 
     #[test]
     fn first_run_seen_from_a_disk_wins() {
         let original = DiskState { run: EdgeId(1), began_at: 50, sync_count: 90 };
         // The isolated original has the higher count, but the cluster has accepted its copy in the meantime.
-        assert_eq!(known(2, 60).judge(NODE, original), Err(DiskRollback { found: 50, known: 60 }));
+        assert_eq!(known(2, 60).check(NODE, original), Err(DiskRollback { found: 50, known: 60 }));
     }
 
     #[test]
     fn inactive_run_is_checked_but_not_recorded() {
         let disks = known(1, 60);
         let copy = DiskState { run: EdgeId(2), began_at: 61, sync_count: 0 };
-        assert_eq!(disks.judge(NODE, copy), Ok(()));
+        assert_eq!(disks.check(NODE, copy), Ok(()));
         assert_eq!(disks.all()[&NODE], state(1, 60));
-        assert_eq!(disks.judge(NODE, DiskState { began_at: 40, ..copy }), Err(DiskRollback { found: 40, known: 60 }));
+        assert_eq!(disks.check(NODE, DiskState { began_at: 40, ..copy }), Err(DiskRollback { found: 40, known: 60 }));
     }
 
     #[test]
     fn missing_counts_are_accepted() {
-        assert_eq!(known(1, 60).judge(NODE, state(2, 0)), Ok(()), "a version that did not count");
-        assert_eq!(known(1, 60).judge(NodeId(4), state(2, 1)), Ok(()), "an unknown node");
+        assert_eq!(known(1, 60).check(NODE, state(2, 0)), Ok(()), "a version that did not count");
+        assert_eq!(known(1, 60).check(NodeId(4), state(2, 1)), Ok(()), "an unknown node");
     }
 
     #[test]
@@ -230,10 +240,10 @@ mod tests {
         disks.told(NODE, format::encode(&state(1, 70)));
         disks.told(NODE, format::encode(&state(1, 65)));
         assert_eq!(disks.all()[&NODE], state(1, 70));
-        disks.judge(NODE, state(1, 50)).unwrap();
+        disks.check(NODE, state(1, 50)).unwrap();
         assert_eq!(disks.all()[&NODE], state(1, 70));
         disks.forget(NODE);
-        assert_eq!(disks.judge(NODE, state(2, 1)), Ok(()));
+        assert_eq!(disks.check(NODE, state(2, 1)), Ok(()));
     }
 }
 

@@ -292,7 +292,7 @@ impl ClientHandler {
         if requests.is_empty() {
             return;
         }
-        for refusal in session.handle.say(requests) {
+        for refusal in session.handle.submit(requests) {
             counter!(names::LIMITED_TOTAL, "limit" => "user_queue").increment(1);
             counter!(names::ACKS_TOTAL, "result" => refusal.code.name()).increment(1);
             responses.push(&ServerMessage::Error(&refusal));

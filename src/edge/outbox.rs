@@ -130,7 +130,7 @@ pub struct Output {
 
 impl Output {
     /// Adds a message, unless the connection is already ending.
-    pub fn tell(&mut self, message: &ServerMessage<'_>) {
+    pub fn send(&mut self, message: &ServerMessage<'_>) {
         if self.ending.is_some() {
             return;
         }
@@ -148,5 +148,13 @@ impl Output {
     /// Ends the connection.
     pub fn end(&mut self, ending: Ending) {
         self.ending.get_or_insert(ending);
+    }
+}
+
+// Names of released versions.
+#[doc(hidden)]
+impl Output {
+    pub fn tell(&mut self, message: &ServerMessage<'_>) {
+        self.send(message)
     }
 }

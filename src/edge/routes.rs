@@ -71,7 +71,7 @@ impl Routes {
 
     /// Sends `Gone` to the owner that got the last attach, now or as soon as it is reachable. A newer owner does not
     /// need the message, because its takeover started the connection's lease.
-    pub fn say_goodbye(&self, shard: ShardId, owner: Owner, gone: ToOwner) {
+    pub fn send_detach(&self, shard: ShardId, owner: Owner, gone: ToOwner) {
         let detach = PendingDetach { shard, owner, gone };
         if let Some(detach) = self.try_detach(detach) {
             self.queue_detach(detach);
@@ -79,7 +79,7 @@ impl Routes {
     }
 
     /// Retries the pending `Gone` messages.
-    pub fn say_goodbyes(&self) {
+    pub fn send_queued_detaches(&self) {
         let waiting = std::mem::take(&mut *self.pending_detaches.lock().unwrap_or_else(PoisonError::into_inner));
         for detach in waiting {
             if let Some(detach) = self.try_detach(detach) {
@@ -125,5 +125,17 @@ impl Routes {
     /// Waits for [`Routes::wake`].
     pub async fn woken(&self) {
         self.woken.notified().await;
+    }
+}
+
+// Names of released versions.
+#[doc(hidden)]
+impl Routes {
+    pub fn say_goodbye(&self, shard: ShardId, owner: Owner, gone: ToOwner) {
+        self.send_detach(shard, owner, gone)
+    }
+
+    pub fn say_goodbyes(&self) {
+        self.send_queued_detaches()
     }
 }

@@ -42,7 +42,7 @@ impl SessionService {
 
     fn pass_to_owner(&self, from: NodeId, message: ToOwner) {
         let attempt = attempt_of(&message);
-        let (shard, term) = self.registry.reign_over(message.user());
+        let (shard, term) = self.registry.shard_and_term(message.user());
         let sender = || Arc::new(LinkSender::new(Arc::clone(&self.peers), Arc::clone(&self.sent_payloads), from)) as Arc<dyn EdgeSender>;
         if let (Err(items), Some(attempt)) = (self.registry.take(from, &sender, message), attempt) {
             // A failed send means that the link is down or full. The edge re-attaches when the link is back up or its

@@ -232,7 +232,7 @@ impl Session {
     }
 
     /// Handles client messages. At most `pending_max` requests may await a response.
-    pub fn say(&mut self, requests: Vec<ClientRequest>, now: Instant, pending_max: usize) -> RequestOutcome {
+    pub fn submit(&mut self, requests: Vec<ClientRequest>, now: Instant, pending_max: usize) -> RequestOutcome {
         let mut outcome = RequestOutcome::default();
         if self.stage == Stage::Ended {
             return outcome;
@@ -309,3 +309,9 @@ mod tests;
 // Names of released versions.
 #[doc(hidden)]
 pub use self::{ClientRequest as Heard, EdgeContext as TellContext, RequestOutcome as Spoken, ShardObservation as Sight};
+#[doc(hidden)]
+impl Session {
+    pub fn say(&mut self, requests: Vec<ClientRequest>, now: Instant, pending_max: usize) -> RequestOutcome {
+        self.submit(requests, now, pending_max)
+    }
+}

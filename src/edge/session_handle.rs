@@ -59,11 +59,11 @@ impl SessionHandle {
 
     /// Handles the messages of one client frame. Returns the errors to send immediately.
     #[must_use]
-    pub fn say(self: &Arc<Self>, requests: Vec<ClientRequest>) -> Vec<Rejection> {
+    pub fn submit(self: &Arc<Self>, requests: Vec<ClientRequest>) -> Vec<Rejection> {
         let now = clock::monotonic();
         let mut session = self.session();
         let had_late = session.has_late();
-        let outcome = session.say(requests, now, self.routes.limits.user_queue_max);
+        let outcome = session.submit(requests, now, self.routes.limits.user_queue_max);
         match outcome.to_owner {
             Some(to_owner) => self.send(&mut session, to_owner, now),
             // If late requests already existed, their task forwards the new ones too.
@@ -130,7 +130,7 @@ impl SessionHandle {
         // Until its turn, a session behaves as if the shard had no owner.
         let owner = owner.filter(|owner| !session.may_queue_to_reattach(*owner) || self.take_slot());
         let observed = ShardObservation { owner, lease_left, now, limits: &self.routes.limits };
-        if let Some(to_owner) = session.tend(&observed, &mut output) {
+        if let Some(to_owner) = session.maintain(&observed, &mut output) {
             self.send(&mut session, to_owner, now);
         }
         if self.send_output(&session, output) != ConnectionState::Open {
@@ -186,7 +186,7 @@ impl SessionHandle {
 
     fn send_detach(&self, detach: Option<(Owner, ToOwner)>) {
         if let Some((owner, gone)) = detach {
-            self.routes.say_goodbye(self.shard, owner, gone);
+            self.routes.send_detach(self.shard, owner, gone);
         }
     }
 
@@ -284,4 +284,13 @@ enum ConnectionState {
 
 fn count_dropped(reason: &'static str) {
     counter!(names::SESSION_DROPPED_TOTAL, "reason" => reason).increment(1);
+}
+
+// Names of released versions.
+#[doc(hidden)]
+impl SessionHandle {
+    #[must_use]
+    pub fn say(self: &Arc<Self>, requests: Vec<ClientRequest>) -> Vec<Rejection> {
+        self.submit(requests)
+    }
 }

@@ -35,7 +35,7 @@ pub struct Sessions {
 }
 
 impl Sessions {
-    /// Creates an empty table. The caller must run [`Sessions::tend`].
+    /// Creates an empty table. The caller must run [`Sessions::run_maintenance`].
     #[must_use]
     pub fn new(routes: Routes, shard_count: u16) -> Arc<Sessions> {
         let last_owners = Mutex::new(vec![None; usize::from(shard_count)]);
@@ -82,11 +82,11 @@ impl Sessions {
 
     /// Runs maintenance until the table is dropped. Spawn once per node, on a runtime with timers that does not serve
     /// connections.
-    pub async fn tend(sessions: Weak<Sessions>) {
+    pub async fn run_maintenance(sessions: Weak<Sessions>) {
         let Some(mut changed) = sessions.upgrade().map(|sessions| sessions.routes.owners.changed()) else { return };
         loop {
             let Some(strong) = sessions.upgrade() else { return };
-            let wait = strong.tend_once().await;
+            let wait = strong.maintain_once().await;
             let routes = Arc::clone(&strong.routes);
             drop(strong);
             tokio::time::sleep(MAINTENANCE_INTERVAL_MIN).await;
@@ -99,7 +99,7 @@ impl Sessions {
     }
 
     /// Processes the sessions whose owner changed or whose deadline passed. Returns the delay until the next pass.
-    pub async fn tend_once(&self) -> Duration {
+    pub async fn maintain_once(&self) -> Duration {
         let (schedule, now_ms) = (&self.routes.schedule, self.routes.ms(clock::monotonic()));
         let (owners, has_changed) = self.poll_owners();
         let mut due: Vec<_> = schedule.take_waiting().into_iter().filter_map(|id| self.get(id)).collect();
@@ -112,7 +112,7 @@ impl Sessions {
             chunk.iter().for_each(|handle| handle.maintain(owners[usize::from(handle.shard.0)]));
             tokio::task::yield_now().await;
         }
-        self.routes.say_goodbyes();
+        self.routes.send_queued_detaches();
         Duration::from_millis(schedule.next_ms().saturating_sub(now_ms)).min(MAINTENANCE_INTERVAL_MAX)
     }
 
@@ -181,3 +181,15 @@ impl Drop for OpenSession {
 
 #[cfg(test)]
 mod tests;
+
+// Names of released versions.
+#[doc(hidden)]
+impl Sessions {
+    pub async fn tend(sessions: Weak<Sessions>) {
+        Self::run_maintenance(sessions).await
+    }
+
+    pub async fn tend_once(&self) -> Duration {
+        self.maintain_once().await
+    }
+}

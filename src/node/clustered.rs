@@ -141,7 +141,7 @@ impl Clustered {
         let balancer = Balancer::new(Arc::clone(directory), log, leaders).replacing_after(config.cluster.replace_after.duration());
         let (disks, disk_state_file) = (Arc::clone(&components.disks), DiskStateFile::of(config));
         let mut tasks = vec![
-            runtime.spawn(Arc::clone(&disks).tell(Arc::clone(directory), links.clone())),
+            runtime.spawn(Arc::clone(&disks).announce(Arc::clone(directory), links.clone())),
             runtime.spawn(disk_state_file.clone().persist(Arc::clone(&disks))),
             runtime.spawn(Arc::clone(&membership).follow(roster.clone())),
             runtime.spawn(Arc::clone(&membership).keep_profile(profile(config))),
@@ -149,7 +149,7 @@ impl Clustered {
             runtime.spawn(Arc::clone(directory).watch_over()),
             runtime.spawn(heartbeats.run()),
             runtime.spawn(problems.run()),
-            runtime.spawn(addresses.tell()),
+            runtime.spawn(addresses.announce()),
             runtime.spawn(announce_moved_members(Arc::clone(&membership))),
             runtime.spawn(Arc::clone(&clocks).run()),
             runtime.spawn(balancer.run()),

@@ -142,10 +142,10 @@ impl NodeCore {
         let data_dir = config.node.written_dir().map(Path::to_owned);
         let monitor = HealthMonitor::new(config, &clustered, shards.clone(), Arc::clone(&campaigns));
         NodeCore {
-            webhook_task: runtime.spawn(Arc::clone(&hooks).tend()),
+            webhook_task: runtime.spawn(Arc::clone(&hooks).run_maintenance()),
             background_tasks: [
-                runtime.spawn(Arc::clone(&campaigns).tend()),
-                runtime.spawn(Arc::clone(&merges).tend()),
+                runtime.spawn(Arc::clone(&campaigns).run_maintenance()),
+                runtime.spawn(Arc::clone(&merges).run_maintenance()),
                 runtime.spawn(monitor.run()),
             ],
             campaigns: web::Data::from(campaigns),
@@ -323,7 +323,7 @@ async fn start_components(
     effects.connect(&registry);
     let edge_routes = Routes::new(directory.clone(), links.clone(), registry.clone(), config.node.name.clone());
     let sessions = Sessions::new(edge_routes, identity.shards);
-    runtime.spawn(Sessions::tend(Arc::downgrade(&sessions)));
+    runtime.spawn(Sessions::run_maintenance(Arc::downgrade(&sessions)));
     let connections = Connections::new(joining_node.run, limits.clone());
     runtime.spawn(Connections::sweep(Arc::downgrade(&connections)));
     let users: Arc<dyn Users> = registry.clone();

@@ -94,13 +94,13 @@ mod tests {
         let original = |sync_count| DiskState { run: EdgeId(30), began_at: 1, sync_count };
         let copy = DiskState { run: EdgeId(31), began_at: 41, sync_count: 0 };
         tokio::spawn(file.clone().persist(Arc::clone(&disks)));
-        disks.judge(member, original(40)).unwrap();
+        disks.check(member, original(40)).unwrap();
         // Reject the copy just before the periodic write, which would record too old a state.
         tokio::time::sleep(WRITE_INTERVAL - Duration::from_millis(50)).await;
         disks.refused_second_run();
         tokio::time::sleep(Duration::from_millis(100)).await;
-        disks.judge(member, original(45)).unwrap();
+        disks.check(member, original(45)).unwrap();
         tokio::time::sleep(WRITE_INTERVAL / 5).await;
-        assert!(file.read(EdgeId(2)).judge(member, copy).is_err());
+        assert!(file.read(EdgeId(2)).check(member, copy).is_err());
     }
 }

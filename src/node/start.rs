@@ -260,7 +260,7 @@ async fn until_accepted(links: &Links) -> Result<(), IdentityRejection> {
             return Err(why);
         }
         let is_timed_out = clock::monotonic().saturating_duration_since(started) >= ACCEPT_TIMEOUT;
-        if !links.knows_anybody() || !links.up().is_empty() || (is_timed_out && !links.is_doubted()) {
+        if !links.has_peers() || !links.up().is_empty() || (is_timed_out && !links.is_doubted()) {
             return Ok(());
         }
         tokio::time::sleep(POLL_INTERVAL).await;

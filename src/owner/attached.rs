@@ -74,7 +74,7 @@ impl AttachedConnection {
     ///
     /// # Errors
     /// [`NotDelivered`].
-    pub fn tell(&self, items: Vec<Item>) -> Result<(), NotDelivered> {
+    pub fn send(&self, items: Vec<Item>) -> Result<(), NotDelivered> {
         self.sender.deliver(ToEdge { attempt: self.attempt(), shard: self.shard, term: self.term, items })
     }
 
@@ -91,7 +91,7 @@ impl AttachedConnection {
             to_edge: reattach_request(self.attempt(), self.shard, self.term),
             tries: 0,
         };
-        reattach.tell()
+        reattach.send()
     }
 }
 
@@ -105,7 +105,7 @@ impl Drop for AttachedConnection {
     fn drop(&mut self) {
         if !self.has_left {
             // A failed send means that the link is down. The edge re-attaches when it is back up.
-            let _ = self.tell(vec![Item::NotNow]);
+            let _ = self.send(vec![Item::NotNow]);
         }
     }
 }
@@ -124,7 +124,7 @@ impl PendingReattach {
     }
 
     /// Sends the request. Returns it if it must be retried.
-    pub fn tell(self) -> Option<PendingReattach> {
+    pub fn send(self) -> Option<PendingReattach> {
         match self.sender.deliver(self.to_edge.clone()) {
             Err(NotDelivered::NotSent) => Some(PendingReattach { tries: self.tries + 1, ..self }),
             Ok(()) | Err(NotDelivered::Cut) => None,
@@ -249,3 +249,15 @@ impl AttachedConnections {
 // Names of released versions.
 #[doc(hidden)]
 pub use self::{PendingReattach as SentBack, reattach_request as not_now};
+#[doc(hidden)]
+impl AttachedConnection {
+    pub fn tell(&self, items: Vec<Item>) -> Result<(), NotDelivered> {
+        self.send(items)
+    }
+}
+#[doc(hidden)]
+impl PendingReattach {
+    pub fn tell(self) -> Option<PendingReattach> {
+        self.send()
+    }
+}

@@ -125,7 +125,7 @@ impl Registry {
     /// The items to send to the connection if the message is rejected. They are returned instead of sent because the
     /// edge may be running on this thread.
     pub fn take(&self, node: NodeId, sender: &dyn Fn() -> Arc<dyn EdgeSender>, message: ToOwner) -> Result<(), Vec<Item>> {
-        let Some(term) = self.reign_over(message.user()).1 else { return reject_when_not_owner(&message) };
+        let Some(term) = self.shard_and_term(message.user()).1 else { return reject_when_not_owner(&message) };
         match message {
             ToOwner::Attach { user, attempt, attach, said: messages } => {
                 let request = AttachRequest { node, sender: sender(), term, attempt: attempt.number, attach: *attach, said: messages };
@@ -160,7 +160,7 @@ impl Registry {
 
     /// Returns a user's shard and, if this node owns it, the term.
     #[must_use]
-    pub fn reign_over(&self, user: &UserId) -> (ShardId, Option<u64>) {
+    pub fn shard_and_term(&self, user: &UserId) -> (ShardId, Option<u64>) {
         let shard = self.shared.owners.shard_of(user);
         (shard, self.shared.terms.of(shard))
     }
@@ -446,3 +446,10 @@ mod tests;
 // Names of released versions.
 #[doc(hidden)]
 pub use self::ClusterUsers as Everyone;
+#[doc(hidden)]
+impl Registry {
+    #[must_use]
+    pub fn reign_over(&self, user: &UserId) -> (ShardId, Option<u64>) {
+        self.shard_and_term(user)
+    }
+}

@@ -231,7 +231,7 @@ impl User {
     fn retry_reattaches(&mut self, context: &mut Context<Self>) {
         for reattach in std::mem::take(&mut self.unsent_reattaches) {
             if reattach.tries() <= REATTACH_TRIES_MAX {
-                self.after_backoff(reattach.tries(), context, move |user| user.unsent_reattaches.extend(reattach.tell()));
+                self.after_backoff(reattach.tries(), context, move |user| user.unsent_reattaches.extend(reattach.send()));
             }
         }
     }

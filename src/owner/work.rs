@@ -200,7 +200,7 @@ impl ConnectionItems {
 
 impl StepOutput {
     /// Adds an item, unless an earlier item already detaches the connection.
-    pub fn tell(&mut self, connection: ConnectionId, item: Item) {
+    pub fn send(&mut self, connection: ConnectionId, item: Item) {
         match self.parts.iter_mut().find(|part| part.connection == connection) {
             Some(part) if part.is_end() => {}
             Some(part) => part.items.push(item),
@@ -223,3 +223,9 @@ pub use self::{
     AttachResponse as AttachWord, CommandResult as Decided, ConnectionItems as Part, PostingDevice as Poster, QueuedCommand as Work,
     ReplyGuard as Errand, ReplyTo as Asker, StepOutput as Step,
 };
+#[doc(hidden)]
+impl StepOutput {
+    pub fn tell(&mut self, connection: ConnectionId, item: Item) {
+        self.send(connection, item)
+    }
+}

@@ -45,7 +45,7 @@ pub struct Merges {
 }
 
 impl Merges {
-    /// Creates the service. [`Merges::tend`] must run to finish interrupted merges.
+    /// Creates the service. [`Merges::run_maintenance`] must run to finish interrupted merges.
     #[must_use]
     pub fn new(users: Arc<dyn Users>, read: Arc<dyn Read>) -> Arc<Merges> {
         Arc::new(Merges { users, read })
@@ -220,7 +220,7 @@ impl Merges {
     }
 
     /// Finishes interrupted merges for the users that this node owns. Never returns.
-    pub async fn tend(self: Arc<Self>) {
+    pub async fn run_maintenance(self: Arc<Self>) {
         let mut before = Vec::new();
         // Consecutive failures, logged at powers of two.
         let mut failures: u64 = 0;
@@ -263,3 +263,11 @@ fn as_unknown(error: MergeError) -> MergeError {
 
 #[cfg(test)]
 mod tests;
+
+// Names of released versions.
+#[doc(hidden)]
+impl Merges {
+    pub async fn tend(self: Arc<Self>) {
+        self.run_maintenance().await
+    }
+}

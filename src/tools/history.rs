@@ -68,7 +68,6 @@ pub use violation::{Violation, about};
 
 use facts::Facts;
 use record::Entry;
-use rules::{erased, responses, triggers};
 
 /// The result of checking a history.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -97,45 +96,45 @@ impl Verdict {
 
 /// Rules that treat merged user IDs as one user.
 const RULES: &[fn(&Facts<'_>) -> Vec<Violation>] = &[
-    never_again::violations,
-    nothing_lost::violations,
-    answered::violations,
-    first_wins::violations,
-    resume::violations,
-    undisturbed::violations,
-    acks_first::violations,
-    withdrawn::violations,
-    phantom::violations,
-    live::violations,
-    offer_count::violations,
-    campaigns::violations,
-    replicas::violations,
+    rules::never_again::violations,
+    rules::nothing_lost::violations,
+    rules::answered::violations,
+    rules::first_wins::violations,
+    rules::resume::violations,
+    rules::undisturbed::violations,
+    rules::acks_first::violations,
+    rules::withdrawn::violations,
+    rules::phantom::violations,
+    rules::live::violations,
+    rules::offer_count::violations,
+    rules::campaigns::violations,
+    rules::replicas::violations,
 ];
 
 /// Rules that use user IDs as recorded. Before a merge, each ID has its own replay buffer, and neither ledger times nor
 /// outcomes are ordered across IDs.
 const RULES_OF_IDS: &[fn(&Facts<'_>) -> Vec<Violation>] =
-    &[buffer::violations, server_time::violations, hooked::violations, triggers::violations];
+    &[rules::buffer::violations, rules::server_time::violations, rules::hooked::violations, rules::triggers::violations];
 
 /// Checks a history against all rules.
 #[must_use]
 pub fn check_history(entries: &[Entry]) -> Verdict {
-    let without_erased = erased::without_erased(entries);
+    let without_erased = rules::erased::without_erased(entries);
     let remaining = without_erased.as_deref().unwrap_or(entries);
-    let with_merged_ids = merged::with_final_ids(remaining);
+    let with_merged_ids = rules::merged::with_final_ids(remaining);
     let facts = Facts::of(with_merged_ids.as_deref().unwrap_or(remaining));
     let as_recorded = with_merged_ids.as_ref().map(|_| Facts::of(remaining));
-    let (mut violations, moves) = one_holder::violations(&facts);
-    let (unbalanced, balance) = conservation::violations(&facts);
+    let (mut violations, moves) = rules::one_holder::violations(&facts);
+    let (unbalanced, balance) = rules::conservation::violations(&facts);
     violations.extend(unbalanced);
     violations.extend(facts.oddities.iter().cloned());
     violations.extend(RULES_OF_IDS.iter().flat_map(|rule| rule(as_recorded.as_ref().unwrap_or(&facts))));
     violations.extend(RULES.iter().flat_map(|rule| rule(&facts)));
-    violations.extend(responses::violations(entries));
+    violations.extend(rules::responses::violations(entries));
     violations.sort_by(|one, other| (one.t, one.rule).cmp(&(other.t, other.rule)));
     let mut counts = BTreeMap::new();
     entries.iter().for_each(|entry| *counts.entry(entry.what.kind()).or_default() += 1);
-    let (longest_publish_ms, longest_ack_ms) = (answered::longest_publish_ms(&facts), undisturbed::longest_ack_ms(&facts));
+    let (longest_publish_ms, longest_ack_ms) = (rules::answered::longest_publish_ms(&facts), rules::undisturbed::longest_ack_ms(&facts));
     Verdict { violations, counts, balance, moves, longest_publish_ms, longest_ack_ms }
 }
 

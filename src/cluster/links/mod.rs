@@ -109,7 +109,7 @@ impl Links {
 
     /// Whether there is another member to link with.
     #[must_use]
-    pub fn knows_anybody(&self) -> bool {
+    pub fn has_peers(&self) -> bool {
         self.shared.members().has_members()
     }
 
@@ -265,3 +265,10 @@ pub use self::{
     ProbeResult as Seen, ProbedAddress as Place, StartupListener as Answering, members_at as hosts_at, probe_address as look_at,
     send_join_request as ask_as_guest,
 };
+#[doc(hidden)]
+impl Links {
+    #[must_use]
+    pub fn knows_anybody(&self) -> bool {
+        self.has_peers()
+    }
+}

@@ -163,7 +163,7 @@ impl LinkState {
             return Err(RejectedDialer { rejection: LinkRejection::RunsElsewhere, other });
         }
         let disk_state = DiskState { run: from.run, began_at: from.extension.began_at, sync_count: from.extension.sync_count };
-        self.config.disks.judge(node, disk_state).map_err(|why| {
+        self.config.disks.check(node, disk_state).map_err(|why| {
             if self.rejections.should_log(node, LinkRejection::DiskWentBack) {
                 error!(%node, name, address = from.extension.address, %why, "the disk of a member has gone back in time");
             }

@@ -46,7 +46,7 @@ impl Addresses {
     }
 
     /// Sends the known addresses to each linked node, initially and after every change, until dropped.
-    pub async fn tell(self: Arc<Self>) {
+    pub async fn announce(self: Arc<Self>) {
         let mut last_sent: BTreeMap<NodeId, (u64, AddressMap)> = BTreeMap::new();
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
@@ -104,6 +104,12 @@ impl Serve for Addresses {
         debug!(node = from.0, "dropped request to the address service");
     }
 }
+#[doc(hidden)]
+impl Addresses {
+    pub async fn tell(self: Arc<Self>) {
+        self.announce().await
+    }
+}
 
 #[cfg(test)]
 mod tests {
@@ -139,7 +145,7 @@ mod tests {
             let about = NodeReport { cluster: address.to_owned(), ..NodeReport::default() };
             hub.record_heartbeat(NodeId(node), Heartbeat { sent_at_ms: 1, echo: None, about }, clock::monotonic_ms());
         }
-        let sending = tokio::spawn(Arc::new(Addresses::new(hub, net.peers_of(1), Arc::default() as Arc<Sightings>)).tell());
+        let sending = tokio::spawn(Arc::new(Addresses::new(hub, net.peers_of(1), Arc::default() as Arc<Sightings>)).announce());
         tokio::time::sleep(CHECK_INTERVAL * 4).await;
         assert_eq!(*sightings.0.lock().unwrap(), [(NodeId(2), "moved:1".to_owned())], "reported once, and only for the unlinked node");
         sending.abort();

@@ -41,7 +41,7 @@ impl ShardObservation<'_> {
 
 impl Session {
     /// Handles timeouts and owner changes. Returns an attach to send, if one is due.
-    pub fn tend(&mut self, observed: &ShardObservation<'_>, output: &mut Output) -> Option<(Owner, ToOwner)> {
+    pub fn maintain(&mut self, observed: &ShardObservation<'_>, output: &mut Output) -> Option<(Owner, ToOwner)> {
         if self.is_closed() {
             return None;
         }
@@ -134,7 +134,7 @@ impl Session {
                 .with_reference(request.reference)
                 .with_key(&key.id, key.window);
             counter!(names::ACKS_TOTAL, "result" => refusal.code.name()).increment(1);
-            output.tell(&ServerMessage::Error(&refusal));
+            output.send(&ServerMessage::Error(&refusal));
         }
     }
 
@@ -152,7 +152,15 @@ impl Session {
         counter!(names::LEASES_RUN_OUT_TOTAL).increment(1);
         let at = self.ledger_time(observed.now);
         for key in self.held.take_held() {
-            output.tell(&ServerMessage::Withdraw { id: &key.id, window: key.window, reason: WithdrawReason::Moved, at });
+            output.send(&ServerMessage::Withdraw { id: &key.id, window: key.window, reason: WithdrawReason::Moved, at });
         }
+    }
+}
+
+// Names of released versions.
+#[doc(hidden)]
+impl Session {
+    pub fn tend(&mut self, observed: &ShardObservation<'_>, output: &mut Output) -> Option<(Owner, ToOwner)> {
+        self.maintain(observed, output)
     }
 }

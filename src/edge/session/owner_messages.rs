@@ -77,7 +77,7 @@ impl Session {
                 }
                 self.handle_action(&action, context, output);
             }
-            Item::Notice { id, payload, at } => output.tell(&ServerMessage::Notice { id: &id, payload: &payload, at }),
+            Item::Notice { id, payload, at } => output.send(&ServerMessage::Notice { id: &id, payload: &payload, at }),
             Item::Renew { expires_at_ms } => output.expires_at_ms = Some(expires_at_ms),
             Item::NewToken(token) => {
                 output.expires_at_ms = Some(token.expires_at_ms);
@@ -136,7 +136,7 @@ impl Session {
             dismissals: dismissals.as_deref(),
             link_schemes: &context.limits.link_schemes,
         };
-        output.tell(&ServerMessage::Welcome(welcome));
+        output.send(&ServerMessage::Welcome(welcome));
     }
 
     fn handle_rejected_attach(&mut self, why: AttachRefused, acks: Vec<AckReply>, output: &mut Output) {
@@ -145,7 +145,7 @@ impl Session {
             if matches!(why, AttachRefused::TooManyDevices | AttachRefused::Merged) {
                 let (acks, dismissals) = hello_responses(acks, hello.hello_acks);
                 for (response, reference) in acks.into_iter().chain(dismissals.into_iter().flatten()) {
-                    output.tell(&response.message(reference));
+                    output.send(&response.message(reference));
                 }
             }
         }
@@ -189,7 +189,7 @@ impl Session {
         let mut response = AckResponse::from(reply);
         response.refer_to(request.reference);
         count_response(&response);
-        output.tell(&response.message(request.reference));
+        output.send(&response.message(request.reference));
         histogram!(names::ACK_SECONDS).record(context.now.saturating_duration_since(request.taken_at).as_secs_f64());
     }
 
@@ -199,7 +199,7 @@ impl Session {
         let refusal = too_many_pending().with_reference(request.reference).with_key(&key.id, key.window);
         counter!(names::LIMITED_TOTAL, "limit" => "user_queue").increment(1);
         counter!(names::ACKS_TOTAL, "result" => refusal.code.name()).increment(1);
-        output.tell(&ServerMessage::Error(&refusal));
+        output.send(&ServerMessage::Error(&refusal));
     }
 
     fn handle_action(&mut self, action: &Action, context: &EdgeContext<'_>, output: &mut Output) {
@@ -212,11 +212,11 @@ impl Session {
                 }
                 counter!(names::OFFERS_TOTAL).increment(1);
                 traces::offered(&self.user, offer);
-                output.tell(&ServerMessage::Offer(offer));
+                output.send(&ServerMessage::Offer(offer));
             }
             Action::Progress { id, window, step, data } => {
                 self.held.progressed(&Key { id: id.clone(), window: *window }, *step);
-                output.tell(&ServerMessage::Progress { id, window: *window, step: *step, data: data.as_ref() });
+                output.send(&ServerMessage::Progress { id, window: *window, step: *step, data: data.as_ref() });
             }
             Action::Withdraw { id, window, reason, at } => {
                 self.observe_time(*at, context);
@@ -226,21 +226,21 @@ impl Session {
                 if self.is_resuming && !was_held {
                     return;
                 }
-                output.tell(&ServerMessage::Withdraw { id, window: *window, reason: *reason, at: *at });
+                output.send(&ServerMessage::Withdraw { id, window: *window, reason: *reason, at: *at });
             }
             Action::Update { id, window, payload, revision } => {
                 if self.held.updated(&Key { id: id.clone(), window: *window }, *revision) {
-                    output.tell(&ServerMessage::Update { id, window: *window, payload, revision: *revision });
+                    output.send(&ServerMessage::Update { id, window: *window, payload, revision: *revision });
                 }
             }
-            Action::Grant { id, window, request } => output.tell(&ServerMessage::Grant { id, window: *window, request: *request }),
+            Action::Grant { id, window, request } => output.send(&ServerMessage::Grant { id, window: *window, request: *request }),
             Action::Window(window) => {
                 self.held.window = Some(window.id);
-                output.tell(&ServerMessage::Window(*window));
+                output.send(&ServerMessage::Window(*window));
             }
             Action::CaughtUp => {
                 if !std::mem::replace(&mut self.held.is_caught_up, true) {
-                    output.tell(&ServerMessage::CaughtUp);
+                    output.send(&ServerMessage::CaughtUp);
                 }
             }
             Action::Close(reason) => {

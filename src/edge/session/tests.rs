@@ -63,7 +63,7 @@ impl Fixture {
     fn maintain_with_lease(&mut self, owner: Option<Owner>, lease_left_ms: u64) -> Vec<String> {
         let mut output = Output::default();
         let observed = ShardObservation { owner, lease_left: Duration::from_millis(lease_left_ms), now: self.now, limits: &self.limits };
-        self.to_owner = self.session.tend(&observed, &mut output);
+        self.to_owner = self.session.maintain(&observed, &mut output);
         self.client_messages(output)
     }
 
@@ -85,7 +85,7 @@ impl Fixture {
     }
 
     fn send_request(&mut self, request: ClientRequest) -> Option<(Owner, ToOwner)> {
-        let outcome = self.session.say(vec![request], self.now, 3);
+        let outcome = self.session.submit(vec![request], self.now, 3);
         assert!(outcome.refusals.is_empty());
         outcome.to_owner
     }
@@ -350,7 +350,7 @@ fn hello_times_out() {
 fn excess_acks_are_rejected_with_their_key() {
     let mut fixture = Fixture::welcomed(&[]);
     let acks = (0..5).map(|at| ClientRequest { said: DeviceMessage::Ack { ack: ack("a"), number: 0 }, reference: Some(at) });
-    let outcome = fixture.session.say(acks.collect(), fixture.now, 3);
+    let outcome = fixture.session.submit(acks.collect(), fixture.now, 3);
     let rejected: Vec<_> = outcome.refusals.iter().map(|refusal| (refusal.code, refusal.reference, refusal.id.as_deref())).collect();
     assert_eq!(rejected, [(Code::RateLimited, Some(3), Some("a")), (Code::RateLimited, Some(4), Some("a"))]);
     assert_eq!(fixture.take(vec![Item::NotTaken { number: 1 }]), ["error a rate_limited 1"]);

@@ -29,7 +29,7 @@ use std::time::Duration;
 
 fn send_ack(handle: &Arc<SessionHandle>, name: &str) {
     let requests = vec![ClientRequest { said: DeviceMessage::Ack { ack: ack(name), number: 0 }, reference: Some(7) }];
-    assert!(handle.say(requests).is_empty());
+    assert!(handle.submit(requests).is_empty());
 }
 
 /// Returns a ledger that offers `a` after every hello.
@@ -151,7 +151,7 @@ async fn expired_lease_withdraws_deliveries() {
     let (outbox, _) = node.welcomed().await;
     node.owners.set_lease_left(Duration::from_millis(300));
     node.owners.set(None);
-    node.sessions.tend_once().await;
+    node.sessions.maintain_once().await;
     assert_eq!(outbox.kinds().len(), 2, "the lease is still valid");
     until("the delivery is withdrawn", || outbox.kinds().len() == 3).await;
     let withdraw = &outbox.messages()[2];
@@ -236,7 +236,7 @@ async fn unknown_payload_causes_a_reattach() {
     let (outbox, _) = node.welcomed().await;
     node.registry.disowned(SHARD);
     node.owners.set(Some(owner(OTHER, 2)));
-    node.sessions.tend_once().await;
+    node.sessions.maintain_once().await;
     let [attempt] = sent_attaches(&node)[..] else { panic!("expected one attach") };
     let Action::Offer(mut large) = offer("b", Scope::User, 5) else { unreachable!() };
     large.payload = Payload(format!("\"{}\"", "x".repeat(500)).into());
@@ -273,7 +273,7 @@ async fn attach_is_retried_until_owner_is_reachable() {
     node.registry.disowned(SHARD);
     node.peers.go_down();
     node.owners.set(Some(owner(OTHER, 2)));
-    node.sessions.tend_once().await;
+    node.sessions.maintain_once().await;
     send_ack(&handle, "a");
     node.peers.come_up();
     until(
@@ -290,7 +290,7 @@ async fn detach_is_retried_only_for_same_owner() {
     let (_, handle) = node.welcomed().await;
     node.owners.set(None);
     node.sessions.close(&handle, Departure::Closed);
-    node.sessions.tend_once().await;
+    node.sessions.maintain_once().await;
     assert!(node.detaches().is_empty());
     node.owners.set(Some(owner(ME, 1)));
     until("the detach is proposed", || node.detaches() == [(connection(1), Departure::Closed)]).await;
@@ -299,7 +299,7 @@ async fn detach_is_retried_only_for_same_owner() {
     node.owners.set(None);
     node.sessions.close(&handle, Departure::Lost);
     node.owners.set(Some(owner(OTHER, 2)));
-    node.sessions.tend_once().await;
+    node.sessions.maintain_once().await;
     assert!(node.peers.take().is_empty() && node.detaches().len() == 1);
     assert_eq!(node.sessions.count(), 0);
 }

@@ -69,7 +69,7 @@ pub async fn answers(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
     let format = Format::of(&request);
     let columns = match format {
         Format::Ndjson => None,
-        Format::Csv if has_questions => Some(AnswerColumns::of(&view.campaign.wanted.engagement.payload)),
+        Format::Csv if has_questions => Some(AnswerColumns::of(&view.campaign.spec().engagement.payload)),
         Format::Csv => Some(AnswerColumns::Fields),
     };
     let header = columns.as_ref().map(AnswerColumns::header);

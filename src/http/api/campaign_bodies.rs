@@ -211,7 +211,7 @@ enum Detail {
 
 fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBody {
     let CampaignView { campaign, totals } = view;
-    let (spec, now) = (&campaign.wanted, LedgerTime(clock::cluster_ms()));
+    let (spec, now) = (campaign.spec(), LedgerTime(clock::cluster_ms()));
     let state = campaign.state(now);
     let ended_by = match campaign.ended {
         Some(CampaignEnd::TakenBack(_) | CampaignEnd::Stopped(_)) => Some("publisher"),

@@ -135,7 +135,7 @@ impl Selection {
             Format::Ndjson => None,
             Format::Csv => {
                 let summary = campaigns.summary(&campaign, SummaryRequest { range: self.range, ..SummaryRequest::default() }).await?;
-                Some(ResponseColumns::new(&campaign.wanted.engagement.payload, summary.tally.attributes))
+                Some(ResponseColumns::new(&campaign.spec().engagement.payload, summary.tally.attributes))
             }
         };
         Ok((campaigns.responses(&campaign, self.range).await?, columns))
@@ -148,7 +148,7 @@ impl Selection {
         Ok(match self.format {
             Format::Ndjson => json::lines(newest.iter().map(ResponseLine::from)),
             Format::Csv => {
-                let columns = ResponseColumns::new(&campaign.wanted.engagement.payload, attribute_names(&newest));
+                let columns = ResponseColumns::new(&campaign.spec().engagement.payload, attribute_names(&newest));
                 [columns.header(), columns.rows(&newest)].concat().into()
             }
         })

@@ -103,7 +103,7 @@ pub async fn put(
             warnings::warn_in_header(&request, replacement_warning(campaigns.storage().await?.responses_of(&before.campaign)));
         }
         Ok(before) => {
-            is_launch = before.campaign.wanted.options.is_draft && !spec.options.is_draft;
+            is_launch = before.campaign.spec().options.is_draft && !spec.options.is_draft;
             warnings.extend(edit_warnings(&before, &spec));
         }
         Err(CampaignError::NotFound) => {}
@@ -142,7 +142,7 @@ fn edit_warnings(CampaignView { campaign, totals }: &CampaignView, spec: &Campai
     if now.get("kind").is_none_or(|kind| *kind != "survey") {
         return Vec::new();
     }
-    let before = payload_of(&campaign.wanted.engagement);
+    let before = payload_of(&campaign.spec().engagement);
     let reordered = kinds::reordered(&before, &now).filter(|_| totals.open > 0);
     let replaced = kinds::replaced(&before, &now).filter(|_| totals.steps.iter().any(|count| *count > 0));
     let faults = reordered.into_iter().chain(replaced);
@@ -261,7 +261,7 @@ pub async fn users(
     if view.campaign.state(LedgerTime(clock::cluster_ms())) == CampaignState::Ended {
         return Err(to_problem(&api, CampaignError::Ended));
     }
-    if view.campaign.wanted.audience != Audience::Listed {
+    if view.campaign.spec().audience != Audience::Listed {
         return Err(BodyError::bad(
             "users",
             "cannot be added because the campaign's `audience` is not \"listed\"; hint: PUT the campaign with that audience",

@@ -35,7 +35,7 @@ async fn campaign_created_during_reconciliation_survives() {
         responses_max_bytes: u64::MAX,
     };
     // Allow only one reconciliation. A later one would restore a lost campaign and offer it to all users again.
-    timeout(Duration::from_millis(1_500), Arc::clone(&Campaigns::new(parts)).tend()).await.unwrap_err();
+    timeout(Duration::from_millis(1_500), Arc::clone(&Campaigns::new(parts)).run_maintenance()).await.unwrap_err();
     for shard in (0..SHARD_COUNT).map(ShardId) {
         assert_eq!(node.read.campaigns(shard, &CampaignFilter::All).await.unwrap().len(), 1, "shard {shard}");
     }

@@ -139,7 +139,7 @@ async fn replay_skips_expired_outcomes() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
     hooks.put(&crm(), spec(&[])).await.unwrap();
-    tokio::spawn(Arc::clone(&hooks).tend());
+    tokio::spawn(Arc::clone(&hooks).run_maintenance());
     // After this long, the webhook also saves its reader position after each send.
     sleep(Duration::from_secs(40)).await;
     for (at, (user, id)) in (1..).zip([("a", "a1"), ("a", "a2"), ("a", "a3"), ("a", "a4"), ("bb", "b1"), ("bb", "b2")]) {
@@ -165,7 +165,7 @@ async fn rejected_batch_blocks_only_until_it_expires() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
     hooks.put(&crm(), WebhookSpec { batch: 1, ..spec(&[]) }).await.unwrap();
-    tokio::spawn(Arc::clone(&hooks).tend());
+    tokio::spawn(Arc::clone(&hooks).run_maintenance());
     node.read.happened("a", "refused", 1);
     node.read.happened("a", "next", 2);
     node.read.happened("bb", "last", 3);
@@ -184,7 +184,7 @@ async fn retry_omits_erased_user() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
     hooks.put(&crm(), spec(&["nps"])).await.unwrap();
-    tokio::spawn(hooks.tend());
+    tokio::spawn(hooks.run_maintenance());
     node.read.happened("a", "other", 1);
     node.read.happened("a", "nps", 2);
     let (first, respond) = receiver.next().await;
@@ -203,7 +203,7 @@ async fn message_id_survives_failover_but_not_replay() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
     hooks.put(&crm(), spec(&["nps"])).await.unwrap();
-    let sending = tokio::spawn(hooks.tend());
+    let sending = tokio::spawn(hooks.run_maintenance());
     sleep(Duration::from_secs(2)).await;
     // The webhook skips this outcome and commits that position later.
     node.read.happened("a", "other", 1);
@@ -213,7 +213,7 @@ async fn message_id_survives_failover_but_not_replay() {
     sending.abort();
 
     let (hooks, mut receiver) = hooks_of(&node);
-    tokio::spawn(Arc::clone(&hooks).tend());
+    tokio::spawn(Arc::clone(&hooks).run_maintenance());
     let (second, _answer) = receiver.next().await;
     assert_eq!((second.id.as_str(), &second.body), (first.id.as_str(), &first.body));
     hooks.replay(&crm(), &Cursor::new(ShardId(0), vec![0, 0, 0])).await.unwrap();
@@ -269,7 +269,7 @@ async fn filtered_webhook_batches_reads() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
     hooks.put(&crm(), spec(&["nps"])).await.unwrap();
-    tokio::spawn(hooks.tend());
+    tokio::spawn(hooks.run_maintenance());
     sleep(Duration::from_secs(2)).await;
     let reads = node.read.reads_of_a_busy_second().await;
     assert!((10..=60).contains(&reads), "each shard was read {reads} times in a second");
@@ -304,7 +304,7 @@ async fn any_owner_delivers_during_cluster_secret_rotation() {
     let owners: [&[&str]; 6] = [&["old"], &["new", "old"], &["old"], &["old", "new"], &["new"], &["new", "old"]];
     for (at, secrets) in (1..).zip(owners) {
         let (hooks, mut receiver) = of_member(secrets);
-        let sending = tokio::spawn(Arc::clone(&hooks).tend());
+        let sending = tokio::spawn(Arc::clone(&hooks).run_maintenance());
         // Allow time for re-encryption before and after the delivery.
         sleep(Duration::from_secs(3)).await;
         node.read.happened("a", "nps", at);
@@ -321,7 +321,7 @@ async fn retry_keeps_id_during_cluster_secret_rotation() {
     let node = node();
     let (hooks, mut receiver) = hooks_with(&node, node.users.clone(), &["old"]);
     hooks.put(&crm(), spec(&[])).await.unwrap();
-    tokio::spawn(Arc::clone(&hooks).tend());
+    tokio::spawn(Arc::clone(&hooks).run_maintenance());
     node.read.happened("a", "nps", 1);
     let (first, respond) = receiver.next().await;
     respond.send(Received { status: 503, retry_after: None }).unwrap();
@@ -338,7 +338,7 @@ async fn undecryptable_secret_is_reported_and_recovers() {
     let node = node();
     hooks_with(&node, node.users.clone(), &["old"]).0.put(&crm(), spec(&[])).await.unwrap();
     let (hooks, mut receiver) = hooks_with(&node, node.users.clone(), &["new"]);
-    tokio::spawn(Arc::clone(&hooks).tend());
+    tokio::spawn(Arc::clone(&hooks).run_maintenance());
     node.read.happened("a", "nps", 1);
     // After failures by the receiver for this long, the backoff would be a minute.
     sleep(Duration::from_secs(100)).await;

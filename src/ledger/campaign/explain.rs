@@ -85,7 +85,7 @@ impl Ledger {
         all.sort_by_key(|stored| Reverse(stored.snapshot.campaign.number));
         let explain = |stored: &StoredCampaign| {
             let (campaign, (cause, detail)) = (&stored.snapshot.campaign, inquiry.find(stored));
-            Explanation { id: campaign.id().clone(), name: campaign.wanted.options.name.clone(), cause, detail: detail.into_owned() }
+            Explanation { id: campaign.id().clone(), name: campaign.spec().options.name.clone(), cause, detail: detail.into_owned() }
         };
         all.into_iter().map(explain).collect()
     }
@@ -119,7 +119,7 @@ impl Inquiry<'_> {
             (CampaignState::Draft, _) => (Cause::Draft, "the campaign is a draft and has not been launched".into()),
             (CampaignState::Paused, _) => (Cause::Paused, "the campaign is paused".into()),
             (CampaignState::Scheduled, _) => {
-                (Cause::Scheduled, format!("the campaign starts in {}", self.until(campaign.wanted.starts_at?)).into())
+                (Cause::Scheduled, format!("the campaign starts in {}", self.until(campaign.spec().starts_at?)).into())
             }
             (CampaignState::Ended, Some(CampaignEnd::Reached(_))) => (Cause::Ended, "the campaign has reached its quota".into()),
             (CampaignState::Ended, _) => (Cause::Ended, "the campaign has ended".into()),
@@ -175,7 +175,7 @@ impl Inquiry<'_> {
     fn excluded(&self, campaign: &Campaign) -> Option<Finding> {
         let subject = &self.subject;
         let is_offline = subject.presence == Presence::Offline;
-        let audience = match &campaign.wanted.audience {
+        let audience = match &campaign.spec().audience {
             _ if subject.is_in_audience(campaign) => None,
             Audience::Match(condition) => {
                 condition.mismatch(subject.inputs()).map(|detail| match is_offline && detail.contains(" is not set;") {
@@ -188,7 +188,7 @@ impl Inquiry<'_> {
             Audience::Everyone | Audience::Listed => Some("the user is not on the campaign's list".to_owned()),
         };
         audience.map(|detail| (Cause::Audience, detail.into())).or_else(|| {
-            let percent = Number::parse(&format!("{}e-2", campaign.wanted.options.rollout?))?;
+            let percent = Number::parse(&format!("{}e-2", campaign.spec().options.rollout?))?;
             (!subject.is_in_rollout(campaign))
                 .then(|| (Cause::Percent, format!("the user is not among the selected {percent}% of users").into()))
         })

@@ -151,10 +151,16 @@ pub enum CampaignState {
 }
 
 impl Campaign {
+    /// The settings that the publisher supplied.
+    #[must_use]
+    pub fn spec(&self) -> &CampaignSpec {
+        &self.wanted
+    }
+
     /// Returns the ID chosen by the publisher.
     #[must_use]
     pub fn id(&self) -> &EngagementId {
-        &self.wanted.engagement.id
+        &self.spec().engagement.id
     }
 
     /// Returns whether the campaign was deleted. Reusing its ID then creates a new campaign.
@@ -172,29 +178,29 @@ impl Campaign {
     /// Returns whether the engagement expects input: it waits for the user to finish it, and it is not a tour.
     #[must_use]
     pub fn asks_for_responses(&self) -> bool {
-        self.wanted.engagement.settle_on == SettleOn::Completed && !self.is_tour()
+        self.spec().engagement.settle_on == SettleOn::Completed && !self.is_tour()
     }
 
     /// Returns the condition on devices. A tour is for the web by default.
     pub(crate) fn show_on(&self) -> Option<Condition> {
-        self.wanted.engagement.show_on.clone().or_else(|| self.is_tour().then(web_only))
+        self.spec().engagement.show_on.clone().or_else(|| self.is_tour().then(web_only))
     }
 
     fn is_tour(&self) -> bool {
-        serde_json::from_slice::<serde_json::Value>(&self.wanted.engagement.payload.0).is_ok_and(|payload| payload["kind"] == "tour")
+        serde_json::from_slice::<serde_json::Value>(&self.spec().engagement.payload.0).is_ok_and(|payload| payload["kind"] == "tour")
     }
 
     /// Returns the trigger, if any.
     #[must_use]
     pub fn trigger(&self) -> Option<&Trigger> {
-        self.wanted.options.trigger.as_ref()
+        self.spec().options.trigger.as_ref()
     }
 
     /// Returns the lowest rule version that can decode the campaign.
     #[must_use]
     pub fn version(&self) -> Version {
         let is_stopped = matches!(self.ended, Some(CampaignEnd::Stopped(_)));
-        self.wanted.version().max(if is_stopped { Version::RESPONSE_STORE } else { Version::RELEASED })
+        self.spec().version().max(if is_stopped { Version::RESPONSE_STORE } else { Version::RELEASED })
     }
 
     fn has_reached_goal(&self) -> bool {
@@ -204,13 +210,13 @@ impl Campaign {
     /// Returns the state at `at`.
     #[must_use]
     pub fn state(&self, at: LedgerTime) -> CampaignState {
-        if self.wanted.options.is_draft && self.ended.is_none() {
+        if self.spec().options.is_draft && self.ended.is_none() {
             CampaignState::Draft
-        } else if self.ended.is_some() || self.wanted.ends_at.is_some_and(|ends_at| ends_at <= at) {
+        } else if self.ended.is_some() || self.spec().ends_at.is_some_and(|ends_at| ends_at <= at) {
             CampaignState::Ended
         } else if self.is_paused {
             CampaignState::Paused
-        } else if self.wanted.starts_at.is_some_and(|starts_at| starts_at > at) {
+        } else if self.spec().starts_at.is_some_and(|starts_at| starts_at > at) {
             CampaignState::Scheduled
         } else {
             CampaignState::Running
@@ -219,14 +225,14 @@ impl Campaign {
 
     /// Returns the engagement to deliver, marked with the campaign's number and content revision.
     pub(super) fn engagement(&self) -> Engagement {
-        Engagement { campaign: self.number, revision: self.content_revision, ..self.wanted.engagement.clone() }
+        Engagement { campaign: self.number, revision: self.content_revision, ..self.spec().engagement.clone() }
     }
 
     /// Returns a copy with an empty payload.
     #[must_use]
     pub fn without_payload(&self) -> Campaign {
-        let engagement = Engagement { payload: Payload(bytes::Bytes::new()), ..self.wanted.engagement.clone() };
-        Campaign { wanted: CampaignSpec { engagement, ..self.wanted.clone() }, ..self.clone() }
+        let engagement = Engagement { payload: Payload(bytes::Bytes::new()), ..self.spec().engagement.clone() };
+        Campaign { wanted: CampaignSpec { engagement, ..self.spec().clone() }, ..self.clone() }
     }
 }
 
@@ -329,23 +335,23 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
     };
     let next = Campaign { edition: before.edition + 1, ..before.as_ref().clone() };
     let next = match change {
-        Change::Put(spec) | Change::Replace(spec) if spec.is_equivalent(&before.wanted) => return CampaignReply::Same(Arc::clone(before)),
+        Change::Put(spec) | Change::Replace(spec) if spec.is_equivalent(before.spec()) => return CampaignReply::Same(Arc::clone(before)),
         Change::Put(_) | Change::Replace(_) if before.is_withdrawn() => return CampaignReply::Ended,
-        Change::Put(spec) | Change::Replace(spec) if before.wanted.options.is_draft && is_late(&spec) => return CampaignReply::Late,
+        Change::Put(spec) | Change::Replace(spec) if before.spec().options.is_draft && is_late(&spec) => return CampaignReply::Late,
         Change::Put(spec) | Change::Replace(spec) => {
-            if let Some(fixed) = Fixed::of(&before.wanted, &spec).filter(|_| keeps_fixed) {
+            if let Some(fixed) = Fixed::of(before.spec(), &spec).filter(|_| keeps_fixed) {
                 return CampaignReply::Fixed(fixed);
             }
             let revision = before.revision + 1;
-            let has_new_content = spec.engagement.fingerprint != before.wanted.engagement.fingerprint;
+            let has_new_content = spec.engagement.fingerprint != before.spec().engagement.fingerprint;
             // Keep the existing text of an equivalent payload, because devices already show it.
-            let engagement = if has_new_content { spec.engagement.clone() } else { before.wanted.engagement.clone() };
+            let engagement = if has_new_content { spec.engagement.clone() } else { before.spec().engagement.clone() };
             Campaign {
                 revision,
                 content_revision: if has_new_content { revision } else { before.content_revision },
                 round: before.round + u32::from(spec.again),
                 // A changed `stop_after` may not have been reached yet, so the campaign reopens.
-                ended: before.ended.filter(|_| spec.stop_after == before.wanted.stop_after),
+                ended: before.ended.filter(|_| spec.stop_after == before.spec().stop_after),
                 wanted: CampaignSpec { engagement, ..*spec },
                 ..next
             }

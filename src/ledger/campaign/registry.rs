@@ -142,8 +142,8 @@ impl Campaigns {
             return CampaignReply::Full;
         }
         if let CampaignReply::Made(campaign) | CampaignReply::Changed(campaign) = &reply
-            && campaign.wanted.targeting_bytes() > 0
-            && self.iter().filter(|other| other.id() != id).chain([campaign]).map(|any| any.wanted.targeting_bytes()).sum::<usize>()
+            && campaign.spec().targeting_bytes() > 0
+            && self.iter().filter(|other| other.id() != id).chain([campaign]).map(|any| any.spec().targeting_bytes()).sum::<usize>()
                 > TARGETING_MAX_BYTES
         {
             return CampaignReply::TooLarge;
@@ -194,7 +194,7 @@ impl Campaigns {
                 stored.update(campaign, moment);
             }
             _ => {
-                let totals = Totals::of_steps(campaign.wanted.engagement.steps);
+                let totals = Totals::of_steps(campaign.spec().engagement.steps);
                 let id = campaign.id().clone();
                 let has_started = has_started(&campaign, moment.at);
                 let snapshot = CampaignSnapshot { campaign, round_boundary: moment.last_window, totals, has_started };
@@ -263,7 +263,7 @@ impl Campaigns {
             return Some(sweep.next_at.max(now));
         }
         let starts = self.by_id.values().filter(|stored| !stored.snapshot.has_started);
-        starts.filter_map(|stored| stored.snapshot.campaign.wanted.starts_at).min()
+        starts.filter_map(|stored| stored.snapshot.campaign.spec().starts_at).min()
     }
 
     /// Returns whether a campaign's start time has passed but has not been processed.
@@ -312,7 +312,7 @@ impl Campaigns {
 
     /// Returns the scheduled end of a delivery's campaign.
     pub fn ends_at(&self, content: &Content) -> Option<LedgerTime> {
-        self.of(content)?.snapshot.campaign.wanted.ends_at
+        self.of(content)?.snapshot.campaign.spec().ends_at
     }
 
     /// Returns whether the delivery's campaign, if any, allows an offer in this state.
@@ -333,7 +333,7 @@ impl Campaigns {
     /// and are assumed to match.
     pub fn targets_user(&self, content: &Content, subject: &Subject<'_>) -> bool {
         self.of(content).map(|stored| &stored.snapshot.campaign).is_some_and(|campaign| {
-            let is_launched = has_started(campaign, subject.at) && !campaign.wanted.options.is_draft;
+            let is_launched = has_started(campaign, subject.at) && !campaign.spec().options.is_draft;
             is_launched && subject.is_in_rollout(campaign) && (!subject.can_check(campaign) || subject.is_in_audience(campaign))
         })
     }
@@ -377,7 +377,7 @@ impl Campaigns {
 
     /// Returns the scheduled start of a delivery's campaign.
     pub fn starts_at(&self, content: &Content) -> Option<LedgerTime> {
-        self.of(content)?.snapshot.campaign.wanted.starts_at
+        self.of(content)?.snapshot.campaign.spec().starts_at
     }
 
     /// Returns until when a seen delivery blocks its campaign, using the campaign's current window length.
@@ -411,7 +411,7 @@ impl Campaigns {
     /// Returns whether a delivery expired unseen before the user's turn: before the campaign's current start time,
     /// at an end time that has since been postponed, or after a trigger.
     pub fn expired_prematurely(&self, id: &EngagementId, record: &Settled, version: Version) -> bool {
-        let starts_at = self.by_id.get(id).and_then(|stored| stored.snapshot.campaign.wanted.starts_at);
+        let starts_at = self.by_id.get(id).and_then(|stored| stored.snapshot.campaign.spec().starts_at);
         let is_early = starts_at.is_some_and(|starts_at| record.times.settled_at < starts_at);
         let was_premature = match record.turn.filter(|_| version.tracks_campaign_turns()) {
             Some(turn) => !turn.was_seen && (is_early || turn.is_cut_off),
@@ -426,7 +426,7 @@ impl Campaigns {
         match self.by_id.get(id).map(|stored| &stored.snapshot.campaign) {
             None => Listable::Unknown,
             Some(campaign) if campaign.state(at) == CampaignState::Ended => Listable::Ended,
-            Some(campaign) if campaign.wanted.audience != Audience::Listed => Listable::NotByName,
+            Some(campaign) if campaign.spec().audience != Audience::Listed => Listable::NotByName,
             Some(campaign) => Listable::Number(campaign.number),
         }
     }
@@ -445,7 +445,7 @@ impl Campaigns {
     /// Returns whether the campaign is running and has a listed audience, which also reaches offline users.
     pub fn is_running_with_list(&self, id: &EngagementId, at: LedgerTime) -> bool {
         let campaign = self.by_id.get(id).map(|stored| &stored.snapshot.campaign);
-        campaign.is_some_and(|campaign| campaign.wanted.audience == Audience::Listed && campaign.state(at) == CampaignState::Running)
+        campaign.is_some_and(|campaign| campaign.spec().audience == Audience::Listed && campaign.state(at) == CampaignState::Running)
     }
 
     /// Updates the totals of a delivery's campaign. The totals of a withdrawn campaign are final.
@@ -514,7 +514,7 @@ fn brief_payload(payload: &Payload) -> Payload {
 }
 
 fn has_started(campaign: &Campaign, at: LedgerTime) -> bool {
-    campaign.wanted.starts_at.is_none_or(|starts_at| starts_at <= at)
+    campaign.spec().starts_at.is_none_or(|starts_at| starts_at <= at)
 }
 
 /// The ledger's state at the time that a campaign change is applied.
@@ -538,7 +538,7 @@ pub(crate) enum Listable {
 impl StoredCampaign {
     fn new(snapshot: CampaignSnapshot) -> StoredCampaign {
         let (content, asks_for_responses) = (Content::of(&snapshot.campaign.engagement()), snapshot.campaign.asks_for_responses());
-        let brief_payload = brief_payload(&snapshot.campaign.wanted.engagement.payload);
+        let brief_payload = brief_payload(&snapshot.campaign.spec().engagement.payload);
         StoredCampaign { show_on: snapshot.campaign.show_on(), snapshot, content, asks_for_responses, brief_payload }
     }
 
@@ -556,14 +556,14 @@ impl StoredCampaign {
             self.content = Content::of(&campaign.engagement());
             self.asks_for_responses = campaign.asks_for_responses();
             self.show_on = campaign.show_on();
-            self.brief_payload = brief_payload(&campaign.wanted.engagement.payload);
-            totals.steps.resize(usize::from(campaign.wanted.engagement.steps), 0);
+            self.brief_payload = brief_payload(&campaign.spec().engagement.payload);
+            totals.steps.resize(usize::from(campaign.spec().engagement.steps), 0);
         }
         *before = campaign;
     }
 
     fn due(&self) -> Due {
-        Due { content: self.content.clone(), ends_at: self.snapshot.campaign.wanted.ends_at }
+        Due { content: self.content.clone(), ends_at: self.snapshot.campaign.spec().ends_at }
     }
 }
 

@@ -52,11 +52,11 @@ impl<'a> Subject<'a> {
 
     /// Returns whether the audience can be checked. Token tags are unknown while the user is offline.
     pub(super) fn can_check(&self, campaign: &Campaign) -> bool {
-        self.presence == Presence::Connected || matches!(campaign.wanted.audience, Audience::Listed)
+        self.presence == Presence::Connected || matches!(campaign.spec().audience, Audience::Listed)
     }
 
     pub(super) fn is_in_audience(&self, campaign: &Campaign) -> bool {
-        match &campaign.wanted.audience {
+        match &campaign.spec().audience {
             Audience::Everyone => true,
             Audience::Listed => self.profile.is_some_and(|profile| profile.is_listed(campaign.number)),
             Audience::Tags(required) => required.iter().all(|(key, values)| self.tags.is_some_and(|tags| tags.has_any(key, values))),
@@ -67,7 +67,7 @@ impl<'a> Subject<'a> {
     /// Each campaign ID gives every user a fixed position, so raising the share keeps all selected users.
     pub(super) fn is_in_rollout(&self, campaign: &Campaign) -> bool {
         let position = || xxh3_64_with_seed(self.id.as_bytes(), xxh3_64(campaign.id().as_bytes())) % u64::from(ROLLOUT_ALL);
-        campaign.wanted.options.rollout.is_none_or(|share| position() < u64::from(share))
+        campaign.spec().options.rollout.is_none_or(|share| position() < u64::from(share))
     }
 
     pub(super) fn progress(&self, campaign: &Campaign) -> Option<&'a Progress> {

@@ -83,7 +83,7 @@ impl User {
     /// Stores a response to the campaign with this ID, if there is one.
     fn put_response(&self, context: &mut Context<'_>, (id, window): (&EngagementId, WindowId), record: ResponseRecord, cause: Cause) {
         let Some(campaign) = context.campaigns.get(id) else { return };
-        let record = ResponseRecord { attributes: self.response_attributes(&campaign.wanted.options.record), ..record };
+        let record = ResponseRecord { attributes: self.response_attributes(&campaign.spec().options.record), ..record };
         let key = ResponseKey { campaign: campaign.number, user: context.user.clone(), window };
         context.campaigns.record_response(key.campaign);
         context.responses.push(ResponseChange::Put(Response { key, record }, cause));

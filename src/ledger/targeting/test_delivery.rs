@@ -26,7 +26,7 @@ impl User {
     /// Creates a test of a campaign, in place of any open one.
     pub(crate) fn start_test(&mut self, context: &mut Context<'_>, id: &EngagementId) -> TestReply {
         let Some(campaign) = context.campaigns.get(id).filter(|campaign| !campaign.is_taken_back()) else { return TestReply::Unknown };
-        let Engagement { ref payload, steps, settle_on, targets, priority, .. } = campaign.wanted.engagement;
+        let Engagement { ref payload, steps, settle_on, targets, priority, .. } = campaign.spec().engagement;
         let window = Some(TEST_LIFETIME);
         let show_on = campaign.show_on().filter(|_| context.settings.version >= Version::DEVICE_CONDITIONS);
         let content = Content::of(&Engagement {

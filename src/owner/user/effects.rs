@@ -23,7 +23,7 @@ impl User {
             if let Action::Offer(offer) = &action {
                 self.check_for_redelivery(&attached.device, offer);
             }
-            output.tell(connection, Item::Do(action));
+            output.send(connection, Item::Do(action));
         }
     }
 
@@ -40,7 +40,7 @@ impl User {
             let (connection, is_end) = (part.connection, part.is_end());
             let ConnectionItems { items, .. } = part;
             let Some(attached) = self.attached.get(connection) else { continue };
-            match attached.tell(items) {
+            match attached.send(items) {
                 Ok(()) if is_end => self.remove_connection(connection),
                 Ok(()) => {}
                 Err(why) => self.drop_after_failed_send(connection, why),
@@ -51,7 +51,7 @@ impl User {
     /// Sends a single item.
     pub(super) fn send_item(&mut self, attempt: Attempt, item: Item) {
         let mut output = StepOutput::default();
-        output.tell(attempt.connection, item);
+        output.send(attempt.connection, item);
         self.send_output(output);
     }
 

@@ -75,7 +75,7 @@ impl User {
     /// Queues an ack or dismiss, or rejects it if the queue is full.
     fn queue_or_reject(&mut self, output: &mut StepOutput, queued: QueuedCommand) {
         match queued.asker {
-            ReplyTo::Device { attempt, number, .. } if self.queue_is_full() => output.tell(attempt.connection, Item::NotTaken { number }),
+            ReplyTo::Device { attempt, number, .. } if self.queue_is_full() => output.send(attempt.connection, Item::NotTaken { number }),
             _ => self.queue.push_back(queued),
         }
     }
@@ -187,7 +187,7 @@ impl User {
         let at = LedgerTime(self.last_at.0.max(clock::cluster_ms()));
         let mut output = StepOutput::default();
         for connection in &targets {
-            output.tell(*connection, Item::Notice { id: id.clone(), payload: payload.clone(), at });
+            output.send(*connection, Item::Notice { id: id.clone(), payload: payload.clone(), at });
         }
         self.send_output(output);
         let mut device_count = 0;

@@ -41,7 +41,7 @@ impl User {
             (ReplyTo::Device { attempt, device, number }, Reply::Ack(reply)) => {
                 self.record_confirm(&reply, &device);
                 if self.attached.of_attempt(attempt).is_some() {
-                    output.tell(attempt.connection, Item::Answer { number, reply });
+                    output.send(attempt.connection, Item::Answer { number, reply });
                 }
             }
             (ReplyTo::Call { answer: responder, .. }, Reply::NotYet) => {
@@ -138,7 +138,7 @@ impl User {
                 rejection(AttachRefused::SignedOut, Vec::new())
             }
         };
-        output.tell(attempt.connection, item);
+        output.send(attempt.connection, item);
     }
 
     /// Records the confirm of a settled delivery.
@@ -155,7 +155,7 @@ impl User {
         let Some(attached) = self.attached.of_device(&poster.device).filter(|attached| attached.is_attached) else { return };
         let key = Key { id: confirm.id.clone(), window: confirm.window };
         let hold = if poster.is_dismiss || confirm.state.is_settled() { Hold::Over } else { Hold::Kept };
-        output.tell(attached.connection, Item::Noted { key, step: confirm.step, hold });
+        output.send(attached.connection, Item::Noted { key, step: confirm.step, hold });
     }
 
     /// Handles a committed visibility change, and proposes another if the visibility has changed since.
@@ -173,7 +173,7 @@ impl User {
     /// Asks the edges of the user's other devices to ping them. A holder that has lost its network would otherwise keep
     /// its deliveries until its heartbeat times out.
     fn probe_others(&self, output: &mut StepOutput, connection: ConnectionId) {
-        self.attached.of_other_devices(connection).for_each(|other| output.tell(other, Item::Probe));
+        self.attached.of_other_devices(connection).for_each(|other| output.send(other, Item::Probe));
     }
 
     fn handle_failure(&mut self, reply_to: ReplyTo, error: ProposeError, context: &mut Context<Self>) {

@@ -34,7 +34,7 @@ impl TestNode {
 }
 
 fn send_requests(handle: &Arc<SessionHandle>, requests: Vec<ClientRequest>) {
-    assert!(handle.say(requests).is_empty());
+    assert!(handle.submit(requests).is_empty());
 }
 
 fn summary(command: &Command) -> String {
@@ -118,7 +118,7 @@ async fn in_flight_and_queued_commands_are_limited() {
     // Both devices share one queue.
     let (laptop, laptop_handle) = node.connect(attach("laptop", 2));
     until("the second hello is proposed", || node.ledger.held_count() == 2).await;
-    let rejected = handle.say((0..4).map(|at| ack_request("a", at)).collect());
+    let rejected = handle.submit((0..4).map(|at| ack_request("a", at)).collect());
     let rejected: Vec<_> = rejected.iter().map(|refusal| (refusal.code, refusal.reference)).collect();
     assert_eq!(rejected, [(Code::RateLimited, Some(3))]);
     send_requests(&laptop_handle, vec![ack_request("a", 7)]);

@@ -1,7 +1,7 @@
 //! Manages campaigns from any node.
 //!
 //! Shard 0 validates and commits each change. [`Campaigns::change`] then copies the result to the other shards before
-//! it returns. The owner of shard 0 runs [`Campaigns::tend`], which finishes interrupted changes, ends campaigns that
+//! it returns. The owner of shard 0 runs [`Campaigns::run_maintenance`], which finishes interrupted changes, ends campaigns that
 //! have reached `stop_after` and enforces the limit on stored responses.
 //!
 //! Results are read from every shard: [`Responses`] lists all responses, [`Answers`] lists each user's latest, and
@@ -119,7 +119,7 @@ pub struct Campaigns {
 }
 
 impl Campaigns {
-    /// Creates the service. [`Campaigns::tend`] must run for background work.
+    /// Creates the service. [`Campaigns::run_maintenance`] must run for background work.
     #[must_use]
     pub fn new(parts: CampaignsParts) -> Arc<Campaigns> {
         gauge!(names::RESPONSES_MAX_BYTES).set(parts.responses_max_bytes as f64);
@@ -224,7 +224,7 @@ impl Campaigns {
     }
 
     /// Runs background work while this node owns shard 0. Never returns.
-    pub async fn tend(self: Arc<Self>) {
+    pub async fn run_maintenance(self: Arc<Self>) {
         let (mut agreed, mut level, mut was_used) = (None, Level::default(), true);
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
@@ -254,7 +254,7 @@ impl Campaigns {
         let (editions, now) = (editions(home), clock::monotonic());
         let is_agreed =
             agreed.as_ref().is_some_and(|(known, at)| *known == editions && now.saturating_duration_since(*at) < COMPARE_INTERVAL);
-        let has_goal = home.iter().any(|view| view.campaign.ended.is_none() && !view.campaign.wanted.stop_after.is_empty());
+        let has_goal = home.iter().any(|view| view.campaign.ended.is_none() && !view.campaign.spec().stop_after.is_empty());
         if is_agreed && !has_goal {
             return;
         }
@@ -303,7 +303,7 @@ impl Campaigns {
     async fn end_reached_campaigns(&self, all: &[CampaignView]) {
         for CampaignView { campaign, totals } in all.iter().filter(|view| view.campaign.ended.is_none()) {
             let is_reached =
-                campaign.wanted.stop_after.iter().any(|(what, count)| totals.reached(*what) >= i64::try_from(*count).unwrap_or(i64::MAX));
+                campaign.spec().stop_after.iter().any(|(what, count)| totals.reached(*what) >= i64::try_from(*count).unwrap_or(i64::MAX));
             if is_reached {
                 let change = Change::Reached { number: campaign.number, revision: campaign.revision };
                 if let Err(error) = self.change(campaign.id(), change).await {
@@ -364,3 +364,9 @@ fn sum_shards(shards: Vec<Vec<CampaignView>>) -> Vec<CampaignView> {
 // Names of released versions.
 #[doc(hidden)]
 pub use self::PutOutcome as Was;
+#[doc(hidden)]
+impl Campaigns {
+    pub async fn tend(self: Arc<Self>) {
+        self.run_maintenance().await
+    }
+}

@@ -48,7 +48,7 @@ impl Campaigns {
     /// [`CampaignError`].
     pub async fn summary(&self, campaign: &Campaign, request: SummaryRequest) -> Result<Summary, CampaignError> {
         let SummaryRequest { range, interval, by } = request;
-        let questions = Question::all_of(&campaign.wanted.engagement.payload);
+        let questions = Question::all_of(&campaign.spec().engagement.payload);
         let spec = SummarySpec { campaign: campaign.number, questions, range, interval, by, newest: 0 };
         Ok(Summary { tally: self.tally(&spec).await?, questions: spec.questions })
     }

@@ -107,7 +107,7 @@ pub struct HooksParts {
 /// Manages the cluster's webhooks from any node.
 pub struct Hooks {
     parts: HooksParts,
-    /// Wakes [`Hooks::tend`] after a local change.
+    /// Wakes [`Hooks::run_maintenance`] after a local change.
     changed: Notify,
 }
 
@@ -163,7 +163,7 @@ fn reader_of(name: &NoteName) -> ReaderName {
 }
 
 impl Hooks {
-    /// Creates the service. Nothing is sent unless [`Hooks::tend`] runs.
+    /// Creates the service. Nothing is sent unless [`Hooks::run_maintenance`] runs.
     #[must_use]
     pub fn new(parts: HooksParts) -> Arc<Hooks> {
         Arc::new(Hooks { parts, changed: Notify::new() })
@@ -383,7 +383,7 @@ impl Hooks {
     }
 
     /// Runs a sender for each webhook while this node owns shard 0. Never returns.
-    pub async fn tend(self: Arc<Self>) {
+    pub async fn run_maintenance(self: Arc<Self>) {
         let mut running: BTreeMap<NoteName, SenderTask> = BTreeMap::new();
         let mut readers = ReaderMonitor::default();
         let mut state_gauges = gauges::StateGauges::default();
@@ -517,3 +517,9 @@ fn reset_gauge(name: &ReaderName) {
 // Names of released versions.
 #[doc(hidden)]
 pub use self::{TestResult as Tried, WebhookSpec as Wanted};
+#[doc(hidden)]
+impl Hooks {
+    pub async fn tend(self: Arc<Self>) {
+        self.run_maintenance().await
+    }
+}

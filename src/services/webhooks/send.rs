@@ -38,7 +38,7 @@ const BODY_BYTES: usize = 64 * 1024;
 /// Stored errors are truncated to this length.
 const ERROR_CHARACTERS_MAX: usize = 300;
 
-/// Sends until the webhook ends or is changed elsewhere. [`Hooks::tend`] restarts the sender if needed.
+/// Sends until the webhook ends or is changed elsewhere. [`Hooks::run_maintenance`] restarts the sender if needed.
 pub(super) async fn run(hooks: Arc<Hooks>, name: NoteName, revision: u64, hook: Hook) {
     let feed = loop {
         match open(&hooks, &name, &hook).await {

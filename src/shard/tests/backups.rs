@@ -177,9 +177,9 @@ async fn restore_brings_every_shard_to_the_newest_edit() {
     let (new, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let shards = start(config(None)).await.unwrap();
     let id = EngagementId::parse("nps").unwrap();
-    for (shard, payloads) in [(0, &["1"][..]), (1, &["1", "2"])] {
-        for payload in payloads {
-            let spec = CampaignSpec::new(Engagement::new(id.clone(), Payload((*payload).into())), Audience::Everyone);
+    for (shard, editions) in [(0, 1), (1, 2)] {
+        for priority in 0..editions {
+            let spec = CampaignSpec::new(Engagement { priority, ..Engagement::new(id.clone(), Payload("{}".into())) }, Audience::Everyone);
             let (done, is_done) = tokio::sync::oneshot::channel();
             let command = Command::ChangeCampaign { id: id.clone(), change: Change::Put(Box::new(spec)) };
             shards.propose_to(ShardId(shard), command, Box::new(|result| drop(done.send(result))));
@@ -188,6 +188,7 @@ async fn restore_brings_every_shard_to_the_newest_edit() {
     }
     let campaign = async |shards: &Shards, shard| shards.campaigns(ShardId(shard), &CampaignFilter::All).await.unwrap().remove(0).campaign;
     let newest = campaign(&shards, 1).await;
+    assert_eq!(newest.edition, 2);
     let path = back_up(&shards, folder.path()).await;
     shards.stop().await;
 

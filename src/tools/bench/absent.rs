@@ -36,7 +36,7 @@ const PAUSE: Duration = Duration::from_secs(2);
 
 pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
-    show(Stage::Say(format!("starting {} nodes in this process", own.node_count)));
+    show(Stage::step(format!("starting {} nodes in this process", own.node_count)));
     let in_process = InProcessCluster::start(own, CONFIGURATION).await?;
     let cluster = AbsentCluster { in_process: &in_process, options, show };
     let feed = OUTCOMES_PER_SHARD * usize::from(own.shard_count) * 11 / 10;
@@ -193,7 +193,7 @@ impl AbsentCluster<'_> {
 
 /// Returns the resident memory after all shards have taken a snapshot and memory has stabilized.
 pub(super) async fn resident(in_process: &InProcessCluster, show: Show<'_>) -> Result<u64, BenchError> {
-    show(Stage::Say("waiting for the snapshots of all shards".to_owned()));
+    show(Stage::step("waiting for the snapshots of all shards"));
     in_process.snapshots().await?;
     tokio::time::sleep(PAUSE).await;
     resources::resident_bytes(std::process::id()).ok_or(BenchError::NoMemoryFigures)

@@ -57,7 +57,7 @@ pub(super) async fn run(options: &Options, response_count: usize, show: Show<'_>
 }
 
 async fn measure_outcomes(report: &mut Report, own: Own, options: &Options, show: Show<'_>) -> Result<(), BenchError> {
-    show(Stage::Say(format!("starting {} nodes in this process for the outcomes", own.node_count)));
+    show(Stage::step(format!("starting {} nodes in this process for the outcomes", own.node_count)));
     // Memory is measured after every shard has taken a snapshot. These snapshots are larger than the first part's.
     let interval_ms = snapshot_interval(options.span.saturating_mul(3)).as_millis();
     let in_process = InProcessCluster::start(own, &format!("snapshot_interval = \"{interval_ms}ms\"\n{LIMITS}")).await?;

@@ -20,7 +20,7 @@ pub(super) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
     let workers = deliver::begin(nodes, options, show).await?;
     // Latency is recorded only during the sweep.
     workers.shared.directive.send_modify(|directive| directive.from = None);
-    show(Stage::Say("warming up".to_owned()));
+    show(Stage::step("warming up"));
     tokio::time::sleep(options.warm_up).await;
     let cpu_before = nodes.cpu_seconds();
     workers.shared.directive.send_modify(|directive| directive.from = Some(clock::monotonic()));

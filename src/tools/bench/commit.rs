@@ -33,7 +33,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
-    show(Stage::Say(format!("starting {} nodes in this process", own.node_count)));
+    show(Stage::step(format!("starting {} nodes in this process", own.node_count)));
     let in_process = InProcessCluster::start(own, "").await?;
     let load = Arc::new(Load::prepare(&in_process, options, show).await?);
     let report = load.measure(own, options, show).await;

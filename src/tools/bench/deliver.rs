@@ -74,7 +74,7 @@ pub(super) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
     if let Some(users) = on_slow_disk {
         workers.shared.on_slow_disk.get_or_init(|| users);
     }
-    show(Stage::Say("warming up".to_owned()));
+    show(Stage::step("warming up"));
     tokio::time::sleep(options.warm_up).await;
     let metrics_before = nodes.metrics().await?;
     let (cpu_before, wakeups_before) = (nodes.cpu_seconds(), nodes.wakeups());

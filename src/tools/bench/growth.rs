@@ -30,7 +30,7 @@ pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, Ben
     let mut report = Report::new(format!("growth, {storage}, {} writers per shard", options.writer_count));
     for row in rows(options.user_count, most) {
         let Row { users, shards, nodes, what } = row;
-        show(Stage::Say(format!("{users} users, {shards} shards, {nodes} nodes")));
+        show(Stage::step(format!("{users} users, {shards} shards, {nodes} nodes")));
         let place = LoadTarget::Own(Own { node_count: nodes, shard_count: shards, ..most });
         // Keep writers per shard constant. Cost is per log entry, and fewer writers would mean fewer commands per
         // entry.

@@ -34,7 +34,7 @@ pub(super) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
     workers.shared.directive.send_replace(Directive { begun: Some(begun), ..Directive::default() });
     workers.reach((count as u64, "users connected"), |shared| &shared.connected_count, show).await?;
     let took = clock::monotonic() - begun;
-    show(Stage::Say("all users connected, waiting for memory to stabilize".to_owned()));
+    show(Stage::step("all users connected, waiting for memory to stabilize"));
     tokio::time::sleep(PAUSE).await;
     let after = nodes.resident_bytes();
     let cpu_before = nodes.cpu_seconds();

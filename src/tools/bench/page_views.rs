@@ -32,7 +32,7 @@ pub(super) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
         let plan = format!("plan-{number}");
         nodes.put_campaign(&plan, json!({"tags": {"plan": [plan]}}), options.payload_bytes).await?;
     }
-    show(Stage::Say("warming up".to_owned()));
+    show(Stage::step("warming up"));
     tokio::time::sleep(options.warm_up).await;
     let views = measure(nodes, options, VIEWS_PER_USER, show).await?;
 

@@ -32,7 +32,7 @@ pub(super) async fn measure(
     show: Show<'_>,
 ) -> Result<(), BenchError> {
     let interval = snapshot_interval(options.span);
-    show(Stage::Say(format!("starting {} nodes in this process for the response store", own.node_count)));
+    show(Stage::step(format!("starting {} nodes in this process for the response store", own.node_count)));
     let cluster = InProcessCluster::start(own, &format!("snapshot_interval = \"{}ms\"\n{LIMITS}", interval.as_millis())).await?;
     let respondent_count = response_count.min(RESPONDENTS_MAX);
     let survey = Survey::start(&cluster, respondent_count, options.payload_bytes).await?;
@@ -71,7 +71,7 @@ impl StoreRun<'_> {
         self.load(half..all).await?;
         let full = self.settled_memory().await?;
 
-        (self.show)(Stage::Say("computing summaries".to_owned()));
+        (self.show)(Stage::step("computing summaries"));
         let (count, first) = self.survey.summarize(&SummaryQuery::default()).await?;
         let (_, repeated) = self.survey.summarize(&SummaryQuery::default()).await?;
         let by_plan = SummaryQuery { interval: Some("day".to_owned()), by: Some("plan".to_owned()), ..SummaryQuery::default() };
@@ -127,7 +127,7 @@ impl StoreRun<'_> {
     }
 
     async fn settled_memory(&self) -> Result<u64, BenchError> {
-        (self.show)(Stage::Say("waiting for the snapshots of all shards".to_owned()));
+        (self.show)(Stage::step("waiting for the snapshots of all shards"));
         self.settle().await?;
         anonymous_bytes()
     }

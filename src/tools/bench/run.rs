@@ -23,6 +23,13 @@ pub enum Stage {
     Say(String),
 }
 
+impl Stage {
+    /// Describes a step of unknown duration.
+    pub(super) fn step(description: impl Into<String>) -> Stage {
+        Stage::Say(description.into())
+    }
+}
+
 /// A progress callback.
 pub type Show<'a> = &'a dyn Fn(Stage);
 

@@ -117,10 +117,10 @@ async fn single_node_reports_damage_and_serves_intact_data() {
     let table = largest_file(&store_folder(&node).join("tables"));
     flip_bit(&table, |_| 100, 0);
 
-    let api = Api::admin(&node);
     assert_eq!(damaged.get("/summary").await.status, 503);
     intact.respond(&intact.user("ann"), 2, &json!({"nps": 9})).await;
     for _ in 0..2 {
+        let api = Api::admin(&node);
         let problem = wait::until("the damage is reported", || async {
             let problems = api.get("/v1/cluster").await.ok(200)["health"]["problems"].clone();
             problems

@@ -23,7 +23,7 @@ const SAMPLE_COUNT: usize = 100;
 
 pub(in crate::tools::bench) async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
-    show(Stage::Say(format!("starting {} nodes in this process", own.node_count)));
+    show(Stage::step(format!("starting {} nodes in this process", own.node_count)));
     let interval = snapshot_interval(options.span);
     let cluster = InProcessCluster::start(own, &format!("snapshot_interval = \"{}ms\"\n{LIMITS}", interval.as_millis())).await?;
     let identifier = Identifier { api: cluster.api()?, user_id: segment::user_id, batch_count: options.batch_count };
@@ -66,7 +66,7 @@ pub(in crate::tools::bench) async fn run(options: &Options, show: Show<'_>) -> R
 
 /// Returns the memory after every shard has taken a snapshot and freed memory has had `pause` to return to the system.
 async fn settled_memory(cluster: &InProcessCluster, pause: Duration, show: Show<'_>) -> Result<u64, BenchError> {
-    show(Stage::Say("waiting for the snapshots of all shards".to_owned()));
+    show(Stage::step("waiting for the snapshots of all shards"));
     cluster.snapshots().await?;
     tokio::time::sleep(pause).await;
     anonymous_bytes()

@@ -59,7 +59,7 @@ pub(in crate::tools::bench) async fn run(options: &Options, campaign_count: usiz
 }
 
 async fn measure(nodes: &TargetNodes, options: &Options, part: &str, show: Show<'_>) -> Result<Views, BenchError> {
-    show(Stage::Say(format!("measuring page views {part}")));
+    show(Stage::step(format!("measuring page views {part}")));
     tokio::time::sleep(options.warm_up).await;
     page_views::measure(nodes, options, VIEWS_PER_USER, show).await
 }

@@ -29,10 +29,10 @@ pub(in crate::tools::bench) async fn run(options: &Options, show: Show<'_>) -> R
     put_triggered_campaign(&nodes, options.payload_bytes).await?;
     let apis = (0..nodes.addresses.len()).map(|node_index| nodes.api(node_index)).collect::<Result<Vec<Api>, BenchError>>()?;
     let batches = prepare(options);
-    show(Stage::Say("warming up".to_owned()));
+    show(Stage::step("warming up"));
     send_for(options.warm_up, &apis, &batches).await?;
 
-    show(Stage::Say(format!("sending events for {}", humantime::format_duration(options.span))));
+    show(Stage::step(format!("sending events for {}", humantime::format_duration(options.span))));
     let before = Commits::read(&apis).await?;
     let (cpu_before, begun) = (nodes.cpu_seconds(), clock::monotonic());
     let count = send_for(options.span, &apis, &batches).await? as f64;
