@@ -155,7 +155,7 @@ fn edge_to_owner_messages_round_trip() {
         let attach = Attach { greeting, acks: vec![ack.clone()], open: vec![key.clone()], ..harness.hello("phone") };
         assert_round_trip(&ToOwner::Attach { user: user.clone(), attempt, attach: Box::new(attach), said: said.clone() });
     }
-    assert_round_trip(&ToOwner::DeviceMessage { user: user.clone(), attempt, said: said.clone() });
+    assert_round_trip(&ToOwner::Said { user: user.clone(), attempt, said: said.clone() });
     assert_round_trip(&ToOwner::Gone {
         user: user.clone(),
         device: DeviceId::parse("phone").unwrap(),

@@ -75,7 +75,7 @@ pub enum Exit {
     /// The node was removed from its cluster.
     Removed,
     /// The other members rejected the process.
-    IdentityRejection(IdentityRejection),
+    Unheard(IdentityRejection),
     /// The node failed to start, or one of its Raft groups failed.
     Failed(String),
 }
@@ -238,7 +238,7 @@ async fn start_and_serve(spec: NodeSpec, messages: UnboundedReceiver<Message>) -
     let inner = Rc::new(NodeCore::start(foundation, joining.as_ref()).await?);
     if let Err(reason) = net.wait_until_accepted((inner.shards.node_id(), address.machine), inner.unheard()).await {
         Arc::clone(&inner.shards).stop().await;
-        return Ok(Exit::IdentityRejection(reason));
+        return Ok(Exit::Unheard(reason));
     }
     inner.place(spawn_actor_thread());
     let app = http_handler(&inner).await;
@@ -265,7 +265,7 @@ async fn serve_until_exit(inner: &NodeCore, config: &Config, is_stopped: oneshot
         _ = is_stopped => Exit::Stopped,
         Ok(_) = removed.wait_for(|removed| *removed) => Exit::Removed,
         () = failed => return Exit::Failed("a group has failed for good".to_owned()),
-        Ok(reason) = rejection.wait_for(Option::is_some) => return Exit::IdentityRejection(reason.clone().expect("the value was awaited above")),
+        Ok(reason) = rejection.wait_for(Option::is_some) => return Exit::Unheard(reason.clone().expect("the value was awaited above")),
     };
     inner.give_away().await;
     inner.send_away(&config.limits).await;

@@ -58,16 +58,16 @@ async fn create(context: &Context, plan: &TriggerPlan, rng: &mut StdRng) -> bool
     is_created
 }
 
-struct Event {
+struct TrackedEvent {
     name: &'static str,
     id: String,
     total: u64,
 }
 
-impl Event {
+impl TrackedEvent {
     /// All users have the same event IDs, because an ID is unique only per user.
-    fn matching(number: usize) -> Event {
-        Event { name: EVENT, id: format!("order-{number}"), total: THRESHOLD + 1 }
+    fn matching(number: usize) -> TrackedEvent {
+        TrackedEvent { name: EVENT, id: format!("order-{number}"), total: THRESHOLD + 1 }
     }
 
     fn body(&self) -> Value {
@@ -88,19 +88,19 @@ impl Sender {
         for number in 1..=events {
             if self.rng.random_bool(0.4) {
                 let (name, total) = if self.rng.random_bool(0.7) { (EVENT, THRESHOLD) } else { ("refund", THRESHOLD + 1) };
-                self.send(Event { name, id: format!("other-{number}"), total }).await;
+                self.send(TrackedEvent { name, id: format!("other-{number}"), total }).await;
                 coverage::count("event_unmatched");
             }
-            self.send(Event::matching(number)).await;
+            self.send(TrackedEvent::matching(number)).await;
             if number == events || self.rng.random_bool(0.4) {
                 let earlier = self.rng.random_range(1..=number);
-                self.send(Event::matching(earlier)).await;
+                self.send(TrackedEvent::matching(earlier)).await;
                 coverage::count("event_resent");
             }
         }
     }
 
-    async fn send(&mut self, event: Event) {
+    async fn send(&mut self, event: TrackedEvent) {
         if self.context.is_active() {
             sleep_ms(self.rng.random_range(BETWEEN_EVENTS_MS)).await;
         }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::client::{Client, OnScreen, Pending};
 use super::{is_set, key_of};
-use crate::support::device::{Device, Event};
+use crate::support::device::{Device, Event as DeviceEvent};
 use engage::tools::history::record::{Event, Key, Leave, Session, Window, is_settled};
 
 /// How often an idle client wakes up.
@@ -75,12 +75,12 @@ impl<'a> Connection<'a> {
         loop {
             let event = tokio::time::timeout(TICK, self.device.next_without_deadline()).await;
             let next = match event {
-                Ok(Event::Message(message)) => {
+                Ok(DeviceEvent::Message(message)) => {
                     self.last_received_at = clock::monotonic();
                     self.handle(&message).await
                 }
-                Ok(Event::Closed(code)) => return self.ended(Some(code)),
-                Ok(Event::Broken) => return self.ended(None),
+                Ok(DeviceEvent::Closed(code)) => return self.ended(Some(code)),
+                Ok(DeviceEvent::Broken) => return self.ended(None),
                 Err(_) => self.check_liveness().await,
             };
             if next == Next::Close || self.on_tick().await == Next::Close {
@@ -128,9 +128,9 @@ impl<'a> Connection<'a> {
     async fn drain(&mut self) -> Option<u16> {
         while let Ok(event) = tokio::time::timeout(DRAIN_TIMEOUT, self.device.next_without_deadline()).await {
             let message = match event {
-                Event::Message(message) => message,
-                Event::Closed(code) => return Some(code),
-                Event::Broken => return None,
+                DeviceEvent::Message(message) => message,
+                DeviceEvent::Closed(code) => return Some(code),
+                DeviceEvent::Broken => return None,
             };
             match message["type"].as_str() {
                 Some("withdraw") => self.on_withdraw(&message),
