@@ -1,6 +1,6 @@
 //! The top-level module paths of released versions. Only other programs use them.
 //!
-//! The released names inside a module are at the end of that module's file. `tests/core/public_api.rs` checks both.
+//! Released names inside a module are in one block, after that module's code. `tests/core/public_api.rs` checks both.
 
 pub use crate::interfaces as ports;
 pub use crate::services::{campaigns, merges, outcome_feed as feed, tracking as events, webhooks as hooks};

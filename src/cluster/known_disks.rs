@@ -185,6 +185,10 @@ impl KnownDisks {
     }
 }
 
+// Names of released versions.
+#[doc(hidden)]
+pub use self::DiskRollback as WentBack;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -246,7 +250,3 @@ mod tests {
         assert_eq!(disks.check(NODE, state(2, 1)), Ok(()));
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::DiskRollback as WentBack;

@@ -72,6 +72,10 @@ impl<'de> Visitor<'de> for PortabilityCheck {
     }
 }
 
+// Names of released versions.
+#[doc(hidden)]
+pub use self::is_portable as is_sound;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -90,7 +94,3 @@ mod tests {
         assert!(!is_portable(&nested(2_000)));
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::is_portable as is_sound;

@@ -181,6 +181,10 @@ impl From<ShardError> for io::Error {
     }
 }
 
+// Names of released versions.
+#[doc(hidden)]
+pub use self::LogLocation as LogPlace;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -219,7 +223,3 @@ mod tests {
         }
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::LogLocation as LogPlace;

@@ -40,7 +40,7 @@
 //! A publish or ack that got no response, or a 503, may or may not have taken effect. No rule assumes either result.
 //! Inconsistent entries are reported under the rule `history`, because a malformed history proves nothing.
 //!
-//! `tests/planted.rs` shows that each rule detects violations, and `tests/odd.rs` guards against false positives.
+//! `tests/planted.rs` shows that each rule detects violations, and `tests/unusual.rs` guards against false positives.
 //! `tests/responses.rs` and `tests/triggers.rs` have both kinds of cases for G11, G12 and triggers.
 
 pub mod rules;

@@ -140,6 +140,10 @@ impl OwnerTerms {
     }
 }
 
+// Names of released versions.
+#[doc(hidden)]
+pub use self::{OwnerTerm as Reign, OwnerTerms as Reigns};
+
 #[cfg(test)]
 mod tests {
     use crate::seeded::seeded;
@@ -250,7 +254,3 @@ mod tests {
         }
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::{OwnerTerm as Reign, OwnerTerms as Reigns};

@@ -111,6 +111,10 @@ impl Addresses {
     }
 }
 
+// Names of released versions.
+#[doc(hidden)]
+pub use self::announce_moved_members as speak_up;
+
 #[cfg(test)]
 mod tests {
     use std::sync::Mutex;
@@ -151,7 +155,3 @@ mod tests {
         sending.abort();
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::announce_moved_members as speak_up;

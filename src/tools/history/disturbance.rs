@@ -152,6 +152,10 @@ fn spans(faults: &[RecordedFault], last: u64, counts: impl Fn(Fault) -> bool) ->
     spans
 }
 
+// Names of released versions.
+#[doc(hidden)]
+pub use self::RecordedFault as Noted;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -172,7 +176,3 @@ mod tests {
         assert_eq!(faults.since("n1", 45).map(|recorded| recorded.t).collect::<Vec<_>>(), [50, 60]);
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::RecordedFault as Noted;

@@ -270,6 +270,10 @@ pub async fn serve() -> HttpResponse {
     HttpResponse::Ok().insert_header((CONTENT_TYPE, "application/json")).body(text().clone())
 }
 
+// Names of released versions.
+#[doc(hidden)]
+pub use self::enums as words;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -444,7 +448,3 @@ mod tests {
         assert!(found.len() > 10 && found.iter().all(is_named), "{found:?}");
     }
 }
-
-// Names of released versions.
-#[doc(hidden)]
-pub use self::enums as words;
