@@ -178,8 +178,9 @@ async fn restore_brings_every_shard_to_the_newest_edit() {
     let shards = start(config(None)).await.unwrap();
     let id = EngagementId::parse("nps").unwrap();
     for (shard, editions) in [(0, 1), (1, 2)] {
-        for priority in 0..editions {
-            let spec = CampaignSpec::new(Engagement { priority, ..Engagement::new(id.clone(), Payload("{}".into())) }, Audience::Everyone);
+        for fingerprint in 0..editions {
+            let spec =
+                CampaignSpec::new(Engagement { fingerprint, ..Engagement::new(id.clone(), Payload("{}".into())) }, Audience::Everyone);
             let (done, is_done) = tokio::sync::oneshot::channel();
             let command = Command::ChangeCampaign { id: id.clone(), change: Change::Put(Box::new(spec)) };
             shards.propose_to(ShardId(shard), command, Box::new(|result| drop(done.send(result))));
