@@ -425,6 +425,23 @@ test("a node that is busy says so as described", async () => {
   }
 });
 
+test("a nearly full ledger and an unknown backup cut are rejected as described", async () => {
+  const small = await startNode({ settings: { "cluster.shards": "2", "limits.ledger_bytes_per_shard": "1MiB" } });
+  try {
+    await askOf(small, "GET /v1/cluster/backup", { query: "?shard=1&cut=7" }, 404);
+    const campaign = { engagement: { payload: {} }, audience: "everyone", trigger: { event: "checkout" } };
+    await askOf(small, "PUT /v1/campaigns/{id}", { body: campaign }, 201);
+    const traits = Object.fromEntries(Array.from({ length: 10 }, (_, index) => [`trait_${index}`, "x".repeat(100)]));
+    for (let start = 0; start < 2000; start += 250) {
+      const batch = Array.from({ length: 250 }, (_, index) => ({ type: "identify", anonymousId: `visitor-${start + index}`, traits }));
+      await askOf(small, "POST /v1/batch", { body: { batch } }, 200);
+    }
+    for (const route of ["PATCH /v1/users/{user}/attributes", "POST /v1/users/{user}/events"]) await askOf(small, route, GOOD[route], 507);
+  } finally {
+    await small.remove();
+  }
+});
+
 test("no counter came that was not there from the start", async () => {
   const late = [...(await counters(node))].filter((series) => !begun.has(series));
   assert.deepEqual(late, []);
