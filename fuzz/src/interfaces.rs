@@ -2,6 +2,8 @@
 
 #[path = "../../src/interfaces/calls.rs"]
 pub mod calls;
+#[path = "../../src/interfaces/health.rs"]
+pub mod health;
 #[path = "../../src/interfaces/members.rs"]
 pub mod members;
 #[path = "../../src/interfaces/network.rs"]

@@ -53,7 +53,7 @@ pub struct Client {
 
 /// A failed request to another replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RequestError {
+pub enum AskError {
     #[error(transparent)]
     Peer(#[from] PeerError),
     #[error(transparent)]
@@ -79,7 +79,7 @@ impl Network {
         (target, lane): (NodeId, Lane),
         body: bytes::Bytes,
         timeout: Duration,
-    ) -> Result<R, RequestError> {
+    ) -> Result<R, AskError> {
         let response = self.peers.ask(target, lane, Service::Raft, body, timeout).await?;
         let response = wire::parse_response(&response);
         if matches!(response, Err(GroupRejection::Version)) && self.version_mismatch_log.is_due() {
@@ -105,12 +105,12 @@ impl Client {
     }
 }
 
-impl From<RequestError> for RPCError<TypeConfig> {
-    fn from(error: RequestError) -> Self {
+impl From<AskError> for RPCError<TypeConfig> {
+    fn from(error: AskError) -> Self {
         match error {
             // The request may have been processed, but repeating it is safe.
-            RequestError::Peer(PeerError::NoAnswer) => RPCError::Network(NetworkError::new(&error)),
-            RequestError::Peer(PeerError::NotSent) | RequestError::Rejected(_) => RPCError::Unreachable(Unreachable::new(&error)),
+            AskError::Peer(PeerError::NoAnswer) => RPCError::Network(NetworkError::new(&error)),
+            AskError::Peer(PeerError::NotSent) | AskError::Rejected(_) => RPCError::Unreachable(Unreachable::new(&error)),
         }
     }
 }

@@ -18,7 +18,7 @@ use tracing::info;
 
 use super::data::SnapshotData;
 use crate::interfaces::peers::{Lane, NodeId, Service};
-use crate::shard::replication::network::{Network, RequestError};
+use crate::shard::replication::network::{AskError, Network};
 use crate::shard::replication::wire::{self, GroupRejection, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
 use crate::shard::state::machine::blocking;
 use crate::shard::types::{SnapshotMeta, TypeConfig, Vote, group_name};
@@ -98,7 +98,7 @@ impl SnapshotSender {
         let bytes = self.send_chunks(data.into_reader()).await?;
         let end = wire::encode_request(self.network.group, Kind::SnapshotEnd, &SnapshotEnd { id: self.id });
         let vote = match self.network.ask((self.target, Lane::Snapshot), end, self.install_timeout).await {
-            Err(RequestError::Rejected(rejection @ GroupRejection::Damaged)) => {
+            Err(AskError::Rejected(rejection @ GroupRejection::Damaged)) => {
                 return Err(self.pause_for_repair(io::Error::other(rejection)).await);
             }
             response => response.map_err(RPCError::from)?,
@@ -114,7 +114,7 @@ impl SnapshotSender {
         let mut pause = BUSY_PAUSE_FIRST;
         loop {
             let response = self.network.ask::<()>((self.target, Lane::Snapshot), begin.clone(), CHUNK_TIMEOUT).await;
-            if response != Err(RequestError::Rejected(GroupRejection::Busy)) || clock::monotonic() >= give_up_at {
+            if response != Err(AskError::Rejected(GroupRejection::Busy)) || clock::monotonic() >= give_up_at {
                 return response.map_err(|error| RPCError::from(error).into());
             }
             tokio::time::sleep(pause.mul_f64(rng().random_range(0.5..1.0))).await;
