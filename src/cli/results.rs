@@ -4,12 +4,15 @@ use std::io::Write as _;
 
 use anyhow::Context as _;
 use clap::Args;
+use serde_json::{Map, Value};
 
 use super::escape::{self, StreamEscaper};
 use super::target::{Permission, Target};
 use super::time_range::RangeOptions;
 use super::{input, output, value_parsers};
-use crate::client::{Pieces, QuestionSummary, ResponsesQuery, Summary, SummaryQuery};
+use crate::client::{Pieces, QuestionSummary, ResponseSearch, Summary, SummaryQuery};
+
+const REMOVED: &str = " (removed)";
 
 /// The arguments of a command that streams results.
 #[derive(Debug, Args)]
@@ -24,13 +27,26 @@ pub(super) struct Download {
     target: Target,
 }
 
+/// The options that select responses.
+#[derive(Debug, Args)]
+struct Filter {
+    #[command(flatten)]
+    range: RangeOptions,
+    /// Only responses that pass this condition on answers and attributes, such as '{"answer.score":{"$lte":6},"plan":"pro"}'
+    #[arg(long = "match", value_name = "JSON", value_parser = value_parsers::object)]
+    condition: Option<Map<String, Value>>,
+}
+
 #[derive(Debug, Args)]
 pub(super) struct Responses {
     #[command(flatten)]
-    range: RangeOptions,
+    filter: Filter,
     /// Print only this many of the newest responses, newest first; 1 to 1000
     #[arg(long, value_name = "COUNT", value_parser = input::whole::<u32>(1..=1_000))]
     limit: Option<u32>,
+    /// Print the page after this cursor, which the previous page printed
+    #[arg(long, value_name = "CURSOR", requires = "limit")]
+    after: Option<String>,
     /// Print JSON lines, which is the default
     #[arg(long = "json", conflicts_with = "csv")]
     _json: bool,
@@ -44,11 +60,11 @@ pub(super) struct Summarize {
     #[arg(allow_hyphen_values = true, value_parser = value_parsers::text)]
     id: String,
     #[command(flatten)]
-    range: RangeOptions,
+    filter: Filter,
     /// Group by period, in UTC
-    #[arg(long, value_parser = ["day", "week", "month"])]
+    #[arg(long, value_parser = ["day", "week", "month", "quarter"])]
     interval: Option<String>,
-    /// Group by this attribute, such as plan
+    /// Group by this attribute, such as plan, or by the survey's language with '$lang'
     #[arg(long, value_name = "ATTRIBUTE", value_parser = value_parsers::text)]
     by: Option<String>,
     /// Print the response as JSON
@@ -79,21 +95,26 @@ impl Download {
         }
         out.write_all(&escaper.finish())?;
         out.flush()?;
+        if let Some(cursor) = body.cursor() {
+            output::note(format_args!("there are more responses; for the next page, add --after {}", escape::line(&cursor)));
+        }
         Ok(())
     }
 }
 
 impl Responses {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
-        let (query, download) = (ResponsesQuery { range: self.range.range()?, limit: self.limit }, &self.download);
-        download.print(download.target.api(Permission::Read)?.campaign_responses(&download.id, &query, download.media_type()).await?).await
+        let (download, condition) = (&self.download, self.filter.condition.clone().map(Value::Object));
+        let search = ResponseSearch { range: self.filter.range.range()?, condition, limit: self.limit, after: self.after.clone() };
+        download.print(download.target.api(Permission::Read)?.search_responses(&download.id, &search, download.media_type()).await?).await
     }
 }
 
 impl Summarize {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
-        let query = SummaryQuery { range: self.range.range()?, interval: self.interval.clone(), by: self.by.clone() };
-        let summary = self.target.api(Permission::Read)?.campaign_summary(&self.id, &query).await?;
+        let query = SummaryQuery { range: self.filter.range.range()?, interval: self.interval.clone(), by: self.by.clone() };
+        let condition = self.filter.condition.clone().map(Value::Object);
+        let summary = self.target.api(Permission::Read)?.filtered_summary(&self.id, &query, condition.as_ref()).await?;
         output::warnings(&summary.warnings);
         if self.json {
             return output::data(escape::line(&serde_json::to_string(&summary)?));
@@ -141,9 +162,16 @@ fn question_cells(id: &str, question: &QuestionSummary) -> Vec<String> {
     let mut counts: Vec<(&String, &u64)> = question.counts.iter().collect();
     // Ratings sort as numbers, so that 10 follows 9.
     counts.sort_by_key(|(label, _)| label.parse::<u32>().ok());
-    let counts: Vec<String> = counts.iter().map(|(label, count)| format!("{label}={count}")).collect();
+    let mark = |label: &String| if question.removed_choices.contains(label) { REMOVED } else { "" };
+    let counts: Vec<String> = counts.iter().map(|(label, count)| format!("{label}={count}{}", mark(label))).collect();
     let score = question.score.map_or_else(|| "-".to_owned(), |score| score.to_string());
-    vec![id.to_owned(), question.count.to_string(), question.invalid.to_string(), score, counts.join(" ")]
+    vec![
+        id.to_owned() + if question.removed { REMOVED } else { "" },
+        question.count.to_string(),
+        question.invalid.to_string(),
+        score,
+        counts.join(" "),
+    ]
 }
 
 fn cells<const N: usize>(texts: [&str; N]) -> Vec<String> {

@@ -280,7 +280,7 @@ impl Api {
         Ok(body)
     }
 
-    async fn parsed<T: DeserializeOwned>(&self, response: Response) -> Result<T, ApiError> {
+    pub(super) async fn parsed<T: DeserializeOwned>(&self, response: Response) -> Result<T, ApiError> {
         let status = response.status();
         let body = response.bytes().await.map_err(|error| self.no_response(&error))?;
         parse(status, &body)

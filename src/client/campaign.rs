@@ -7,7 +7,7 @@ use serde_json::value::RawValue;
 use serde_json::{Number, Value, json};
 
 use super::pieces::{DOWNLOAD_TIMEOUT, Pieces};
-use super::{Api, ApiError, ManyItem, address};
+use super::{Api, ApiError, ManyItem, SaveOptions, address};
 
 /// A campaign's settings, state and totals.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -163,7 +163,7 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `different_engagement`.
     pub async fn put_campaign(&self, id: &str, spec: &RawValue) -> Result<Campaign, ApiError> {
-        self.put_campaign_with_status(id, spec).await.map(|status| status.campaign)
+        self.save_campaign(id, spec, &SaveOptions::default()).await.map(|status| status.campaign)
     }
 
     /// Shows a campaign to one user as a test, which affects no results: `POST /v1/campaigns/{id}/test`.
@@ -263,10 +263,6 @@ impl Api {
         self.pieces(self.answers_request(id, form)).await
     }
 
-    pub(crate) async fn put_campaign_with_status(&self, id: &str, spec: &RawValue) -> Result<CampaignStatus, ApiError> {
-        self.one_campaign(self.request(Method::PUT, &path(id)).json(spec)).await
-    }
-
     /// Sends the settings from [`Api::campaign_status`] back without `draft`. The payload keeps its exact text.
     pub(crate) async fn launch_campaign(&self, draft: &CampaignStatus) -> Result<CampaignStatus, ApiError> {
         #[derive(Serialize)]
@@ -300,7 +296,7 @@ impl Api {
         self.one_campaign(self.request(Method::PATCH, &path(id)).json(change)).await
     }
 
-    async fn one_campaign(&self, request: RequestBuilder) -> Result<CampaignStatus, ApiError> {
+    pub(super) async fn one_campaign(&self, request: RequestBuilder) -> Result<CampaignStatus, ApiError> {
         self.json_with_warnings(request, |status: &mut CampaignStatus| &mut status.campaign.warnings).await
     }
 

@@ -25,6 +25,7 @@
 pub mod error;
 pub mod publish;
 pub mod campaign;
+pub mod revisions;
 pub mod results;
 pub mod targeting;
 pub mod audit;
@@ -64,6 +65,7 @@ pub use outbox::{Outbox, OutboxFull};
 pub use pieces::Pieces;
 pub use publish::{IntoPayload, ManyItem, Publish, Published};
 pub use raw::{Answer, Verb};
-pub use results::{QuestionProgress, QuestionSummary, ResponsesQuery, Summary, SummaryGroup, SummaryQuery, TimeRange};
+pub use results::{QuestionProgress, QuestionSummary, ResponseSearch, ResponsesQuery, Summary, SummaryGroup, SummaryQuery, TimeRange};
+pub use revisions::{CampaignDefinition, CampaignRevision, PutCondition, SaveOptions};
 pub use stream::EventStream;
 pub use targeting::{CampaignExplanation, Track, Tracked, UserAttributes};

@@ -32,6 +32,12 @@ impl Pieces {
         header_warnings(&self.response)
     }
 
+    /// Returns the `after` of the next page, if the response is a page and not the last one.
+    #[must_use]
+    pub fn cursor(&self) -> Option<String> {
+        self.response.headers().get("engage-cursor").map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned())
+    }
+
     /// Returns the next chunk, or `None` at the end of the body.
     ///
     /// # Errors

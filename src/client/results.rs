@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use reqwest::Method;
 use reqwest::header::ACCEPT;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::campaign::path;
 use super::pieces::{DOWNLOAD_TIMEOUT, Pieces};
@@ -27,13 +28,25 @@ pub struct ResponsesQuery {
     pub limit: Option<u32>,
 }
 
+/// Parameters for [`Api::search_responses`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ResponseSearch {
+    pub range: TimeRange,
+    /// A condition on `answer.<question>` and attributes.
+    pub condition: Option<Value>,
+    /// Return a page of this many responses, newest first. 1 to 1000.
+    pub limit: Option<u32>,
+    /// The [`Pieces::cursor`] of the previous page.
+    pub after: Option<String>,
+}
+
 /// Parameters for [`Api::campaign_summary`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SummaryQuery {
     pub range: TimeRange,
-    /// `day`, `week` or `month`, in UTC.
+    /// `day`, `week`, `month` or `quarter`, in UTC.
     pub interval: Option<String>,
-    /// The attribute to group by.
+    /// The attribute to group by, or `$lang`.
     pub by: Option<String>,
 }
 
@@ -55,7 +68,7 @@ pub struct Summary {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct SummaryGroup {
-    /// Such as `2027-01-15`, `2027-W03` or `2027-01`. `None` without `interval`.
+    /// Such as `2027-01-15`, `2027-W03`, `2027-01` or `2027-Q1`. `None` without `interval`.
     pub period: Option<String>,
     /// `None` without `by`, and for responses that lack the attribute.
     pub value: Option<String>,
@@ -76,6 +89,12 @@ pub struct QuestionSummary {
     pub counts: BTreeMap<String, u64>,
     /// `None` unless the question is a rating with valid answers.
     pub score: Option<f64>,
+    /// Whether an edit has removed the question or changed its scale.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub removed: bool,
+    /// The keys of `counts` that an edit has removed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub removed_choices: Vec<String>,
 }
 
 /// How many users skipped one question or stopped at it.
@@ -107,8 +126,17 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn campaign_responses(&self, id: &str, query: &ResponsesQuery, form: &str) -> Result<Pieces, ApiError> {
-        let limit = query.limit.map(|limit| limit.to_string());
-        let path = query.range.query(&format!("{}/responses", path(id)), &[("limit", limit.as_deref())]);
+        self.search_responses(id, &ResponseSearch { range: query.range, limit: query.limit, ..ResponseSearch::default() }, form).await
+    }
+
+    /// Like [`Api::campaign_responses`], with a condition and pages.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found`.
+    pub async fn search_responses(&self, id: &str, search: &ResponseSearch, form: &str) -> Result<Pieces, ApiError> {
+        let (limit, condition) = (search.limit.map(|limit| limit.to_string()), search.condition.as_ref().map(Value::to_string));
+        let parameters = [("match", condition.as_deref()), ("limit", limit.as_deref()), ("after", search.after.as_deref())];
+        let path = search.range.query(&format!("{}/responses", path(id)), &parameters);
         self.pieces(self.request(Method::GET, &path).header(ACCEPT, form).timeout(DOWNLOAD_TIMEOUT)).await
     }
 
@@ -117,8 +145,17 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn campaign_summary(&self, id: &str, query: &SummaryQuery) -> Result<Summary, ApiError> {
-        let path =
-            query.range.query(&format!("{}/summary", path(id)), &[("interval", query.interval.as_deref()), ("by", query.by.as_deref())]);
+        self.filtered_summary(id, query, None).await
+    }
+
+    /// Like [`Api::campaign_summary`], for the responses that pass a condition on `answer.<question>` and attributes.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found`.
+    pub async fn filtered_summary(&self, id: &str, query: &SummaryQuery, condition: Option<&Value>) -> Result<Summary, ApiError> {
+        let condition = condition.map(Value::to_string);
+        let parameters = [("match", condition.as_deref()), ("interval", query.interval.as_deref()), ("by", query.by.as_deref())];
+        let path = query.range.query(&format!("{}/summary", path(id)), &parameters);
         self.json_with_warnings(self.request(Method::GET, &path), |summary: &mut Summary| &mut summary.warnings).await
     }
 }

@@ -11,8 +11,8 @@ use crate::protocol::code::Code;
 
 use super::admin::{backup, cluster, metrics, replicas, shed};
 use super::api::{
-    audit as audit_log, batch, bulk, campaign_answers, campaign_responses, campaign_summary, campaigns, key, merge, outcomes, publish,
-    readers, targeting, user_export, user_search, users, webhooks,
+    audit as audit_log, batch, bulk, campaign_answers, campaign_history, campaign_put, campaign_responses, campaign_summary, campaigns,
+    key, merge, outcomes, publish, readers, targeting, user_export, user_search, users, webhooks,
 };
 use super::middleware::audit::{self, Action, AuditRule, Target};
 use super::middleware::auth::Grant;
@@ -43,7 +43,8 @@ pub struct ApiRoute {
 }
 
 /// The routes that support `dry_run`.
-const DRY_RUN_ROUTES: [(Method, &str); 4] = [
+const DRY_RUN_ROUTES: [(Method, &str); 5] = [
+    (Method::PUT, "/v1/campaigns/{id}"),
     (Method::POST, "/v1/users/{user}/engagements"),
     (Method::POST, "/v1/engagements"),
     (Method::POST, "/v1/cluster/nodes/{name}/drain"),
@@ -57,7 +58,7 @@ const WRITE_KEY_ROUTE: &str = "/v1/batch";
 const AUDITED_ROUTES: [(Method, &str, Action, Target); 19] = [
     (Method::DELETE, "/v1/users/{user}", Action::Always("user.erase"), Target::User),
     (Method::GET, "/v1/users/{user}/export", Action::Always("user.export"), Target::User),
-    (Method::PUT, "/v1/campaigns/{id}", Action::Always("campaign.update"), Target::Path),
+    (Method::PUT, "/v1/campaigns/{id}", Action::UnlessDryRun("campaign.update"), Target::Path),
     (Method::PATCH, "/v1/campaigns/{id}", Action::Always("campaign.update"), Target::Path),
     (Method::DELETE, "/v1/campaigns/{id}", Action::Always("campaign.delete"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/users", Action::Always("campaign.add_users"), Target::Path),
@@ -161,7 +162,12 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: WRITE_KEY_ROUTE, method: Method::POST, access: PUBLISHERS, handler: || web::post().to(batch::send) },
     ApiRoute { path: "/v1/campaigns", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(campaigns::list) },
     ApiRoute { path: "/v1/campaigns/{id}", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(campaigns::get) },
-    ApiRoute { path: "/v1/campaigns/{id}", method: Method::PUT, access: PUBLISHERS_AND_EDITORS, handler: || web::put().to(campaigns::put) },
+    ApiRoute {
+        path: "/v1/campaigns/{id}",
+        method: Method::PUT,
+        access: PUBLISHERS_AND_EDITORS,
+        handler: || web::put().to(campaign_put::put),
+    },
     ApiRoute {
         path: "/v1/campaigns/{id}",
         method: Method::PATCH,
@@ -173,6 +179,18 @@ pub static ROUTES: &[ApiRoute] = &[
         method: Method::DELETE,
         access: PUBLISHERS_AND_EDITORS,
         handler: || web::delete().to(campaigns::delete),
+    },
+    ApiRoute {
+        path: "/v1/campaigns/{id}/definition",
+        method: Method::GET,
+        access: PUBLISHERS_AND_READERS,
+        handler: || web::get().to(campaign_history::definition),
+    },
+    ApiRoute {
+        path: "/v1/campaigns/{id}/revisions",
+        method: Method::GET,
+        access: PUBLISHERS_AND_READERS,
+        handler: || web::get().to(campaign_history::revisions).wrap(Compress::default()),
     },
     ApiRoute {
         path: "/v1/campaigns/{id}/users",

@@ -11,6 +11,7 @@ use bytes::Bytes;
 use super::audit::{AuditEntry, AuditLog};
 use super::campaign::cleanup::Cleanup;
 use super::campaign::registry::{CampaignFilter, CampaignView, Campaigns, Moment};
+use super::campaign::revisions::History;
 use super::merge::{MERGES_MAX, MergeStep, Stage};
 use super::model::command::{Ack, By, Command, Key};
 use super::model::effect::Effect;
@@ -53,6 +54,7 @@ pub struct Ledger {
     pub(super) outcomes: OutcomeLog,
     pub(super) notes: Notes,
     pub(super) campaigns: Campaigns,
+    pub(super) history: History,
     /// The pending scan for the leftovers of withdrawn campaigns.
     pub(super) cleanup: Option<Cleanup>,
     pub(super) erased_sign_outs: ErasedSignOuts,
@@ -121,6 +123,7 @@ impl Ledger {
         });
         for campaign in self.campaigns.take_removed() {
             self.remove_responses(ResponseChange::DropCampaign(campaign));
+            self.history.remove_campaign(campaign);
         }
         if self.campaigns.take_has_withdrawn() {
             self.schedule_cleanup();
@@ -171,7 +174,7 @@ impl Ledger {
                 Reply::Done
             }
             Command::Note { name, seen, text } => Reply::Note(self.notes.write(name, seen, text)),
-            Command::ChangeCampaign { id, change } => Reply::Campaign(self.campaigns.change(&id, change, self.moment())),
+            Command::ChangeCampaign { id, change } => Reply::Campaign(self.change_campaign(&id, change)),
             Command::BringCampaign(campaign) => {
                 self.campaigns.upsert(campaign, self.moment());
                 Reply::Done
@@ -544,7 +547,7 @@ impl Ledger {
         ids
     }
 
-    fn moment(&self) -> Moment {
+    pub(super) fn moment(&self) -> Moment {
         Moment { at: self.now, last_window: self.last_window, version: self.settings.version }
     }
 

@@ -20,6 +20,7 @@ pub enum Code {
     TooMany,
     CampaignEnded,
     CursorExpired,
+    PreconditionFailed,
     TooLarge,
     UnsupportedMediaType,
     RateLimited,
@@ -74,7 +75,7 @@ impl Meaning {
 
 impl Code {
     /// All codes, in declaration order.
-    pub const ALL: [Code; 29] = [
+    pub const ALL: [Code; 30] = [
         Code::BadRequest,
         Code::UnknownField,
         Code::BadMessage,
@@ -92,6 +93,7 @@ impl Code {
         Code::TooMany,
         Code::CampaignEnded,
         Code::CursorExpired,
+        Code::PreconditionFailed,
         Code::TooLarge,
         Code::UnsupportedMediaType,
         Code::RateLimited,
@@ -127,6 +129,7 @@ impl Code {
             Code::TooMany => meaning("too_many", "The limit for this resource has been reached", 409),
             Code::CampaignEnded => meaning("campaign_ended", "The campaign has ended", 409),
             Code::CursorExpired => meaning("cursor_expired", "Outcomes after this cursor are no longer retained", 410),
+            Code::PreconditionFailed => meaning("precondition_failed", "The resource is not in the expected state", 412),
             Code::TooLarge => meaning("too_large", "The request is too large", 413).closes(4413),
             Code::UnsupportedMediaType => meaning("unsupported_media_type", "The body is not JSON", 415),
             Code::RateLimited => meaning("rate_limited", "Too many requests", 429).closes(4429).retried(),

@@ -168,6 +168,7 @@ pub fn command_bytes(command: &Command) -> u64 {
         Command::Merge { other, step, .. } => 32 + other.as_str().len() + if let MergeStep::Take(part) = step { part.bytes() } else { 0 },
         Command::DismissWithData { data, .. } => 32 + data.0.len(),
         Command::ChangeCampaign { change: Change::Put(spec) | Change::Replace(spec), .. } => campaign_bytes(spec),
+        Command::ChangeCampaign { change: Change::Edit(edit), .. } => 64 + edit.author.len() + campaign_bytes(&edit.spec),
         Command::ChangeCampaign { .. } => 64,
         Command::BringCampaign(campaign) => campaign_bytes(campaign.spec()),
         Command::SetAttributes { patch, .. } | Command::SetAnonymousAttributes { patch, .. } => 16 + patch.bytes(),

@@ -42,6 +42,8 @@ const GOOD = {
   "PATCH /v1/campaigns/{id}": { body: { paused: true } },
   "DELETE /v1/campaigns/{id}": {},
   "POST /v1/campaigns/{id}/users": { body: { users: ["ann"] } },
+  "GET /v1/campaigns/{id}/definition": {},
+  "GET /v1/campaigns/{id}/revisions": {},
   "GET /v1/campaigns/{id}/answers": {},
   "GET /v1/campaigns/{id}/responses": {},
   "GET /v1/campaigns/{id}/summary": {},
@@ -237,6 +239,8 @@ test("what is told of campaigns is as described", async () => {
   await ask(put, { id: "nps", body: { ...wanted, audience: 5 } }, 400);
   await ask(put, { id: "nps", body: { ...wanted, engagement: { payload: large } } }, 413);
   await ask(put, { id: "nps", body: wanted, headers: csv }, 415);
+  await ask(put, { id: "nps", body: wanted, headers: { "if-none-match": "*" } }, 412);
+  await ask(put, { id: "nps", body: wanted, query: "?dry_run=true" }, 200);
   const name = "POST /v1/campaigns/{id}/users";
   await ask(name, { id: "nps", body: { users: ["gil", "gil"] } }, 200);
   await ask(name, { id: "nps", body: { users: 5 } }, 400);
@@ -244,7 +248,7 @@ test("what is told of campaigns is as described", async () => {
   await ask(name, { id: "nps", body: { users: [large] } }, 413);
   await ask(name, { id: "nps", body: { users: [] }, headers: csv }, 415);
   await ask("GET /v1/campaigns", {}, 200);
-  for (const route of ["GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/answers", "GET /v1/campaigns/{id}/responses", "GET /v1/campaigns/{id}/summary"]) {
+  for (const route of ["GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/campaigns/{id}/answers", "GET /v1/campaigns/{id}/responses", "GET /v1/campaigns/{id}/summary"]) {
     await ask(route, { id: "nps" }, 200);
     await ask(route, { id: "nobody" }, 404);
     await ask(route, { id: "%00" }, 400);
@@ -381,7 +385,7 @@ test("without a key, and with one of another role, every route refuses as descri
   for (const [route, good] of Object.entries(GOOD)) {
     await ask(route, { ...good, key: null }, 401);
     const isForReaders = route === "GET /v1/users" || route.includes("outcomes") || /\/(answers|responses|summary)$/.test(route);
-    const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/campaigns", "GET /v1/campaigns/{id}", "GET /v1/key"].includes(route);
+    const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/campaigns", "GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/key"].includes(route);
     if (!isForBoth) await ask(route, { ...good, key: isForReaders ? PUBLISH_KEY : READ_KEY }, 403);
   }
 });

@@ -20,6 +20,7 @@ mod merges;
 mod device_scope_merges;
 mod outcomes;
 mod responses;
+mod revisions;
 mod offline;
 mod show_on;
 mod snapshots;

@@ -104,6 +104,19 @@ impl Survey {
         api.send(api.request(Method::PUT, &self.path("")).json(body)).await
     }
 
+    /// Replaces the payload, and returns the response body.
+    pub async fn put_payload(&self, payload: &Value) -> Value {
+        let mut spec = self.spec(1);
+        spec["engagement"]["payload"] = payload.clone();
+        self.put(&spec).await.ok(200)
+    }
+
+    /// Like [`Survey::get`], and returns the body as CSV.
+    pub async fn csv(&self, suffix: &str) -> String {
+        let api = self.api();
+        api.send(api.request(Method::GET, &self.path(suffix)).header("accept", "text/csv")).await.text
+    }
+
     pub async fn patch(&self, body: &Value) -> ApiResponse {
         let api = self.api();
         api.send(api.request(Method::PATCH, &self.path("")).json(body)).await

@@ -4,20 +4,27 @@ mod put;
 mod targeting;
 mod add;
 mod display;
+mod history;
+mod sync;
+mod files;
+mod changes;
 
 use std::io::Read as _;
 
 use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
 use serde_json::json;
+use serde_json::value::RawValue;
 
 use self::add::Add;
 use self::display::{rows, sentences, storage_warning};
+use self::history::Definition;
 use self::put::Put;
+use self::sync::{Diff, Directory};
 pub(super) use self::targeting::tag;
 use super::results::{Download, Responses, Summarize};
 use super::target::{Permission, Target};
-use super::{escape, output, value_parsers};
+use super::{encoding, escape, output, value_parsers};
 use crate::client::{Api, CampaignStatus};
 
 #[derive(Debug, Args)]
@@ -38,6 +45,16 @@ enum CampaignVerb {
     List(OutputOptions),
     /// Show a campaign and its totals
     Show(CampaignArgs),
+    /// Print a campaign's settings in the format of `put --file`
+    Definition(Definition),
+    /// List who edited a campaign, when, and which fields
+    Revisions(CampaignArgs),
+    /// Write each campaign that has not ended to a JSON file
+    Export(Directory),
+    /// Show what `apply` would change
+    Diff(Diff),
+    /// Create or edit a campaign for each JSON file; never deletes, resumes or repeats one
+    Apply(Directory),
     /// Add users to a campaign created with --listed
     Add(Add),
     /// Pause a campaign, stopping all offers
@@ -112,6 +129,11 @@ impl Campaigns {
             CampaignVerb::End(End { keep_results: true, campaign: one }) => one.options.show(&one.api()?.stop_campaign(&one.id).await?),
             // Scripts rely on `end` to free the ID for the next `put`.
             CampaignVerb::End(End { keep_results: false, campaign: one }) | CampaignVerb::Delete(one) => one.delete().await,
+            CampaignVerb::Definition(definition) => definition.run().await,
+            CampaignVerb::Revisions(one) => one.revisions().await,
+            CampaignVerb::Export(directory) => directory.export().await,
+            CampaignVerb::Diff(diff) => diff.run().await,
+            CampaignVerb::Apply(directory) => directory.apply().await,
             CampaignVerb::Add(add) => add.run().await,
             CampaignVerb::Answers(download) => download.answers().await,
             CampaignVerb::Responses(responses) => responses.run().await,
@@ -170,6 +192,12 @@ impl Test {
         }
         output::data(escape::line(&format!("{}: test {} for {}", test.id, test.state, test.user)))
     }
+}
+
+/// Reads a JSON file in any common encoding, and minifies it.
+fn read_json(file: &std::path::Path) -> anyhow::Result<Box<RawValue>> {
+    let text = encoding::decode(&contents(file)?).with_context(|| format!("cannot read {}", file.display()))?;
+    value_parsers::as_written(&text).with_context(|| format!("{} is not JSON", file.display()))
 }
 
 fn contents(file: &std::path::Path) -> anyhow::Result<Vec<u8>> {

@@ -2,17 +2,17 @@
 
 use std::path::PathBuf;
 
-use anyhow::Context as _;
 use clap::Args;
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value, json};
 
 use super::targeting::{Targeting, TargetingBody};
-use super::{OutputOptions, contents};
+use super::{OutputOptions, read_json};
 use crate::cli::input::{self, DateAs};
 use crate::cli::target::Permission;
-use crate::cli::{encoding, value_parsers};
+use crate::cli::{output, value_parsers};
+use crate::client::{PutCondition, SaveOptions};
 
 #[derive(Debug, Args)]
 pub(super) struct Put {
@@ -69,6 +69,15 @@ pub(super) struct Put {
     /// Offer the campaign again to users who have already settled it
     #[arg(long)]
     again: bool,
+    /// Print the result, warnings and errors without changing anything
+    #[arg(long)]
+    dry_run: bool,
+    /// Fail if the campaign has changed since `engage campaign definition` printed this ETag
+    #[arg(long, value_name = "ETAG", value_parser = value_parsers::text)]
+    if_match: Option<String>,
+    /// Fail if the campaign exists
+    #[arg(long, conflicts_with = "if_match")]
+    create_only: bool,
     #[command(flatten)]
     options: OutputOptions,
 }
@@ -108,13 +117,18 @@ struct Engagement<'a> {
 impl Put {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let body = self.body()?;
-        self.options.show(&self.options.target.api(Permission::ManageCampaigns)?.put_campaign_with_status(&self.id, &body).await?)
+        let condition = if self.create_only { Some(PutCondition::Missing) } else { self.if_match.clone().map(PutCondition::Unchanged) };
+        let options = SaveOptions { condition: condition.unwrap_or_default(), dry_run: self.dry_run };
+        self.options.show(&self.options.target.api(Permission::ManageCampaigns)?.save_campaign(&self.id, &body, &options).await?)?;
+        if self.dry_run {
+            output::note(format_args!("dry run: nothing was changed"));
+        }
+        Ok(())
     }
 
     fn body(&self) -> anyhow::Result<Box<RawValue>> {
         if let Some(file) = &self.file {
-            let text = encoding::decode(&contents(file)?).with_context(|| format!("cannot read {}", file.display()))?;
-            return value_parsers::as_written(&text).with_context(|| format!("{} is not JSON", file.display()));
+            return read_json(file);
         }
         let engagement = Engagement {
             payload: self.payload.as_deref(),

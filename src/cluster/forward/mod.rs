@@ -412,9 +412,7 @@ impl Read for Router {
     }
 
     async fn responses(&self, shard: ShardId, query: &ResponseQuery) -> Result<ResponseReply, ReadError> {
-        if self.is_owner_older_than(shard, Version::RESPONSE_STORE) {
-            return Ok(ResponseReply::NoStore);
-        }
+        let Some(query) = &query.for_version(self.owner_version(shard)) else { return Ok(ResponseReply::NoStore) };
         let extract = |response| if let OwnerResponse::Responses(reply) = response { Some(reply) } else { None };
         self.read((shard, &|| OwnerRequest::Responses(shard, query.clone())), extract, || self.parts.read.responses(shard, query)).await
     }

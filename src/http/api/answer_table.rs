@@ -3,6 +3,7 @@
 use bytes::Bytes;
 
 use crate::ledger::model::engagement::Payload;
+use crate::ledger::responses::question_map::{Origin, QuestionMap};
 use crate::ledger::responses::{Response, ResponseRecord};
 use crate::protocol::kinds;
 use crate::protocol::server_message;
@@ -13,43 +14,66 @@ use crate::http::export::table::{self, Cell};
 
 const ATTRIBUTE_PREFIX: &str = "attributes.";
 
+/// One column for each question that a campaign has had.
+pub(crate) struct QuestionColumns {
+    /// The current questions come first.
+    pub names: Vec<String>,
+    map: QuestionMap,
+}
+
+impl QuestionColumns {
+    pub(crate) fn new(Payload(payload): &Payload, map: QuestionMap) -> QuestionColumns {
+        let mut names = serde_json::from_slice(payload).map_or_else(|_| Vec::new(), |payload| kinds::answer_names(&payload));
+        for question in &map.questions {
+            let other = question.labels.iter().any(|label| label.key == "other").then(|| format!("{}.other", question.question.id));
+            let is_former = question.is_removed || question.labels.iter().any(|label| label.key == "other" && label.is_removed);
+            for name in std::iter::once(question.key.clone()).chain(other).filter(|_| is_former) {
+                names.extend((!names.contains(&name)).then_some(name));
+            }
+        }
+        QuestionColumns { names, map }
+    }
+
+    fn cells(&self, origin: Origin, data: &[u8]) -> Vec<Cell> {
+        Cell::fields(&self.map.with_current_keys(origin, data), &self.names)
+    }
+}
+
 /// The columns of `/answers`.
 pub(crate) enum AnswerColumns {
     /// The same fields as the JSON format, in the same order.
     Fields,
-    /// One column per question, followed by all answers as JSON. The JSON column preserves answers to questions that an
-    /// edit has removed.
-    Questions(Vec<String>),
+    /// One column per question, followed by all answers as JSON, as they were sent.
+    Questions(QuestionColumns),
 }
 
 impl AnswerColumns {
-    /// Returns the layout with one column per question, or [`AnswerColumns::Fields`] if the payload has no questions.
-    pub(crate) fn of(payload: &Payload) -> AnswerColumns {
-        let names = question_names(payload);
-        if names.is_empty() { AnswerColumns::Fields } else { AnswerColumns::Questions(names) }
+    /// Returns the layout with one column per question, or [`AnswerColumns::Fields`] if there are no questions.
+    pub(crate) fn of(questions: QuestionColumns) -> AnswerColumns {
+        if questions.names.is_empty() { AnswerColumns::Fields } else { AnswerColumns::Questions(questions) }
     }
 
     /// Encodes the header row.
     pub(crate) fn header(&self) -> Bytes {
         match self {
             AnswerColumns::Fields => table::encode([["user", "step", "state", "data", "at"].map(Cell::text)]),
-            AnswerColumns::Questions(names) => header(&["user", "step", "state", "at"], names, &[], &["data"]),
+            AnswerColumns::Questions(questions) => header(&["user", "step", "state", "at"], &questions.names, &[], &["data"]),
         }
     }
 
     /// Encodes one row per answer.
-    pub(crate) fn rows(&self, answers: &[Answer]) -> Bytes {
+    pub(crate) fn rows(&self, answers: &[(Answer, Origin)]) -> Bytes {
         table::encode(answers.iter().map(|answer| self.row(answer)))
     }
 
-    fn row(&self, Answer { user, step, what, data, at }: &Answer) -> Vec<Cell> {
+    fn row(&self, (Answer { user, step, what, data, at }, origin): &(Answer, Origin)) -> Vec<Cell> {
         let data = json_of(data.as_ref());
         let mut row = vec![Cell::text(user.as_str()), Cell::number(*step), Cell::text(server_message::state(state(*what)))];
         match self {
             AnswerColumns::Fields => row.extend([Cell::json(data), Cell::number(at.0)]),
-            AnswerColumns::Questions(names) => {
+            AnswerColumns::Questions(questions) => {
                 row.push(Cell::number(at.0));
-                row.extend(Cell::fields(data, names));
+                row.extend(questions.cells(*origin, data));
                 row.push(Cell::json(data));
             }
         }
@@ -59,20 +83,20 @@ impl AnswerColumns {
 
 /// The columns of `/responses`. The JSON columns at the end preserve the values that have no column of their own.
 pub(crate) struct ResponseColumns {
-    questions: Vec<String>,
+    questions: QuestionColumns,
     attributes: Vec<String>,
 }
 
 impl ResponseColumns {
-    /// Returns the layout with one column per question of `payload`, and one per attribute.
-    pub(crate) fn new(payload: &Payload, attributes: impl IntoIterator<Item = String>) -> ResponseColumns {
-        ResponseColumns { questions: question_names(payload), attributes: attributes.into_iter().collect() }
+    /// Returns the layout with one column per question, and one per attribute.
+    pub(crate) fn new(questions: QuestionColumns, attributes: impl IntoIterator<Item = String>) -> ResponseColumns {
+        ResponseColumns { questions, attributes: attributes.into_iter().collect() }
     }
 
     /// Encodes the header row.
     pub(crate) fn header(&self) -> Bytes {
         let first = ["user", "window", "state", "step", "revision", "started_at", "at"];
-        header(&first, &self.questions, &self.attributes, &["data", "attributes"])
+        header(&first, &self.questions.names, &self.attributes, &["data", "attributes"])
     }
 
     /// Encodes one row per response.
@@ -93,15 +117,11 @@ impl ResponseColumns {
             Cell::number(started_at.0),
             Cell::number(at.0),
         ];
-        row.extend(Cell::fields(data, &self.questions));
+        row.extend(self.questions.cells(record.into(), data));
         row.extend(Cell::fields(attributes, &self.attributes));
         row.extend([Cell::json(data), Cell::json(attributes)]);
         row
     }
-}
-
-fn question_names(Payload(payload): &Payload) -> Vec<String> {
-    serde_json::from_slice(payload).map_or_else(|_| Vec::new(), |payload| kinds::answer_names(&payload))
 }
 
 fn json_of(payload: Option<&Payload>) -> &[u8] {
@@ -134,7 +154,7 @@ mod tests {
     #[test]
     fn response_has_a_column_per_question_and_attribute() {
         let survey = payload(r#"{"kind":"survey","questions":[{"id":"delta","type":"text"},{"id":"window","type":"text"}]}"#);
-        let columns = ResponseColumns::new(&survey, ["a;=1".to_owned(), "plan".to_owned()]);
+        let columns = ResponseColumns::new(QuestionColumns::new(&survey, QuestionMap::default()), ["a;=1".to_owned(), "plan".to_owned()]);
         let header = "user,window,state,step,revision,started_at,at,delta,data.window,$lang,\"attributes.a;'=1\",attributes.plan,data,attributes\r\n";
         assert_eq!(columns.header(), header);
         let key = ResponseKey { campaign: 1, user: UserId::parse("-5").unwrap(), window: "w1".parse().unwrap() };

@@ -13,7 +13,7 @@ use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::services::campaigns::{Answer, Campaigns};
 
-use super::answer_table::AnswerColumns;
+use super::answer_table::{AnswerColumns, QuestionColumns};
 use super::campaigns::to_problem;
 use super::delivery_responses::raw_json;
 use crate::http::export::{self, Format, json};
@@ -65,20 +65,22 @@ pub async fn answers(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
         Some("questions") => true,
         Some(_) => return Err(input::bad(COLUMNS, "must be fields or questions")),
     };
-    let view = campaigns.get(&id).await.map_err(|error| to_problem(&api, error))?;
+    let campaign = campaigns.settings(&id).await.map_err(|error| to_problem(&api, error))?;
     let format = Format::of(&request);
     let columns = match format {
         Format::Ndjson => None,
-        Format::Csv if has_questions => Some(AnswerColumns::of(&view.campaign.spec().engagement.payload)),
+        Format::Csv if has_questions => {
+            Some(AnswerColumns::of(QuestionColumns::new(&campaign.spec().engagement.payload, campaigns.question_map(&campaign).await?)))
+        }
         Format::Csv => Some(AnswerColumns::Fields),
     };
     let header = columns.as_ref().map(AnswerColumns::header);
-    let pages = stream::try_unfold(campaigns.answers(view.campaign), |mut source| async move {
-        Ok::<_, ReadError>(source.next().await?.map(|page| (page, source)))
+    let pages = stream::try_unfold(campaigns.answers(campaign), |mut source| async move {
+        Ok::<_, ReadError>(source.next_with_origins().await?.map(|page| (page, source)))
     });
     let rows = pages.map_ok(move |page| match &columns {
         Some(columns) => columns.rows(&page),
-        None => json::lines(page.iter().map(line)),
+        None => json::lines(page.iter().map(|(answer, _)| line(answer))),
     });
     Ok(export::streamed(format.response("answers"), stream::iter(header.map(Ok)).chain(rows), permit))
 }

@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 
 use crate::ledger::campaign::registry::CampaignView;
 use crate::ledger::campaign::totals::Totals;
-use crate::ledger::campaign::{Audience, CampaignEnd, CampaignState, Reached};
+use crate::ledger::campaign::{Audience, CampaignEnd, CampaignSpec, CampaignState, Reached};
 use crate::ledger::model::engagement::{Engagement, SettleOn, Targets};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::targeting::condition::Condition;
@@ -62,6 +62,9 @@ pub struct CampaignBody {
     /// Number of stored responses. `null` until an upgrade from a version without the response store has finished.
     pub responses: Option<u64>,
     pub totals: TotalsBody,
+    /// `true` for a dry run, which changes nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dry_run: Option<bool>,
 }
 
 /// A campaign's audience.
@@ -71,6 +74,17 @@ pub enum AudienceBody {
     Word(&'static str),
     Tags { tags: BTreeMap<String, BTreeSet<String>> },
     Match { r#match: Box<RawValue> },
+}
+
+impl From<&Audience> for AudienceBody {
+    fn from(audience: &Audience) -> AudienceBody {
+        match audience {
+            Audience::Everyone => AudienceBody::Word("everyone"),
+            Audience::Listed => AudienceBody::Word("listed"),
+            Audience::Tags(tags) => AudienceBody::Tags { tags: tags.clone() },
+            Audience::Match(condition) => AudienceBody::Match { r#match: condition_json(condition) },
+        }
+    }
 }
 
 /// A campaign's trigger, in a form that can be sent back unchanged in a PUT.
@@ -103,8 +117,14 @@ fn condition_json(condition: &Condition) -> Box<RawValue> {
 }
 
 /// Converts hundredths to a percentage, which is an integer if it is whole.
-fn percent(hundredths: u16) -> Option<Number> {
+pub(super) fn percent(hundredths: u16) -> Option<Number> {
     if hundredths.is_multiple_of(100) { Some((hundredths / 100).into()) } else { Number::from_f64(f64::from(hundredths) / 100.0) }
+}
+
+pub(super) fn stop_after(spec: &CampaignSpec) -> Option<BTreeMap<&'static str, u64>> {
+    let word_of = |what: Reached| Reached::ALL.iter().find(|(_, known)| *known == what).map(|(word, _)| *word);
+    let goals: BTreeMap<&str, u64> = spec.stop_after.iter().filter_map(|(what, count)| Some((word_of(*what)?, *count))).collect();
+    (!goals.is_empty()).then_some(goals)
 }
 
 fn kind_of(engagement: &Engagement) -> Option<String> {
@@ -218,8 +238,6 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         Some(CampaignEnd::Reached(_)) => Some("stop_after"),
         None => (state == CampaignState::Ended).then_some("ends_at"),
     };
-    let word_of = |what: Reached| Reached::ALL.iter().find(|(_, known)| *known == what).map(|(word, _)| *word);
-    let goals: BTreeMap<&str, u64> = spec.stop_after.iter().filter_map(|(what, count)| Some((word_of(*what)?, *count))).collect();
     let blocked_by = match state {
         CampaignState::Ended => None,
         _ if storage.blocks(&campaign) => Some("storage"),
@@ -231,12 +249,7 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         kind: kind_of(&spec.engagement),
         state,
         revision: campaign.revision,
-        audience: match &spec.audience {
-            Audience::Everyone => AudienceBody::Word("everyone"),
-            Audience::Listed => AudienceBody::Word("listed"),
-            Audience::Tags(tags) => AudienceBody::Tags { tags: tags.clone() },
-            Audience::Match(condition) => AudienceBody::Match { r#match: condition_json(condition) },
-        },
+        audience: AudienceBody::from(&spec.audience),
         percent: spec.options.rollout.and_then(percent),
         trigger: campaign.trigger().map(TriggerBody::from),
         record: spec.options.record.clone(),
@@ -244,18 +257,19 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         engagement: (detail == Detail::Whole).then(|| CampaignEngagement::of(&spec.engagement)),
         starts_at: spec.starts_at.map(|at| at.0),
         ends_at: spec.ends_at.map(|at| at.0),
-        stop_after: (!goals.is_empty()).then_some(goals),
+        stop_after: stop_after(spec),
         ended_by,
         created_at: campaign.created_at.0,
         deleted_at: if let Some(CampaignEnd::TakenBack(at)) = campaign.ended { Some(at.0) } else { None },
         blocked_by,
         responses: storage.responses_of(&campaign),
         totals: totals.into(),
+        dry_run: None,
     }
 }
 
 impl CampaignEngagement {
-    fn of(engagement: &Engagement) -> CampaignEngagement {
+    pub(super) fn of(engagement: &Engagement) -> CampaignEngagement {
         let span = |span: Option<Millis>| span.map(duration::format);
         CampaignEngagement {
             payload: raw_json(&engagement.payload),

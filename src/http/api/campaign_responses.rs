@@ -1,9 +1,9 @@
-//! `GET /v1/campaigns/{id}/responses`: every response of every round, as NDJSON or CSV.
+//! `GET /v1/campaigns/{id}/responses`: the responses of every round, as NDJSON or CSV.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use serde::Serialize;
 use serde::de::IgnoredAny;
@@ -11,23 +11,29 @@ use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 use crate::interfaces::ReadError;
-use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::campaign::Campaign;
+use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::State;
+use crate::ledger::model::time::LedgerTime;
 use crate::ledger::responses::Response;
-use crate::ledger::responses::query::TimeRange;
-use crate::ledger::responses::summary::ATTRIBUTES_MAX;
-use crate::services::campaigns::{CampaignError, Campaigns, Responses, SummaryRequest};
+use crate::ledger::responses::filter::{ANSWER_PREFIX, ResponseFilter};
+use crate::ledger::responses::summary::{ATTRIBUTES_MAX, PageCursor};
+use crate::protocol::api::targeting;
+use crate::services::campaigns::{Campaigns, Page, Selection};
+use crate::util::clock;
 
-use super::answer_table::ResponseColumns;
+use super::answer_table::{QuestionColumns, ResponseColumns};
 use super::campaigns::to_problem;
 use super::delivery_responses::raw_json;
 use crate::http::export::{self, Format, json};
+use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
 use crate::http::spec::openapi::{enums, schemas};
 use crate::http::state::Api;
 
 const LIMIT_MAX: u64 = 1_000;
+const CURSOR_HEADER: &str = "engage-cursor";
 
 /// One user's answers in one delivery of a campaign.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -81,7 +87,7 @@ pub(super) fn empty_object() -> Box<RawValue> {
 /// Export a campaign's responses
 ///
 /// Returns one line for each delivery in which a user sent data, so a repeating campaign has one line per user and
-/// round. The lines are unordered unless `limit` is given. Responses are kept until the campaign is deleted and
+/// round. The lines are unordered unless `limit` asks for a page. Responses are kept until the campaign is deleted and
 /// `outcomes.keep` has passed, or until the user is erased.
 #[utoipa::path(
     get, path = "/v1/campaigns/{id}/responses", tag = "campaigns", operation_id = "campaignResponses",
@@ -89,24 +95,46 @@ pub(super) fn empty_object() -> Box<RawValue> {
         schemas::CampaignPath,
         schemas::TimeRangeQuery,
         ("limit" = Option<u64>, Query, description = "Return only this many of the newest responses, newest first.", minimum = 1, maximum = 1000),
+        ("after" = Option<String>, Query, description = "The `Engage-Cursor` of the previous page. Requires `limit`."),
     ),
     responses(
-        (status = 200, description = "The responses, in the format selected by `Accept`.", content((ResponseLine = "application/x-ndjson"), (schemas::ResponseTable = "text/csv"))),
+        (status = 200, description = "The responses, in the format selected by `Accept`.", content((ResponseLine = "application/x-ndjson"), (schemas::ResponseTable = "text/csv")),
+            headers(("Engage-Cursor" = String, description = "The `after` of the next page. Missing on the last page."))),
         (status = 404, description = "`not_found`: the campaign does not exist."),
     ),
 )]
 pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let permit = api.limits.feeds.enter()?;
-    let id = input::campaign(&request)?;
-    let query = Query::read(&request, &["from", "to", "limit"])?;
-    let selection = Selection { id, range: query.time_range()?, format: Format::of(&request) };
-    let mut response = selection.format.response("responses");
-    if let Some(limit) = query.number("limit", 1..=LIMIT_MAX)? {
-        let limit = usize::try_from(limit).expect("LIMIT_MAX fits");
-        let body = export::scan(async { selection.newest(&campaigns, limit).await.map_err(|error| to_problem(&api, error)) }).await?;
-        return Ok(response.body(body));
+    let query = Query::read(&request, &["from", "to", "match", "limit", "after"])?;
+    let (limit, after, format) =
+        (query.number("limit", 1..=LIMIT_MAX)?, query.text("after").map(parse_cursor).transpose()?, Format::of(&request));
+    if after.is_some() && limit.is_none() {
+        return Err(input::bad("after", "requires `limit`; hint: repeat the parameters of the previous page"));
     }
-    let (responses, columns) = export::scan(async { selection.open(&campaigns).await.map_err(|error| to_problem(&api, error)) }).await?;
+    let (campaign, selection) = select(&api, &campaigns, &request, &query).await?;
+    let questions = || QuestionColumns::new(&campaign.spec().engagement.payload, selection.map.clone());
+    let failed = |error| to_problem(&api, error);
+    let mut response = format.response("responses");
+    if let Some(limit) = limit {
+        let limit = usize::try_from(limit).expect("LIMIT_MAX fits");
+        let Page { responses, next } = export::scan(async { campaigns.page(&selection, after, limit).await.map_err(failed) }).await?;
+        if let Some(PageCursor { at, key_hash }) = next {
+            response.insert_header((CURSOR_HEADER, format!("{}-{key_hash:016x}", at.0)));
+        }
+        if format == Format::Ndjson {
+            return Ok(response.body(json::lines(responses.iter().map(ResponseLine::from))));
+        }
+        let columns = ResponseColumns::new(questions(), attribute_names(&responses));
+        return Ok(response.body([columns.header(), columns.rows(&responses)].concat()));
+    }
+    let columns = match format {
+        Format::Ndjson => None,
+        Format::Csv => {
+            let tally = export::scan(async { campaigns.summary(&selection, None, None).await.map_err(failed) }).await?;
+            Some(ResponseColumns::new(questions(), tally.attributes))
+        }
+    };
+    let responses = campaigns.responses(selection).await.map_err(failed)?;
     let header = columns.as_ref().map(ResponseColumns::header);
     let pages =
         stream::try_unfold(
@@ -120,39 +148,33 @@ pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request:
     Ok(export::streamed(response, stream::iter(header.map(Ok)).chain(rows), permit))
 }
 
-/// The responses that a request asks for.
-struct Selection {
-    id: EngagementId,
-    range: TimeRange,
-    format: Format,
+/// Returns the campaign in the path, and the responses that `from`, `to` and `match` select.
+pub(super) async fn select(
+    api: &Api,
+    campaigns: &Campaigns,
+    request: &HttpRequest,
+    query: &Query,
+) -> Result<(Arc<Campaign>, Selection), Problem> {
+    let (id, range) = (input::campaign(request)?, query.time_range()?);
+    let condition = query.text("match").map(targeting::condition_parameter).transpose()?;
+    let campaign = campaigns.settings(&id).await.map_err(|error| to_problem(api, error))?;
+    let map = campaigns.question_map(&campaign).await?;
+    if let Some(condition) = condition.as_ref().filter(|_| !map.questions.is_empty()) {
+        let known = QuestionColumns::new(&campaign.spec().engagement.payload, map.clone()).names;
+        let mut questions = condition.names().into_iter().filter_map(|name| name.strip_prefix(ANSWER_PREFIX));
+        if let Some(unknown) = questions.find(|name| !known.iter().any(|known| known == name)) {
+            warnings::warn_in_header(request, format!("`match` names `{ANSWER_PREFIX}{unknown}`, but the campaign has no such question"));
+        }
+    }
+    let filter = condition.map(|condition| ResponseFilter::new(condition, LedgerTime(clock::cluster_ms())));
+    Ok((Arc::clone(&campaign), Selection { campaign: campaign.number, map, range, filter }))
 }
 
-impl Selection {
-    /// Starts to read all responses. Also returns the columns if the format is CSV.
-    async fn open(&self, campaigns: &Campaigns) -> Result<(Responses, Option<ResponseColumns>), CampaignError> {
-        let campaign = campaigns.get(&self.id).await?.campaign;
-        let columns = match self.format {
-            Format::Ndjson => None,
-            Format::Csv => {
-                let summary = campaigns.summary(&campaign, SummaryRequest { range: self.range, ..SummaryRequest::default() }).await?;
-                Some(ResponseColumns::new(&campaign.spec().engagement.payload, summary.tally.attributes))
-            }
-        };
-        Ok((campaigns.responses(&campaign, self.range).await?, columns))
-    }
-
-    /// Encodes the newest responses.
-    async fn newest(&self, campaigns: &Campaigns, limit: usize) -> Result<Bytes, CampaignError> {
-        let campaign = campaigns.get(&self.id).await?.campaign;
-        let newest = campaigns.newest(&campaign, self.range, limit).await?;
-        Ok(match self.format {
-            Format::Ndjson => json::lines(newest.iter().map(ResponseLine::from)),
-            Format::Csv => {
-                let columns = ResponseColumns::new(&campaign.spec().engagement.payload, attribute_names(&newest));
-                [columns.header(), columns.rows(&newest)].concat().into()
-            }
-        })
-    }
+fn parse_cursor(text: &str) -> Result<PageCursor, Problem> {
+    let parts = text.split_once('-').filter(|(_, hash)| hash.len() == 16);
+    let cursor =
+        parts.and_then(|(at, hash)| Some(PageCursor { at: LedgerTime(at.parse().ok()?), key_hash: u64::from_str_radix(hash, 16).ok()? }));
+    cursor.ok_or_else(|| input::bad("after", "is not a cursor; hint: use the `Engage-Cursor` header of the previous page"))
 }
 
 /// Returns the first [`ATTRIBUTES_MAX`] attribute names of the responses, in sort order.

@@ -7,10 +7,11 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::ledger::responses::questions::Question;
-use crate::ledger::responses::summary::{GroupKey, GroupTally, Interval, Progress, QuestionTally};
-use crate::services::campaigns::{Campaigns, Summary, SummaryRequest};
+use crate::ledger::responses::question_map::MappedQuestion;
+use crate::ledger::responses::summary::{GroupKey, GroupTally, Interval, Progress, QuestionTally, Tally};
+use crate::services::campaigns::Campaigns;
 
+use super::campaign_responses::select;
 use super::campaigns::to_problem;
 use crate::http::export::{self, json};
 use crate::http::problem::Problem;
@@ -37,15 +38,16 @@ pub struct SummaryBody {
 /// The responses of one period and attribute value.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct SummaryGroup {
-    /// The period in UTC: `2027-01-15`, `2027-W03` (an ISO week) or `2027-01`. `null` without `interval`.
+    /// The period in UTC: `2027-01-15`, `2027-W03` (an ISO week), `2027-01` or `2027-Q1`. `null` without `interval`.
     pub period: Option<String>,
     /// The attribute's value. `null` without `by`, and for responses without the attribute. A response whose attribute
     /// is a list counts once for each value.
     pub value: Option<String>,
     /// Number of responses.
     pub responses: u64,
-    /// Results by question ID, for the questions of the current payload. A banner, toast or modal with buttons has the
-    /// one question `button`.
+    /// Results by question ID, for the current questions and for removed ones that have answers. A banner, toast or modal
+    /// with buttons has the one question `button`. If a later question has the same ID with another scale, type or text,
+    /// the earlier one is `<id>@<revision>`.
     pub questions: BTreeMap<String, QuestionSummary>,
 }
 
@@ -56,11 +58,18 @@ pub struct QuestionSummary {
     pub count: u64,
     /// Number of answers that do not fit the question. They affect no other count and no score.
     pub invalid: u64,
-    /// The non-zero counts by rating, choice ID or button number. Empty for text and for `info` pages.
+    /// The non-zero counts by rating, choice ID or current button number. A removed button's key is its ID or text.
+    /// Empty for text and for `info` pages.
     pub counts: BTreeMap<String, u64>,
     /// NPS from -100 to 100, CSAT as the percentage of 4 and 5, or the mean of any other rating. `null` for other
     /// questions, and if `count` is 0.
     pub score: Option<f64>,
+    /// Present if an edit has removed the question or changed its scale.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub removed: Option<bool>,
+    /// The keys of `counts` that an edit has removed. Present if there are any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub removed_choices: Option<Vec<String>>,
 }
 
 /// How many users skipped a question or stopped at it.
@@ -75,8 +84,9 @@ pub struct QuestionProgress {
 
 /// Summarize a campaign's responses
 ///
-/// Counts the responses of every round, optionally by period and by attribute. A summary with more than 500 values of
-/// `by`, or more than 10,000 groups, is rejected with 400. Repeating a request is cheap while no response changes.
+/// Counts the responses of every round, optionally by period and by attribute. Each response is read against the
+/// revision that the user answered. A summary with more than 500 values of `by`, or more than 10,000 groups, is rejected
+/// with 400. Repeating a request is cheap while no response changes.
 #[utoipa::path(
     get, path = "/v1/campaigns/{id}/summary", tag = "campaigns", operation_id = "campaignSummary",
     params(schemas::CampaignPath, schemas::TimeRangeQuery, schemas::SummaryQuery),
@@ -87,95 +97,79 @@ pub struct QuestionProgress {
 )]
 pub async fn summary(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let _permit = api.limits.feeds.enter()?;
-    let id = input::campaign(&request)?;
-    let options = read_options(&Query::read(&request, &["from", "to", "interval", "by"])?)?;
-    let counted = export::scan(async {
-        let view = campaigns.get(&id).await.map_err(|error| to_problem(&api, error))?;
-        campaigns.summary(&view.campaign, options.clone()).await.map_err(|error| to_problem(&api, error))
-    });
-    let body = json::line(&SummaryBody::new(counted.await?, &options));
+    let query = Query::read(&request, &["from", "to", "match", "interval", "by"])?;
+    let (interval, by) = read_grouping(&query)?;
+    let (_, selection) = select(&api, &campaigns, &request, &query).await?;
+    let is_grouped = interval.is_some() || by.is_some();
+    let mut tally =
+        export::scan(async { campaigns.summary(&selection, interval, by).await.map_err(|error| to_problem(&api, error)) }).await?;
+    if !is_grouped {
+        tally.groups.entry(GroupKey::default()).or_default();
+    }
+    let body = json::line(&SummaryBody::new(&selection.map.questions, tally, interval));
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).content_type("application/json").body(body))
 }
 
-fn read_options(query: &Query) -> Result<SummaryRequest, Problem> {
+fn read_grouping(query: &Query) -> Result<(Option<Interval>, Option<String>), Problem> {
     let interval = match query.text("interval") {
         None => None,
         Some("day") => Some(Interval::Day),
         Some("week") => Some(Interval::Week),
         Some("month") => Some(Interval::Month),
-        Some(_) => return Err(input::bad("interval", "must be day, week or month")),
+        Some("quarter") => Some(Interval::Quarter),
+        Some(_) => return Err(input::bad("interval", "must be day, week, month or quarter")),
     };
     let by = query.text("by");
     if by.is_some_and(|name| name.is_empty() || name.len() > BY_MAX_BYTES) {
         return Err(input::bad("by", &format!("must be an attribute name of 1 to {BY_MAX_BYTES} bytes; hint: for example, `by=plan`")));
     }
-    Ok(SummaryRequest { range: query.time_range()?, interval, by: by.map(str::to_owned) })
+    Ok((interval, by.map(str::to_owned)))
 }
 
 impl SummaryBody {
-    fn new(Summary { questions, mut tally }: Summary, options: &SummaryRequest) -> SummaryBody {
-        if options.interval.is_none() && options.by.is_none() {
-            tally.groups.entry(GroupKey::default()).or_default();
-        }
-        let group = |(key, group): (GroupKey, GroupTally)| SummaryGroup {
-            period: options.interval.zip(key.period).map(|(interval, day)| interval.label(day)),
-            value: key.value,
-            responses: group.responses,
-            questions: summarize(&questions, group.questions),
+    fn new(questions: &[MappedQuestion], tally: Tally, interval: Option<Interval>) -> SummaryBody {
+        // A tally's lists end after the last question that has a count.
+        let progress_of = |index: usize| tally.progress.get(index).copied().unwrap_or_default();
+        let is_used = |index: usize| {
+            progress_of(index) != Progress::default()
+                || tally.groups.values().filter_map(|group| group.questions.get(index)).any(|counted| counted.count + counted.invalid > 0)
         };
-        let progress = questions.iter().enumerate().map(|(index, question)| {
-            let Progress { skipped, left, open } = tally.progress.get(index).copied().unwrap_or_default();
-            (question.id.clone(), QuestionProgress { skipped, left, open })
+        let reported: Vec<(usize, &MappedQuestion)> =
+            questions.iter().enumerate().filter(|(index, question)| !question.is_removed || is_used(*index)).collect();
+        let group = |(key, group): (&GroupKey, &GroupTally)| {
+            let summary = |&(index, question): &(usize, &MappedQuestion)| {
+                (question.key.clone(), QuestionSummary::new(question, group.questions.get(index).cloned().unwrap_or_default()))
+            };
+            SummaryGroup {
+                period: interval.zip(key.period).map(|(interval, day)| interval.label(day)),
+                value: key.value.clone(),
+                responses: group.responses,
+                questions: reported.iter().map(summary).collect(),
+            }
+        };
+        let progress = reported.iter().map(|(index, question)| {
+            let Progress { skipped, left, open } = progress_of(*index);
+            (question.key.clone(), QuestionProgress { skipped, left, open })
         });
-        let progress = progress.collect();
-        SummaryBody { groups: tally.groups.into_iter().map(group).collect(), attributes: tally.attributes.into_iter().collect(), progress }
+        SummaryBody {
+            groups: tally.groups.iter().map(group).collect(),
+            attributes: tally.attributes.iter().cloned().collect(),
+            progress: progress.collect(),
+        }
     }
 }
 
-/// Pairs each question with its tally. The tallies of the last questions are missing if they have no answers.
-fn summarize(questions: &[Question], mut tallies: Vec<QuestionTally>) -> BTreeMap<String, QuestionSummary> {
-    tallies.resize_with(questions.len(), QuestionTally::default);
-    let summaries = questions.iter().zip(tallies).map(|(question, QuestionTally { count, invalid, counts })| {
-        let score = question.score(&counts);
-        let counts = question.labels().into_iter().zip(counts).filter(|(_, count)| *count > 0).collect();
-        (question.id.clone(), QuestionSummary { count, invalid, counts, score })
-    });
-    summaries.collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use bytes::Bytes;
-    use serde_json::{Value, json};
-
-    use super::*;
-    use crate::ledger::model::engagement::Payload;
-    use crate::ledger::responses::summary::Tally;
-
-    fn groups(tally: Tally, options: &SummaryRequest) -> Value {
-        let survey = r#"{"kind":"survey","questions":[{"id":"hi","type":"info"},{"id":"nps","type":"rating","score":"nps"}]}"#;
-        let questions = Question::all_of(&Payload(Bytes::from_static(survey.as_bytes())));
-        json!(SummaryBody::new(Summary { questions, tally }, options).groups)
-    }
-
-    #[test]
-    fn empty_summary_has_one_group_unless_grouped() {
-        let empty = json!({"count": 0, "invalid": 0, "counts": {}, "score": null});
-        let only = json!([{"period": null, "value": null, "responses": 0, "questions": {"hi": empty, "nps": empty}}]);
-        assert_eq!(groups(Tally::default(), &SummaryRequest::default()), only);
-        assert_eq!(groups(Tally::default(), &SummaryRequest { by: Some("plan".to_owned()), ..SummaryRequest::default() }), json!([]));
-    }
-
-    #[test]
-    fn group_has_period_score_and_non_zero_counts() {
-        let nps = QuestionTally { count: 4, invalid: 1, counts: vec![1, 0, 0, 0, 0, 0, 0, 0, 0, 3] };
-        let hi = QuestionTally { count: 3, ..QuestionTally::default() };
-        let mut tally = Tally::default();
-        let key = GroupKey { period: Some(31), value: Some("pro".to_owned()) };
-        tally.groups.insert(key, GroupTally { responses: 5, questions: vec![hi, nps] });
-        let options = SummaryRequest { interval: Some(Interval::Month), by: Some("plan".to_owned()), ..SummaryRequest::default() };
-        let nps = json!({"count": 4, "invalid": 1, "counts": {"0": 1, "9": 3}, "score": 50.0});
-        let questions = json!({"hi": {"count": 3, "invalid": 0, "counts": {}, "score": null}, "nps": nps});
-        assert_eq!(groups(tally, &options), json!([{"period": "1970-02", "value": "pro", "responses": 5, "questions": questions}]));
+impl QuestionSummary {
+    fn new(question: &MappedQuestion, QuestionTally { count, invalid, counts }: QuestionTally) -> QuestionSummary {
+        let counted = || question.labels.iter().zip(&counts).filter(|(_, count)| **count > 0);
+        let removed_choices: Vec<String> = counted().filter(|(label, _)| label.is_removed).map(|(label, _)| label.key.clone()).collect();
+        QuestionSummary {
+            count,
+            invalid,
+            counts: counted().map(|(label, count)| (label.key.clone(), *count)).collect(),
+            score: question.question.score(&counts),
+            removed: question.is_removed.then_some(true),
+            removed_choices: (!removed_choices.is_empty()).then_some(removed_choices),
+        }
     }
 }

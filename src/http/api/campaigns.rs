@@ -1,28 +1,24 @@
 //! Campaign routes. The ledger implements campaign behaviour, and [`crate::services::campaigns`] keeps the shards consistent.
 
-use actix_web::http::StatusCode;
 use actix_web::{HttpRequest, HttpResponse, web};
 use futures_util::future::try_join;
 use futures_util::{StreamExt as _, stream};
 use serde::Serialize;
-use serde_json::Value;
 use utoipa::ToSchema;
 
 use crate::ledger::campaign::registry::CampaignView;
-use crate::ledger::campaign::{Audience, CampaignSpec, CampaignState, Change};
-use crate::ledger::model::engagement::Engagement;
+use crate::ledger::campaign::{Audience, CampaignState, Change};
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::ListReply;
 use crate::ledger::model::time::LedgerTime;
 use crate::protocol::api::campaign;
 use crate::protocol::api::fields::BodyError;
 use crate::protocol::code::Code;
-use crate::protocol::kinds::{self, Fault};
-use crate::services::campaigns::{CampaignError, Campaigns, PutOutcome, field_of};
+use crate::services::campaigns::{CampaignError, Campaigns, field_of};
 use crate::util::clock;
 
 use super::campaign_bodies::{CampaignBody, CampaignsBody};
-use crate::http::middleware::{audit, warnings};
+use crate::http::middleware::audit;
 use crate::http::problem::Problem;
 use crate::http::request::{body, input};
 use crate::http::spec::openapi::{enums, schemas};
@@ -61,7 +57,8 @@ pub(crate) fn to_problem(api: &Api, error: CampaignError) -> Problem {
     let code = match error {
         CampaignError::NotFound => Code::NotFound,
         CampaignError::Ended => Code::CampaignEnded,
-        CampaignError::Full | CampaignError::TooManyStored => Code::TooMany,
+        CampaignError::Full | CampaignError::TooManyStored | CampaignError::TooManyLayouts => Code::TooMany,
+        CampaignError::PreconditionFailed => Code::PreconditionFailed,
         CampaignError::TooManyValues => return Problem::new(Code::BadRequest, error.to_string()).field("by"),
         CampaignError::TooManyGroups => return Problem::new(Code::BadRequest, error.to_string()).field("interval"),
         CampaignError::Fixed(fixed) => return Problem::new(Code::DifferentEngagement, error.to_string()).field(field_of(fixed)),
@@ -73,89 +70,18 @@ pub(crate) fn to_problem(api: &Api, error: CampaignError) -> Problem {
     Problem::new(code, error.to_string())
 }
 
-/// Create or edit a campaign
-///
-/// The response is sent once all shards have applied the change. Repeating the last PUT changes nothing. A PUT to a
-/// deleted campaign creates a new campaign, which is offered to all of its users again. This removes the deleted
-/// campaign's responses and returns a warning.
-#[utoipa::path(
-    put, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "putCampaign",
-    params(schemas::CampaignPath),
-    request_body(content = schemas::Campaign, example = json!({"audience": "everyone", "engagement": {"payload": {"title": "How do you like it?"}}})),
-    responses(
-        (status = 201, description = "The campaign was created. Unless it is a draft, it starts immediately or at `starts_at`.", body = CampaignBody),
-        (status = 200, description = "The campaign was updated or already matched. Devices that are showing it receive the new payload.", body = CampaignBody),
-        (status = 409, description = "`different_engagement`: `steps`, `settle_on` and `targets` cannot change after the first offer, nor can the campaign become a draft, and `field` names the one that differs. `too_many`: the limit on active or stored campaigns is reached. `campaign_ended`: the campaign was ended with PATCH and cannot be edited."),
-    ),
-)]
-pub async fn put(
-    api: web::Data<Api>,
-    campaigns: web::Data<Campaigns>,
-    request: HttpRequest,
-    payload: web::Payload,
-) -> Result<HttpResponse, Problem> {
-    let id = input::campaign(&request)?;
-    let body = read(&api, &request, payload, Size::One).await?;
-    let (spec, mut warnings) = campaign::read_with_schemes(&body, &id, &api.link_schemes)?;
-    let mut is_launch = false;
-    match campaigns.get(&id).await {
-        Ok(before) if before.campaign.is_taken_back() => {
-            warnings::warn_in_header(&request, replacement_warning(campaigns.storage().await?.responses_of(&before.campaign)));
-        }
-        Ok(before) => {
-            is_launch = before.campaign.spec().options.is_draft && !spec.options.is_draft;
-            warnings.extend(edit_warnings(&before, &spec));
-        }
-        Err(CampaignError::NotFound) => {}
-        Err(error) => return Err(to_problem(&api, error)),
-    }
-    warnings::warn(&request, warnings.iter().map(ToString::to_string).collect());
-    let (outcome, view) = campaigns.change(&id, Change::Put(Box::new(spec))).await.map_err(|error| to_problem(&api, error))?;
-    let (status, action) = match outcome {
-        PutOutcome::Made => (StatusCode::CREATED, "campaign.create"),
-        PutOutcome::There => (StatusCode::OK, if is_launch { "campaign.launch" } else { "campaign.update" }),
-    };
-    audit::set_action(&request, action);
-    respond(&campaigns, view, status).await
-}
-
-async fn respond(campaigns: &Campaigns, view: CampaignView, status: StatusCode) -> Result<HttpResponse, Problem> {
+async fn respond(campaigns: &Campaigns, view: CampaignView) -> Result<HttpResponse, Problem> {
     let storage = campaigns.storage().await?;
-    Ok(HttpResponse::build(status).json(CampaignBody::new(view, &storage)))
-}
-
-/// Returns the warning for a PUT that replaces a deleted campaign.
-fn replacement_warning(response_count: Option<u64>) -> String {
-    let removed = match response_count {
-        Some(1) => "its 1 response was".to_owned(),
-        Some(count) => format!("its {count} responses were"),
-        None => "its results were".to_owned(),
-    };
-    format!("this campaign replaces a deleted campaign with the same ID, and {removed} removed")
-}
-
-/// Returns warnings for an edit that reorders questions while users are taking the survey, or that replaces questions
-/// which users have answered.
-fn edit_warnings(CampaignView { campaign, totals }: &CampaignView, spec: &CampaignSpec) -> Vec<Fault> {
-    let payload_of = |engagement: &Engagement| serde_json::from_slice::<Value>(&engagement.payload.0).unwrap_or_default();
-    let now = payload_of(&spec.engagement);
-    if now.get("kind").is_none_or(|kind| *kind != "survey") {
-        return Vec::new();
-    }
-    let before = payload_of(&campaign.spec().engagement);
-    let reordered = kinds::reordered(&before, &now).filter(|_| totals.open > 0);
-    let replaced = kinds::replaced(&before, &now).filter(|_| totals.steps.iter().any(|count| *count > 0));
-    let faults = reordered.into_iter().chain(replaced);
-    faults.map(|fault| Fault { field: format!("engagement.{}", fault.field), ..fault }).collect()
+    Ok(HttpResponse::Ok().json(CampaignBody::new(view, &storage)))
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Size {
+pub(super) enum Size {
     One,
     BulkPublish,
 }
 
-async fn read(api: &Api, request: &HttpRequest, payload: web::Payload, size: Size) -> Result<bytes::Bytes, Problem> {
+pub(super) async fn read(api: &Api, request: &HttpRequest, payload: web::Payload, size: Size) -> Result<bytes::Bytes, Problem> {
     let bounds = &api.limits.bounds;
     let max_bytes = if size == Size::One { bounds.body_max_bytes } else { bounds.batch_max_bytes };
     body::read_json(request, payload, body::BodyLimits { max_bytes, timeout: bounds.body_timeout }).await
@@ -190,7 +116,7 @@ pub async fn patch(
     };
     audit::set_action(&request, action);
     let (_, view) = campaigns.change(&id, change).await.map_err(|error| to_problem(&api, error))?;
-    respond(&campaigns, view, StatusCode::OK).await
+    respond(&campaigns, view).await
 }
 
 /// Delete a campaign
@@ -207,7 +133,7 @@ pub async fn patch(
 )]
 pub async fn delete(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let (_, view) = campaigns.change(&input::campaign(&request)?, Change::TakeBack).await.map_err(|error| to_problem(&api, error))?;
-    respond(&campaigns, view, StatusCode::OK).await
+    respond(&campaigns, view).await
 }
 
 /// Get a campaign
@@ -221,7 +147,7 @@ pub async fn delete(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reques
 )]
 pub async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let view = campaigns.get(&input::campaign(&request)?).await.map_err(|error| to_problem(&api, error))?;
-    respond(&campaigns, view, StatusCode::OK).await
+    respond(&campaigns, view).await
 }
 
 /// List campaigns

@@ -15,6 +15,8 @@ pub mod delivery_responses;
 pub(super) mod campaigns;
 pub(super) mod campaign_bodies;
 pub(super) mod campaign_answers;
+pub(super) mod campaign_history;
+pub(super) mod campaign_put;
 pub(super) mod campaign_responses;
 pub(super) mod campaign_summary;
 pub(super) mod answer_table;

@@ -41,7 +41,7 @@ pub(crate) struct AuditRule {
 pub(crate) enum Action {
     Always(&'static str),
     UnlessDryRun(&'static str),
-    /// A read with a `limit` parameter is a preview, not an export.
+    /// The first page of a read with `limit` is a preview, not an export.
     UnlessLimited(&'static str),
     /// The request is recorded only if the handler calls [`set_action`].
     SetByHandler,
@@ -130,7 +130,7 @@ fn build_entry(request: &HttpRequest, pattern: &str, rule: AuditRule) -> Option<
 fn action_of(request: &HttpRequest, default: Action) -> Option<&'static str> {
     let default = match default {
         Action::UnlessDryRun(_) if parameter(request, "dry_run").as_deref() == Some("true") => return None,
-        Action::UnlessLimited(_) if parameter(request, "limit").is_some() => return None,
+        Action::UnlessLimited(_) if parameter(request, "limit").is_some() && parameter(request, "after").is_none() => return None,
         Action::Always(action) | Action::UnlessDryRun(action) | Action::UnlessLimited(action) => Some(action),
         Action::SetByHandler => None,
     };
@@ -180,6 +180,7 @@ mod tests {
         assert_eq!(action("dry_run=true", Action::UnlessDryRun("node.drain")), None);
         assert_eq!(action("dry_run=false", Action::UnlessDryRun("node.drain")), Some("node.drain"));
         assert_eq!(action("limit=5", Action::UnlessLimited("campaign.export")), None);
+        assert_eq!(action("limit=5&after=1-2", Action::UnlessLimited("campaign.export")), Some("campaign.export"));
         assert_eq!(action("limit=5&dry_run=true", Action::Always("user.export")), Some("user.export"));
         assert_eq!(action("", Action::SetByHandler), None);
     }

@@ -39,6 +39,14 @@ pub fn warn_in_header(request: &HttpRequest, warning: String) {
     request.extensions_mut().get_or_insert_with(|| HeaderWarnings(Vec::new())).0.push(warning);
 }
 
+/// Marks a response whose body must not get a `warnings` field.
+struct KeptBody;
+
+/// Reports the warnings about `request` only in the header.
+pub(crate) fn keep_body(request: &HttpRequest) {
+    request.extensions_mut().insert(KeptBody);
+}
+
 /// Reports unknown parameters in a header. If the body is a JSON object under `/v1`, also adds all warnings to it as
 /// `warnings`. Error responses are left unchanged.
 pub fn named(mut response: ServiceResponse<BoxBody>) -> ServiceResponse<BoxBody> {
@@ -54,8 +62,9 @@ pub fn named(mut response: ServiceResponse<BoxBody>) -> ServiceResponse<BoxBody>
     if warnings.is_empty() && warned.is_empty() {
         return response;
     }
-    let is_object =
-        request.path().starts_with("/v1/") && response.headers().get(CONTENT_TYPE).is_some_and(|kind| kind == "application/json");
+    let is_object = request.path().starts_with("/v1/")
+        && !request.extensions().contains::<KeptBody>()
+        && response.headers().get(CONTENT_TYPE).is_some_and(|kind| kind == "application/json");
     if !warnings.is_empty() {
         let text = utf8_percent_encode(&warnings.join(", "), CONTROLS).to_string();
         let header = HeaderValue::try_from(text).expect("the text is printable ASCII");

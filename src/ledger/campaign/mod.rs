@@ -4,13 +4,14 @@
 //! [`registry`], along with its own [`totals`]. `deliveries` creates and updates each user's delivery, `collection`
 //! tracks which campaigns collect responses, and [`tags`] holds the token claims that an audience can select on.
 //! `selection` decides which users a campaign reaches, and [`explain`] puts that decision into words.
-//! `cleanup` frees the data that a withdrawn campaign leaves behind.
+//! `cleanup` frees the data that a withdrawn campaign leaves behind, and [`revisions`] keeps the history of edits.
 
 pub mod registry;
 pub(super) mod cleanup;
 pub(super) mod collection;
 pub(super) mod deliveries;
 pub mod options;
+pub mod revisions;
 pub(super) mod selection;
 pub mod explain;
 pub mod tags;
@@ -22,6 +23,7 @@ use std::sync::Arc;
 
 use self::options::{CampaignOptions, EncodedSpec};
 use self::registry::Moment;
+use self::revisions::Edit;
 use super::model::engagement::{Engagement, Payload, SettleOn};
 use super::model::ids::EngagementId;
 use super::model::time::LedgerTime;
@@ -56,12 +58,12 @@ impl CampaignSpec {
         CampaignSpec { engagement, audience, starts_at: None, ends_at: None, stop_after: Vec::new(), again: false, options }
     }
 
-    /// Returns whether two specs are equivalent, comparing engagements by fingerprint.
-    fn is_equivalent(&self, other: &CampaignSpec) -> bool {
-        let CampaignSpec { engagement, audience, starts_at, ends_at, stop_after, again, options } = self;
+    /// Returns whether two specs are equivalent apart from `again`, comparing engagements by fingerprint.
+    fn has_same_settings(&self, other: &CampaignSpec) -> bool {
+        let CampaignSpec { engagement, audience, starts_at, ends_at, stop_after, again: _, options } = self;
         engagement.fingerprint == other.engagement.fingerprint
             && (audience, starts_at, ends_at, stop_after) == (&other.audience, &other.starts_at, &other.ends_at, &other.stop_after)
-            && (again, options) == (&other.again, &other.options)
+            && *options == other.options
     }
 }
 
@@ -203,6 +205,11 @@ impl Campaign {
         self.spec().version().max(if is_stopped { Version::RESPONSE_STORE } else { Version::RELEASED })
     }
 
+    /// Returns the `content_revision` that an edit to `spec` results in.
+    fn content_revision_after(&self, spec: &CampaignSpec) -> u64 {
+        if spec.engagement.fingerprint == self.spec().engagement.fingerprint { self.content_revision } else { self.revision + 1 }
+    }
+
     fn has_reached_goal(&self) -> bool {
         matches!(self.ended, Some(CampaignEnd::Reached(_)))
     }
@@ -251,6 +258,8 @@ pub enum Change {
     End,
     /// A `Put` that may change [`Fixed`] fields. The caller must have seen that no shard has offered the campaign.
     Replace(Box<CampaignSpec>),
+    /// A `Put` or `Replace` with an author and a precondition.
+    Edit(Box<Edit>),
 }
 
 /// The result of a [`Change`].
@@ -275,6 +284,10 @@ pub enum CampaignReply {
     TooManyStored,
     /// The limit on the combined size of all campaigns' conditions was reached.
     TooLarge,
+    /// The campaign is not in the state that the edit requires.
+    PreconditionFailed,
+    /// The campaign has reached a limit on its layouts.
+    TooManyLayouts,
 }
 
 /// A field that cannot change after the campaign's first offer.
@@ -313,6 +326,7 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
     let keeps_fixed = !matches!(change, Change::Replace(_));
     let is_late = |spec: &CampaignSpec| !spec.options.is_draft && spec.ends_at.is_some_and(|ends_at| ends_at <= at);
     let (before, change) = match (live, change) {
+        (_, Change::Edit(edit)) => return changed(before, edit.to_plain(), (moment, next_number)),
         (Some(before), change) => (before, change),
         (None, Change::Put(spec) | Change::Replace(spec)) if is_late(&spec) => return CampaignReply::Late,
         (None, Change::Put(spec) | Change::Replace(spec)) => {
@@ -334,8 +348,15 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
         }
     };
     let next = Campaign { edition: before.edition + 1, ..before.as_ref().clone() };
+    let is_same = |spec: &CampaignSpec| spec.has_same_settings(before.spec()) && spec.again == before.spec().again;
+    let omits_again = |spec: &CampaignSpec| spec.has_same_settings(before.spec()) && !spec.again && moment.version.stores_revisions();
     let next = match change {
-        Change::Put(spec) | Change::Replace(spec) if spec.is_equivalent(before.spec()) => return CampaignReply::Same(Arc::clone(before)),
+        Change::Edit(_) => unreachable!("an edit was converted above"),
+        Change::Put(spec) | Change::Replace(spec) if is_same(&spec) => return CampaignReply::Same(Arc::clone(before)),
+        // The definition stays the same, but the next `again` is no longer a retry of the last one.
+        Change::Put(spec) | Change::Replace(spec) if omits_again(&spec) => {
+            Campaign { wanted: CampaignSpec { again: false, ..before.spec().clone() }, ..next }
+        }
         Change::Put(_) | Change::Replace(_) if before.is_withdrawn() => return CampaignReply::Ended,
         Change::Put(spec) | Change::Replace(spec) if before.spec().options.is_draft && is_late(&spec) => return CampaignReply::Late,
         Change::Put(spec) | Change::Replace(spec) => {
@@ -348,7 +369,7 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
             let engagement = if has_new_content { spec.engagement.clone() } else { before.spec().engagement.clone() };
             Campaign {
                 revision,
-                content_revision: if has_new_content { revision } else { before.content_revision },
+                content_revision: before.content_revision_after(&spec),
                 round: before.round + u32::from(spec.again),
                 // A changed `stop_after` may not have been reached yet, so the campaign reopens.
                 ended: before.ended.filter(|_| spec.stop_after == before.spec().stop_after),

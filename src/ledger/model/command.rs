@@ -9,6 +9,7 @@ use super::limits::Settings;
 use super::time::Millis;
 use super::version::Version;
 use crate::ledger::audit::AuditEntry;
+use crate::ledger::campaign::revisions::Precondition;
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::campaign::{Campaign, Change};
 use crate::ledger::merge::MergeStep;
@@ -141,6 +142,9 @@ impl Command {
     pub fn for_version(self, version: Version) -> Option<Command> {
         match self {
             _ if self.version() <= version => Some(self),
+            Command::ChangeCampaign { id, change: Change::Edit(edit) } if edit.precondition == Precondition::None => {
+                Command::ChangeCampaign { id, change: edit.to_plain() }.for_version(version)
+            }
             Command::DismissWithData { user, by, key: Key { id, window }, .. } => {
                 Some(Command::Dismiss { user, by: By { issued_at: 0, ..by }, id, window })
             }
@@ -203,6 +207,7 @@ impl Command {
             Command::SetAttributes { .. } | Command::Track { .. } | Command::Test { .. } | Command::Audit(_) => Version::TARGETING,
             Command::ChangeCampaign { change: Change::Replace(spec), .. } => spec.version().max(Version::TARGETING),
             Command::ChangeCampaign { change: Change::Put(spec), .. } => spec.version(),
+            Command::ChangeCampaign { change: Change::Edit(_), .. } => Version::REVISIONS,
             Command::BringCampaign(campaign) => campaign.version(),
             Command::Reader { .. }
             | Command::Note { .. }

@@ -31,7 +31,7 @@ impl Version {
     pub const SIXTH: Version = Version(6);
     /// Rule version 7: the response store, ending a campaign, complete erasure and targeting.
     pub const SEVENTH: Version = Version(7);
-    /// Rule version 8: late answers and device conditions.
+    /// Rule version 8: late answers, device conditions, revisions, and conditions that compare by meaning.
     pub const EIGHTH: Version = Version(8);
     /// The newest rule version that this build supports.
     pub const NEWEST: Version = Version::EIGHTH;
@@ -456,6 +456,14 @@ impl Version {
     /// Attributes and event counts cannot fill the ledger, and the leftovers of withdrawn campaigns are freed.
     pub(crate) fn limits_targeting_data(self) -> bool {
         self >= Version::TARGETING_LIMITS
+    }
+
+    /// The first version that decodes an edit's author and precondition, and serves revisions, dry runs and response filters.
+    pub(crate) const REVISIONS: Version = Version::EIGHTH;
+
+    /// Shard 0 stores revisions and layouts, and leaving out `again` does not create a revision.
+    pub(crate) fn stores_revisions(self) -> bool {
+        self >= Version::REVISIONS
     }
 
     /// Repeats of a routine request share one audit entry.

@@ -7,12 +7,18 @@
 //! - `record` decides when a delivery changes its response.
 //! - [`import`] derives responses from outcomes, for the upgrade to rule version 7.
 //! - [`query`] defines the reads of a shard's store.
-//! - [`questions`] and [`summary`] count answers. Commands do not call them.
+//! - [`questions`] reads a payload's questions, and [`layouts`] keeps them across edits.
+//! - [`pairing`] and [`question_map`] relate the answers of all revisions, [`filter`] selects responses, and [`summary`]
+//!   counts them. Commands do not call these four.
 
 pub(super) mod record;
 pub mod import;
 pub mod query;
 pub mod questions;
+pub mod layouts;
+pub mod pairing;
+pub mod question_map;
+pub mod filter;
 pub mod summary;
 mod json;
 

@@ -2,10 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::summary::{SummarySpec, Tally};
+use super::question_map::QuestionMap;
+use super::questions::Question;
+use super::summary::{BY_LANGUAGE, Interval, SummarySpec, Tally};
 use super::{Response, ResponseKey};
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
 
 /// A read of a shard's responses. `after` is the `next` of the previous reply, or `None` at the start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,14 +19,53 @@ pub enum ResponseQuery {
     Campaign { campaign: u64, range: TimeRange, after: Option<ResponseKey> },
     /// Returns a [`ResponseReply::Page`] of a user's records in all campaigns.
     User { user: UserId, after: Option<ResponseKey> },
+    /// A `Summary` in the form that rule version 7 decodes.
+    PlainSummary { spec: PlainSummarySpec, after: Option<ResponseKey> },
     /// Returns [`ResponseReply::Tally`].
     Summary { spec: SummarySpec, after: Option<ResponseKey> },
+}
+
+/// A [`SummarySpec`] with one layout, and without a filter or cursor.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlainSummarySpec {
+    campaign: u64,
+    questions: Vec<Question>,
+    range: TimeRange,
+    interval: Option<Interval>,
+    by: Option<String>,
+    newest: usize,
+}
+
+impl From<PlainSummarySpec> for SummarySpec {
+    fn from(PlainSummarySpec { campaign, questions, range, interval, by, newest }: PlainSummarySpec) -> SummarySpec {
+        SummarySpec { campaign, map: QuestionMap::unedited(questions), range, filter: None, interval, by, newest, after: None }
+    }
+}
+
+impl ResponseQuery {
+    /// Returns the query in a form that an owner with this rule version decodes, if there is one.
+    #[must_use]
+    pub fn for_version(&self, version: Version) -> Option<ResponseQuery> {
+        match self {
+            _ if version < Version::RESPONSE_STORE => None,
+            ResponseQuery::Summary { spec, after } if version < Version::REVISIONS => {
+                let SummarySpec { campaign, map, range, filter: None, interval, by, newest, after: None } = spec.clone() else {
+                    return None;
+                };
+                let is_plain = !map.is_edited() && interval != Some(Interval::Quarter) && by.as_deref() != Some(BY_LANGUAGE);
+                let questions = map.questions.into_iter().map(|mapped| mapped.question).collect();
+                let spec = PlainSummarySpec { campaign, questions, range, interval, by, newest };
+                is_plain.then(|| ResponseQuery::PlainSummary { spec, after: after.clone() })
+            }
+            _ => Some(self.clone()),
+        }
+    }
 }
 
 /// The result of a [`ResponseQuery`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ResponseReply {
-    /// The shard runs older rules and keeps answers only in its outcomes.
+    /// The shard runs older rules and keeps answers only in its outcomes, or its owner cannot decode the query.
     NoStore,
     Usage(StoreUsage),
     /// Records in key order. The page may be empty even if `next` is set.

@@ -1,10 +1,13 @@
 //! The questions of a built-in payload, and the rules that decide whether an answer fits its question.
+//!
+//! The ledger stores the result of [`Question::all_of`], so a change to it needs a new rule version.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::json::Text;
+use super::question_map::Answered;
 use crate::ledger::model::engagement::Payload;
 
 /// One question of a survey, or the buttons of a message.
@@ -101,6 +104,12 @@ impl Question {
         Some(Question { id: question["id"].as_str()?.to_owned(), kind, branches })
     }
 
+    /// Returns whether this stands for the buttons of a message.
+    #[must_use]
+    pub fn is_buttons(&self) -> bool {
+        matches!(self.kind, QuestionKind::Number { score: None, .. })
+    }
+
     /// Returns the names under which answers are counted: ratings or choice IDs.
     #[must_use]
     pub fn labels(&self) -> Vec<String> {
@@ -172,13 +181,13 @@ impl Question {
 }
 
 /// Follows the branches to the first question without an answer. Returns `None` if the user reached the end.
-pub(super) fn first_unanswered(questions: &[Question], answers: &[Option<Answer>]) -> Option<usize> {
+pub(super) fn first_unanswered(answers: &[Answered<'_>]) -> Option<usize> {
     let mut index = 0;
     loop {
-        let Some(answer) = *answers.get(index)? else { return Some(index) };
-        index = match questions[index].branch_for(answer) {
+        let Answered { question, answer: Some(answer), .. } = answers.get(index)? else { return Some(index) };
+        index = match question.branch_for(*answer) {
             Some("end") => return None,
-            Some(target) => questions.iter().position(|question| question.id == target).unwrap_or(0).max(index + 1),
+            Some(target) => answers.iter().position(|other| other.question.id == target).unwrap_or(0).max(index + 1),
             None => index + 1,
         };
     }
@@ -186,6 +195,6 @@ pub(super) fn first_unanswered(questions: &[Question], answers: &[Option<Answer>
 
 /// Iterates over a JSON array. The limit is far above what validation allows. It keeps selections within the bits of
 /// [`Answer::Valid`] for payloads that were stored before they were validated.
-fn list(value: &Value) -> impl Iterator<Item = &Value> {
+pub(super) fn list(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten().take(63)
 }

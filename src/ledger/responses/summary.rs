@@ -1,22 +1,26 @@
 //! Counts responses by period, attribute and answer. Each shard counts its own, and the [`Tally`]s are then added.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
 use time::{Date, OffsetDateTime};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::Response;
+use super::filter::{Matcher, ResponseFilter};
 use super::json::{self, Text};
 use super::query::TimeRange;
-use super::questions::{Answer, Question, first_unanswered};
+use super::question_map::{Answered, Origin, QuestionMap};
+use super::questions::{Answer, first_unanswered};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 
 /// Maximum number of attribute names that a summary lists.
 pub const ATTRIBUTES_MAX: usize = 100;
+/// The answer that holds the language of a survey. Unlike other answers, a summary can group by it.
+pub const BY_LANGUAGE: &str = "$lang";
 const DAY_MS: u64 = 86_400_000;
 
 /// What to count.
@@ -24,13 +28,30 @@ const DAY_MS: u64 = 86_400_000;
 pub struct SummarySpec {
     /// The campaign's number.
     pub campaign: u64,
-    pub questions: Vec<Question>,
+    pub map: QuestionMap,
     pub range: TimeRange,
+    pub filter: Option<ResponseFilter>,
     pub interval: Option<Interval>,
-    /// The attribute to group by.
+    /// The attribute to group by, or [`BY_LANGUAGE`].
     pub by: Option<String>,
-    /// The number of newest responses to return in full.
+    /// If above 0, this many of the newest responses are returned and nothing is counted.
     pub newest: usize,
+    /// Skips the responses that are not older than this.
+    pub after: Option<PageCursor>,
+}
+
+/// A response's position among a campaign's responses. A newer response has a higher one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct PageCursor {
+    pub at: LedgerTime,
+    /// Orders responses with the same time. It is a hash, because cursors appear in URLs and user IDs must not.
+    pub key_hash: u64,
+}
+
+impl From<&Response> for PageCursor {
+    fn from(Response { key, record }: &Response) -> PageCursor {
+        PageCursor { at: record.at, key_hash: xxh3_64_with_seed(key.user.as_bytes(), key.window.0) }
+    }
 }
 
 /// The length of a period, in UTC.
@@ -40,6 +61,7 @@ pub enum Interval {
     /// An ISO week, which starts on Monday.
     Week,
     Month,
+    Quarter,
 }
 
 impl Interval {
@@ -50,11 +72,16 @@ impl Interval {
             Interval::Day => 0,
             Interval::Week => date_of(day).weekday().number_days_from_monday(),
             Interval::Month => date_of(day).day() - 1,
+            Interval::Quarter => {
+                let date = date_of(day);
+                let earlier_months = (1..=(u8::from(date.month()) - 1) % 3).map(|count| date.month().nth_prev(count).length(date.year()));
+                date.day() - 1 + earlier_months.sum::<u8>()
+            }
         };
         day.saturating_sub(days_in.into())
     }
 
-    /// Formats the period that starts on this day: `2027-01-15`, `2027-W03` or `2027-01`.
+    /// Formats the period that starts on this day: `2027-01-15`, `2027-W03`, `2027-01` or `2027-Q1`.
     #[must_use]
     pub fn label(self, day: u64) -> String {
         let date = date_of(day);
@@ -63,6 +90,7 @@ impl Interval {
             Interval::Day => format!("{year:04}-{month:02}-{:02}", date.day()),
             Interval::Week => format!("{:04}-W{:02}", date.to_iso_week_date().0, date.iso_week()),
             Interval::Month => format!("{year:04}-{month:02}"),
+            Interval::Quarter => format!("{year:04}-Q{}", month.div_ceil(3)),
         }
     }
 }
@@ -84,7 +112,7 @@ pub struct GroupKey {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupTally {
     pub responses: u64,
-    /// Indexed like [`SummarySpec::questions`]. May be shorter.
+    /// Indexed like [`QuestionMap::questions`]. May be shorter.
     pub questions: Vec<QuestionTally>,
 }
 
@@ -94,7 +122,7 @@ pub struct QuestionTally {
     /// The number of valid answers.
     pub count: u64,
     pub invalid: u64,
-    /// Indexed like [`Question::labels`]. May be shorter.
+    /// Indexed like the question's labels. May be shorter.
     pub counts: Vec<u64>,
 }
 
@@ -114,43 +142,72 @@ pub struct Tally {
     pub groups: BTreeMap<GroupKey, GroupTally>,
     /// The first [`ATTRIBUTES_MAX`] attribute names, in sort order.
     pub attributes: BTreeSet<String>,
-    /// Indexed like [`SummarySpec::questions`]. May be shorter.
+    /// Indexed like [`QuestionMap::questions`]. May be shorter.
     pub progress: Vec<Progress>,
     /// The newest responses, newest first.
     pub newest: Vec<Response>,
 }
 
-impl Tally {
-    /// Counts one record if it is in the spec's range.
-    pub fn count(&mut self, spec: &SummarySpec, response: &Response) {
-        let record = &response.record;
-        if !spec.range.contains(record.at) {
+/// Counts responses into a [`Tally`].
+pub struct Counter<'a> {
+    spec: &'a SummarySpec,
+    matcher: Option<Matcher<'a>>,
+    pub tally: Tally,
+}
+
+impl<'a> Counter<'a> {
+    /// Creates a counter with an empty tally.
+    #[must_use]
+    pub fn new(spec: &'a SummarySpec) -> Counter<'a> {
+        Counter { spec, matcher: spec.filter.as_ref().map(|filter| Matcher::new(filter, &spec.map)), tally: Tally::default() }
+    }
+
+    /// Counts one record if the spec selects it.
+    pub fn count(&mut self, response: &Response) {
+        let (spec, record) = (self.spec, &response.record);
+        let is_page = spec.newest > 0;
+        // The filter is the most expensive test.
+        let is_candidate = spec.range.contains(record.at) && (!is_page || self.fits_on_page(response));
+        if !is_candidate || self.matcher.as_mut().is_some_and(|matcher| !matcher.matches(record)) {
             return;
         }
-        let data = record.data.as_ref().filter(|_| !spec.questions.is_empty()).map_or_else(Vec::new, |data| json::fields(&data.0));
-        let check = |question: &Question| json::field(&data, &question.id).map(|answer| question.check(answer));
-        let answers: Vec<Option<Answer>> = spec.questions.iter().map(check).collect();
-        self.count_progress(spec, &answers, record.state);
+        if is_page { self.tally.keep_if_newest(spec, response) } else { self.tally.count(spec, response) }
+    }
+
+    fn fits_on_page(&self, response: &Response) -> bool {
+        let (at, oldest) = (response.record.at, self.tally.newest.get(self.spec.newest - 1));
+        let is_after_cursor = self.spec.after.is_none_or(|after| at < after.at || at == after.at && PageCursor::from(response) < after);
+        response.record.data.is_some() && is_after_cursor && oldest.is_none_or(|oldest| at >= oldest.record.at)
+    }
+}
+
+impl Tally {
+    fn count(&mut self, spec: &SummarySpec, Response { record, .. }: &Response) {
+        let is_by_language = spec.by.as_deref() == Some(BY_LANGUAGE);
+        let needs_data = is_by_language || !spec.map.questions.is_empty();
+        let data = record.data.as_ref().filter(|_| needs_data).map_or_else(Vec::new, |data| json::fields(&data.0));
+        let mut answers = spec.map.answers(Origin::from(record), &data);
+        self.count_progress(&answers, record.state);
         if record.data.is_none() {
             return;
         }
+        spec.map.add_earlier_answers(Origin::from(record), &data, &mut answers);
         let attributes = record.attributes.as_ref().map_or_else(Vec::new, |attributes| json::fields(&attributes.0));
         attributes.iter().for_each(|(Text(name), _)| self.record_attribute(name));
         let period = spec.interval.map(|interval| interval.start_of(record.at));
-        for value in group_values(spec.by.as_ref().and_then(|name| json::field(&attributes, name))) {
+        for value in group_values(spec.by.as_ref().and_then(|name| json::field(if is_by_language { &data } else { &attributes }, name))) {
             self.groups.entry(GroupKey { period, value }).or_default().count(&answers);
         }
-        self.keep_if_newest(spec, response);
     }
 
-    fn count_progress(&mut self, spec: &SummarySpec, answers: &[Option<Answer>], state: State) {
-        for (index, _) in answers.iter().enumerate().filter(|(_, answer)| **answer == Some(Answer::Skipped)) {
-            slot(&mut self.progress, index).skipped += 1;
+    fn count_progress(&mut self, answers: &[Answered<'_>], state: State) {
+        for skipped in answers.iter().filter(|answered| answered.answer == Some(Answer::Skipped)) {
+            slot(&mut self.progress, skipped.target.question).skipped += 1;
         }
         if state != State::Completed
-            && let Some(index) = first_unanswered(&spec.questions, answers)
+            && let Some(index) = first_unanswered(answers)
         {
-            let progress = slot(&mut self.progress, index);
+            let progress = slot(&mut self.progress, answers[index].target.question);
             *if state.is_settled() { &mut progress.left } else { &mut progress.open } += 1;
         }
     }
@@ -165,8 +222,8 @@ impl Tally {
     }
 
     fn keep_if_newest(&mut self, spec: &SummarySpec, response: &Response) {
-        let index =
-            self.newest.partition_point(|other| (Reverse(other.record.at), &other.key) < (Reverse(response.record.at), &response.key));
+        let cursor = PageCursor::from(response);
+        let index = self.newest.partition_point(|other| PageCursor::from(other) > cursor);
         if index < spec.newest {
             self.newest.insert(index, response.clone());
             self.newest.truncate(spec.newest);
@@ -201,19 +258,19 @@ impl Tally {
 }
 
 impl GroupTally {
-    fn count(&mut self, answers: &[Option<Answer>]) {
+    fn count(&mut self, answers: &[Answered<'_>]) {
         self.responses += 1;
-        for (index, answer) in answers.iter().enumerate() {
+        for Answered { target, answer, .. } in answers {
             match *answer {
                 Some(Answer::Valid(mut bits)) => {
-                    let question = slot(&mut self.questions, index);
+                    let question = slot(&mut self.questions, target.question);
                     question.count += 1;
                     while bits != 0 {
-                        *slot(&mut question.counts, bits.trailing_zeros() as usize) += 1;
+                        *slot(&mut question.counts, target.labels[bits.trailing_zeros() as usize]) += 1;
                         bits &= bits - 1;
                     }
                 }
-                Some(Answer::Invalid) => slot(&mut self.questions, index).invalid += 1,
+                Some(Answer::Invalid) => slot(&mut self.questions, target.question).invalid += 1,
                 Some(Answer::Skipped) | None => {}
             }
         }

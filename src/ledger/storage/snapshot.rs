@@ -1,7 +1,7 @@
 //! Writes a ledger as a sequence of chunks and restores it.
 //!
-//! A snapshot has a header, followed by campaigns, sign-outs of erased users, audit entries, users, outcome segments
-//! and unpacked outcomes. Equal ledgers give identical bytes. Derived state is not written.
+//! A snapshot has a header, followed by campaigns, sign-outs of erased users, audit entries, revisions, layouts, users,
+//! outcome segments and unpacked outcomes. Equal ledgers give identical bytes. Derived state is not written.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -14,6 +14,7 @@ use crate::ledger::audit::AuditLog;
 use crate::ledger::campaign::cleanup::Cleanup;
 use crate::ledger::campaign::collection::Collection;
 use crate::ledger::campaign::registry::{CampaignSnapshot, Campaigns, CampaignsMeta};
+use crate::ledger::campaign::revisions::History;
 use crate::ledger::ledger::{Ledger, UserTotals};
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{NoteName, UserId, WindowId};
@@ -49,6 +50,7 @@ pub struct View {
     outcomes: OutcomeLog,
     notes: Notes,
     campaigns: Campaigns,
+    history: History,
     cleanup: Option<Cleanup>,
     erased_sign_outs: ErasedSignOuts,
     audit: AuditLog,
@@ -75,6 +77,7 @@ impl View {
             outcomes: ledger.outcomes.clone(),
             notes: ledger.notes.clone(),
             campaigns: ledger.campaigns.clone(),
+            history: ledger.history.clone(),
             cleanup: ledger.cleanup.clone(),
             erased_sign_outs: ledger.erased_sign_outs.clone(),
             audit: ledger.audit.clone(),
@@ -129,6 +132,8 @@ impl View {
                 audit_count: self.audit.iter().len() as u64,
                 history_since: self.outcomes.history_since,
                 cleanup: self.cleanup.clone(),
+                revision_count: self.history.revisions().len() as u64,
+                layouts_count: self.history.layouts.len() as u64,
             }));
         }
         let head = std::iter::once(head);
@@ -139,7 +144,15 @@ impl View {
         let one_by_one: Box<dyn Iterator<Item = Outcome>> =
             if is_released { Box::new(self.outcomes.iter()) } else { Box::new(self.outcomes.open().cloned()) };
         let audit = Chunked { items: self.audit.iter(), next: None };
-        head.chain(campaigns).chain(sign_outs).chain(audit).chain(users).chain(segments).chain(Chunked { items: one_by_one, next: None })
+        let history =
+            Chunked { items: self.history.revisions(), next: None }.chain(Chunked { items: self.history.layouts.iter(), next: None });
+        head.chain(campaigns)
+            .chain(sign_outs)
+            .chain(audit)
+            .chain(history)
+            .chain(users)
+            .chain(segments)
+            .chain(Chunked { items: one_by_one, next: None })
     }
 }
 
@@ -166,13 +179,17 @@ struct HeadExtension {
     history_since: LedgerTime,
     #[serde(default)]
     cleanup: Option<Cleanup>,
+    #[serde(default)]
+    revision_count: u64,
+    #[serde(default)]
+    layouts_count: u64,
 }
 impl_extensible!(
     HeadExtension,
     released: 0,
     first: u64,
     as_released: |_| false,
-    until 4: |head| head.history_since == LedgerTime(0) && head.cleanup.is_none()
+    until 4: |head| head.history_since == LedgerTime(0) && head.cleanup.is_none() && head.revision_count == 0 && head.layouts_count == 0
 );
 
 /// Serializes a user with its ID, in the format of the given rule version.
@@ -284,6 +301,8 @@ pub struct Restore {
     campaigns_left: u64,
     sign_outs_left: u64,
     audit_left: u64,
+    revisions_left: u64,
+    layouts_left: u64,
     users_left: u64,
     segments_left: u64,
     outcomes_left: u64,
@@ -304,6 +323,8 @@ impl Default for Restore {
             campaigns_left: 0,
             sign_outs_left: 0,
             audit_left: 0,
+            revisions_left: 0,
+            layouts_left: 0,
             users_left: 0,
             segments_left: 0,
             outcomes_left: 0,
@@ -342,6 +363,17 @@ impl Restore {
                 let (entry, left) = postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("cannot decode an audit entry"))?;
                 self.ledger.audit.restore(entry);
                 self.audit_left -= 1;
+                rest = left;
+            } else if self.revisions_left > 0 {
+                let (revision, left) = postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("cannot decode a revision"))?;
+                self.ledger.history.restore(revision);
+                self.revisions_left -= 1;
+                rest = left;
+            } else if self.layouts_left > 0 {
+                let ((campaign, layouts), left) =
+                    postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("cannot decode a layout"))?;
+                self.ledger.history.layouts.insert(campaign, layouts);
+                self.layouts_left -= 1;
                 rest = left;
             } else if self.users_left > 0 {
                 let damaged = |_| SnapshotError::Damaged("cannot decode a user");
@@ -403,6 +435,8 @@ impl Restore {
                 audit_count: self.audit_left,
                 history_since: self.ledger.outcomes.history_since,
                 cleanup: self.ledger.cleanup,
+                revision_count: self.revisions_left,
+                layouts_count: self.layouts_left,
             } = extension;
         }
         self.has_head = true;
@@ -434,7 +468,16 @@ impl Restore {
     /// # Errors
     /// Returns [`SnapshotError::Damaged`] if chunks are missing.
     pub fn finish(self) -> Result<Ledger, SnapshotError> {
-        let left = [self.campaigns_left, self.sign_outs_left, self.audit_left, self.users_left, self.segments_left, self.outcomes_left];
+        let left = [
+            self.campaigns_left,
+            self.sign_outs_left,
+            self.audit_left,
+            self.revisions_left,
+            self.layouts_left,
+            self.users_left,
+            self.segments_left,
+            self.outcomes_left,
+        ];
         if !self.has_head || left.iter().any(|count| *count > 0) {
             return Err(SnapshotError::Damaged("unexpected end of data"));
         }

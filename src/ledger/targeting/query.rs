@@ -1,4 +1,5 @@
-//! Reads of triggers, attributes, explanations, capacity and the audit log, which one node sends to a shard's owner.
+//! Reads of triggers, attributes, explanations, capacity, revisions and the audit log, which one node sends to a shard's
+//! owner.
 
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -7,6 +8,7 @@ use super::attributes::Attributes;
 use super::trigger::Trigger;
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::campaign::explain::Explanation;
+use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply};
 use crate::ledger::capacity::Capacity;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::ids::UserId;
@@ -27,6 +29,7 @@ pub enum TargetingQuery {
         limit: usize,
     },
     Capacity,
+    History(HistoryQuery),
 }
 
 /// The result of a [`TargetingQuery`].
@@ -47,6 +50,7 @@ pub enum TargetingReply {
     /// Newest first.
     Audit(Vec<AuditEntry>),
     Capacity(Capacity),
+    History(HistoryReply),
 }
 
 impl TargetingQuery {
@@ -55,14 +59,18 @@ impl TargetingQuery {
     pub fn user(&self) -> Option<&UserId> {
         match self {
             TargetingQuery::Attributes(user) | TargetingQuery::Explain(user) => Some(user),
-            TargetingQuery::Triggers { .. } | TargetingQuery::Audit { .. } | TargetingQuery::Capacity => None,
+            TargetingQuery::Triggers { .. } | TargetingQuery::Audit { .. } | TargetingQuery::Capacity | TargetingQuery::History(_) => None,
         }
     }
 
     /// Returns the lowest rule version that can decode the query.
     #[must_use]
     pub fn version(&self) -> Version {
-        if *self == TargetingQuery::Capacity { Version::TARGETING_LIMITS } else { Version::TARGETING }
+        match self {
+            TargetingQuery::Capacity => Version::TARGETING_LIMITS,
+            TargetingQuery::History(_) => Version::REVISIONS,
+            _ => Version::TARGETING,
+        }
     }
 }
 
@@ -85,6 +93,7 @@ impl Ledger {
             }
             TargetingQuery::Explain(user) => TargetingReply::Explanations(self.explain(user, at)),
             TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
+            TargetingQuery::History(query) => TargetingReply::History(self.query_history(query, at)),
             TargetingQuery::Audit { limit } => TargetingReply::Audit(self.audit.iter().rev().take(*limit).cloned().collect()),
         }
     }

@@ -181,8 +181,7 @@ pub(super) fn engagement_of(
     let view = kind.as_ref().and_then(|read| read.as_ref().ok()).copied();
     let derived = view.filter(|_| purpose == Purpose::Campaign);
     let steps = steps.or(derived.map(|view| view.steps)).unwrap_or(1);
-    let settle_on =
-        settle_on.or(derived.map(|view| view.settle_on)).unwrap_or(if steps == 1 { SettleOn::Shown } else { SettleOn::Completed });
+    let settle_on = settle_on.unwrap_or(default_settle_on(derived, steps));
     let mut warnings = kind.map_or(Vec::new(), |read| read.map_or_else(|faults| faults, |view| view.misfits(steps, settle_on)));
     if let (Purpose::Campaign, Some(Fault { field, must })) = (purpose, warnings.first()) {
         return Err(BodyError::bad(field, must));
@@ -232,6 +231,17 @@ pub(super) fn engagement_of(
     engagement.fingerprint = fingerprint(&engagement, &meaning);
     warnings.extend(too_long(&engagement, purpose));
     Ok((engagement, warnings))
+}
+
+fn default_settle_on(view: Option<kinds::BuiltInView>, steps: u8) -> SettleOn {
+    view.map_or(if steps == 1 { SettleOn::Shown } else { SettleOn::Completed }, |view| view.settle_on)
+}
+
+/// Returns the `steps` and `settle_on` that a campaign with this engagement gets if it omits them. Returns `None` if the
+/// payload is valid only with the configured link schemes, or not at all.
+pub(crate) fn campaign_defaults(engagement: &Engagement) -> Option<(u8, SettleOn)> {
+    let view = kinds::read(&serde_json::from_slice(&engagement.payload.0).ok()?).transpose().ok()?;
+    Some((view.map_or(1, |view| view.steps), default_settle_on(view, engagement.steps)))
 }
 
 /// Returns the equivalent engagement with the other spelling of "immediately": `not_before` of 0 or absent. The two

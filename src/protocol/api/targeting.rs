@@ -69,6 +69,12 @@ pub(super) fn condition(condition: &RawValue) -> Result<Condition, BodyError> {
     condition_field("match", condition, CONDITION_MAX_BYTES)
 }
 
+/// Parses the `match` parameter of a query.
+pub(crate) fn condition_parameter(text: &str) -> Result<Condition, BodyError> {
+    let must = |error| format!(r#"must be JSON, such as {{"plan":"pro"}}: {error}; hint: percent-encode it in the URL"#);
+    condition(serde_json::from_str(text).map_err(|error: serde_json::Error| BodyError::bad("match", must(error)))?)
+}
+
 /// Parses the condition in the field `name`.
 pub(super) fn condition_field(name: &str, condition: &RawValue, max_bytes: usize) -> Result<Condition, BodyError> {
     if condition.get().len() > max_bytes {

@@ -16,8 +16,12 @@ pub(super) fn read(message: &PayloadObject<'_>, link_schemes: &[String], faults:
         message.reject("title", "or `text` is required", faults);
     }
     let buttons = message.list("buttons", 0..=2, faults);
+    let mut first_id = None;
     for (path, button) in &buttons {
-        let Some(button) = PayloadObject::read(button, path, &["text", "href", "does"], faults) else { continue };
+        let Some(button) = PayloadObject::read(button, path, &["id", "text", "href", "does"], faults) else { continue };
+        if button.id(faults).is_some_and(|id| first_id.replace(id) == Some(id)) {
+            button.reject("id", "duplicates the ID of the other button", faults);
+        }
         button.require(&["text"], faults);
         button.texts("text", Length::Label, faults);
         button.href(link_schemes, faults);

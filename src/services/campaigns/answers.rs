@@ -15,6 +15,7 @@ use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply, TimeRange};
+use crate::ledger::responses::question_map::Origin;
 use crate::ledger::responses::{Response, ResponseKey};
 
 /// A user's latest answer.
@@ -63,6 +64,11 @@ impl Answers {
     /// # Errors
     /// [`ReadError`]. The call can be retried.
     pub async fn next(&mut self) -> Result<Option<Vec<Answer>>, ReadError> {
+        Ok(self.next_with_origins().await?.map(|page| page.into_iter().map(|(answer, _)| answer).collect()))
+    }
+
+    /// Like [`Answers::next`], with the revision of each answer.
+    pub(crate) async fn next_with_origins(&mut self) -> Result<Option<Vec<(Answer, Origin)>>, ReadError> {
         while self.shard < self.read.shard_count() {
             let answers = self.read_some().await?;
             if !answers.is_empty() {
@@ -72,7 +78,7 @@ impl Answers {
         Ok(None)
     }
 
-    async fn read_some(&mut self) -> Result<Vec<Answer>, ReadError> {
+    async fn read_some(&mut self) -> Result<Vec<(Answer, Origin)>, ReadError> {
         let scan = match &mut self.source {
             Source::Store(scan) => scan,
             Source::Feed(feed) => {
@@ -80,7 +86,7 @@ impl Answers {
                 if answers.is_none() {
                     self.next_shard();
                 }
-                return Ok(answers.unwrap_or_default());
+                return Ok(answers.into_iter().flatten().map(|answer| (answer, Origin::default())).collect());
             }
         };
         let shard = ShardId(self.shard);
@@ -91,7 +97,7 @@ impl Answers {
             _ => return Err(ReadError),
         };
         if needs_feed {
-            scan.listed.extend(answers.iter().map(|answer| user_hash(&answer.user)));
+            scan.listed.extend(answers.iter().map(|(answer, _)| user_hash(&answer.user)));
         }
         if scan.after.is_none() && needs_feed {
             let listed = std::mem::take(&mut scan.listed);
@@ -109,7 +115,7 @@ impl Answers {
 
 impl StoreScan {
     /// Takes a page of records, and returns the answers of the users whose records are complete.
-    fn take(&mut self, responses: Vec<Response>, next: Option<ResponseKey>) -> Vec<Answer> {
+    fn take(&mut self, responses: Vec<Response>, next: Option<ResponseKey>) -> Vec<(Answer, Origin)> {
         // A record without data does not replace data from an earlier round.
         let rank = |Response { record, .. }: &Response| (record.data.is_some(), !record.is_superseded, record.at);
         let mut complete = Vec::new();
@@ -126,7 +132,7 @@ impl StoreScan {
     }
 }
 
-fn answer(Response { key, record }: Response) -> Answer {
+fn answer(Response { key, record }: Response) -> (Answer, Origin) {
     let what = match record.state {
         State::Completed => OutcomeKind::Completed,
         State::Dismissed => OutcomeKind::Dismissed,
@@ -136,5 +142,6 @@ fn answer(Response { key, record }: Response) -> Answer {
         State::Queued | State::Offered | State::Shown | State::InProgress => OutcomeKind::Step,
     };
     let at = if record.state.is_settled() { record.changed_at } else { record.at };
-    Answer { user: key.user, step: record.step, what, data: record.data, at }
+    let origin = Origin::from(&record);
+    (Answer { user: key.user, step: record.step, what, data: record.data, at }, origin)
 }

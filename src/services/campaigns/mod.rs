@@ -9,6 +9,7 @@
 
 mod answers;
 mod feed_answers;
+mod history;
 mod responses;
 mod storage;
 mod summary;
@@ -25,20 +26,23 @@ use tracing::{info, warn};
 pub use answers::{Answer, Answers};
 pub use responses::Responses;
 pub use storage::Storage;
-pub use summary::{GROUPS_MAX, Summary, SummaryRequest, VALUES_MAX};
+pub use summary::{GROUPS_MAX, Page, Selection, VALUES_MAX};
 
+use self::history::Mode;
 use self::storage::Level;
 use self::summary::TallyCache;
 use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::Owners;
 use crate::interfaces::{Read, ReadError};
+use crate::ledger::Command;
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView, KNOWN_MAX, TARGETING_MAX_BYTES};
+use crate::ledger::campaign::revisions::Edit;
 use crate::ledger::campaign::totals::Totals;
 use crate::ledger::campaign::{Campaign, CampaignEnd, CampaignReply, Change, Fixed};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::{ListReply, Reply};
 use crate::ledger::model::time::{LedgerTime, Millis};
-use crate::ledger::{Applied, Command};
+use crate::ledger::responses::layouts::{LAYOUT_CHANGES_MAX, LAYOUTS_MAX};
 use crate::telemetry::names;
 use crate::util::clock;
 
@@ -76,6 +80,14 @@ pub enum CampaignError {
         "the conditions and names of all stored campaigns are limited to {TARGETING_MAX_BYTES} bytes; hint: replace long `$in` lists with an attribute"
     )]
     TooLarge,
+    #[error(
+        "the campaign was created, edited or deleted since you read it; hint: get its definition again, and repeat your change on that"
+    )]
+    PreconditionFailed,
+    #[error(
+        "a campaign may have {LAYOUTS_MAX} layouts of its questions, choices, scales and buttons, and change layout {LAYOUT_CHANGES_MAX} times; hint: end it, and continue with another ID"
+    )]
+    TooManyLayouts,
     #[error(transparent)]
     Call(#[from] CallError),
     #[error(transparent)]
@@ -138,32 +150,54 @@ impl Campaigns {
     /// # Errors
     /// [`CampaignError`]. After [`CampaignError::Call`], the change may still complete in the background.
     pub async fn change(&self, id: &EngagementId, change: Change) -> Result<(PutOutcome, CampaignView), CampaignError> {
-        let command = Command::ChangeCampaign { id: id.clone(), change: change.clone() };
-        let mut applied = self.parts.users.call_shard(HOME, command.clone()).await?;
-        if applied.reply == Reply::Campaign(CampaignReply::TooManyStored) {
-            self.evict_unanswered().await?;
-            applied = self.parts.users.call_shard(HOME, command).await?;
-        }
-        if let (Reply::Campaign(CampaignReply::Fixed(_)), Change::Put(spec)) = (&applied.reply, change)
-            && self.get(id).await?.totals.offered == 0
-        {
-            applied = self.parts.users.call_shard(HOME, Command::ChangeCampaign { id: id.clone(), change: Change::Replace(spec) }).await?;
-        }
-        let Applied { reply: Reply::Campaign(reply), .. } = applied else { return Err(CallError::Unknown.into()) };
-        let (outcome, campaign) = match reply {
-            CampaignReply::Made(campaign) => (PutOutcome::Made, campaign),
-            CampaignReply::Changed(campaign) | CampaignReply::Same(campaign) => (PutOutcome::There, campaign),
-            CampaignReply::Unknown => return Err(CampaignError::NotFound),
-            CampaignReply::Ended => return Err(CampaignError::Ended),
-            CampaignReply::Fixed(fixed) => return Err(CampaignError::Fixed(fixed)),
-            CampaignReply::Full => return Err(CampaignError::Full),
-            CampaignReply::TooLarge => return Err(CampaignError::TooLarge),
-            CampaignReply::Late => return Err(CampaignError::Late),
-            // A concurrent request took the free slot.
-            CampaignReply::TooManyStored => return Err(CallError::Overloaded.into()),
-        };
+        let (outcome, campaign) = self.decide(id, change, Mode::Commit).await?;
         self.replicate(&campaign).await.map_err(map_partial_failure)?;
         Ok((outcome, CampaignView { totals: self.totals(&campaign).await?, campaign }))
+    }
+
+    /// Returns the result that [`Campaigns::change`] would have, without changing anything.
+    ///
+    /// # Errors
+    /// [`CampaignError`].
+    pub async fn try_change(&self, id: &EngagementId, change: Change) -> Result<(PutOutcome, CampaignView), CampaignError> {
+        let (outcome, campaign) = self.decide(id, change, Mode::DryRun(Vec::new())).await?;
+        let totals = Totals::of_steps(campaign.spec().engagement.steps).plus(&self.totals(&campaign).await?);
+        Ok((outcome, CampaignView { totals, campaign }))
+    }
+
+    /// Has shard 0 decide a change.
+    async fn decide(&self, id: &EngagementId, change: Change, mut mode: Mode) -> Result<(PutOutcome, Arc<Campaign>), CampaignError> {
+        let command = |change: Change| Command::ChangeCampaign { id: id.clone(), change };
+        let mut reply = self.call_home(command(change.clone()), &mut mode).await?;
+        if reply == Reply::Campaign(CampaignReply::TooManyStored) {
+            self.call_home(self.eviction().await?, &mut mode).await?;
+            reply = self.call_home(command(change.clone()), &mut mode).await?;
+        }
+        let replacement = match change {
+            Change::Put(spec) => Some(Change::Replace(spec)),
+            Change::Edit(edit) => Some(Change::Edit(Box::new(Edit { is_replacement: true, ..*edit }))),
+            _ => None,
+        };
+        if let (Reply::Campaign(CampaignReply::Fixed(_)), Some(replacement)) = (&reply, replacement)
+            && self.get(id).await?.totals.offered == 0
+        {
+            reply = self.call_home(command(replacement), &mut mode).await?;
+        }
+        let Reply::Campaign(reply) = reply else { return Err(CallError::Unknown.into()) };
+        Err(match reply {
+            CampaignReply::Made(campaign) => return Ok((PutOutcome::Made, campaign)),
+            CampaignReply::Changed(campaign) | CampaignReply::Same(campaign) => return Ok((PutOutcome::There, campaign)),
+            CampaignReply::Unknown => CampaignError::NotFound,
+            CampaignReply::Ended => CampaignError::Ended,
+            CampaignReply::Fixed(fixed) => CampaignError::Fixed(fixed),
+            CampaignReply::Full => CampaignError::Full,
+            CampaignReply::TooLarge => CampaignError::TooLarge,
+            CampaignReply::Late => CampaignError::Late,
+            CampaignReply::PreconditionFailed => CampaignError::PreconditionFailed,
+            CampaignReply::TooManyLayouts => CampaignError::TooManyLayouts,
+            // A concurrent request took the free slot.
+            CampaignReply::TooManyStored => CallError::Overloaded.into(),
+        })
     }
 
     async fn replicate(&self, campaign: &Arc<Campaign>) -> Result<(), CallError> {
@@ -192,9 +226,17 @@ impl Campaigns {
     /// # Errors
     /// [`CampaignError`].
     pub async fn get(&self, id: &EngagementId) -> Result<CampaignView, CampaignError> {
-        let found = self.parts.read.campaigns(HOME, &CampaignFilter::Whole(id.clone())).await?;
-        let CampaignView { campaign, .. } = found.into_iter().next().ok_or(CampaignError::NotFound)?;
+        let campaign = self.settings(id).await?;
         Ok(CampaignView { totals: self.totals(&campaign).await?, campaign })
+    }
+
+    /// Like [`Campaigns::get`] without the totals, so it reads only shard 0.
+    ///
+    /// # Errors
+    /// [`CampaignError`].
+    pub async fn settings(&self, id: &EngagementId) -> Result<Arc<Campaign>, CampaignError> {
+        let found = self.parts.read.campaigns(HOME, &CampaignFilter::Whole(id.clone())).await?;
+        found.into_iter().next().map(|view| view.campaign).ok_or(CampaignError::NotFound)
     }
 
     /// Returns all campaigns, newest first. Each payload is reduced to its `kind`.

@@ -1,31 +1,30 @@
-//! Lists every response to a campaign.
+//! Lists the responses to a campaign.
 
 use std::sync::Arc;
 
-use super::{CampaignError, Campaigns};
+use super::{CampaignError, Campaigns, Selection};
 use crate::interfaces::{Read, ReadError};
-use crate::ledger::campaign::Campaign;
 use crate::ledger::model::ids::ShardId;
-use crate::ledger::responses::query::{ResponseQuery, ResponseReply, TimeRange};
+use crate::ledger::responses::filter::Matcher;
+use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ledger::responses::{Response, ResponseKey};
 
 /// Pages through a campaign's responses, shard by shard.
 pub struct Responses {
     read: Arc<dyn Read>,
-    campaign: u64,
-    range: TimeRange,
+    selection: Selection,
     shard: u16,
     after: Option<ResponseKey>,
 }
 
 impl Campaigns {
-    /// Starts to read the responses whose last answer is in `range`.
+    /// Starts to read the selected responses.
     ///
     /// # Errors
     /// [`CampaignError`] if a shard is unavailable or cannot be upgraded yet.
-    pub async fn responses(&self, campaign: &Campaign, range: TimeRange) -> Result<Responses, CampaignError> {
+    pub async fn responses(&self, selection: Selection) -> Result<Responses, CampaignError> {
         self.upgraded_usage().await?;
-        Ok(Responses { read: Arc::clone(&self.parts.read), campaign: campaign.number, range, shard: 0, after: None })
+        Ok(Responses { read: Arc::clone(&self.parts.read), selection, shard: 0, after: None })
     }
 }
 
@@ -36,13 +35,16 @@ impl Responses {
     /// [`ReadError`]. The call can be retried.
     pub async fn next(&mut self) -> Result<Option<Vec<Response>>, ReadError> {
         while self.shard < self.read.shard_count() {
-            let query = ResponseQuery::Campaign { campaign: self.campaign, range: self.range, after: self.after.clone() };
+            let Selection { campaign, map, range, filter } = &self.selection;
+            let query = ResponseQuery::Campaign { campaign: *campaign, range: *range, after: self.after.clone() };
             let ResponseReply::Page { mut responses, next } = self.read.responses(ShardId(self.shard), &query).await? else {
                 return Err(ReadError);
             };
             self.shard += u16::from(next.is_none());
             self.after = next;
-            responses.retain(|response| response.record.data.is_some());
+            let mut matcher = filter.as_ref().map(|filter| Matcher::new(filter, map));
+            responses
+                .retain(|Response { record, .. }| record.data.is_some() && matcher.as_mut().is_none_or(|matcher| matcher.matches(record)));
             if !responses.is_empty() {
                 return Ok(Some(responses));
             }

@@ -4,7 +4,7 @@ use futures_util::future::{join_all, try_join, try_join_all};
 use metrics::gauge;
 use tracing::{info, warn};
 
-use super::{CampaignError, Campaigns, HOME, now};
+use super::{CampaignError, Campaigns, now};
 use crate::interfaces::ReadError;
 use crate::ledger::Command;
 use crate::ledger::campaign::{Campaign, CampaignState};
@@ -139,14 +139,12 @@ impl Campaigns {
         join_all(outdated.map(|(shard, _)| self.parts.users.call_shard(shard, Command::ResponseStore { is_full }))).await;
     }
 
-    /// Removes the oldest ended campaign without responses, to make room for a new one.
-    pub(super) async fn evict_unanswered(&self) -> Result<(), CampaignError> {
+    /// Returns the command that removes the oldest ended campaign without responses, to make room for a new one.
+    pub(super) async fn eviction(&self) -> Result<Command, CampaignError> {
         let (all, storage) = (self.all().await?, self.storage().await?);
         let is_expendable =
             |campaign: &Campaign| campaign.state(now()) == CampaignState::Ended && storage.responses_of(campaign) == Some(0);
         let oldest = all.iter().rfind(|view| view.totals.open == 0 && is_expendable(&view.campaign)).ok_or(CampaignError::TooManyStored)?;
-        let command = Command::DropCampaign { id: oldest.campaign.id().clone(), number: oldest.campaign.number };
-        self.parts.users.call_shard(HOME, command).await?;
-        Ok(())
+        Ok(Command::DropCampaign { id: oldest.campaign.id().clone(), number: oldest.campaign.number })
     }
 }

@@ -7,12 +7,13 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::{CampaignError, Campaigns};
 use crate::interfaces::ReadError;
-use crate::ledger::campaign::Campaign;
+use crate::interfaces::calls::CallError;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::responses::Response;
+use crate::ledger::responses::filter::ResponseFilter;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply, StoreUsage, TimeRange};
-use crate::ledger::responses::questions::Question;
-use crate::ledger::responses::summary::{Interval, SummarySpec, Tally};
+use crate::ledger::responses::question_map::QuestionMap;
+use crate::ledger::responses::summary::{Interval, PageCursor, SummarySpec, Tally};
 
 /// Maximum number of distinct values of the attribute that a summary groups by.
 pub const VALUES_MAX: usize = 500;
@@ -21,44 +22,52 @@ pub const GROUPS_MAX: usize = 10_000;
 /// The number of shards that one summary scans concurrently.
 const SCANS_MAX: usize = 4;
 const CACHE_BYTES_MAX: usize = 32 * 1024 * 1024;
-/// The size counted for a cache entry without its tally.
+/// The size counted for a cache entry without its questions, filter and tally.
 const ENTRY_BYTES: usize = 8 * 1024;
 
-/// The options of a summary.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct SummaryRequest {
+/// Some or all of a campaign's responses.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Selection {
+    /// The campaign's number.
+    pub campaign: u64,
+    pub map: QuestionMap,
     pub range: TimeRange,
-    pub interval: Option<Interval>,
-    /// The attribute to group by.
-    pub by: Option<String>,
+    pub filter: Option<ResponseFilter>,
 }
 
-/// The counts of a campaign's responses.
+/// Responses, newest first.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Summary {
-    /// The questions of the campaign's current payload. The tally's lists are indexed like them.
-    pub questions: Vec<Question>,
-    pub tally: Tally,
+pub struct Page {
+    pub responses: Vec<Response>,
+    /// The cursor for the next page, if there are more responses.
+    pub next: Option<PageCursor>,
+}
+
+impl Selection {
+    fn spec(&self) -> SummarySpec {
+        let Selection { campaign, map, range, filter } = self.clone();
+        SummarySpec { campaign, map, range, filter, ..SummarySpec::default() }
+    }
 }
 
 impl Campaigns {
-    /// Counts a campaign's responses. `campaign` must include its payload.
+    /// Counts responses, grouped by period and by an attribute.
     ///
     /// # Errors
     /// [`CampaignError`].
-    pub async fn summary(&self, campaign: &Campaign, request: SummaryRequest) -> Result<Summary, CampaignError> {
-        let SummaryRequest { range, interval, by } = request;
-        let questions = Question::all_of(&campaign.spec().engagement.payload);
-        let spec = SummarySpec { campaign: campaign.number, questions, range, interval, by, newest: 0 };
-        Ok(Summary { tally: self.tally(&spec).await?, questions: spec.questions })
+    pub async fn summary(&self, selection: &Selection, interval: Option<Interval>, by: Option<String>) -> Result<Tally, CampaignError> {
+        self.tally(&SummarySpec { interval, by, ..selection.spec() }).await
     }
 
-    /// Returns the `count` newest responses in `range`, newest first.
+    /// Returns the `limit` newest responses that are older than `after`.
     ///
     /// # Errors
     /// [`CampaignError`].
-    pub async fn newest(&self, campaign: &Campaign, range: TimeRange, count: usize) -> Result<Vec<Response>, CampaignError> {
-        Ok(self.tally(&SummarySpec { campaign: campaign.number, range, newest: count, ..SummarySpec::default() }).await?.newest)
+    pub async fn page(&self, selection: &Selection, after: Option<PageCursor>, limit: usize) -> Result<Page, CampaignError> {
+        let mut responses = self.tally(&SummarySpec { newest: limit + 1, after, ..selection.spec() }).await?.newest;
+        let has_more = responses.len() > limit;
+        responses.truncate(limit);
+        Ok(Page { next: responses.last().filter(|_| has_more).map(PageCursor::from), responses })
     }
 
     async fn tally(&self, spec: &SummarySpec) -> Result<Tally, CampaignError> {
@@ -80,9 +89,14 @@ impl Campaigns {
         }
         let (mut total, mut after, mut is_unchanged) = (Tally::default(), None, true);
         loop {
-            let query = ResponseQuery::Summary { spec: spec.clone(), after };
-            let ResponseReply::Tally { tally, digest: now, next } = self.parts.read.responses(shard, &query).await? else {
-                return Err(ReadError.into());
+            // Once a page is full, the shard can skip everything that is older than its last response.
+            let page_start = total.newest.last().filter(|_| total.newest.len() == spec.newest).map(|oldest| oldest.record.at);
+            let range = TimeRange { from: spec.range.from.max(page_start), ..spec.range };
+            let query = ResponseQuery::Summary { spec: SummarySpec { range, ..spec.clone() }, after };
+            let (tally, now, next) = match self.parts.read.responses(shard, &query).await? {
+                ResponseReply::Tally { tally, digest, next } => (tally, digest, next),
+                ResponseReply::NoStore => return Err(CallError::TooNew.into()),
+                _ => return Err(ReadError.into()),
             };
             add_within_limits(&mut total, spec, &tally)?;
             is_unchanged &= now == digest;
@@ -97,7 +111,10 @@ impl Campaigns {
                 spec: spec.clone(),
                 shard,
                 digest,
-                bytes: ENTRY_BYTES + tally.bytes(),
+                bytes: ENTRY_BYTES
+                    + spec.map.bytes()
+                    + spec.filter.as_ref().map_or(0, |filter| filter.condition().text().len())
+                    + tally.bytes(),
                 tally: Arc::clone(&tally),
             });
         }

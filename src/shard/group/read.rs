@@ -160,7 +160,7 @@ impl Read for Shards {
             if !group.ledger.read(|ledger| ledger.settings().version.stores_responses()) {
                 return Ok(ResponseReply::NoStore);
             }
-            let is_scan = matches!(query, ResponseQuery::Campaign { .. } | ResponseQuery::Summary { .. });
+            let is_scan = !matches!(query, ResponseQuery::Usage | ResponseQuery::User { .. });
             let turn = if is_scan { Some(self.scans.acquire().await.map_err(|_| ReadError)?) } else { None };
             let store = group.responses.clone();
             let reply = blocking::run(move || store.query(&query)).await.map_err(|_| ReadError)?;

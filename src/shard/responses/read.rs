@@ -7,7 +7,7 @@ use super::store::{Totals, damaged, decode};
 use crate::ledger::Ledger;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::responses::query::{CampaignUsage, ResponseQuery, ResponseReply, StoreUsage, TimeRange};
-use crate::ledger::responses::summary::{SummarySpec, Tally};
+use crate::ledger::responses::summary::{Counter, SummarySpec};
 use crate::ledger::responses::{Response, ResponseKey};
 
 /// The number of records that one query scans.
@@ -25,6 +25,7 @@ impl ResponseStore {
             ResponseQuery::Usage => Ok(ResponseReply::Usage(self.usage())),
             ResponseQuery::Campaign { campaign, range, after } => page(self.responses(&campaign.to_be_bytes(), after.as_ref()), *range),
             ResponseQuery::User { user, after } => self.page_of_user(user, after.as_ref()),
+            ResponseQuery::PlainSummary { spec, after } => self.tally(&spec.clone().into(), after.as_ref()),
             ResponseQuery::Summary { spec, after } => self.tally(spec, after.as_ref()),
         }
     }
@@ -74,17 +75,17 @@ impl ResponseStore {
     }
 
     fn tally(&self, spec: &SummarySpec, after: Option<&ResponseKey>) -> io::Result<ResponseReply> {
-        let (mut tally, mut next) = (Tally::default(), None);
+        let (mut counter, mut next) = (Counter::new(spec), None);
         for (response, count) in self.responses(&spec.campaign.to_be_bytes(), after).zip(1..) {
             let (response, _) = response?;
-            tally.count(spec, &response);
-            if count == SCANNED_MAX || count % BATCH_LEN == 0 && tally.bytes() > REPLY_BYTES {
+            counter.count(&response);
+            if count == SCANNED_MAX || count % BATCH_LEN == 0 && counter.tally.bytes() > REPLY_BYTES {
                 next = Some(response.key);
                 break;
             }
         }
         let digest = self.totals().campaigns.get(&spec.campaign).map_or(0, |campaign| campaign.digest);
-        Ok(ResponseReply::Tally { tally, digest, next })
+        Ok(ResponseReply::Tally { tally: counter.tally, digest, next })
     }
 
     /// Iterates over decoded records, each with its size.

@@ -23,6 +23,7 @@ use super::resources::cpu_seconds;
 use super::response_store::{self, snapshot_interval};
 use super::run::{Show, Stage};
 use super::survey::{self, SEED, Survey};
+use crate::client::ResponseSearch;
 use crate::interfaces::Read;
 use crate::ledger::Command;
 use crate::ledger::model::command::{Ack, By};
@@ -97,7 +98,7 @@ async fn measure_outcomes(report: &mut Report, own: Own, options: &Options, show
 async fn median_read_ms(report: &mut Report, small: &Survey<'_>) -> Result<f64, BenchError> {
     let mut reads = Vec::with_capacity(READS);
     for _ in 0..READS {
-        reads.push(small.read().await?);
+        reads.push(small.read(&ResponseSearch::default()).await?);
     }
     if let Some((count, _)) = reads.iter().find(|(count, _)| *count != SMALL_RESPONSES) {
         report.broken.push(format!("{SMALL_RESPONSES} responses were confirmed, but a read returned {count}"));

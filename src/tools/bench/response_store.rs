@@ -8,6 +8,8 @@
 
 use std::time::Duration;
 
+use serde_json::{Value, json};
+
 use super::BenchError;
 use super::absent::mib;
 use super::in_process::InProcessCluster;
@@ -16,7 +18,7 @@ use super::report::Report;
 use super::resources;
 use super::run::{Show, Stage};
 use super::survey::Survey;
-use crate::client::SummaryQuery;
+use crate::client::{ResponseSearch, SummaryQuery};
 
 const LIMITS: &str = "[limits]\noutcomes_per_shard = 1024\n[responses]\nmax_bytes = \"1024GiB\"\nmax_bytes_in_memory = \"1024GiB\"\n";
 /// Each respondent has at most one command in flight. This is below the capacity of a shard's queue.
@@ -79,6 +81,9 @@ impl StoreRun<'_> {
         if [count, grouped_count] != [all as u64; 2] {
             report.broken.push(format!("{all} responses were confirmed, but the summaries count {count} and {grouped_count}"));
         }
+        let page = |condition: Value| ResponseSearch { condition: Some(condition), limit: Some(100), ..ResponseSearch::default() };
+        let (_, filtered) = self.survey.read(&page(json!({"answer.score": {"$lte": 6}, "plan": "pro"}))).await?;
+        let (_, searched) = self.survey.read(&page(json!({"answer.why": {"$contains": "no such text"}}))).await?;
         let summarized = anonymous_bytes()?;
 
         let replicas = self.cluster.replica_count() as f64;
@@ -94,6 +99,8 @@ impl StoreRun<'_> {
         report.add("summary_first_s", "first summary, s", first.as_secs_f64());
         report.add("summary_repeated_s", "repeated summary, s", repeated.as_secs_f64());
         report.add("summary_grouped_s", "first summary by day and attribute, s", grouped.as_secs_f64());
+        report.add("page_filtered_s", "page of 100 filtered by score and attribute, s", filtered.as_secs_f64());
+        report.add("page_searched_s", "search for a text that no response has, s", searched.as_secs_f64());
         Ok(())
     }
 

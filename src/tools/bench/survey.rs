@@ -17,7 +17,7 @@ use tokio::sync::oneshot;
 use super::BenchError;
 use super::absent::{PendingReply, await_reply, device, setup_rejected};
 use super::in_process::{InProcessCluster, propose};
-use crate::client::{Api, ResponsesQuery, SummaryQuery};
+use crate::client::{Api, ResponseSearch, SummaryQuery};
 use crate::interfaces::{Propose as _, Read as _};
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::model::command::{Ack, Attach, By};
@@ -114,10 +114,10 @@ impl<'a> Survey<'a> {
         (0..self.respondents.len()).filter(is_first).collect()
     }
 
-    /// Downloads all responses. Returns their number and the time taken.
-    pub(super) async fn read(&self) -> Result<(usize, Duration), BenchError> {
+    /// Downloads responses. Returns their number and the time taken.
+    pub(super) async fn read(&self, search: &ResponseSearch) -> Result<(usize, Duration), BenchError> {
         let (started, mut count) = (clock::monotonic(), 0);
-        let mut body = self.api.campaign_responses(ID, &ResponsesQuery::default(), "application/x-ndjson").await?;
+        let mut body = self.api.search_responses(ID, search, "application/x-ndjson").await?;
         while let Some(chunk) = body.next().await? {
             count += chunk.iter().filter(|byte| **byte == b'\n').count();
         }

@@ -4,6 +4,7 @@ mod checks;
 mod histories;
 mod commands;
 mod results;
+mod campaign_files;
 mod targeting;
 mod inputs;
 mod server_errors;

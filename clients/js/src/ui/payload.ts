@@ -18,6 +18,8 @@ interface Common {
 }
 
 export interface Button {
+  /** Keeps the button's clicks with it when an edit moves or renames it. */
+  readonly id?: string;
   readonly text: Texts;
   readonly href?: string;
   readonly does?: "complete" | "dismiss";

@@ -20,8 +20,8 @@ use utoipa::{Modify, OpenApi};
 use super::asyncapi;
 use crate::http::admin::{backup, cluster, metrics, replicas, shed};
 use crate::http::api::{
-    audit, batch, bulk, campaign_answers, campaign_responses, campaign_summary, campaigns, delivery_responses, key, merge, outcomes,
-    publish, readers, targeting, user_export, user_search, users, webhooks,
+    audit, batch, bulk, campaign_answers, campaign_history, campaign_put, campaign_responses, campaign_summary, campaigns,
+    delivery_responses, key, merge, outcomes, publish, readers, targeting, user_export, user_search, users, webhooks,
 };
 use crate::http::problem;
 
@@ -47,7 +47,9 @@ use crate::http::problem;
         outcomes::outcomes,
         campaigns::list,
         campaigns::get,
-        campaigns::put,
+        campaign_put::put,
+        campaign_history::definition,
+        campaign_history::revisions,
         campaigns::patch,
         campaigns::delete,
         campaigns::users,
@@ -120,7 +122,7 @@ const OPTIONAL_BODY_OPERATION: &str = "signOut";
 
 /// Common error statuses that an operation never returns, because it has no input, needs no quorum, allows every role,
 /// or reports errors per item.
-const NEVER: [(&str, &[&str]); 15] = [
+const NEVER: [(&str, &[&str]); 17] = [
     ("cluster", &["400", "503"]),
     ("figures", &["400", "503"]),
     ("replicas", &["400", "503"]),
@@ -133,6 +135,8 @@ const NEVER: [(&str, &[&str]); 15] = [
     ("getEngagement", &["403"]),
     ("listCampaigns", &["400", "403"]),
     ("getCampaign", &["403"]),
+    ("campaignDefinition", &["403"]),
+    ("campaignRevisions", &["403"]),
     ("getAttributes", &["403"]),
     ("explainCampaigns", &["403"]),
     ("getKey", &["400", "403", "503"]),

@@ -223,16 +223,20 @@ pub struct TimeRangeQuery {
     /// Include only responses whose `at` is before this time, in milliseconds since the Unix epoch.
     #[param(minimum = 0, maximum = 9_007_199_254_740_991_i64)]
     to: Option<i64>,
+    /// Include only responses that pass this JSON condition on `answer.<question>` and attributes, such as
+    /// `{"answer.score":{"$lte":6},"plan":"pro"}`.
+    #[param(rename = "match", max_length = 16384)]
+    condition: Option<String>,
 }
 
 /// Query parameters that group a summary.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct SummaryQuery {
-    /// Group by `day`, ISO `week` or `month`, in UTC.
-    #[param(pattern = "^(day|week|month)$")]
+    /// Group by `day`, ISO `week`, `month` or `quarter`, in UTC.
+    #[param(pattern = "^(day|week|month|quarter)$")]
     interval: Option<String>,
-    /// Group by the attribute with this name.
+    /// Group by the attribute with this name, or by the language of the survey with `$lang`.
     #[param(min_length = 1, max_length = 1024)]
     by: Option<String>,
 }

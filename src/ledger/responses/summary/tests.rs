@@ -5,6 +5,7 @@ use serde_json::json;
 use super::*;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{UserId, WindowId};
+use crate::ledger::responses::questions::Question;
 use crate::ledger::responses::{ResponseKey, ResponseRecord};
 
 fn payload(value: &Value) -> Payload {
@@ -12,7 +13,8 @@ fn payload(value: &Value) -> Payload {
 }
 
 fn spec(questions: &Value) -> SummarySpec {
-    SummarySpec { questions: Question::all_of(&payload(&json!({"kind": "survey", "questions": questions}))), ..SummarySpec::default() }
+    let questions = Question::all_of(&payload(&json!({"kind": "survey", "questions": questions})));
+    SummarySpec { map: QuestionMap::unedited(questions), ..SummarySpec::default() }
 }
 
 fn response(at: u64, data: &Value) -> Response {
@@ -33,9 +35,9 @@ fn response(at: u64, data: &Value) -> Response {
 }
 
 fn tally(spec: &SummarySpec, responses: &[Response]) -> Tally {
-    let mut tally = Tally::default();
-    responses.iter().for_each(|response| tally.count(spec, response));
-    tally
+    let mut counter = Counter::new(spec);
+    responses.iter().for_each(|response| counter.count(response));
+    counter.tally
 }
 
 /// Counts the answers to one question. Returns its tally and score.
@@ -44,7 +46,7 @@ fn answered(mut question: Value, answers: &Value) -> (QuestionTally, Option<f64>
     let spec = spec(&json!([question]));
     let responses: Vec<Response> = answers.as_array().unwrap().iter().map(|answer| response(1, &json!({"q": answer}))).collect();
     let counted = tally(&spec, &responses).groups[&GroupKey::default()].questions[0].clone();
-    let score = spec.questions[0].score(&counted.counts);
+    let score = spec.map.questions[0].question.score(&counted.counts);
     (counted, score)
 }
 
@@ -79,6 +81,9 @@ fn periods_use_utc_and_iso_weeks() {
     assert_eq!([label(Interval::Day, new_year - 1), label(Interval::Day, new_year)], ["2026-12-31", "2027-01-01"]);
     assert_eq!([label(Interval::Month, new_year - 1), label(Interval::Month, new_year + 30 * DAY_MS)], ["2026-12", "2027-01"]);
     assert_eq!([label(Interval::Week, new_year + 3 * DAY_MS - 1), label(Interval::Week, new_year + 3 * DAY_MS)], ["2026-W53", "2027-W01"]);
+    let quarters = [new_year - 1, new_year, new_year + 90 * DAY_MS - 1, new_year + 90 * DAY_MS].map(|at| label(Interval::Quarter, at));
+    assert_eq!(quarters, ["2026-Q4", "2027-Q1", "2027-Q1", "2027-Q2"]);
+    assert_eq!(Interval::Quarter.start_of(LedgerTime(new_year + 90 * DAY_MS - 1)), new_year / DAY_MS);
 }
 
 #[test]
@@ -117,11 +122,17 @@ fn progress_follows_branches() {
 #[test]
 fn added_parts_equal_the_whole() {
     let range = TimeRange { from: Some(LedgerTime(DAY_MS)), to: Some(LedgerTime(10 * DAY_MS)) };
-    let spec = SummarySpec { range, interval: Some(Interval::Week), newest: 3, ..spec(&json!([{"id": "q", "type": "rating"}])) };
+    let spec = SummarySpec { range, interval: Some(Interval::Week), ..spec(&json!([{"id": "q", "type": "rating"}])) };
     let responses: Vec<Response> = (0..12).map(|day| response(day * 5 % 12 * DAY_MS, &json!({"q": day % 7}))).collect();
-    let mut added = tally(&spec, &responses[..5]);
-    added.add(&spec, &tally(&spec, &responses[5..]));
-    assert_eq!(added, tally(&spec, &responses));
-    assert_eq!(added.groups.values().map(|group| group.responses).sum::<u64>(), 9);
-    assert_eq!(added.newest.iter().map(|response| response.record.at.0 / DAY_MS).collect::<Vec<_>>(), [9, 8, 7]);
+    let add = |spec: &SummarySpec| {
+        let mut added = tally(spec, &responses[..5]);
+        added.add(spec, &tally(spec, &responses[5..]));
+        assert_eq!(added, tally(spec, &responses));
+        added
+    };
+    assert_eq!(add(&spec).groups.values().map(|group| group.responses).sum::<u64>(), 9);
+    assert_eq!(
+        add(&SummarySpec { newest: 3, ..spec }).newest.iter().map(|response| response.record.at.0 / DAY_MS).collect::<Vec<_>>(),
+        [9, 8, 7]
+    );
 }

@@ -7,6 +7,7 @@ mod describe;
 mod inputs;
 mod formats;
 mod parse;
+mod names;
 #[cfg(test)]
 mod tests;
 

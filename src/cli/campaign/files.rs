@@ -1,0 +1,115 @@
+//! Stores campaign definitions in a directory, as one JSON file per campaign.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, bail};
+use percent_encoding::percent_decode_str;
+use serde_json::value::{RawValue, to_raw_value};
+
+use super::read_json;
+use crate::cli::{escape, output};
+
+const EXTENSION: &str = "json";
+
+/// A campaign's file.
+pub(super) struct CampaignFile {
+    pub id: String,
+    pub path: PathBuf,
+    pub definition: Box<RawValue>,
+}
+
+/// Reads all JSON files of a directory, sorted by campaign ID. Hidden files and subdirectories are ignored.
+pub(super) fn read_all(dir: &Path) -> anyhow::Result<Vec<CampaignFile>> {
+    let mut files: BTreeMap<String, CampaignFile> = BTreeMap::new();
+    for entry in std::fs::read_dir(dir).with_context(|| format!("cannot read the directory {}", dir.display()))? {
+        let path = entry?.path();
+        let stem = path.file_stem().unwrap_or_default().as_encoded_bytes();
+        if stem.starts_with(b".") || path.is_dir() || path.extension().is_none_or(|extension| !extension.eq_ignore_ascii_case(EXTENSION)) {
+            continue;
+        }
+        let id = str::from_utf8(stem).ok().and_then(|stem| percent_decode_str(stem).decode_utf8().ok());
+        let id = id.with_context(|| format!("the name of {} is not UTF-8", path.display()))?.into_owned();
+        let file = CampaignFile { id: id.clone(), definition: read_definition(&path)?, path };
+        if let Some(other) = files.get(&id) {
+            bail!("{} and {} define the same campaign; hint: remove one", other.path.display(), file.path.display());
+        }
+        files.insert(id, file);
+    }
+    if files.is_empty() {
+        bail!("{} has no .json files; hint: create them with `engage campaign export`", dir.display());
+    }
+    Ok(files.into_values().collect())
+}
+
+/// Reads a definition and removes `again`, which would repeat the campaign with every later edit.
+fn read_definition(path: &Path) -> anyhow::Result<Box<RawValue>> {
+    let fields = serde_json::from_str::<BTreeMap<String, Box<RawValue>>>(read_json(path)?.get());
+    let mut fields = fields.ok().with_context(|| format!("{} is not a JSON object", path.display()))?;
+    if fields.remove("again").is_some_and(|again| again.get() != "false") {
+        let path = escape::line(&path.display().to_string());
+        output::note(format_args!("warning: {path}: `again` is ignored; hint: repeat a campaign with `engage campaign put --file`"));
+    }
+    Ok(to_raw_value(&fields)?)
+}
+
+/// Returns the name of a campaign's file. Characters that some file system rejects are percent-encoded. So are capital
+/// letters if another of `all_ids` differs only in case.
+pub(super) fn file_name(id: &str, all_ids: &[String]) -> String {
+    let has_twin = all_ids.iter().any(|other| other != id && other.eq_ignore_ascii_case(id));
+    let encode = |(index, c): (usize, char)| match c {
+        _ if r#"%/\:*?"<>|"#.contains(c) || c == '.' && index == 0 || c.is_ascii_uppercase() && has_twin => {
+            format!("%{:02X}", u32::from(c))
+        }
+        _ => c.to_string(),
+    };
+    format!("{}.{EXTENSION}", id.char_indices().map(encode).collect::<String>())
+}
+
+/// Indents JSON. Unlike a parsed value, the result keeps the order of fields and the digits of numbers.
+pub(super) fn indented(json: &RawValue) -> String {
+    let (mut text, mut depth, mut is_in_string) = (String::new(), 0, false);
+    let mut chars = json.get().chars();
+    while let Some(c) = chars.next() {
+        let line_break = |depth: usize| format!("\n{}", "  ".repeat(depth));
+        match c {
+            '\\' => text.extend(std::iter::once(c).chain(chars.next())),
+            '"' => {
+                is_in_string = !is_in_string;
+                text.push(c);
+            }
+            _ if is_in_string => text.push(c),
+            '{' | '[' => {
+                depth += 1;
+                text += &format!("{c}{}", line_break(depth));
+            }
+            '}' | ']' => {
+                depth -= 1;
+                text.truncate(text.trim_end().len());
+                let is_empty = text.ends_with(['{', '[']);
+                text += &format!("{}{c}", if is_empty { String::new() } else { line_break(depth) });
+            }
+            ',' => text += &format!(",{}", line_break(depth)),
+            ':' => text += ": ",
+            _ => text.extend((!c.is_whitespace()).then_some(c)),
+        }
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn indenting_keeps_order_digits_and_strings() {
+        let json = RawValue::from_string(r#"{"z": [1.50,{ }], "a":"x, {\"y\": \\"}"#.to_owned()).unwrap();
+        assert_eq!(indented(&json), "{\n  \"z\": [\n    1.50,\n    {}\n  ],\n  \"a\": \"x, {\\\"y\\\": \\\\\"\n}");
+    }
+
+    #[test]
+    fn file_names_are_distinct_and_stay_in_the_directory() {
+        let ids = ["../a b", "NPS", "nps", "Größe 5%"].map(str::to_owned);
+        assert_eq!(ids.each_ref().map(|id| file_name(id, &ids)), ["%2E.%2Fa b.json", "%4E%50%53.json", "nps.json", "Größe 5%25.json"]);
+    }
+}

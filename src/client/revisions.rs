@@ -1,0 +1,90 @@
+//! Endpoints and types for editing a campaign safely: its definition, conditional and dry-run PUTs, and its revisions.
+
+use reqwest::Method;
+use reqwest::header::{ETAG, IF_MATCH, IF_NONE_MATCH};
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+
+use super::campaign::path;
+use super::{Api, ApiError, CampaignStatus};
+
+/// A campaign's current settings.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct CampaignDefinition {
+    /// A body that a PUT accepts and that changes nothing.
+    pub definition: Box<RawValue>,
+    /// Pass this to [`PutCondition::Unchanged`].
+    pub etag: String,
+}
+
+/// The settings that one PUT saved.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct CampaignRevision {
+    pub revision: u64,
+    pub at: u64,
+    /// The name of the API key. `None` for a revision from before the upgrade to 0.3.0.
+    pub by: Option<String>,
+    pub definition: Box<RawValue>,
+}
+
+/// The state that a campaign must be in for a PUT to apply.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum PutCondition {
+    #[default]
+    Always,
+    /// The campaign does not exist or was deleted.
+    Missing,
+    /// The campaign's definition still has this entity tag.
+    Unchanged(String),
+}
+
+/// Parameters for [`Api::save_campaign`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SaveOptions {
+    pub condition: PutCondition,
+    /// Return the result, warnings and errors without changing anything.
+    pub dry_run: bool,
+}
+
+impl Api {
+    /// Returns a campaign's definition: `GET /v1/campaigns/{id}/definition`.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found`, also for a deleted campaign.
+    pub async fn campaign_definition(&self, id: &str) -> Result<CampaignDefinition, ApiError> {
+        let response = self.send(self.request(Method::GET, &format!("{}/definition", path(id)))).await?;
+        let etag = response.headers().get(ETAG).and_then(|etag| etag.to_str().ok()).map(str::to_owned);
+        let etag = etag.ok_or_else(|| ApiError::Unreadable { status: response.status().as_u16(), cause: "it has no ETag".to_owned() })?;
+        Ok(CampaignDefinition { definition: self.parsed(response).await?, etag })
+    }
+
+    /// Lists a campaign's stored revisions, newest first: `GET /v1/campaigns/{id}/revisions`.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found`.
+    pub async fn campaign_revisions(&self, id: &str) -> Result<Vec<CampaignRevision>, ApiError> {
+        #[derive(Deserialize)]
+        struct Revisions {
+            revisions: Vec<CampaignRevision>,
+        }
+        self.json::<Revisions>(self.request(Method::GET, &format!("{}/revisions", path(id)))).await.map(|all| all.revisions)
+    }
+
+    /// Like [`Api::put_campaign`], with a condition or as a dry run.
+    ///
+    /// A node older than 0.3.0 rejects a dry run, but ignores the condition.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `precondition_failed` and `different_engagement`.
+    pub async fn save_campaign(&self, id: &str, definition: &RawValue, options: &SaveOptions) -> Result<CampaignStatus, ApiError> {
+        let request = self.request(Method::PUT, &(path(id) + if options.dry_run { "?dry_run=true" } else { "" })).json(definition);
+        self.one_campaign(match &options.condition {
+            PutCondition::Always => request,
+            PutCondition::Missing => request.header(IF_NONE_MATCH, "*"),
+            PutCondition::Unchanged(etag) => request.header(IF_MATCH, etag),
+        })
+        .await
+    }
+}

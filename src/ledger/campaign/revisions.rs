@@ -1,0 +1,242 @@
+//! The history of campaigns: recent revisions, and the layouts that responses are read against. Only shard 0 has any.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Campaign, CampaignReply, CampaignSpec, Change};
+use crate::ledger::Command;
+use crate::ledger::ledger::Ledger;
+use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::reply::Reply;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
+use crate::ledger::responses::layouts::Layouts;
+use crate::ledger::storage::extensible::impl_extensible;
+
+/// Maximum number of stored revisions of one campaign.
+pub const REVISIONS_MAX: usize = 100;
+/// Maximum size of all stored revisions.
+pub const REVISIONS_MAX_BYTES: usize = 16 * 1024 * 1024;
+/// The number of revisions in one reply, which keeps it within the size of a message between nodes.
+pub const REVISIONS_PER_REPLY: usize = 32;
+/// The size counted for the fixed fields of a revision.
+const REVISION_BYTES: usize = 512;
+
+/// A request to create or edit a campaign.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub struct Edit {
+    /// Unique to the request, so that a retried command does not mistake its own change for a concurrent one.
+    pub id: u64,
+    pub spec: CampaignSpec,
+    /// The name of the API key.
+    pub author: String,
+    pub precondition: Precondition,
+    /// Whether this is a [`Change::Replace`] instead of a [`Change::Put`].
+    pub is_replacement: bool,
+}
+impl_extensible!(Edit);
+
+/// The state that a campaign must be in for an edit to apply. A deleted campaign does not exist.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Precondition {
+    None,
+    Missing,
+    Exists,
+    /// The campaign has one of these pairs of number and revision.
+    Unchanged(Vec<(u64, u64)>),
+}
+
+/// A saved state of a campaign's settings.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub struct Revision {
+    /// The campaign's number.
+    pub campaign: u64,
+    pub revision: u64,
+    pub at: LedgerTime,
+    pub author: Option<String>,
+    pub spec: CampaignSpec,
+    /// The [`Edit::id`] that saved it.
+    edit: Option<u64>,
+}
+impl_extensible!(Revision);
+
+/// A read of shard 0. Add new variants at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum HistoryQuery {
+    /// Up to [`REVISIONS_PER_REPLY`] revisions of the campaign with this number, newest first.
+    Revisions { campaign: u64, before: u64 },
+    /// The layouts of the campaign with this number.
+    Layouts(u64),
+    /// The reply that the last of these campaign commands would get.
+    DryRun(Vec<Command>),
+}
+
+/// The result of a [`HistoryQuery`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum HistoryReply {
+    Revisions(Vec<Arc<Revision>>),
+    Layouts(Arc<Layouts>),
+    DryRun(Box<Reply>),
+}
+
+/// The history of all stored campaigns. Clones share memory.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct History {
+    /// Oldest first.
+    revisions: Arc<VecDeque<Arc<Revision>>>,
+    /// Derived: the size of `revisions`.
+    bytes: usize,
+    /// By campaign number.
+    pub layouts: BTreeMap<u64, Arc<Layouts>>,
+}
+
+impl Edit {
+    /// Returns the change without its author and precondition.
+    #[must_use]
+    pub fn to_plain(&self) -> Change {
+        let spec = Box::new(self.spec.clone());
+        if self.is_replacement { Change::Replace(spec) } else { Change::Put(spec) }
+    }
+}
+
+impl Precondition {
+    fn holds(&self, campaign: Option<&Campaign>) -> bool {
+        match self {
+            Precondition::None => true,
+            Precondition::Missing => campaign.is_none(),
+            Precondition::Exists => campaign.is_some(),
+            Precondition::Unchanged(known) => campaign.is_some_and(|campaign| known.contains(&(campaign.number, campaign.revision))),
+        }
+    }
+}
+
+impl Revision {
+    /// Returns a campaign's current revision without its author, and dated at the campaign's creation. It stands in for
+    /// a revision that was saved under older rules, or dropped.
+    #[must_use]
+    pub fn current(campaign: &Campaign) -> Revision {
+        let (revision, spec) = (campaign.revision, campaign.spec().clone());
+        Revision { campaign: campaign.number, revision, at: campaign.created_at, author: None, spec, edit: None }
+    }
+
+    fn bytes(&self) -> usize {
+        let tags = if let super::Audience::Tags(tags) = &self.spec.audience { Some(tags) } else { None };
+        let tag_bytes: usize = tags.into_iter().flatten().flat_map(|(key, values)| values.iter().chain([key])).map(String::len).sum();
+        REVISION_BYTES + self.spec.engagement.payload.0.len() + self.spec.targeting_bytes() + tag_bytes
+    }
+}
+
+impl History {
+    /// Returns all revisions, oldest first.
+    pub fn revisions(&self) -> impl DoubleEndedIterator<Item = &Arc<Revision>> + ExactSizeIterator {
+        self.revisions.iter()
+    }
+
+    /// Returns the revisions of one campaign, newest first.
+    fn of(&self, campaign: u64) -> impl Iterator<Item = &Arc<Revision>> {
+        self.revisions().rev().filter(move |revision| revision.campaign == campaign)
+    }
+
+    /// Appends a revision from a snapshot.
+    pub fn restore(&mut self, revision: Revision) {
+        self.bytes += revision.bytes();
+        Arc::make_mut(&mut self.revisions).push_back(Arc::new(revision));
+    }
+
+    /// Appends a revision unless it is stored, and drops the oldest ones beyond the limits.
+    fn record(&mut self, revision: Revision) {
+        let campaign = revision.campaign;
+        if self.of(campaign).next().is_some_and(|newest| newest.revision >= revision.revision) {
+            return;
+        }
+        self.restore(revision);
+        let oldest = self.of(campaign).nth(REVISIONS_MAX).map(|oldest| oldest.revision);
+        if let Some(oldest) = oldest {
+            self.remove(|revision| (revision.campaign, revision.revision) == (campaign, oldest));
+        }
+        while self.bytes > REVISIONS_MAX_BYTES
+            && let Some(oldest) = Arc::make_mut(&mut self.revisions).pop_front()
+        {
+            self.bytes -= oldest.bytes();
+        }
+    }
+
+    /// Removes the history of a campaign that is no longer stored.
+    pub fn remove_campaign(&mut self, campaign: u64) {
+        self.layouts.remove(&campaign);
+        self.remove(|revision| revision.campaign == campaign);
+    }
+
+    fn remove(&mut self, is_removed: impl Fn(&Revision) -> bool) {
+        self.bytes -= self.revisions().filter(|revision| is_removed(revision)).map(|revision| revision.bytes()).sum::<usize>();
+        Arc::make_mut(&mut self.revisions).retain(|revision| !is_removed(revision));
+    }
+
+    /// Returns the layouts after a campaign is saved with `spec`. A draft has no responses, so its layouts are left out.
+    fn layouts_after(&self, before: Option<&Campaign>, spec: &CampaignSpec, at: LedgerTime) -> Layouts {
+        let mut layouts = before.and_then(|before| self.layouts.get(&before.number)).map(|stored| (**stored).clone()).unwrap_or_default();
+        if let Some(before) = before.filter(|before| !before.spec().options.is_draft) {
+            layouts.record_current(before);
+        }
+        if !spec.options.is_draft {
+            layouts.record(&spec.engagement.payload, before.map_or(1, |before| before.content_revision_after(spec)), at);
+        }
+        layouts
+    }
+}
+
+impl Ledger {
+    /// Decides and applies a change on shard 0, and records the revision that it saves.
+    pub(crate) fn change_campaign(&mut self, id: &EngagementId, change: Change) -> CampaignReply {
+        let (change, edit) = match change {
+            Change::Edit(edit) => (edit.to_plain(), Some(edit)),
+            change => (change, None),
+        };
+        let (Change::Put(spec) | Change::Replace(spec), true) = (&change, self.settings.version.stores_revisions()) else {
+            return self.campaigns.change(id, change, self.moment());
+        };
+        let before = self.campaigns.get(id).filter(|before| !before.is_taken_back()).cloned();
+        if let (Some(edit), Some(before)) = (&edit, &before)
+            && let Some(saved) = self.history.of(before.number).find(|saved| saved.edit == Some(edit.id))
+        {
+            return if saved.revision == 1 { CampaignReply::Made(Arc::clone(before)) } else { CampaignReply::Same(Arc::clone(before)) };
+        }
+        if edit.as_ref().is_some_and(|edit| !edit.precondition.holds(before.as_deref())) {
+            return CampaignReply::PreconditionFailed;
+        }
+        let layouts = self.history.layouts_after(before.as_deref(), spec, self.now);
+        if layouts.is_over_limit() {
+            return CampaignReply::TooManyLayouts;
+        }
+        let reply = self.campaigns.change(id, change, self.moment());
+        if let CampaignReply::Made(campaign) | CampaignReply::Changed(campaign) = &reply {
+            before.iter().for_each(|before| self.history.record(Revision::current(before)));
+            let (author, edit) = edit.map(|edit| (edit.author, edit.id)).unzip();
+            self.history.record(Revision { at: self.now, author, edit, ..Revision::current(campaign) });
+            self.history.layouts.insert(campaign.number, Arc::new(layouts));
+        }
+        reply
+    }
+
+    /// Runs a query as of `at`.
+    pub(crate) fn query_history(&self, query: &HistoryQuery, at: LedgerTime) -> HistoryReply {
+        match query {
+            HistoryQuery::Revisions { campaign, before } => {
+                let earlier = self.history.of(*campaign).filter(|saved| saved.revision < *before);
+                HistoryReply::Revisions(earlier.take(REVISIONS_PER_REPLY).cloned().collect())
+            }
+            HistoryQuery::Layouts(campaign) => HistoryReply::Layouts(self.history.layouts.get(campaign).cloned().unwrap_or_default()),
+            HistoryQuery::DryRun(commands) => {
+                let mut scratch = Ledger { campaigns: self.campaigns.clone(), history: self.history.clone(), ..Ledger::default() };
+                // The real command would upgrade the rules.
+                scratch.settings.version = Version::NEWEST;
+                let last = commands.iter().fold(Reply::Done, |_, command| scratch.apply(command.clone(), at).reply);
+                HistoryReply::DryRun(Box::new(last))
+            }
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! The questions, choices, scales and buttons that a campaign has had, which are needed to read its responses.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::questions::{Question, list};
+use crate::ledger::campaign::Campaign;
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::time::LedgerTime;
+
+/// Maximum number of distinct layouts of one campaign.
+pub const LAYOUTS_MAX: usize = 64;
+/// Maximum number of switches between layouts, which keeps all of them within one message between nodes.
+pub const LAYOUT_CHANGES_MAX: usize = 500;
+
+/// The parts of a payload that give its answers their meaning.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Layout {
+    pub questions: Vec<Question>,
+    /// The buttons of a message. An answer is only a position among them.
+    pub buttons: Vec<Button>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Button {
+    pub id: Option<String>,
+    /// The text in each language, starting with the main one.
+    pub texts: Vec<String>,
+}
+
+/// For each question, a hash of its title followed by a hash of each choice's text.
+pub(super) type Wording = Vec<Vec<u32>>;
+
+/// Consecutive revisions with the same layout.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Span {
+    pub first_revision: u64,
+    pub saved_at: LedgerTime,
+    /// An index into [`Layouts::distinct`].
+    pub layout: usize,
+    /// The wording of the first and last revision. It tells a restored question or choice from a new one that reuses an ID.
+    pub first_wording: Wording,
+    pub last_wording: Wording,
+}
+
+/// The layouts of a campaign's launched revisions.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Layouts {
+    pub(super) distinct: Vec<Arc<Layout>>,
+    /// Oldest first.
+    pub(super) spans: Vec<Span>,
+}
+
+impl Layouts {
+    /// Adds the layout of a revision that was saved at `at`. Does nothing if a later revision is known. Returns whether
+    /// the layout differs from the previous one.
+    pub fn record(&mut self, payload: &Payload, revision: u64, at: LedgerTime) -> bool {
+        let (layout, wording) = read(payload);
+        let known = self.distinct.iter().position(|known| **known == layout);
+        match self.spans.last_mut() {
+            Some(last) if last.first_revision >= revision => return false,
+            Some(last) if known == Some(last.layout) => {
+                last.last_wording = wording;
+                return false;
+            }
+            _ => {}
+        }
+        let index = known.unwrap_or(self.distinct.len());
+        self.distinct.extend(known.is_none().then(|| Arc::new(layout)));
+        self.spans.push(Span {
+            first_revision: revision,
+            saved_at: at,
+            layout: index,
+            first_wording: wording.clone(),
+            last_wording: wording,
+        });
+        true
+    }
+
+    /// Adds a campaign's current layout, which is missing if the campaign was saved under older rules.
+    pub fn record_current(&mut self, campaign: &Campaign) {
+        self.record(&campaign.spec().engagement.payload, campaign.content_revision, campaign.created_at);
+    }
+
+    /// Returns whether the layouts exceed a limit.
+    pub(crate) fn is_over_limit(&self) -> bool {
+        self.distinct.len() > LAYOUTS_MAX || self.spans.len() > LAYOUT_CHANGES_MAX + 1
+    }
+}
+
+fn read(payload: &Payload) -> (Layout, Wording) {
+    let questions = Question::all_of(payload);
+    let payload: Value = serde_json::from_slice(&payload.0).unwrap_or_default();
+    let language = payload["lang"].as_str().unwrap_or("en");
+    let hash = |text: &Value| translations(text, language).first().map_or(0, |text| xxh3_64(text.as_bytes()) as u32);
+    let wording = |question: &Question| {
+        let written = list(&payload["questions"]).find(|written| written["id"] == question.id).unwrap_or(&Value::Null);
+        std::iter::once(hash(&written["title"])).chain(list(&written["choices"]).map(|choice| hash(&choice["text"]))).collect()
+    };
+    let wording = questions.iter().map(wording).collect();
+    let button = |button: &Value| Button { id: button["id"].as_str().map(str::to_owned), texts: translations(&button["text"], language) };
+    let buttons = list(&payload["buttons"]).filter(|_| questions.iter().any(Question::is_buttons)).map(button).collect();
+    (Layout { questions, buttons }, wording)
+}
+
+/// Returns a text, or its translations with the one in `language` first.
+fn translations(text: &Value, language: &str) -> Vec<String> {
+    let mut by_language: Vec<(&String, &Value)> = text.as_object().into_iter().flatten().collect();
+    by_language.sort_by_key(|(own, _)| (*own != language, *own));
+    by_language.into_iter().map(|(_, text)| text).chain([text]).filter_map(Value::as_str).map(str::to_owned).collect()
+}

@@ -1,0 +1,272 @@
+//! Follows questions, choices and buttons from one layout to the next, and builds the [`QuestionMap`].
+//!
+//! A question or choice continues the one with its ID in the previous layout. It resumes one that was removed earlier only
+//! if its text is also the same. Anything else is new, and starts without answers.
+
+use std::collections::BTreeSet;
+use std::mem::discriminant;
+use std::sync::Arc;
+
+use super::layouts::{Button, Layout, Layouts};
+use super::question_map::{Label, MappedQuestion, MappedSpan, QuestionMap, Target};
+use super::questions::{Question, QuestionKind};
+
+/// A change in the newest layout that affects how earlier answers are reported.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LayoutWarning {
+    /// The path within the payload, such as `questions[0].choices[1]`.
+    pub field: String,
+    /// The ID of the question, choice or button.
+    pub id: String,
+    pub change: LayoutChange,
+}
+
+/// The kind of a [`LayoutWarning`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LayoutChange {
+    /// The question has another scale or type. The earlier answers are reported under this key.
+    Incompatible(String),
+    /// A new item has the ID of a removed one, whose answers are reported under this key.
+    ReusedId(String),
+    /// A removed item is back, with its answers.
+    Restored,
+}
+
+/// A question, rating, choice or button, across all layouts that have it.
+struct Item {
+    /// The ID, or the text of a button without one.
+    name: String,
+    /// The hash of its last text.
+    wording: u32,
+    first_revision: u64,
+    /// The last layout that has it: a span for a question, or a version of its question for a label.
+    last_seen: usize,
+    /// The last position and form of a button.
+    button: Option<(usize, Button)>,
+}
+
+struct TrackedQuestion {
+    item: Item,
+    /// Its last form.
+    question: Question,
+    /// The number of spans that have it.
+    version: usize,
+    labels: Vec<Item>,
+}
+
+/// Where a label is in the newest layout, and its wording at the start and end of the span.
+struct Written<'a> {
+    field: String,
+    first_wording: &'a [u32],
+    last_wording: &'a [u32],
+    revision: u64,
+}
+
+#[derive(Default)]
+struct Tracker {
+    questions: Vec<TrackedQuestion>,
+    /// For the last span.
+    warnings: Vec<LayoutWarning>,
+}
+
+impl Item {
+    fn new(name: String, first_revision: u64) -> Item {
+        Item { name, wording: 0, first_revision, last_seen: 0, button: None }
+    }
+
+    /// Returns the key of a removed item whose name is in use.
+    fn qualified_name(&self) -> String {
+        format!("{}@{}", self.name, self.first_revision)
+    }
+}
+
+impl Layouts {
+    /// Returns the map for reading responses, and the warnings about the newest layout.
+    #[must_use]
+    pub fn pair(&self) -> (QuestionMap, Vec<LayoutWarning>) {
+        let (mut tracker, mut spans) = (Tracker::default(), Vec::new());
+        for (span, number) in self.spans.iter().zip(1..) {
+            tracker.warnings.clear();
+            let layout = &self.distinct[span.layout];
+            let wordings = span.first_wording.iter().zip(&span.last_wording);
+            let targets = layout.questions.iter().zip(wordings).enumerate().map(|(index, (question, (first_wording, last_wording)))| {
+                let written = Written { field: format!("questions[{index}]"), first_wording, last_wording, revision: span.first_revision };
+                tracker.track(number, (layout, question), &written)
+            });
+            spans.push(MappedSpan::new(span, targets.collect()));
+        }
+        let keys = keys(tracker.questions.iter().map(|tracked| &tracked.item), self.spans.len());
+        let questions = tracker.questions.into_iter().zip(keys).map(|(tracked, Label { key, is_removed })| MappedQuestion {
+            key,
+            is_removed,
+            labels: self::keys(tracked.labels.iter(), tracked.version),
+            question: tracked.question,
+        });
+        (QuestionMap::new(questions.collect(), self.distinct.iter().map(Arc::clone).collect(), spans), tracker.warnings)
+    }
+}
+
+impl Tracker {
+    /// Pairs a question of the span with this number, which starts at 1.
+    fn track(&mut self, span: usize, (layout, question): (&Layout, &Question), written: &Written<'_>) -> Target {
+        let same_id =
+            || self.questions.iter().enumerate().rev().filter(|(_, known)| known.item.name == question.id && known.item.last_seen < span);
+        let is_current = |known: &TrackedQuestion| known.item.last_seen + 1 == span;
+        let current = same_id().find(|(_, known)| is_current(known));
+        let restored =
+            same_id().find(|(_, known)| is_compatible(&known.question, question) && known.item.wording == written.first_wording[0]);
+        let (index, change) = match (current, restored) {
+            (Some((index, known)), _) if is_compatible(&known.question, question) => (Some(index), None),
+            (Some((_, known)), _) => (restored.map(|(index, _)| index), Some(LayoutChange::Incompatible(known.item.qualified_name()))),
+            (None, Some((index, _))) => (Some(index), Some(LayoutChange::Restored).filter(|_| !question.is_buttons())),
+            (None, None) => (None, same_id().next().map(|(_, known)| LayoutChange::ReusedId(known.item.qualified_name()))),
+        };
+        self.warnings.extend(change.map(|change| LayoutWarning { field: written.field.clone(), id: question.id.clone(), change }));
+        let index = index.unwrap_or_else(|| {
+            let item = Item::new(question.id.clone(), written.revision);
+            self.questions.push(TrackedQuestion { item, question: question.clone(), version: 0, labels: Vec::new() });
+            self.questions.len() - 1
+        });
+        let tracked = &mut self.questions[index];
+        (tracked.item.last_seen, tracked.item.wording) = (span, written.last_wording[0]);
+        (tracked.question, tracked.version) = (question.clone(), tracked.version + 1);
+        let labels = match question.is_buttons() {
+            true => tracked.track_buttons(&layout.buttons, written.revision, &mut self.warnings),
+            false => tracked.track_labels(written, &mut self.warnings),
+        };
+        Target { question: index, labels }
+    }
+}
+
+impl TrackedQuestion {
+    /// Pairs ratings or choices, and returns the index of each.
+    fn track_labels(&mut self, written: &Written<'_>, warnings: &mut Vec<LayoutWarning>) -> Vec<usize> {
+        let mut indexes = Vec::new();
+        for (position, name) in self.question.labels().into_iter().enumerate() {
+            let wording = |hashes: &[u32]| hashes.get(position + 1).copied().unwrap_or(0);
+            let same_id = || self.labels.iter().enumerate().rev().filter(|(_, known)| known.name == name && known.last_seen < self.version);
+            let current = same_id().find(|(_, known)| known.last_seen + 1 == self.version);
+            let restored = same_id().find(|(_, known)| known.wording == wording(written.first_wording));
+            let change = match (current, restored) {
+                (Some(_), _) => None,
+                // The free-text choice has no ID in the payload.
+                (None, Some(_)) => (position + 1 < written.first_wording.len()).then_some(LayoutChange::Restored),
+                (None, None) => same_id().next().map(|(_, known)| LayoutChange::ReusedId(known.qualified_name())),
+            };
+            warnings.extend(change.map(|change| LayoutWarning {
+                field: format!("{}.choices[{position}]", written.field),
+                id: name.clone(),
+                change,
+            }));
+            let index = current.or(restored).map_or(self.labels.len(), |(index, _)| index);
+            if index == self.labels.len() {
+                self.labels.push(Item::new(name, written.revision));
+            }
+            (self.labels[index].last_seen, self.labels[index].wording) = (self.version, wording(written.last_wording));
+            indexes.push(index);
+        }
+        indexes
+    }
+
+    /// Pairs buttons one to one: by ID, then by text, then by position. Returns the index of each.
+    fn track_buttons(&mut self, buttons: &[Button], revision: u64, warnings: &mut Vec<LayoutWarning>) -> Vec<usize> {
+        let mut paired: Vec<Option<usize>> = vec![None; buttons.len()];
+        for pass in [Pass::Id, Pass::Text, Pass::RemovedText, Pass::Position] {
+            for (position, button) in buttons.iter().enumerate() {
+                let fits = |index: &usize| {
+                    let known = &self.labels[*index];
+                    let Some((known_position, known_button)) = &known.button else { return false };
+                    let is_current = known.last_seen + 1 == self.version;
+                    let has_same_text = button.texts.iter().any(|text| known_button.texts.contains(text));
+                    match pass {
+                        Pass::Id => is_current && button.id.is_some() && button.id == known_button.id,
+                        Pass::Text => is_current && has_same_text,
+                        Pass::RemovedText => has_same_text,
+                        // Two different IDs mean that the author replaced the button.
+                        Pass::Position => {
+                            let has_removed_id = self.labels.iter().any(|other| other.has_button_id(button));
+                            is_current
+                                && *known_position == position
+                                && (button.id.is_none() || known_button.id.is_none())
+                                && !has_removed_id
+                        }
+                    }
+                };
+                let found = (0..self.labels.len()).rev().filter(|index| !paired.contains(&Some(*index))).min_by_key(|index| {
+                    // Among buttons with the same text, prefer the one in the same position.
+                    (!fits(index), self.labels[*index].button.as_ref().map(|(own, _)| *own) != Some(position))
+                });
+                paired[position] = paired[position].or(found.filter(fits));
+            }
+        }
+        let mut indexes = Vec::new();
+        for (position, (button, index)) in buttons.iter().zip(paired).enumerate() {
+            let change = match index {
+                Some(index) => (self.labels[index].last_seen + 1 < self.version).then_some(LayoutChange::Restored),
+                None => {
+                    self.labels.iter().rfind(|known| known.has_button_id(button)).map(|known| LayoutChange::ReusedId(known.name.clone()))
+                }
+            };
+            warnings.extend(change.zip(button.id.clone()).map(|(change, id)| LayoutWarning {
+                field: format!("buttons[{position}]"),
+                id,
+                change,
+            }));
+            let index = index.unwrap_or(self.labels.len());
+            if index == self.labels.len() {
+                self.labels.push(Item::new(String::new(), revision));
+            }
+            let label = &mut self.labels[index];
+            label.name = button.id.iter().chain(&button.texts).next().cloned().unwrap_or_default();
+            (label.last_seen, label.button) = (self.version, Some((position, button.clone())));
+            indexes.push(index);
+        }
+        indexes
+    }
+}
+
+/// A criterion for pairing buttons.
+#[derive(Clone, Copy)]
+enum Pass {
+    Id,
+    Text,
+    RemovedText,
+    Position,
+}
+
+impl Item {
+    fn has_button_id(&self, button: &Button) -> bool {
+        button.id.is_some() && self.button.as_ref().is_some_and(|(_, own)| own.id == button.id)
+    }
+}
+
+/// Returns whether the answers to two questions can be counted together.
+fn is_compatible(one: &Question, other: &Question) -> bool {
+    match (&one.kind, &other.kind) {
+        _ if one.is_buttons() || other.is_buttons() => one.is_buttons() == other.is_buttons(),
+        (QuestionKind::Number { .. }, QuestionKind::Number { .. }) => one.labels() == other.labels(),
+        (QuestionKind::One(_) | QuestionKind::Some(_), QuestionKind::One(_) | QuestionKind::Some(_)) => true,
+        (one, other) => discriminant(one) == discriminant(other),
+    }
+}
+
+/// Gives each item a unique key. `newest` is the `last_seen` of the items that were not removed.
+fn keys<'a>(items: impl Iterator<Item = &'a Item>, newest: usize) -> Vec<Label> {
+    let mut items: Vec<(usize, &Item)> = items.enumerate().collect();
+    let (mut labels, mut used) = (vec![Label::default(); items.len()], BTreeSet::new());
+    items.sort_by_key(|(_, item)| std::cmp::Reverse(item.last_seen));
+    for (index, item) in items {
+        let is_removed = item.last_seen != newest;
+        let mut key = match &item.button {
+            Some((position, _)) if !is_removed => (position + 1).to_string(),
+            // A number would be read as a position.
+            Some(_) if item.name.parse::<f64>().is_ok() => item.qualified_name(),
+            _ => item.name.clone(),
+        };
+        while !used.insert(key.clone()) {
+            key = format!("{key}@{}", item.first_revision);
+        }
+        labels[index] = Label { key, is_removed };
+    }
+    labels
+}

@@ -1,0 +1,91 @@
+//! Reads a campaign's revisions and layouts from shard 0, and tries changes without applying them.
+
+use std::sync::Arc;
+
+use super::{CampaignError, Campaigns, HOME};
+use crate::interfaces::ReadError;
+use crate::interfaces::calls::CallError;
+use crate::ledger::Command;
+use crate::ledger::campaign::Campaign;
+use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply, REVISIONS_MAX, REVISIONS_PER_REPLY, Revision};
+use crate::ledger::model::reply::Reply;
+use crate::ledger::responses::layouts::Layouts;
+use crate::ledger::responses::question_map::QuestionMap;
+use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
+
+/// Whether the commands of a change are committed.
+pub(super) enum Mode {
+    Commit,
+    /// Holds the commands tried so far, which the next one builds on.
+    DryRun(Vec<Command>),
+}
+
+impl Campaigns {
+    /// Returns a campaign's stored revisions, newest first. `campaign` must include its payload.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub async fn revisions(&self, campaign: &Campaign) -> Result<Vec<Arc<Revision>>, ReadError> {
+        let mut revisions: Vec<Arc<Revision>> = Vec::new();
+        loop {
+            let before = revisions.last().map_or(campaign.revision + 1, |oldest| oldest.revision);
+            let page = match self.history(HistoryQuery::Revisions { campaign: campaign.number, before }).await? {
+                Some(HistoryReply::Revisions(page)) => page,
+                Some(_) => return Err(ReadError),
+                None => Vec::new(),
+            };
+            let is_last = page.len() < REVISIONS_PER_REPLY;
+            revisions.extend(page);
+            if is_last {
+                break;
+            }
+        }
+        if revisions.first().is_none_or(|newest| newest.revision < campaign.revision) {
+            revisions.insert(0, Arc::new(Revision::current(campaign)));
+            revisions.truncate(REVISIONS_MAX);
+        }
+        Ok(revisions)
+    }
+
+    /// Returns the layouts that users may have answered. `campaign` must include its payload.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub async fn layouts(&self, campaign: &Campaign) -> Result<Layouts, ReadError> {
+        let mut layouts = match self.history(HistoryQuery::Layouts(campaign.number)).await? {
+            Some(HistoryReply::Layouts(layouts)) => Arc::unwrap_or_clone(layouts),
+            Some(_) => return Err(ReadError),
+            None => Layouts::default(),
+        };
+        layouts.record_current(campaign);
+        Ok(layouts)
+    }
+
+    /// Returns the map for reading a campaign's responses. `campaign` must include its payload.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub async fn question_map(&self, campaign: &Campaign) -> Result<QuestionMap, ReadError> {
+        Ok(self.layouts(campaign).await?.pair().0)
+    }
+
+    /// Sends a command to shard 0, or gets the reply that it would have.
+    pub(super) async fn call_home(&self, command: Command, mode: &mut Mode) -> Result<Reply, CampaignError> {
+        let Mode::DryRun(commands) = mode else { return Ok(self.parts.users.call_shard(HOME, command).await?.reply) };
+        commands.push(command);
+        match self.history(HistoryQuery::DryRun(commands.clone())).await? {
+            Some(HistoryReply::DryRun(reply)) => Ok(*reply),
+            Some(_) => Err(ReadError.into()),
+            None => Err(CallError::TooNew.into()),
+        }
+    }
+
+    /// Returns `None` if the owner of shard 0 is too old to have a history.
+    async fn history(&self, query: HistoryQuery) -> Result<Option<HistoryReply>, ReadError> {
+        match self.parts.read.targeting(HOME, &TargetingQuery::History(query)).await? {
+            TargetingReply::History(reply) => Ok(Some(reply)),
+            TargetingReply::Unsupported => Ok(None),
+            _ => Err(ReadError),
+        }
+    }
+}
