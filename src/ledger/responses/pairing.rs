@@ -260,7 +260,7 @@ fn keys<'a>(items: impl Iterator<Item = &'a Item>, newest: usize) -> Vec<Label> 
         let mut key = match &item.button {
             Some((position, _)) if !is_removed => (position + 1).to_string(),
             // A number would be read as a position.
-            Some(_) if item.name.parse::<f64>().is_ok() => item.qualified_name(),
+            Some(_) if item.name.parse::<u8>().is_ok() => item.qualified_name(),
             _ => item.name.clone(),
         };
         while !used.insert(key.clone()) {
