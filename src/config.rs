@@ -33,7 +33,8 @@ pub use proxy::ProxyUrl;
 pub use ranges::{COMMIT_DELAY_MAX_MS, PAYLOAD_MAX_BYTES};
 pub use secret::{ApiKey, Role, Secret, shown_address};
 pub use sections::{
-    AccessLog, Auth, Buffer, Cluster, Http, Limits, Log, Node, Outcomes, Privacy, Responses, Storage, Traces, Views, Webhooks, Window,
+    AccessLog, Analytics, Auth, Buffer, Cluster, Http, Limits, Log, Node, Outcomes, Privacy, Responses, Storage, Traces, Views, Webhooks,
+    Window,
 };
 pub use units::{Size, Span, UnitError};
 
@@ -55,6 +56,7 @@ pub struct Config {
     pub backup: Backup,
     pub webhooks: Webhooks,
     pub views: Views,
+    pub analytics: Analytics,
     pub buffer: Buffer,
     pub limits: Limits,
     pub log: Log,

@@ -69,6 +69,8 @@ pub mod names {
     /// Number of user events received, by result: committed (it matched a trigger), unmatched (it was dropped) or
     /// invalid (a rejected item of a batch).
     pub const EVENTS_TOTAL: &str = "engage_events_total";
+    /// Number of traits of analytics batches that were not stored, because they exceed a user's attribute limits.
+    pub const ATTRIBUTES_DROPPED_TOTAL: &str = "engage_attributes_dropped_total";
     /// Number of rejected credentials, by kind: token, key, origin or role. {kind}
     pub const REFUSED_CREDENTIALS_TOTAL: &str = "engage_refused_credentials_total";
     /// Number of requests and messages rejected by a rate or capacity limit, by limit. {limit}

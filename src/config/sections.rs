@@ -265,6 +265,13 @@ pub struct Views {
     pub link_schemes: Vec<String>,
 }
 
+/// `[analytics]`
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Analytics {
+    pub merge_anonymous: bool,
+}
+
 /// `[traces]`
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]

@@ -4,6 +4,7 @@
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::Method;
+use actix_web::http::header::AUTHORIZATION;
 use actix_web::middleware::{Compress, Next, from_fn};
 use actix_web::{Error, HttpMessage, Resource, ResponseError as _, Route, web};
 
@@ -52,6 +53,8 @@ const DRY_RUN_ROUTES: [(Method, &str); 4] = [
 
 /// The only route that accepts HTTP Basic credentials. Browsers cache those and resend them automatically.
 const WRITE_KEY_ROUTE: &str = "/v1/batch";
+/// The paths of that route. Segment's Ruby and Java SDKs use the last two. Metrics name the first.
+const WRITE_KEY_PATHS: [&str; 3] = [WRITE_KEY_ROUTE, "/v1/import", "/v1/import/"];
 
 /// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
 const AUDITED_ROUTES: [(Method, &str, Action, Target); 19] = [
@@ -248,7 +251,8 @@ pub fn routes(app: &mut web::ServiceConfig) {
 
 fn resource(entries: &'static [ApiRoute]) -> Resource {
     let methods: Vec<&str> = entries.iter().map(|entry| entry.method.as_str()).collect();
-    let start = web::resource(entries[0].path).default_service(problem::other_methods(methods.join(", ")));
+    let resource = if entries[0].path == WRITE_KEY_ROUTE { web::resource(WRITE_KEY_PATHS) } else { web::resource(entries[0].path) };
+    let start = resource.default_service(problem::other_methods(methods.join(", ")));
     entries.iter().fold(start, |resource, entry| {
         let mut route = (entry.handler)();
         if let Some(rule) = entry.audit_rule() {
@@ -262,10 +266,10 @@ fn resource(entries: &'static [ApiRoute]) -> Resource {
 /// would drop the request body before the response is sent (see `deadline`).
 async fn admit<B: MessageBody + 'static>(
     entry: &'static ApiRoute,
-    request: ServiceRequest,
+    mut request: ServiceRequest,
     next: Next<B>,
 ) -> Result<ServiceResponse<BoxBody>, Error> {
-    match check_request(entry, &request) {
+    match check_request(entry, &mut request).await {
         Ok((_permit, Some(grant))) => serve_until_revoked(grant, request, next).await,
         Ok((_permit, None)) => next.call(request).await.map(ServiceResponse::map_into_boxed_body),
         Err(problem) if entry.path == WRITE_KEY_ROUTE => Ok(request.into_response(batch::with_message(problem).error_response())),
@@ -275,13 +279,21 @@ async fn admit<B: MessageBody + 'static>(
 
 /// Acquires a request permit, authenticates and authorizes the caller, and rejects unsupported dry runs. A read that
 /// needs a key also gets a [`Grant`].
-fn check_request(entry: &ApiRoute, request: &ServiceRequest) -> Result<(Permit, Option<Grant>), Problem> {
-    let api = request.app_data::<web::Data<Api>>().ok_or_else(|| Problem::new(Code::Internal, "the API state is not configured"))?;
+async fn check_request(entry: &ApiRoute, request: &mut ServiceRequest) -> Result<(Permit, Option<Grant>), Problem> {
+    let api =
+        request.app_data::<web::Data<Api>>().cloned().ok_or_else(|| Problem::new(Code::Internal, "the API state is not configured"))?;
+    // This comes before the permit, which an unauthenticated caller must not hold while it sends a body.
+    let has_key_in_body = entry.path == WRITE_KEY_ROUTE && !request.headers().contains_key(AUTHORIZATION);
+    let caller_by_body = if has_key_in_body { Some(Box::pin(api.write_keys.caller(&api.keys, request)).await?) } else { None };
     let permit = api.limits.requests.enter()?;
     let mut grant = None;
     if let Access::Roles(roles) = entry.access {
         let headers = request.headers();
-        let caller = if entry.path == WRITE_KEY_ROUTE { api.keys.caller_by_write_key(headers)? } else { api.keys.caller(headers)? };
+        let caller = match caller_by_body {
+            Some(caller) => caller,
+            None if entry.path == WRITE_KEY_ROUTE => api.keys.caller_by_write_key(headers)?,
+            None => api.keys.caller(headers)?,
+        };
         caller.require(roles)?;
         request.extensions_mut().insert(caller);
         grant = (entry.method == Method::GET).then(|| api.keys.grant(headers, roles));

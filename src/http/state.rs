@@ -20,6 +20,7 @@ use crate::services::tracking::Events;
 
 use super::middleware::auth::ApiKeys;
 use super::middleware::limits::{Bounds, Limits};
+use super::middleware::write_key::WriteKeyReader;
 use super::problem::Problem;
 
 /// Longest chain of merged IDs to follow.
@@ -38,6 +39,10 @@ pub struct ApiParts {
     pub window_length: Millis,
     /// `views.link_schemes`: the URL schemes that links may have, in addition to the standard ones.
     pub link_schemes: Vec<String>,
+    /// `analytics.merge_anonymous`: whether an `identify` with both IDs merges them.
+    pub merges_anonymous: bool,
+    /// `http.header_timeout`: how long a caller may take to present its key.
+    pub header_timeout: Duration,
 }
 
 /// State of the API, shared by all workers. Handlers receive it as `web::Data<Api>`.
@@ -51,6 +56,8 @@ pub struct Api {
     request_timeout: Duration,
     pub(super) window_length: Millis,
     pub(super) link_schemes: Vec<String>,
+    pub(super) merges_anonymous: bool,
+    pub(super) write_keys: WriteKeyReader,
     feeds_open: watch::Sender<bool>,
 }
 
@@ -69,6 +76,8 @@ impl Api {
             request_timeout: parts.request_timeout,
             window_length: parts.window_length,
             link_schemes: parts.link_schemes,
+            merges_anonymous: parts.merges_anonymous,
+            write_keys: WriteKeyReader::new(parts.header_timeout),
             feeds_open: watch::Sender::new(true),
         }
     }

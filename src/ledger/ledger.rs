@@ -11,6 +11,7 @@ use bytes::Bytes;
 use super::audit::{AuditEntry, AuditLog};
 use super::campaign::cleanup::Cleanup;
 use super::campaign::registry::{CampaignFilter, CampaignView, Campaigns, Moment};
+use super::capacity::Capacity;
 use super::merge::{MERGES_MAX, MergeStep, Stage};
 use super::model::command::{Ack, By, Command, Key};
 use super::model::effect::Effect;
@@ -30,7 +31,6 @@ use super::storage::notes::Notes;
 use super::storage::snapshot::View;
 use super::storage::store::{KnownUser, Store};
 use super::targeting::Identity;
-use super::targeting::attributes::AttributePatch;
 use super::user::context::{Context, OutcomeSubject};
 use super::user::due::Expiry;
 use super::user::state::{USER_BYTES, User};
@@ -197,8 +197,14 @@ impl Ledger {
                 self.with_user(&user, effects, |user, context| user.defer(context, &device, connection, &defer));
                 Reply::Done
             }
-            Command::SetAttributes { user, patch } => self.set_attributes(&user, &patch, Identity::Known, effects),
-            Command::SetAnonymousAttributes { user, patch } => self.set_attributes(&user, &patch, Identity::Anonymous, effects),
+            Command::SetAttributes { user, patch } => self.write_attributes(&user, effects, |user, context, capacity| {
+                Reply::Attributes(user.set_attributes(context, patch, capacity))
+            }),
+            Command::Identify { user, identify } => self.write_attributes(&user, effects, |user, context, capacity| {
+                // A merge in progress may bring newer values of the old ID.
+                let waits = identify.identity == Identity::Merged && user.merge_wait_until(context.settings) > Some(context.at);
+                if waits { Reply::NotYet } else { Reply::Attributes(user.identify(context, &identify, capacity)) }
+            }),
             Command::Track { user, track } => {
                 let capacity = self.targeting_capacity();
                 self.with_any_user(&user, effects, |user, context| {
@@ -257,12 +263,17 @@ impl Ledger {
         }
     }
 
-    fn set_attributes(&mut self, id: &UserId, patch: &AttributePatch, identity: Identity, effects: &mut Vec<Effect>) -> Reply {
+    fn write_attributes(
+        &mut self,
+        id: &UserId,
+        effects: &mut Vec<Effect>,
+        write: impl FnOnce(&mut User, &Context<'_>, Capacity) -> Reply,
+    ) -> Reply {
         let capacity = self.targeting_capacity();
-        let reply = self.with_any_user(id, effects, |user, context| user.set_attributes(context, patch, identity, capacity));
+        let reply = self.with_any_user(id, effects, |user, context| write(user, context, capacity));
         // An import creates users faster than `Advance` packs them.
         self.expiry.follow(Some(self.users.pack_bucket_of(id)));
-        Reply::Attributes(reply)
+        reply
     }
 
     /// Applies one merge step. Only `Begin` and `Give` may create the user.

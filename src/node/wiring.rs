@@ -217,6 +217,8 @@ pub(super) fn api(config: &Config, clustered: &Clustered) -> ApiParts {
         request_timeout,
         window_length: Millis(config.window.length.ms()),
         link_schemes: config.views.link_schemes.clone(),
+        merges_anonymous: config.analytics.merge_anonymous,
+        header_timeout: http.header_timeout.duration(),
     }
 }
 

@@ -84,7 +84,7 @@ impl Handler<ToUser> for User {
         self.mailbox.entered();
         self.was_active = true;
         self.has_only_set_attributes &= match &message {
-            ToUser::Call(call) => matches!(call.command, Command::SetAttributes { .. } | Command::SetAnonymousAttributes { .. }),
+            ToUser::Call(call) => matches!(call.command, Command::SetAttributes { .. } | Command::Identify { .. }),
             message => matches!(message, ToUser::Decided(_)),
         };
         match message {

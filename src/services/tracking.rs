@@ -169,12 +169,12 @@ impl Events {
     /// [`EventError`].
     pub async fn track_tested(
         &self,
-        (user, is_anonymous): (&UserId, bool),
+        (user, is_anonymous, occurred_at): (&UserId, bool, Option<LedgerTime>),
         header: &Event,
         (triggers, matches): (&Triggers, &[bool]),
         parse: impl Fn() -> Event,
     ) -> Result<(), EventError> {
-        let track = Track { is_anonymous, ..new_track(header, 0) };
+        let track = Track { is_anonymous, occurred_at, ..new_track(header, 0) };
         self.commit(user, track, triggers.evaluations(header.name.as_str(), matches), |triggers| triggers.evaluate(&parse())).await
     }
 
@@ -210,5 +210,5 @@ impl Events {
 /// Returns the committed form of an event, without evaluations.
 fn new_track(event: &Event, issued_at: u64) -> Track {
     let key = event.key().unwrap_or_else(|| rng().random());
-    Track { event: event.name.clone(), key, evaluations: Vec::new(), issued_at, is_anonymous: false }
+    Track { event: event.name.clone(), key, evaluations: Vec::new(), issued_at, is_anonymous: false, occurred_at: None }
 }

@@ -10,6 +10,7 @@ use crate::ledger::campaign::{Audience, CampaignSpec, Change};
 use crate::ledger::merge::MergeStep;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::targeting::writes::Identify;
 use crate::ledger::{Applied, Command};
 
 openraft::declare_raft_types!(
@@ -80,7 +81,7 @@ impl Data {
     pub fn held_bytes(&self) -> u64 {
         let held = |command: &Command| {
             let attributes = match command {
-                Command::SetAttributes { patch, .. } | Command::SetAnonymousAttributes { patch, .. } => patch.overhead_bytes(),
+                Command::SetAttributes { patch, .. } | Command::Identify { identify: Identify { patch, .. }, .. } => patch.overhead_bytes(),
                 _ => 0,
             };
             (size_of::<Command>() + TEXTS_BYTES + attributes) as u64
@@ -170,7 +171,7 @@ pub fn command_bytes(command: &Command) -> u64 {
         Command::ChangeCampaign { change: Change::Put(spec) | Change::Replace(spec), .. } => campaign_bytes(spec),
         Command::ChangeCampaign { .. } => 64,
         Command::BringCampaign(campaign) => campaign_bytes(campaign.spec()),
-        Command::SetAttributes { patch, .. } | Command::SetAnonymousAttributes { patch, .. } => 16 + patch.bytes(),
+        Command::SetAttributes { patch, .. } | Command::Identify { identify: Identify { patch, .. }, .. } => 16 + patch.bytes(),
         Command::Track { track, .. } => 32 + track.event.as_str().len() + size_of_val(&*track.evaluations),
         Command::Audit(entry) => 64 + entry.key.len() + entry.target.len() + entry.request_id.len(),
         Command::Note { text, .. } => 64 + text.as_ref().map_or(0, |text| text.0.len()),

@@ -36,6 +36,10 @@ pub(super) const HELP: &[(&str, &str)] = &[
         names::EVENTS_TOTAL,
         "Number of user events received, by result: committed (it matched a trigger), unmatched (it was dropped) or invalid (a rejected item of a batch).",
     ),
+    (
+        names::ATTRIBUTES_DROPPED_TOTAL,
+        "Number of traits of analytics batches that were not stored, because they exceed a user's attribute limits.",
+    ),
     (names::NOTICES_SEEN_TOTAL, "Number of notices that a device reported as seen."),
     (names::REFUSED_CREDENTIALS_TOTAL, "Number of rejected credentials, by kind: token, key, origin or role."),
     (names::LIMITED_TOTAL, "Number of requests and messages rejected by a rate or capacity limit, by limit."),

@@ -15,7 +15,7 @@ pub const SECONDS_BUCKETS: [f64; 17] =
 const COMMANDS_BUCKETS: [f64; 10] = [1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0];
 
 /// Counters without labels.
-const WITHOUT_LABELS: [&str; 15] = [
+const WITHOUT_LABELS: [&str; 16] = [
     names::OUTCOMES_EVICTED_TOTAL,
     names::WEBHOOK_OUTCOMES_TOTAL,
     names::WEBHOOK_FAILURES_TOTAL,
@@ -26,6 +26,7 @@ const WITHOUT_LABELS: [&str; 15] = [
     names::CONNECTIONS_SHED_TOTAL,
     names::NOTICES_SENT_TOTAL,
     names::NOTICES_SEEN_TOTAL,
+    names::ATTRIBUTES_DROPPED_TOTAL,
     names::RESERVE_NEEDED_TOTAL,
     names::SNAPSHOTS_TOTAL,
     names::SNAPSHOTS_SENT_TOTAL,

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { startRecorder } from "./analytics/recorder.mjs";
-import { SDKS, allowOnlyLoopback, installPythonSdks } from "./analytics/sdks.mjs";
+import { OLDER_SDKS, SDKS, allowOnlyLoopback, installPythonSdks } from "./analytics/sdks.mjs";
 import { Protocol, fetchDocument } from "./lib/documents.mjs";
 import { startNode } from "./lib/node.mjs";
 import { SocketTalk } from "./lib/talk.mjs";
@@ -94,6 +94,21 @@ for (const [index, sdk] of SDKS.entries()) {
       await assert.rejects(send([["track", { userId: "ann", event: "checkout" }]], READ_KEY), /403|forbidden/i);
       assert.deepEqual(recorder.exchanges.map(({ status }) => status), [403]);
     });
+  });
+}
+
+for (const [index, sdk] of [...SDKS, ...OLDER_SDKS].entries()) {
+  test(`${sdk.name}: a replayed history counts, but fires no trigger and replaces no trait`, async () => {
+    const [userId, timestamp] = [`replayed-${index}`, new Date(Date.now() - 400 * 86_400_000)];
+    const send = (...calls) => sdk.send({ url: node.url, writeKey: PUBLISH_KEY, calls });
+    const checkout = (fields) => ["track", { userId, event: "checkout", properties: { cart: { total: 80 } }, ...fields }];
+    const reason = async () => (await get(`/v1/users/${userId}/campaigns`)).campaigns[0].reason;
+    await send(["identify", { userId, traits: TRAITS }]);
+    await send(["identify", { userId, traits: { plan: "free" }, timestamp }], checkout({ timestamp }), checkout({ timestamp }));
+    const { attributes, triggers } = await get(`/v1/users/${userId}/export`);
+    assert.deepEqual([attributes, triggers, await reason()], [ATTRIBUTES, [{ campaign: "csat", count: 2 }], "trigger"]);
+    await send(checkout());
+    assert.equal(await reason(), "offline");
   });
 }
 

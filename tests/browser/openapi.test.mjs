@@ -318,6 +318,9 @@ test("targeting, batch, key and audit responses match the document", async () =>
   ];
   const basic = { authorization: `Basic ${btoa(`${PUBLISH_KEY}:`)}` };
   assert.equal((await ask(batch, { body: { batch: messages }, headers: basic }, 200)).body.errors.length, 1);
+  const oversized = { type: "identify", userId: user, traits: { notes: "x".repeat(5000) }, timestamp: new Date().toISOString() };
+  const withKey = { batch: [oversized], sentAt: oversized.timestamp, writeKey: PUBLISH_KEY };
+  assert.equal((await ask(batch, { body: withKey, key: null }, 200)).body.dropped_attributes, 1);
   await ask(batch, { body: { batch: 5 } }, 400);
   await ask(batch, { body: { batch: [], padding: "x".repeat(5_000_000) } }, 413);
   await ask(batch, { body: { batch: [] }, headers: { "content-encoding": "br" } }, 415);

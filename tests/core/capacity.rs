@@ -5,9 +5,12 @@ use engage::ledger::campaign::{Audience, CampaignSpec, Change};
 use engage::ledger::capacity::Capacity;
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::{AttributesReply, PublishReply, TrackReply};
+use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
+use engage::ledger::targeting::Identity;
 use engage::ledger::targeting::attributes::AttributePatch;
 use engage::ledger::targeting::trigger::Track;
+use engage::ledger::targeting::writes::Identify;
 use engage::ledger::{Command, Reply};
 use serde_json::json;
 
@@ -38,7 +41,7 @@ fn fill_with_notes(harness: &mut Harness, note_bytes: usize) -> u64 {
 
 fn anonymous_attributes(harness: &Harness) -> Command {
     let patch = AttributePatch::from_json(json!({"source": "ad"}).as_object().unwrap()).unwrap();
-    Command::SetAnonymousAttributes { user: harness.user.clone(), patch }
+    Command::Identify { user: harness.user.clone(), identify: Identify { patch, identity: Identity::Anonymous, occurred_at: None } }
 }
 
 #[test]
@@ -167,10 +170,11 @@ fn identified_visitor_keeps_attributes() {
 }
 
 #[test]
-fn anonymous_commands_have_a_form_for_rule_version_7() {
+fn analytics_commands_have_a_form_for_rule_version_7() {
     let harness = visitor();
     let track = Command::Track { user: user("anon"), track: Track { is_anonymous: true, ..event(1) } };
-    for command in [anonymous_attributes(&harness), track] {
+    let timed = Command::Track { user: user("ann"), track: Track { occurred_at: Some(LedgerTime(1)), ..event(1) } };
+    for command in [anonymous_attributes(&harness), track, timed] {
         assert_eq!(command.version(), Version::EIGHTH);
         assert_eq!(command.clone().for_version(Version::SEVENTH).map(|older| older.version()), Some(Version::SEVENTH));
         assert_eq!(command.for_version(Version::SIXTH), None);

@@ -60,6 +60,7 @@ pub fn event(key: u64) -> Track {
         evaluations: vec![Evaluation { trigger: trigger(1, 0).fingerprint(), is_match: true }],
         issued_at: 0,
         is_anonymous: false,
+        occurred_at: None,
     }
 }
 

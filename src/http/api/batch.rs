@@ -3,13 +3,9 @@
 //! The SDKs retry a whole batch after a 429 or 5xx, and ignore the body of a 200. A retryable failure therefore fails
 //! the request, and invalid items are logged and counted as well as returned.
 
-use std::io::Read as _;
 use std::sync::Arc;
 
-use actix_web::http::header::CONTENT_ENCODING;
 use actix_web::{FromRequest as _, HttpRequest, HttpResponse, web};
-use bytes::Bytes;
-use flate2::bufread::MultiGzDecoder;
 use futures_util::{StreamExt as _, stream};
 use metrics::counter;
 use serde::Serialize;
@@ -19,25 +15,39 @@ use utoipa::ToSchema;
 use super::{merge, targeting};
 use crate::http::middleware::auth::Caller;
 use crate::http::problem::Problem;
+use crate::http::request::batch_body::{BODY_MAX_BYTES, Encoding};
 use crate::http::request::body;
 use crate::http::state::Api;
-use crate::ledger::Command;
-use crate::protocol::api::analytics::{Batch, EventFilter, Item, ItemError, Operation, Rejections};
+use crate::ledger::capacity::Capacity;
+use crate::ledger::model::ids::UserId;
+use crate::ledger::model::reply::AttributesReply;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::targeting::Identity;
+use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use crate::ledger::targeting::writes::Identify;
+use crate::ledger::{Command, Reply};
+use crate::protocol::api::analytics::{Batch, BatchContext, EventFilter, Item, ItemError, Operation, Rejections};
 use crate::protocol::code::Code;
 use crate::services::merges::{MergeError, Merges};
-use crate::services::tracking::Triggers;
-use crate::telemetry::names::EVENTS_TOTAL;
+use crate::services::tracking::{EventError, Triggers};
+use crate::telemetry::names::{ATTRIBUTES_DROPPED_TOTAL, EVENTS_TOTAL};
+use crate::util::clock;
 
-/// Limit on the body before and after decompression. The SDKs aim for at most 4 MB, and can exceed that by one item.
-const BODY_MAX_BYTES: usize = 4608 * 1024;
 /// Limit on the users that one request processes concurrently.
 const USERS_IN_FLIGHT_MAX: usize = 256;
+/// Limit on the flattened traits of those users.
+const PATCHES_IN_FLIGHT_MAX_BYTES: usize = 4 * 1024 * 1024;
 
 /// A batch in the format of Segment's and RudderStack's server SDKs. Unknown fields are ignored.
 #[derive(ToSchema)]
+#[schema(rename_all = "camelCase")]
 #[expect(dead_code, reason = "only used to generate the document")]
 pub struct AnalyticsBatch {
     batch: Vec<AnalyticsMessage>,
+    /// The API key, if the request has no `Authorization` header.
+    write_key: Option<String>,
+    /// When the batch was sent, by the sender's clock. It corrects each message's `timestamp`.
+    sent_at: Option<String>,
 }
 
 /// One message of a batch. Unknown fields are ignored.
@@ -52,6 +62,8 @@ pub struct AnalyticsMessage {
     user_id: Option<String>,
     /// The user, if there is no `userId`. Its data expires after 30 days without an update, unless it connects.
     anonymous_id: Option<String>,
+    /// The message's time, in ISO 8601. An old event fires no trigger, and an old `identify` replaces no newer value.
+    timestamp: Option<String>,
     /// For `track`: the event's ID. The same event name and ID count once within 24 hours.
     message_id: Option<String>,
     /// For `track`: the event's name.
@@ -82,6 +94,10 @@ pub struct BatchResult {
     pub rejected: u64,
     /// The first 100 rejected messages.
     pub errors: Vec<BatchError>,
+    /// Number of traits in accepted messages that were not stored, because of the limits for one user. Omitted if 0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub dropped_attributes: Option<u64>,
 }
 
 /// A rejected message.
@@ -97,6 +113,8 @@ pub struct BatchError {
 /// Accepts the requests of Segment's and RudderStack's server SDKs, with an API key of role `publish` as the write key.
 /// The body may be compressed with gzip. The messages of one user are applied in order. An invalid message does not
 /// fail the batch. After a 503, some messages may have been applied, and it is safe to send the batch again.
+///
+/// `/v1/import` and `/v1/import/` are the same route. Without an `Authorization` header, the key is the body's `writeKey`.
 #[utoipa::path(
     post, path = "/v1/batch", tag = "users", operation_id = "sendBatch",
     request_body(content = AnalyticsBatch),
@@ -123,32 +141,58 @@ pub(crate) fn with_message(problem: Problem) -> Problem {
 }
 
 async fn process(api: &Api, merges: &Merges, request: &HttpRequest, payload: web::Payload) -> Result<BatchResult, Problem> {
+    let received_at = LedgerTime(clock::cluster_ms());
     let permit = api.limits.event_batches.enter()?;
     let caller = Caller::extract(request).await?;
-    let encoding = Encoding::of(request)?;
+    let encoding = Encoding::of(request.headers())?;
     let bound = body::BodyLimits { max_bytes: BODY_MAX_BYTES, timeout: api.limits.bounds.body_timeout };
     let body = body::read_bytes(request, payload, bound).await?;
     let triggers = api.events.triggers().await.map_err(|error| targeting::event_problem(api, error))?;
-    let named = Arc::clone(&triggers);
+    let (named, merges_anonymous) = (Arc::clone(&triggers), api.merges_anonymous);
+    let parse = move || {
+        let filter = EventFilter { is_named: &|event| named.names(event), matches: &|event| named.matches(event) };
+        let batch = Batch::parse(&encoding.decode(body)?, &BatchContext { filter, received_at, merges_anonymous });
+        batch.map_err(|error| Problem::new(Code::BadRequest, error.to_string()))
+    };
     // The closure holds the permit, because it keeps running if the caller disconnects.
-    let parsing = web::block(move || (parse(body, encoding, &named), permit));
+    let parsing = web::block(move || (parse(), permit));
     let (batch, _permit) = parsing.await.map_err(|error| Problem::new(Code::Internal, format!("cannot parse the batch: {error}")))?;
     let Batch { total, ignored, unnamed, mut rejections, sequences } = batch?;
 
     api.limits.publish_batch(&caller, sequences.iter().map(Vec::len).sum())?;
     let runner = &Runner { api, merges, triggers };
-    let mut running = stream::iter(sequences).map(|items| runner.run_in_order(items)).buffer_unordered(USERS_IN_FLIGHT_MAX);
-    while let Some(errors) = running.next().await {
-        for error in errors? {
-            rejections.add(error);
-        }
+    let in_flight_max = users_in_flight_max(&sequences);
+    let mut running = stream::iter(sequences).map(|items| runner.run_in_order(items)).buffer_unordered(in_flight_max);
+    let mut dropped = 0;
+    while let Some(losses) = running.next().await {
+        let Losses { errors, dropped_count } = losses?;
+        errors.into_iter().for_each(|error| rejections.add(error));
+        dropped += dropped_count;
     }
 
     counter!(EVENTS_TOTAL, "result" => "unmatched").increment(unnamed);
     report(&caller, &rejections);
+    if dropped > 0 {
+        counter!(ATTRIBUTES_DROPPED_TOTAL).increment(dropped);
+        warn!(key = caller.name, dropped, "batch has traits beyond the attribute limits");
+    }
     let rejected = rejections.count();
     let errors = rejections.first().iter().map(|error| BatchError { index: error.index, detail: error.detail.clone() }).collect();
-    Ok(BatchResult { success: true, accepted: total - ignored - rejected, ignored, rejected, errors })
+    Ok(BatchResult {
+        success: true,
+        accepted: total - ignored - rejected,
+        ignored,
+        rejected,
+        errors,
+        dropped_attributes: (dropped > 0).then_some(dropped),
+    })
+}
+
+/// Returns how many users to process concurrently, so that large traits cannot multiply the request's memory.
+fn users_in_flight_max(sequences: &[Vec<Item>]) -> usize {
+    let patch_bytes = |item: &Item| if let Operation::Identify(traits) = &item.operation { traits.patch_bytes } else { 0 };
+    let largest = sequences.iter().flatten().map(patch_bytes).fold(1, usize::max);
+    (PATCHES_IN_FLIGHT_MAX_BYTES / largest).clamp(1, USERS_IN_FLIGHT_MAX)
 }
 
 /// Counts and logs the rejected items. Error details are not logged, because they can contain user data.
@@ -164,43 +208,17 @@ fn report(caller: &Caller, rejections: &Rejections) {
     );
 }
 
-#[derive(Clone, Copy, Debug)]
-enum Encoding {
-    Identity,
-    Gzip,
+/// The parts of one user's items that were not applied.
+#[derive(Default)]
+struct Losses {
+    errors: Vec<ItemError>,
+    /// Traits that exceed the limits for one user.
+    dropped_count: u64,
 }
 
-impl Encoding {
-    fn of(request: &HttpRequest) -> Result<Encoding, Problem> {
-        match request.headers().get(CONTENT_ENCODING).map(|value| value.as_bytes().to_ascii_lowercase()).as_deref() {
-            None | Some(b"identity") => Ok(Encoding::Identity),
-            Some(b"gzip" | b"x-gzip") => Ok(Encoding::Gzip),
-            Some(_) => Err(Problem::new(Code::UnsupportedMediaType, "unsupported content encoding; hint: use gzip or no compression")),
-        }
-    }
-}
-
-fn parse(body: Bytes, encoding: Encoding, triggers: &Triggers) -> Result<Batch, Problem> {
-    let body = match encoding {
-        Encoding::Identity => body,
-        Encoding::Gzip => decompress(&body)?,
-    };
-    let filter = EventFilter { is_named: &|event| triggers.names(event), matches: &|event| triggers.matches(event) };
-    Batch::parse(&body::without_mark(body), &filter).map_err(|error| Problem::new(Code::BadRequest, error.to_string()))
-}
-
-/// Decompresses a body, and stops as soon as the output exceeds the limit.
-fn decompress(compressed: &[u8]) -> Result<Bytes, Problem> {
-    let mut body = Vec::new();
-    MultiGzDecoder::new(compressed)
-        .take(BODY_MAX_BYTES as u64 + 1)
-        .read_to_end(&mut body)
-        .map_err(|error| Problem::new(Code::BadRequest, format!("the body is not valid gzip: {error}")))?;
-    if body.len() > BODY_MAX_BYTES {
-        let detail = format!("the body is larger than {BODY_MAX_BYTES} bytes after decompression; hint: send smaller batches");
-        return Err(Problem::new(Code::TooLarge, detail));
-    }
-    Ok(Bytes::from(body))
+/// Returns whether sending the batch again could succeed.
+fn is_temporary(problem: &Problem) -> bool {
+    problem.retry_after_seconds().is_some() || problem.code() == Code::Internal
 }
 
 /// Commits the items of one batch.
@@ -211,68 +229,77 @@ struct Runner<'a> {
 }
 
 impl Runner<'_> {
-    /// Returns the items that failed permanently. Stops at the first failure that a retry could fix.
-    async fn run_in_order(&self, items: Vec<Item>) -> Result<Vec<ItemError>, Problem> {
-        let mut errors = Vec::new();
+    /// Stops at the first failure that a retry could fix.
+    async fn run_in_order(&self, items: Vec<Item>) -> Result<Losses, Problem> {
+        let mut losses = Losses::default();
         for item in items {
             let (index, field) = (item.index, item.operation.field());
             match self.run(item).await {
-                Ok(()) => {}
-                Err(problem) if problem.retry_after_seconds().is_some() || problem.code() == Code::Internal => return Err(problem),
-                Err(problem) => errors.push(ItemError { index, field, detail: problem.detail().to_owned() }),
+                Ok(dropped_count) => losses.dropped_count += u64::from(dropped_count),
+                Err(problem) if is_temporary(&problem) => return Err(problem),
+                Err(problem) => losses.errors.push(ItemError { index, field, detail: problem.detail().to_owned() }),
             }
         }
-        Ok(errors)
+        Ok(losses)
     }
 
-    async fn run(&self, item: Item) -> Result<(), Problem> {
-        match item.operation {
+    /// Returns the number of dropped traits.
+    async fn run(&self, item: Item) -> Result<u32, Problem> {
+        let Item { user, is_anonymous, occurred_at, operation, .. } = item;
+        match operation {
             Operation::Track(event) => {
-                let (user, tested) = ((&item.user, item.is_anonymous), (&*self.triggers, &*event.matches));
-                let tracked = self.api.events.track_tested(user, &event.header, tested, || event.parse()).await;
-                tracked.map_err(|error| targeting::event_problem(self.api, error))
+                let (origin, tested) = ((&user, is_anonymous, occurred_at), (&*self.triggers, &*event.matches));
+                let tracked = self.api.events.track_tested(origin, &event.header, tested, || event.parse()).await;
+                tracked.map(|()| 0).map_err(|error| targeting::event_problem(self.api, error))
             }
             Operation::Identify(traits) => {
-                let (user, patch) = (item.user, traits.parse());
-                let command = if item.is_anonymous {
-                    Command::SetAnonymousAttributes { user, patch }
-                } else {
-                    Command::SetAttributes { user, patch }
+                // The merge comes first, so that the traits cannot cause an offer that the visitor has already answered.
+                let merged = match &traits.merges {
+                    Some(anonymous) => self.merge_anonymous(&user, anonymous).await,
+                    None => Ok(()),
                 };
-                targeting::set_attributes(self.api, command).await.map(drop)
+                if merged.as_ref().is_err_and(is_temporary) {
+                    return merged.map(|()| 0);
+                }
+                let identity = if is_anonymous { Identity::Anonymous } else { Identity::Known };
+                let dropped_count = self.identify(user, Identify { patch: traits.parse(), identity, occurred_at }).await?;
+                merged.map(|()| dropped_count)
             }
-            Operation::Alias(previous) => match self.merges.merge(item.user, previous).await {
-                Ok(_) | Err(MergeError::Same) => Ok(()),
+            Operation::Alias(previous) => match self.merges.merge(user, previous).await {
+                Ok(_) | Err(MergeError::Same) => Ok(0),
                 Err(error) => Err(merge::to_problem(self.api, error)),
             },
         }
     }
-}
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use flate2::Compression;
-    use flate2::write::GzEncoder;
-    use std::io::Write as _;
-
-    fn gzip(bytes: &[u8]) -> Vec<u8> {
-        let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
-        encoder.write_all(bytes).unwrap();
-        encoder.finish().unwrap()
+    async fn identify(&self, user: UserId, identify: Identify) -> Result<u32, Problem> {
+        if identify.patch.is_empty() {
+            return Ok(0);
+        }
+        match self.api.call(Command::Identify { user, identify }).await?.reply {
+            Reply::Attributes(AttributesReply::Identified { dropped_count }) => Ok(dropped_count),
+            // Under rule version 7, the command becomes a plain change of attributes.
+            reply => targeting::changed_attributes(self.api, reply).map(|_| 0),
+        }
     }
 
-    #[test]
-    fn decompression_stops_at_limit() {
-        assert_eq!(decompress(&gzip(&vec![b' '; BODY_MAX_BYTES])).unwrap().len(), BODY_MAX_BYTES);
-        assert_eq!(decompress(&gzip(&vec![b' '; BODY_MAX_BYTES + 1])).unwrap_err().code(), Code::TooLarge);
-    }
-
-    #[test]
-    fn corrupt_gzip_is_rejected() {
-        let whole = gzip(br#"{"batch":[]}"#);
-        for body in [&whole[..whole.len() - 4], br#"{"batch":[]}"#.as_slice()] {
-            assert_eq!(decompress(body).unwrap_err().code(), Code::BadRequest);
+    /// Merges an `anonymousId` into the user. An ID that is already merged stays with its user, as on a shared computer.
+    async fn merge_anonymous(&self, user: &UserId, anonymous: &UserId) -> Result<(), Problem> {
+        let read = &self.api.read;
+        // SDKs repeat both IDs in every message, and even a repeated merge takes several commits.
+        if read.merged_into(anonymous).await?.is_some() {
+            return Ok(());
+        }
+        // A merge adds both IDs to their ledgers, and analytics traffic must leave capacity for deliveries.
+        for id in [user, anonymous] {
+            let capacity = read.targeting(read.shard_of(id), &TargetingQuery::Capacity).await?;
+            if matches!(capacity, TargetingReply::Capacity(Capacity::DeliveriesOnly | Capacity::Full)) {
+                return Err(targeting::event_problem(self.api, EventError::Full));
+            }
+        }
+        match self.merges.merge(user.clone(), anonymous.clone()).await {
+            Ok(_) | Err(MergeError::Same | MergeError::Elsewhere(_)) => Ok(()),
+            Err(error) => Err(merge::to_problem(self.api, error)),
         }
     }
 }

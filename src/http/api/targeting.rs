@@ -83,8 +83,9 @@ pub async fn attributes(api: web::Data<Api>, request: HttpRequest) -> Result<Htt
 
 /// Change a user's attributes
 ///
-/// Merges the object into the stored attributes. `null` removes a key. A user has at most 64 keys and 4 KiB, which expire
-/// 400 days after the last change. A connected user who starts to match a campaign is offered it immediately.
+/// Merges the object into the stored attributes. `null` removes a key and the keys below it, so `company` also removes
+/// `company.plan`. A user has at most 64 keys and 4 KiB, which expire 400 days after the last change. A connected user who
+/// starts to match a campaign is offered it immediately.
 #[utoipa::path(
     patch, path = "/v1/users/{user}/attributes", tag = "users", operation_id = "setAttributes",
     params(schemas::UserPath),
@@ -103,13 +104,13 @@ pub async fn patch_attributes(
     let user = input::publishes_to(&request)?;
     let patch = targeting::attribute_patch(&read(&api, &request, payload).await?)?;
     api.limits.publish(&caller)?;
-    let attributes = set_attributes(&api, Command::SetAttributes { user: user.clone(), patch }).await?;
+    let attributes = changed_attributes(&api, api.call(Command::SetAttributes { user: user.clone(), patch }).await?.reply)?;
     Ok(HttpResponse::Ok().json(UserAttributes { user: user.to_string(), attributes: attributes.to_json() }))
 }
 
-/// Commits a change of attributes and returns the result.
-pub(crate) async fn set_attributes(api: &Api, command: Command) -> Result<Attributes, Problem> {
-    match api.call(command).await?.reply {
+/// Converts the reply to a change of attributes.
+pub(crate) fn changed_attributes(api: &Api, reply: Reply) -> Result<Attributes, Problem> {
+    match reply {
         Reply::Attributes(AttributesReply::Set(attributes)) => Ok(attributes),
         Reply::Attributes(AttributesReply::TooLarge) => Err(BodyError::from(AttributesError::TooLarge).into()),
         Reply::Attributes(AttributesReply::Full) => Err(event_problem(api, EventError::Full)),

@@ -67,7 +67,12 @@ impl ApiKeys {
         let decoded = STANDARD.decode(encoded).map_err(|_| unauthorized("the Basic credentials are not valid base64"))?;
         // A key can contain colons, so the password starts after the last colon.
         let end = decoded.iter().rposition(|byte| *byte == b':').unwrap_or(decoded.len());
-        self.find(&decoded[..end]).ok_or_else(|| unauthorized("unknown API key; hint: use an API key with role publish as the write key"))
+        self.caller_of_write_key(&decoded[..end])
+    }
+
+    /// Identifies the caller from the write key of an analytics SDK.
+    pub(super) fn caller_of_write_key(&self, key: &[u8]) -> Result<Caller, Problem> {
+        self.find(key).ok_or_else(|| unauthorized("unknown API key; hint: use an API key with role publish as the write key"))
     }
 
     /// Captures the key of an authorized request, so that it can be checked again after a reload.
@@ -122,7 +127,7 @@ impl Grant {
 }
 
 /// Counts a rejected key and returns the error.
-fn unauthorized(detail: &str) -> Problem {
+pub(super) fn unauthorized(detail: &str) -> Problem {
     counter!(REFUSED_CREDENTIALS_TOTAL, "kind" => "key").increment(1);
     Problem::new(Code::Unauthorized, detail)
 }

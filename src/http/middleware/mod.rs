@@ -2,7 +2,7 @@
 //!
 //! The server wraps every request in `measure` (metrics and traces), `deadline` (body timeout) and [`exchange`]
 //! (request ID, sender, warnings, access log), in that order. API routes then apply [`limits`], [`auth`],
-//! `revocation` and `audit`, and client routes apply [`origin`].
+//! `revocation` and `audit`, and client routes apply [`origin`]. `write_key` authenticates a batch by its body.
 
 pub(super) mod access;
 pub(super) mod audit;
@@ -17,3 +17,4 @@ pub(super) mod revocation;
 pub mod sender;
 mod unchunked;
 pub(super) mod warnings;
+pub(super) mod write_key;

@@ -1,7 +1,8 @@
-//! Request parsing: path and query parameters ([`input`]), JSON bodies ([`body`]), content negotiation (`accept`), and
-//! escaping of untrusted text for logs (`sanitize`).
+//! Request parsing: path and query parameters ([`input`]), JSON bodies ([`body`]), compressed batches (`batch_body`),
+//! content negotiation (`accept`), and escaping of untrusted text for logs (`sanitize`).
 
 pub(super) mod accept;
+pub(super) mod batch_body;
 pub mod body;
 pub mod input;
 pub(super) mod sanitize;

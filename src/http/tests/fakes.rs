@@ -314,6 +314,8 @@ pub fn node_with(bounds: Bounds) -> FakeNode {
         request_timeout: Duration::from_millis(100),
         window_length: Millis(3_600_000),
         link_schemes: Vec::new(),
+        merges_anonymous: false,
+        header_timeout: Duration::from_secs(5),
     });
     let cluster = Cluster::new(members.clone(), members.clone(), members.clone(), Duration::from_millis(100));
     FakeNode { users, read, members, api: Arc::new(api), cluster: Arc::new(cluster) }

@@ -91,7 +91,7 @@ impl Part {
             }
             Moved::Delivery(delivery) if !delivery.fits_16_fields() => Version::OFFLINE_ANSWERS,
             Moved::Settled(record) if record.data.is_some() => Version::OFFLINE_ANSWERS,
-            Moved::Targeting(_) => Version::TARGETING,
+            Moved::Targeting(targeting) => targeting.version(),
             Moved::Delivery(delivery) if delivery.was_snoozed || delivery.advanced_by != 0 => Version::EXTENDED_MERGE_PARTS,
             Moved::Settled(record) if record.turn.is_some() => Version::EXTENDED_MERGE_PARTS,
             _ => Version::MERGES,
@@ -356,7 +356,7 @@ impl User {
             Moved::Listing(listing) => self.receive_listing(context, listing),
             Moved::Shown(shown) => self.profile.get_or_insert_default().add_shown(shown),
             Moved::Targeting(targeting) => {
-                self.ensure_targeting().absorb(*targeting);
+                self.ensure_targeting().absorb(*targeting, context.settings.version);
                 self.pass_triggers(context);
                 self.ensure_targeting().pass_time(context.at);
             }

@@ -14,9 +14,11 @@ use crate::ledger::campaign::{Campaign, Change};
 use crate::ledger::merge::MergeStep;
 use crate::ledger::outcomes::outcome::NoticeOutcome;
 use crate::ledger::storage::extensible::impl_extensible;
+use crate::ledger::targeting::Identity;
 use crate::ledger::targeting::attributes::AttributePatch;
 use crate::ledger::targeting::device::DeviceContext;
 use crate::ledger::targeting::trigger::Track;
+use crate::ledger::targeting::writes::Identify;
 
 /// An input to the ledger. A command with a `user` field changes only that user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -88,8 +90,8 @@ pub enum Command {
     Test { user: UserId, campaign: EngagementId },
     /// Appends an entry to the audit log. Returns [`super::reply::Reply::Done`].
     Audit(Box<AuditEntry>),
-    /// A `SetAttributes` for the `anonymousId` of an analytics SDK. Returns [`super::reply::Reply::Attributes`].
-    SetAnonymousAttributes { user: UserId, patch: AttributePatch },
+    /// Applies the traits that an analytics SDK sent. Returns [`super::reply::Reply::Attributes`].
+    Identify { user: UserId, identify: Identify },
 }
 
 impl Command {
@@ -118,7 +120,7 @@ impl Command {
             | Command::SignOut { user, .. }
             | Command::Merge { user, .. }
             | Command::SetAttributes { user, .. }
-            | Command::SetAnonymousAttributes { user, .. }
+            | Command::Identify { user, .. }
             | Command::Track { user, .. }
             | Command::Test { user, .. }
             | Command::Reset { user, .. } => Some(user),
@@ -154,9 +156,9 @@ impl Command {
                 Some(Command::Ack { user, by: By { issued_at, ..by }, ack: Ack { revision: 0, ..ack } })
             }
             Command::Dismiss { user, by, id, window } => Some(Command::Dismiss { user, by: By { issued_at: 0, ..by }, id, window }),
-            Command::SetAnonymousAttributes { user, patch } => Command::SetAttributes { user, patch }.for_version(version),
-            Command::Track { user, track } if track.is_anonymous => {
-                Command::Track { user, track: Track { is_anonymous: false, ..track } }.for_version(version)
+            Command::Identify { user, identify } => Command::SetAttributes { user, patch: identify.patch }.for_version(version),
+            Command::Track { user, track } if !track.fits_4_fields() => {
+                Command::Track { user, track: Track { is_anonymous: false, occurred_at: None, ..track } }.for_version(version)
             }
             _ => None,
         }
@@ -175,7 +177,8 @@ impl Command {
             Command::Withdraw { id, .. } => Command::Withdraw { user, id },
             Command::Reset { id, .. } => Command::Reset { user, id },
             Command::List { campaign, .. } => Command::List { user, campaign },
-            Command::SetAttributes { patch, .. } | Command::SetAnonymousAttributes { patch, .. } => Command::SetAttributes { user, patch },
+            Command::SetAttributes { patch, .. } => Command::SetAttributes { user, patch },
+            Command::Identify { identify, .. } => Command::Identify { user, identify: Identify { identity: Identity::Merged, ..identify } },
             Command::Track { track, .. } => Command::Track { user, track: Track { issued_at: 0, is_anonymous: false, ..track } },
             Command::Test { campaign, .. } => Command::Test { user, campaign },
             _ => return None,
@@ -197,9 +200,8 @@ impl Command {
             Command::ResponseStore { .. }
             | Command::ChangeCampaign { change: Change::End, .. }
             | Command::Merge { step: MergeStep::EndAndKeep | MergeStep::Unlink, .. } => Version::RESPONSE_STORE,
-            Command::SetAnonymousAttributes { .. } | Command::Track { track: Track { is_anonymous: true, .. }, .. } => {
-                Version::TARGETING_LIMITS
-            }
+            Command::Identify { .. } => Version::TIMED_WRITES,
+            Command::Track { track, .. } if !track.fits_4_fields() => Version::TIMED_WRITES,
             Command::SetAttributes { .. } | Command::Track { .. } | Command::Test { .. } | Command::Audit(_) => Version::TARGETING,
             Command::ChangeCampaign { change: Change::Replace(spec), .. } => spec.version().max(Version::TARGETING),
             Command::ChangeCampaign { change: Change::Put(spec), .. } => spec.version(),

@@ -58,6 +58,8 @@ pub enum AttributesReply {
     TooLarge,
     /// The ledger's [`crate::ledger::capacity::Capacity`] does not allow the growth.
     Full,
+    /// An `identify` was applied, except for this many values that exceed the limits for one user.
+    Identified { dropped_count: u32 },
 }
 
 /// The result of an event.

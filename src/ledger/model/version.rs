@@ -450,7 +450,15 @@ impl Version {
     /// Response stores have an index by user, which earlier releases cannot read.
     pub(crate) const RESPONSE_INDEX: Version = Version::EIGHTH;
 
-    /// The first version that decodes attributes and events of an `anonymousId`, and serves the capacity query.
+    /// The first version that decodes an `identify`, the times of events and attributes, and anonymous users.
+    pub(crate) const TIMED_WRITES: Version = Version::EIGHTH;
+
+    /// Attributes keep the time of their last write, and a `null` also removes the attributes below its name.
+    pub(crate) fn keeps_write_times(self) -> bool {
+        self >= Version::TIMED_WRITES
+    }
+
+    /// The first version that serves the capacity query.
     pub(crate) const TARGETING_LIMITS: Version = Version::EIGHTH;
 
     /// Attributes and event counts cannot fill the ledger, and the leftovers of withdrawn campaigns are freed.

@@ -124,8 +124,13 @@ pub fn is_name(name: &str) -> bool {
     (1..=NAME_MAX_BYTES).contains(&name.len()) && !name.chars().any(char::is_control)
 }
 
+/// Returns whether one user can hold `count` attributes whose [`json_bytes`] add up to `bytes`.
+pub(super) fn is_within_limits(count: usize, bytes: usize) -> bool {
+    count <= ATTRIBUTES_MAX && bytes < ATTRIBUTES_MAX_BYTES
+}
+
 /// Returns the size of one attribute in compact JSON, including its separator.
-fn json_bytes(name: &str, value: &Value) -> usize {
+pub(super) fn json_bytes(name: &str, value: &Value) -> usize {
     name.len() + value.to_json().to_string().len() + r#""":,"#.len()
 }
 
@@ -153,24 +158,23 @@ impl AttributePatch {
             None if !json.is_null() => Err(AttributesError::Value(name.clone())),
             value => Ok((name.as_str().into(), value)),
         };
-        AttributePatch::within_limits(object.iter().map(change).collect::<Result<_, _>>()?)
-    }
-
-    /// Reads the traits of an analytics SDK. Nested objects are flattened, and unsupported values are skipped.
-    ///
-    /// # Errors
-    /// [`AttributesError::TooLarge`] if no user could hold the result.
-    pub fn from_traits(traits: &Map<String, Json>) -> Result<AttributePatch, AttributesError> {
-        let mut changes = BTreeMap::new();
-        flatten("", traits, &mut changes);
-        AttributePatch::within_limits(changes)
-    }
-
-    fn within_limits(changes: BTreeMap<Box<str>, Option<Value>>) -> Result<AttributePatch, AttributesError> {
-        let patch = AttributePatch(changes.into_iter().collect());
+        let patch = AttributePatch(object.iter().map(change).collect::<Result<BTreeMap<_, _>, _>>()?.into_iter().collect());
         // A patch may replace all names with others.
         let fits = patch.0.len() <= 2 * ATTRIBUTES_MAX && Attributes::default().patched(&patch).is_some();
         if fits { Ok(patch) } else { Err(AttributesError::TooLarge) }
+    }
+
+    /// Reads the traits of an analytics SDK. Nested objects are flattened, and unsupported values are skipped. The patch
+    /// may exceed the limits, because only the ledger can tell which names the user already has.
+    #[must_use]
+    pub fn from_traits(traits: &Map<String, Json>) -> AttributePatch {
+        let mut changes = BTreeMap::new();
+        flatten("", traits, &mut changes);
+        AttributePatch(changes.into_iter().collect())
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&str, Option<&Value>)> {
+        self.0.iter().map(|(name, value)| (&**name, value.as_ref()))
     }
 
     /// Returns whether the patch changes nothing.
@@ -195,12 +199,16 @@ impl AttributePatch {
 }
 
 impl Attributes {
-    /// Reads an event's properties, in the same way as [`AttributePatch::from_traits`] but without limits.
+    /// Reads an event's properties, in the same way as [`AttributePatch::from_traits`].
     #[must_use]
     pub fn from_properties(properties: &Map<String, Json>) -> Attributes {
         let mut values = BTreeMap::new();
         flatten("", properties, &mut values);
         Attributes(values.into_iter().filter_map(|(name, value)| Some((name, value?))).collect())
+    }
+
+    pub(super) fn from_sorted<'a>(values: impl Iterator<Item = (&'a str, &'a Value)>) -> Attributes {
+        Attributes(values.map(|(name, value)| (name.into(), value.clone())).collect())
     }
 
     /// Converts token tags. A key with several values becomes a list.
@@ -238,14 +246,13 @@ impl Attributes {
         size_of_val(&*self.0) + self.0.iter().map(|(name, value)| name.len() + value.heap_bytes()).sum::<usize>()
     }
 
-    /// Returns the result of a patch, or `None` if it exceeds a limit.
+    /// Returns the result of a patch under rule version 7, or `None` if it exceeds a limit.
     pub(super) fn patched(&self, patch: &AttributePatch) -> Option<Attributes> {
         let mut values: BTreeMap<&str, Option<&Value>> = self.0.iter().map(|(name, value)| (&**name, Some(value))).collect();
-        values.extend(patch.0.iter().map(|(name, value)| (&**name, value.as_ref())));
+        values.extend(patch.iter());
         let kept: Vec<(&str, &Value)> = values.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-        let fits =
-            kept.len() <= ATTRIBUTES_MAX && kept.iter().map(|(name, value)| json_bytes(name, value)).sum::<usize>() < ATTRIBUTES_MAX_BYTES;
-        fits.then(|| Attributes(kept.into_iter().map(|(name, value)| (name.into(), value.clone())).collect()))
+        let fits = is_within_limits(kept.len(), kept.iter().map(|(name, value)| json_bytes(name, value)).sum());
+        fits.then(|| Attributes::from_sorted(kept.into_iter()))
     }
 
     /// Adds the attributes of `other` that are missing here, as far as the limits allow.
@@ -254,7 +261,7 @@ impl Attributes {
         let mut bytes: usize = values.iter().map(|(name, value)| json_bytes(name, value)).sum();
         for (name, value) in other.0.iter().filter(|(name, _)| self.get(name).is_none()) {
             let longer = bytes + json_bytes(name, value);
-            if values.len() < ATTRIBUTES_MAX && longer < ATTRIBUTES_MAX_BYTES {
+            if is_within_limits(values.len() + 1, longer) {
                 values.push((name.clone(), value.clone()));
                 bytes = longer;
             }

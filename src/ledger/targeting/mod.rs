@@ -2,11 +2,12 @@
 //!
 //! A [`condition`] tests a user's [`attributes`] and token tags, or an event's properties. A [`trigger`] delays a
 //! campaign until the user has sent enough matching events, and `progress` counts them. `test_delivery` shows a campaign
-//! to one user without targeting. [`device`] selects among a user's devices. [`query`] serves the reads. This file
-//! defines the state that a user needs for all of these.
+//! to one user without targeting. [`device`] selects among a user's devices. [`writes`] orders the changes to
+//! attributes, and [`query`] serves the reads. This file defines the state that a user needs for all of these.
 
 pub mod number;
 pub mod attributes;
+pub mod writes;
 pub mod condition;
 pub mod device;
 pub mod trigger;
@@ -19,9 +20,11 @@ use serde::{Deserialize, Serialize};
 use self::attributes::{AttributePatch, Attributes};
 use self::progress::{CountedEvents, Progress};
 use self::test_delivery::TEST_LIFETIME;
+use self::writes::{Editor, Identify, WriteTimes};
 use super::capacity::Capacity;
 use super::model::reply::AttributesReply;
 use super::model::time::{LedgerTime, Millis};
+use super::model::version::Version;
 use super::storage::extensible::impl_extensible;
 use super::user::context::Context;
 use super::user::settled::Settled;
@@ -31,6 +34,8 @@ use super::user::state::User;
 const RETENTION: Millis = Millis(400 * 24 * 3_600_000);
 /// The retention for an anonymous visitor. Most of them never return.
 const ANONYMOUS_RETENTION: Millis = Millis(30 * 24 * 3_600_000);
+/// How long the times of removals keep a user who has no attributes left.
+const REMOVALS_RETENTION: Millis = Millis(30 * 24 * 3_600_000);
 /// The size of a [`Targeting`]. It is a constant because replicas of different releases must count the same bytes.
 const TARGETING_BYTES: usize = 96;
 
@@ -49,28 +54,43 @@ pub(crate) struct Targeting {
     /// Whether the user is known only as the `anonymousId` of attributes and events.
     #[serde(default)]
     is_anonymous: bool,
+    #[serde(default)]
+    write_times: WriteTimes,
 }
-impl_extensible!(Targeting, released: 0, first: u64, as_released: |_| false, until 5: |targeting| !targeting.is_anonymous);
+impl_extensible!(Targeting, released: 0, first: u64, as_released: |_| false, until 5: |targeting| targeting.version() == Version::TARGETING);
 
 impl Targeting {
     fn retention(&self) -> Millis {
         if self.is_anonymous { ANONYMOUS_RETENTION } else { RETENTION }
     }
 
+    /// Returns the lowest rule version that can decode this state.
+    pub fn version(&self) -> Version {
+        if self.is_anonymous || !self.write_times.is_empty() { Version::TIMED_WRITES } else { Version::TARGETING }
+    }
+
+    /// Returns when the attributes and their write times expire, if there are any.
+    fn attributes_due(&self) -> Option<LedgerTime> {
+        match self.attributes.is_empty() {
+            true => self.write_times.has_removals().then(|| self.updated_at.plus(REMOVALS_RETENTION)),
+            false => Some(self.updated_at.plus(self.retention())),
+        }
+    }
+
     pub fn is_empty(&self) -> bool {
-        self.attributes.is_empty() && self.progress.is_empty() && self.counted.is_empty() && self.tests.is_empty()
+        self.attributes_due().is_none() && self.progress.is_empty() && self.counted.is_empty() && self.tests.is_empty()
     }
 
     /// Returns the approximate memory use.
     pub fn bytes(&self) -> u64 {
         let lists = size_of_val(&*self.progress) + size_of_val(&*self.tests) + self.counted.bytes();
-        (TARGETING_BYTES + lists + self.attributes.bytes()) as u64
+        (TARGETING_BYTES + lists + self.attributes.bytes() + self.write_times.bytes()) as u64
     }
 
     /// Removes expired entries. `User::pass_triggers` handles the timers of triggers.
     pub fn pass_time(&mut self, at: LedgerTime) {
-        if !self.attributes.is_empty() && self.updated_at.plus(self.retention()) <= at {
-            self.attributes = Attributes::default();
+        if self.attributes_due().is_some_and(|due| due <= at) {
+            (self.attributes, self.write_times) = Default::default();
         }
         self.counted.pass_time(at);
         self.tests.retain(|record| record.times.settled_at.plus(TEST_LIFETIME) > at);
@@ -78,16 +98,22 @@ impl Targeting {
 
     /// Returns the next time at which an entry expires or a trigger's timer fires.
     pub fn next_due(&self) -> Option<LedgerTime> {
-        let attributes = (!self.attributes.is_empty()).then(|| self.updated_at.plus(self.retention()));
         let tests = self.tests.first().map(|record| record.times.settled_at.plus(TEST_LIFETIME));
         let progress = self.progress.iter().map(|progress| progress.due(self.retention()));
-        progress.chain(attributes).chain(tests).chain(self.counted.next_due()).min()
+        progress.chain(self.attributes_due()).chain(tests).chain(self.counted.next_due()).min()
     }
 
     /// Adds the state of a merged ID. This user's attributes take precedence.
-    pub fn absorb(&mut self, other: Targeting) {
-        self.attributes = self.attributes.with_defaults(&other.attributes);
-        self.updated_at = self.updated_at.max(other.updated_at);
+    pub fn absorb(&mut self, other: Targeting, version: Version) {
+        let updated_at = self.updated_at.max(other.updated_at);
+        if version.keeps_write_times() {
+            let mut editor = Editor::new(Some(self), updated_at);
+            editor.absorb(&other);
+            (self.attributes, self.write_times) = editor.finish();
+        } else {
+            self.attributes = self.attributes.with_defaults(&other.attributes);
+        }
+        self.updated_at = updated_at;
         self.counted.absorb(other.counted);
         for progress in other.progress {
             match self.progress.iter_mut().find(|own| own.campaign_number == progress.campaign_number) {
@@ -98,11 +124,15 @@ impl Targeting {
     }
 }
 
-/// How an update names its user: by `userId` or by `anonymousId`.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Identity {
+/// How an update names its user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Identity {
+    /// By `userId`, or in the path of a request.
     Known,
+    /// By `anonymousId`.
     Anonymous,
+    /// By an ID that was merged into the user.
+    Merged,
 }
 
 impl User {
@@ -135,22 +165,48 @@ impl User {
     }
 
     /// Applies a patch to the stored attributes, unless the result would exceed a limit.
-    pub(crate) fn set_attributes(
+    pub(crate) fn set_attributes(&mut self, context: &Context<'_>, patch: AttributePatch, capacity: Capacity) -> AttributesReply {
+        let result = if context.settings.version.keeps_write_times() {
+            let write = Identify { patch, identity: Identity::Known, occurred_at: None };
+            let mut editor = Editor::new(self.targeting(), context.at);
+            (editor.apply(&write) == 0).then(|| editor.finish())
+        } else {
+            let before = self.targeting().map(|targeting| targeting.attributes.clone()).unwrap_or_default();
+            before.patched(&patch).map(|attributes| (attributes, WriteTimes::default()))
+        };
+        let Some(result) = result else { return AttributesReply::TooLarge };
+        let reply = AttributesReply::Set(result.0.clone());
+        if self.store_attributes(context, result, Identity::Known, capacity) { reply } else { AttributesReply::Full }
+    }
+
+    /// Applies the changes of an `identify` that are not outdated and that fit the limits for one user.
+    pub(crate) fn identify(&mut self, context: &Context<'_>, identify: &Identify, capacity: Capacity) -> AttributesReply {
+        let mut editor = Editor::new(self.targeting(), context.at);
+        let dropped_count = editor.apply(identify);
+        let is_stored = self.store_attributes(context, editor.finish(), identify.identity, capacity);
+        if is_stored { AttributesReply::Identified { dropped_count } } else { AttributesReply::Full }
+    }
+
+    /// Stores the result of an update, or returns `false` if the ledger has no capacity for its growth.
+    fn store_attributes(
         &mut self,
         context: &Context<'_>,
-        patch: &AttributePatch,
+        (attributes, mut write_times): (Attributes, WriteTimes),
         identity: Identity,
         capacity: Capacity,
-    ) -> AttributesReply {
-        let before = self.targeting().map(|targeting| targeting.attributes.clone()).unwrap_or_default();
-        let Some(attributes) = before.patched(patch) else { return AttributesReply::TooLarge };
-        let growth_max = if capacity.accepts_targeting(self) { context.bytes_left } else { 0 };
-        if attributes.bytes() as u64 > before.bytes() as u64 + growth_max {
-            return AttributesReply::Full;
+    ) -> bool {
+        let can_grow = capacity.accepts_targeting(self);
+        let bytes_before = self.targeting().map_or(0, |targeting| targeting.attributes.bytes());
+        if attributes.bytes() as u64 > bytes_before as u64 + if can_grow { context.bytes_left } else { 0 } {
+            return false;
         }
         let targeting = self.targeting_for_update(identity);
-        (targeting.attributes, targeting.updated_at) = (attributes.clone(), context.at);
+        if !can_grow {
+            // A removal must succeed in a full ledger, and must not use memory there.
+            write_times.limit_removals(&targeting.write_times);
+        }
+        (targeting.attributes, targeting.write_times, targeting.updated_at) = (attributes, write_times, context.at);
         self.evaluated_change = 0;
-        AttributesReply::Set(attributes)
+        true
     }
 }

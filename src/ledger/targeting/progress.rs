@@ -5,7 +5,8 @@
 //!     └───────────────────────────── not shown in time ─┴──────────────────────────┘
 //! ```
 //!
-//! An expiry keeps the count, so the next matching event triggers the campaign again.
+//! An expiry keeps the count, so the next matching event triggers the campaign again. The timers start at
+//! the event's own time. An event that is older than the trigger's expiry only counts.
 
 use serde::{Deserialize, Serialize};
 
@@ -64,11 +65,12 @@ impl Progress {
         }
     }
 
-    /// Counts an event. The user must not have an open delivery of the campaign.
-    fn count_event(&mut self, trigger: &Trigger, at: LedgerTime) {
+    /// Counts an event that arrives at `at`. The user must not have an open delivery of the campaign.
+    fn count_event(&mut self, trigger: &Trigger, occurred_at: LedgerTime, at: LedgerTime) {
         (self.count, self.last_event_at) = (self.count.saturating_add(1), at);
-        if self.count >= trigger.count && matches!(self.stage, Stage::Counting | Stage::Delivered { .. }) {
-            let ready_at = at.plus(trigger.delay);
+        let is_recent = at.since(occurred_at) <= trigger.expires;
+        if is_recent && self.count >= trigger.count && matches!(self.stage, Stage::Counting | Stage::Delivered { .. }) {
+            let ready_at = occurred_at.plus(trigger.delay);
             self.stage = Stage::Delayed { ready_at, until: ready_at.plus(trigger.expires) };
         }
     }
@@ -154,7 +156,7 @@ impl User {
                 last_event_at: context.at,
                 stage: Stage::Counting,
             });
-            progress.count_event(trigger, context.at);
+            progress.count_event(trigger, track.occurred_at.map_or(context.at, |at| at.min(context.at)), context.at);
             targeting.progress.push(progress);
         }
         self.pass_triggers(context);

@@ -84,5 +84,15 @@ pub struct Track {
     /// Whether the user is the `anonymousId` of an analytics SDK.
     #[serde(default)]
     pub is_anonymous: bool,
+    /// The event's time, if an analytics SDK reported it. `None` means the time of the command.
+    #[serde(default)]
+    pub occurred_at: Option<LedgerTime>,
 }
-impl_extensible!(Track, released: 0, first: u64, as_released: |_| false, until 4: |track| !track.is_anonymous);
+impl_extensible!(Track, released: 0, first: u64, as_released: |_| false, until 4: Track::fits_4_fields);
+
+impl Track {
+    /// Returns whether rule version 7 can represent the event.
+    pub(crate) fn fits_4_fields(&self) -> bool {
+        !self.is_anonymous && self.occurred_at.is_none()
+    }
+}

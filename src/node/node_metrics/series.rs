@@ -38,6 +38,7 @@ const LABELED_COUNTERS: [(&str, &str, &[&str]); 8] = [
             "requests",
             "batches",
             "event_batches",
+            "unauthenticated_batches",
             "feeds",
             "publishes",
             "connects_per_second",

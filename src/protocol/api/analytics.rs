@@ -17,13 +17,17 @@ use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
 
 use super::fields::new_id;
+use super::message_time::SenderClock;
 use super::targeting::PROPERTIES_MAX_BYTES;
 use crate::ledger::model::ids::{EventId, EventName, UserId};
+use crate::ledger::model::time::LedgerTime;
 use crate::ledger::targeting::attributes::{AttributePatch, Attributes};
 use crate::ledger::targeting::trigger::Event;
 
 /// Limit on the errors that are reported individually.
 const ERRORS_MAX: usize = 100;
+/// Limit on the memory of one message's flattened traits, which is enough for about 2,000 of them.
+const PATCH_MAX_BYTES: usize = 256 * 1024;
 
 /// An error that affects the whole batch.
 #[derive(Debug, thiserror::Error)]
@@ -55,7 +59,17 @@ pub struct Item {
     pub user: UserId,
     /// Whether the user is the message's `anonymousId`.
     pub is_anonymous: bool,
+    /// The message's time by the cluster's clock, if it has one.
+    pub occurred_at: Option<LedgerTime>,
     pub operation: Operation,
+}
+
+/// The inputs of parsing, other than the body.
+pub struct BatchContext<'a> {
+    pub filter: EventFilter<'a>,
+    pub received_at: LedgerTime,
+    /// `analytics.merge_anonymous`.
+    pub merges_anonymous: bool,
 }
 
 /// The campaigns' triggers, as far as parsing needs them.
@@ -89,6 +103,10 @@ impl BatchEvent {
 pub struct Traits {
     context: Option<Box<RawValue>>,
     own: Option<Box<RawValue>>,
+    /// The approximate memory use of the result of [`Traits::parse`].
+    pub patch_bytes: usize,
+    /// The `anonymousId` to merge into the user first.
+    pub merges: Option<UserId>,
 }
 
 impl Traits {
@@ -102,7 +120,7 @@ impl Traits {
 /// The effect of a message.
 pub enum Operation {
     Track(Box<BatchEvent>),
-    Identify(Traits),
+    Identify(Box<Traits>),
     /// Merges this ID into the item's user.
     Alias(UserId),
 }
@@ -115,6 +133,15 @@ impl Operation {
             Operation::Track(_) => "event",
             Operation::Identify(_) => "traits",
             Operation::Alias(_) => "previousId",
+        }
+    }
+
+    /// Returns the ID that the operation merges into the item's user.
+    fn merged_id(&self) -> Option<&UserId> {
+        match self {
+            Operation::Track(_) => None,
+            Operation::Identify(traits) => traits.merges.as_ref(),
+            Operation::Alias(previous) => Some(previous),
         }
     }
 }
@@ -162,18 +189,20 @@ impl Batch {
     ///
     /// # Errors
     /// [`BatchError`] if the body is not a JSON object with a `batch` array.
-    pub fn parse(body: &[u8], filter: &EventFilter<'_>) -> Result<Batch, BatchError> {
-        match Batch::parse_json(body, filter) {
-            Err(BatchError::Syntax(_)) => Batch::parse_json(&replace_non_finite(body), filter),
+    pub fn parse(body: &[u8], context: &BatchContext<'_>) -> Result<Batch, BatchError> {
+        match Batch::parse_json(body, context) {
+            Err(BatchError::Syntax(_)) => Batch::parse_json(&replace_non_finite(body), context),
             result => result,
         }
     }
 
-    fn parse_json(body: &[u8], filter: &EventFilter<'_>) -> Result<Batch, BatchError> {
+    fn parse_json(body: &[u8], context: &BatchContext<'_>) -> Result<Batch, BatchError> {
         #[derive(Deserialize)]
         struct Envelope<'a> {
             #[serde(borrow)]
             batch: &'a RawValue,
+            #[serde(borrow, rename = "sentAt")]
+            sent_at: Option<&'a RawValue>,
         }
         // Data errors quote the offending value, so they are replaced with a fixed message.
         let classify = |error: serde_json::Error| if error.is_data() { BatchError::Shape } else { BatchError::Syntax(error) };
@@ -183,8 +212,24 @@ impl Batch {
         }
         let envelope: Envelope<'_> = serde_json::from_slice(body).map_err(classify)?;
         let mut messages = serde_json::Deserializer::from_str(envelope.batch.get());
-        (&mut messages).deserialize_seq(MessagesVisitor { filter }).map_err(classify)
+        let clock = SenderClock::new(envelope.sent_at, context.received_at);
+        (&mut messages).deserialize_seq(MessagesVisitor { context, clock }).map_err(classify)
     }
+}
+
+/// Returns the `writeKey` of a request body, if it has one.
+#[must_use]
+pub fn write_key(body: &[u8]) -> Option<String> {
+    #[derive(Deserialize)]
+    struct Envelope {
+        #[serde(rename = "writeKey")]
+        write_key: String,
+    }
+    let envelope: serde_json::Result<Envelope> = match serde_json::from_slice(body) {
+        Err(error) if error.is_syntax() => serde_json::from_slice(&replace_non_finite(body)),
+        result => result,
+    };
+    envelope.ok().map(|envelope| envelope.write_key)
 }
 
 /// Replaces `NaN`, `Infinity` and `-Infinity` outside strings with `null`. Python writes these tokens although they are
@@ -209,7 +254,8 @@ fn replace_non_finite(body: &[u8]) -> Vec<u8> {
 
 /// Reads the messages one at a time, so that those without an effect use no memory.
 struct MessagesVisitor<'a> {
-    filter: &'a EventFilter<'a>,
+    context: &'a BatchContext<'a>,
+    clock: SenderClock,
 }
 
 impl<'de> Visitor<'de> for MessagesVisitor<'_> {
@@ -224,11 +270,14 @@ impl<'de> Visitor<'de> for MessagesVisitor<'_> {
         while let Some(raw) = messages.next_element::<&'de RawValue>()? {
             let index = batch.total;
             batch.total += 1;
-            match read_object::<Message<'_>>("batch", raw).and_then(|message| message.effect(self.filter)) {
-                Ok(Effect::Commit { user, is_anonymous, operation }) => items.push(Item { index, user, is_anonymous, operation }),
-                Ok(Effect::Unnamed) => batch.unnamed += 1,
-                Ok(Effect::Ignored) => batch.ignored += 1,
-                Ok(Effect::NoChange) => {}
+            match read_object::<Message<'_>>("batch", raw).and_then(|message| Ok((message.effect(self.context)?, message))) {
+                Ok((Effect::Commit { user, is_anonymous, operation }, message)) => {
+                    let occurred_at = self.clock.time_of(message.timestamp.or(message.original_timestamp), message.sent_at);
+                    items.push(Item { index, user, is_anonymous, occurred_at, operation });
+                }
+                Ok((Effect::Unnamed, _)) => batch.unnamed += 1,
+                Ok((Effect::Ignored, _)) => batch.ignored += 1,
+                Ok((Effect::NoChange, _)) => {}
                 Err(Invalid { field, detail }) => batch.rejections.add(ItemError { index, field, detail }),
             }
         }
@@ -259,6 +308,13 @@ struct Message<'a> {
     traits: Option<&'a RawValue>,
     #[serde(borrow)]
     context: Option<&'a RawValue>,
+    #[serde(borrow)]
+    timestamp: Option<&'a RawValue>,
+    /// RudderStack's Node SDK sends only this time.
+    #[serde(borrow)]
+    original_timestamp: Option<&'a RawValue>,
+    #[serde(borrow)]
+    sent_at: Option<&'a RawValue>,
 }
 
 #[derive(Deserialize)]
@@ -277,7 +333,7 @@ enum Effect {
     Unnamed,
     /// An unsupported message type.
     Ignored,
-    /// An `identify` without traits, or an `alias` of an ID to itself.
+    /// An `identify` without traits or a merge, or an `alias` of an ID to itself.
     NoChange,
 }
 
@@ -295,10 +351,10 @@ impl Invalid {
 }
 
 impl Message<'_> {
-    fn effect(&self, filter: &EventFilter<'_>) -> Result<Effect, Invalid> {
+    fn effect(&self, batch: &BatchContext<'_>) -> Result<Effect, Invalid> {
         match required_text("type", self.kind)?.as_str() {
-            "track" => self.track(filter),
-            "identify" => self.identify(),
+            "track" => self.track(&batch.filter),
+            "identify" => self.identify(batch),
             "alias" => self.alias(),
             _ => Ok(Effect::Ignored),
         }
@@ -320,15 +376,23 @@ impl Message<'_> {
         Ok(Effect::Commit { user, is_anonymous, operation: Operation::Track(Box::new(event)) })
     }
 
-    fn identify(&self) -> Result<Effect, Invalid> {
+    fn identify(&self, batch: &BatchContext<'_>) -> Result<Effect, Invalid> {
         let (user, is_anonymous) = self.user()?;
         let context = self.context.map(|raw| read_object::<Context<'_>>("context", raw)).transpose()?;
         let context = context.and_then(|context| context.traits);
-        if read_patch(context, self.traits)?.is_empty() {
+        let patch = read_patch(context, self.traits)?;
+        let patch_bytes = patch.bytes() + patch.overhead_bytes();
+        if patch_bytes > PATCH_MAX_BYTES {
+            return Err(Invalid::new("traits", "has thousands of values; hint: send only the traits that campaigns need"));
+        }
+        // An invalid ID has no data to merge, and must not cost the user the traits.
+        let anonymous = user_id("anonymousId", self.anonymous_id.filter(|_| batch.merges_anonymous)).unwrap_or(None);
+        let merges = anonymous.filter(|anonymous| *anonymous != user);
+        if patch.is_empty() && merges.is_none() {
             return Ok(Effect::NoChange);
         }
-        let traits = Traits { context: context.map(RawValue::to_owned), own: self.traits.map(RawValue::to_owned) };
-        Ok(Effect::Commit { user, is_anonymous, operation: Operation::Identify(traits) })
+        let traits = Traits { context: context.map(RawValue::to_owned), own: self.traits.map(RawValue::to_owned), patch_bytes, merges };
+        Ok(Effect::Commit { user, is_anonymous, operation: Operation::Identify(Box::new(traits)) })
     }
 
     fn alias(&self) -> Result<Effect, Invalid> {
@@ -354,7 +418,7 @@ impl Message<'_> {
 fn read_patch(context: Option<&RawValue>, own: Option<&RawValue>) -> Result<AttributePatch, Invalid> {
     let mut traits = read_map("context.traits", context)?;
     merge_traits(&mut traits, read_map("traits", own)?);
-    AttributePatch::from_traits(&traits).map_err(|error| Invalid::new("traits", format_args!("cannot be stored: {error}")))
+    Ok(AttributePatch::from_traits(&traits))
 }
 
 /// Merges `later` into `traits`. Nested objects are merged too, because each of their fields is a separate attribute.
@@ -411,14 +475,13 @@ fn event_id(message_id: &str) -> EventId {
         .expect("64 hexadecimal digits are a valid ID")
 }
 
-/// Groups items by user and keeps their order. IDs that an alias connects are one user.
+/// Groups items by user and keeps their order. IDs that a merge connects are one user.
 fn group_by_user(items: Vec<Item>) -> Vec<Vec<Item>> {
     // A union-find forest over item positions. Each item is joined to the first item that has one of its IDs.
     let mut parents: Vec<usize> = (0..items.len()).collect();
     let mut first_items: BTreeMap<UserId, usize> = BTreeMap::new();
     for (position, item) in items.iter().enumerate() {
-        let previous = if let Operation::Alias(previous) = &item.operation { Some(previous) } else { None };
-        for user in std::iter::once(&item.user).chain(previous) {
+        for user in std::iter::once(&item.user).chain(item.operation.merged_id()) {
             let first = *first_items.entry(user.clone()).or_insert(position);
             let (own, other) = (find_root(&mut parents, position), find_root(&mut parents, first));
             parents[own.max(other)] = own.min(other);
@@ -448,7 +511,8 @@ mod tests {
 
     fn parse_text(body: &str) -> Result<Batch, BatchError> {
         let matches = |event: &Event| event.properties.get("cart.total").map(|_| true).into_iter().collect();
-        Batch::parse(body.as_bytes(), &EventFilter { is_named: &|event| event == "checkout", matches: &matches })
+        let filter = EventFilter { is_named: &|event| event == "checkout", matches: &matches };
+        Batch::parse(body.as_bytes(), &BatchContext { filter, received_at: LedgerTime(0), merges_anonymous: false })
     }
 
     fn parse(messages: &[Value]) -> Batch {

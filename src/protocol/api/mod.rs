@@ -12,6 +12,7 @@ pub mod campaign;
 pub mod targeting;
 pub mod cursor;
 pub(crate) mod analytics;
+mod message_time;
 #[cfg(test)]
 mod tests;
 

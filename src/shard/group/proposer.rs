@@ -23,6 +23,8 @@ use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::limits::{HashKey, Settings};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
+use crate::ledger::targeting::trigger::Track;
+use crate::ledger::targeting::writes::Identify;
 use crate::ledger::{Command, Ledger};
 use crate::shard::config::Tuning;
 use crate::shard::log::raft_log::LogShared;
@@ -379,7 +381,8 @@ impl Proposer {
     }
 
     /// Converts a command's times to ledger time, which matters only while that is ahead of the clock. Otherwise a
-    /// publish would be offered early, and a delayed hello could seem older than the connection that it replaces.
+    /// publish would be offered early, a delayed hello could seem older than the connection that it replaces, and a new
+    /// event or `identify` would seem outdated.
     fn in_ledger_time(&self, mut command: Command) -> Command {
         match &mut command {
             Command::Publish { engagement, .. } => {
@@ -390,6 +393,8 @@ impl Proposer {
                 }
             }
             Command::Attach { attach, .. } => attach.waited = self.stamper.ledger_span(attach.waited),
+            Command::Track { track: Track { occurred_at: Some(at), .. }, .. }
+            | Command::Identify { identify: Identify { occurred_at: Some(at), .. }, .. } => *at = at.plus(Millis(self.stamper.ahead_ms())),
             _ => {}
         }
         command
@@ -472,6 +477,8 @@ impl Proposer {
             Command::Attach { attach, .. } => attach.context.is_default(),
             // Rule version 1 would lose the data of a dismiss.
             Command::Ack { ack, .. } => !ack.is_dismiss || ack.data.is_none() || version >= Version::EXTENDED_COMMANDS,
+            // Analytics SDKs send their times unasked, so their ordinary traffic must not prevent a rollback.
+            Command::Identify { .. } | Command::Track { .. } => version >= Version::TARGETING,
             command => matches!(command, Command::Dismiss { .. } | Command::Defer { .. } | Command::Audit(_)),
         };
         // An erasure is complete only under the newest rules.

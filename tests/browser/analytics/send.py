@@ -1,13 +1,15 @@
-"""Sends calls through the Python SDK of Segment or RudderStack. Reads `{vendor, url, writeKey, calls}` from stdin."""
+"""Sends calls through the Python SDK of Segment or RudderStack. Reads `{module, url, writeKey, calls}` from stdin."""
 
 import atexit
 import importlib
 import json
 import re
 import sys
+from datetime import datetime
 
 # The SDKs upload a partial batch after this interval. Segment's SDK splits large batches, so it needs a short one.
-UPLOAD_INTERVAL_SECONDS = {"segment": 0.5, "rudderstack": 60}
+# Segment's 1.x module, `analytics`, lacks these options.
+UPLOAD_INTERVAL_SECONDS = {"segment.analytics": 0.5, "rudderstack.analytics": 60}
 
 
 def allow_only_loopback(event, arguments):
@@ -24,7 +26,8 @@ def snake_case(name):
 
 def main():
     job = json.load(sys.stdin)
-    sdk = importlib.import_module(f"{job['vendor']}.analytics")
+    sdk = importlib.import_module(job["module"])
+    interval = UPLOAD_INTERVAL_SECONDS.get(job["module"])
     errors = []
     client = sdk.Client(
         job["writeKey"],
@@ -32,12 +35,13 @@ def main():
         gzip=True,
         timeout=60,
         on_error=lambda error, _batch: errors.append(str(error)),
-        upload_size=len(job["calls"]),
-        upload_interval=UPLOAD_INTERVAL_SECONDS[job["vendor"]],
+        **({"upload_size": len(job["calls"]), "upload_interval": interval} if interval else {}),
     )
     # At exit, the SDK would wait for one more upload interval.
     atexit.unregister(client.join)
     for method, fields in job["calls"]:
+        if "timestamp" in fields:
+            fields["timestamp"] = datetime.fromisoformat(fields["timestamp"])
         getattr(client, method)(**{snake_case(name): value for name, value in fields.items()})
     client.flush()
     if errors:

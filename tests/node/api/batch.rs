@@ -1,11 +1,15 @@
-//! `POST /v1/batch`: authentication, compression, invalid items and durability. The SDKs run in `tests/browser`.
+//! `POST /v1/batch`: authentication, compression, times, invalid items and durability. The SDKs run in `tests/browser`.
 
 use std::io::Write as _;
+use std::time::Duration;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use jiff::Timestamp;
 use reqwest::Method;
 use serde_json::{Value, json};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
 
 use crate::nodes::{common, dedicated};
 use crate::support::api::{Api, ApiResponse};
@@ -39,6 +43,153 @@ async fn attributes(node: &Node, user: &str) -> Value {
 
 fn identify(user: &str, traits: &Value) -> Value {
     json!({"type": "identify", "userId": user, "traits": traits})
+}
+
+/// Returns the time that many seconds ago.
+fn ago(seconds: u64) -> String {
+    (Timestamp::now() - Duration::from_secs(seconds)).to_string()
+}
+
+fn with(mut message: Value, field: &str, value: impl Into<Value>) -> Value {
+    message[field] = value.into();
+    message
+}
+
+/// Sends a compressed body without an `Authorization` header.
+async fn post_without_header(node: &Node, path: &str, body: &str) -> ApiResponse {
+    let api = Api::with_key(node, None);
+    api.send(api.request(Method::POST, path).header("content-encoding", "gzip").body(gzip(body.as_bytes()))).await
+}
+
+#[tokio::test]
+async fn key_may_be_in_the_body_on_every_path() {
+    for path in ["/v1/batch", "/v1/import", "/v1/import/"] {
+        let user = fresh("user");
+        let messages = json!([identify(&user, &json!({"plan": "pro"}))]);
+        let body = |key: &str| format!(r#"{{"batch":{messages},"padding":[NaN,"{}"],"writeKey":"{key}"}}"#, "x".repeat(1 << 20));
+        post_without_header(common(), path, &body(READ_KEY)).await.problem(403, "forbidden");
+        for rejected in [&body("wrong"), &body(""), r#"{"batch":[],"writeKey":7}"#, r#"{"batch":[]}"#, "{"] {
+            assert!(post_without_header(common(), path, rejected).await.problem(401, "unauthorized")["message"].is_string());
+        }
+        post_without_header(common(), path, &" ".repeat(BODY_MAX_BYTES + 1)).await.problem(413, "too_large");
+        let with_key = json!({"batch": messages, "writeKey": PUBLISH_KEY});
+        Api::with_key(common(), Some("wrong")).post(path, &with_key).await.problem(401, "unauthorized");
+        assert_eq!(attributes(common(), &user).await, json!({}));
+        post_without_header(common(), path, &body(PUBLISH_KEY)).await.ok(200);
+        assert_eq!(attributes(common(), &user).await, json!({"plan": "pro"}));
+    }
+    let event = json!({"event": "checkout", "writeKey": PUBLISH_KEY});
+    Api::with_key(common(), None).post("/v1/users/ann/events", &event).await.problem(401, "unauthorized");
+}
+
+/// Starts a batch without a key, and sends all but the last byte of its body.
+async fn stalled_batch(node: &Node, body_bytes: usize) -> TcpStream {
+    let mut stream = TcpStream::connect(node.address()).await.expect("the node accepts connections");
+    let request = format!("POST /v1/batch HTTP/1.1\r\nHost: x\r\nContent-Length: {body_bytes}\r\n\r\n{}", " ".repeat(body_bytes - 1));
+    // The node may reject the request before it is written.
+    let _ = stream.write_all(request.as_bytes()).await;
+    stream
+}
+
+#[tokio::test]
+async fn unauthenticated_bodies_take_no_slots_and_limited_memory() {
+    let node = dedicated(&[("limits.requests", "2"), ("limits.bulk_requests", "1"), ("http.header_timeout", "30s")]);
+    let mut stalled = Vec::new();
+    for _ in 0..20 {
+        stalled.push(stalled_batch(&node, 100).await);
+    }
+    post_without_header(&node, "/v1/batch", &json!({"batch": [], "writeKey": PUBLISH_KEY}).to_string()).await.ok(200);
+    for _ in 0..9 {
+        stalled.push(stalled_batch(&node, BODY_MAX_BYTES).await);
+    }
+    let api = Api::admin(&node);
+    let is_limited = async || (!api.get("/metrics").await.text.contains(r#"{limit="unauthenticated_batches"} 0"#)).then_some(());
+    wait::until("a body is rejected", is_limited).await;
+    send(&node, &[]).await.ok(200);
+}
+
+#[tokio::test]
+async fn unauthenticated_body_has_the_header_timeout() {
+    let node = dedicated(&[("http.header_timeout", "1s")]);
+    let (mut stream, mut response) = (stalled_batch(&node, 100).await, String::new());
+    wait::within("the connection closes", stream.read_to_string(&mut response)).await.expect("a response");
+    assert!(response.starts_with("HTTP/1.1 401") && response.contains("not received within 1s"), "{response}");
+}
+
+#[tokio::test]
+async fn message_time_is_corrected_by_sent_at() {
+    const DAY_S: u64 = 86_400;
+    let unix_s = Timestamp::now().as_second();
+    // The fields of the message, the batch's `sentAt`, and whether the message is newer than an hour.
+    let cases = [
+        (json!({"timestamp": ago(DAY_S)}), json!(ago(0)), false),
+        (json!({"timestamp": ago(DAY_S)}), Value::Null, false),
+        (json!({"timestamp": ago(DAY_S + 5)}), json!(ago(DAY_S)), true),
+        (json!({"timestamp": "2999-01-01T00:00:00Z"}), json!("2999-01-02T00:00:00Z"), false),
+        (json!({"timestamp": "2020-01-01T02:00:00+02:00"}), json!("2020-01-01T00:00:05Z"), true),
+        (json!({"timestamp": ago(DAY_S), "sentAt": ago(DAY_S)}), Value::Null, true),
+        (json!({"originalTimestamp": ago(DAY_S), "sentAt": ago(DAY_S)}), json!(ago(0)), false),
+        (json!({"timestamp": "2020-01-01 00:00:00 UTC"}), Value::Null, false),
+        (json!({"timestamp": "2020-01-01 00:00:00 -0500"}), Value::Null, false),
+        (json!({"timestamp": "1920-01-01"}), Value::Null, false),
+        (json!({"timestamp": (unix_s - 86_400) * 1_000}), Value::Null, false),
+        (json!({"timestamp": unix_s}), Value::Null, true),
+        (json!({"timestamp": "yesterday"}), json!([]), true),
+    ];
+    let node = dedicated(&[]);
+    let api = Api::admin(&node);
+    let campaign = json!({"engagement": {"payload": 1}, "audience": "everyone", "trigger": {"event": "checkout"}});
+    api.send(api.request(Method::PUT, "/v1/campaigns/csat").json(&campaign)).await.ok(201);
+    for (fields, sent_at, is_recent) in cases {
+        let user = fresh("user");
+        send(&node, &[with(identify(&user, &json!({"plan": "earlier"})), "timestamp", ago(3_600))]).await.ok(200);
+        let message = with(fields.clone(), "userId", user.as_str());
+        let track = with(with(message.clone(), "type", "track"), "event", "checkout");
+        let traits = with(with(message, "type", "identify"), "traits", json!({"plan": "later"}));
+        assert_eq!(api.post("/v1/batch", &json!({"batch": [track, traits], "sentAt": sent_at})).await.ok(200)["accepted"], 2);
+        let reason = api.get(&format!("/v1/users/{user}/campaigns")).await.ok(200)["campaigns"][0]["reason"].clone();
+        let expected = if is_recent { ["offline", "later"] } else { ["trigger", "earlier"] };
+        assert_eq!(json!([reason, attributes(&node, &user).await["plan"]]), json!(expected), "{fields} {sent_at}");
+    }
+}
+
+#[tokio::test]
+async fn traits_over_the_limits_are_dropped_and_counted() {
+    let node = dedicated(&[]);
+    let many = |count: usize| Value::Object((0..count).map(|index| (format!("k{index}"), json!(1))).collect());
+    let messages =
+        [identify("ann", &json!({"plan": "pro"})), identify("ann", &with(many(1_000), "plan", "free")), identify("bob", &many(3_000))];
+    let result = send(&node, &messages).await.ok(200);
+    assert_eq!(json!([result["accepted"], result["rejected"], result["dropped_attributes"]]), json!([2, 1, 937]), "{result}");
+    assert_eq!(attributes(&node, "ann").await["plan"], "free");
+    assert!(Api::admin(&node).get("/metrics").await.text.lines().any(|line| line == "engage_attributes_dropped_total 937"));
+}
+
+#[tokio::test]
+async fn identify_merges_both_ids_only_if_configured() {
+    let node = dedicated(&[("analytics.merge_anonymous", "true")]);
+    let [visitor, ann, bob] = ["visitor", "ann", "bob"].map(fresh);
+    let messages = [
+        json!({"type": "identify", "anonymousId": visitor, "traits": {"plan": "none", "source": "ad"}}),
+        json!({"type": "identify", "anonymousId": visitor, "userId": ann}),
+        json!({"type": "identify", "anonymousId": visitor, "userId": ann, "traits": {"plan": "pro"}}),
+        json!({"type": "identify", "anonymousId": visitor, "userId": bob, "traits": {"plan": "team"}}),
+    ];
+    for (node, expected) in [(&node, json!({"plan": "pro", "source": "ad"})), (common(), json!({"plan": "pro"}))] {
+        for sent in [&messages[..], &messages[..2]] {
+            assert_eq!(send(node, sent).await.ok(200)["accepted"], sent.len());
+            assert_eq!((&attributes(node, &ann).await, attributes(node, &bob).await), (&expected, json!({"plan": "team"})));
+        }
+    }
+}
+
+#[tokio::test]
+async fn automatic_merges_cannot_stop_deliveries() {
+    let node = dedicated(&[("analytics.merge_anonymous", "true"), ("cluster.shards", "1"), ("limits.ledger_bytes_per_shard", "1MiB")]);
+    let sign_in = |number| with(identify(&format!("user-{number}"), &json!({"plan": "pro"})), "anonymousId", format!("visitor-{number}"));
+    let result = send(&node, &(0..1_500).map(sign_in).collect::<Vec<_>>()).await.ok(200);
+    assert!(result["errors"][0]["detail"].as_str().expect("an error").contains("limits.ledger_bytes_per_shard"), "{result}");
+    Api::admin(&node).queue_plain("bob", "receipt").await;
 }
 
 #[tokio::test]
@@ -84,7 +235,7 @@ async fn invalid_items_do_not_affect_the_others() {
         json!({"type": "alias", "userId": "private-bob", "previousId": "visitor-7"}),
         json!({"type": "alias", "userId": "visitor-7", "previousId": "private-ann"}),
         identify("private-ann", &json!({"plan": "pro", "address": {"city": "Oslo"}})),
-        identify("private-ann", &json!({"plan": "team", "notes": "x".repeat(5000)})),
+        identify("private-ann", &json!({"plan": "team", "notes": "x".repeat(40_000)})),
         json!({"type": "group", "userId": "private-ann", "groupId": "acme"}),
     ];
     let result = send(&node, &messages).await.ok(200);

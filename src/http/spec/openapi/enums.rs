@@ -79,7 +79,7 @@ pub fn of_api() -> Vec<(&'static str, Object)> {
         (
             "AttributePatch",
             values_by_name(
-                "Attributes to set. `null` removes one.",
+                "Attributes to set. `null` removes one, and those below its name.",
                 OneOfBuilder::new().item(ObjectBuilder::new().schema_type(Type::Null)),
             ),
         ),

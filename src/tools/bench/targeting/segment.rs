@@ -45,6 +45,8 @@ fn identify(user: &str, number: usize) -> Value {
     let time = format!("{:02}:{:02}:{:02}", rng.random_range(0..24), rng.random_range(0..60), rng.random_range(0..60));
     let company = pick(rng, &["Northwind Traders", "Acme Labs", "Globex", "Initech Software"]);
     let mut item = item("identify", user, number);
+    // As in an import, each user has other write times. Those of a message that was just sent would take no memory.
+    item["timestamp"] = json!(format!("{date}T{time}Z"));
     item["traits"] = json!({
         "plan": pick(rng, &["free", "starter", "pro", "enterprise"]),
         "seats": rng.random_range(1..200),
