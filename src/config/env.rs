@@ -89,6 +89,7 @@ fn parse(text: &str, kind: Kind) -> Result<Value, String> {
         _ if text.is_empty() => Err("is empty; hint: unset the variable to get the default".to_owned()),
         Kind::Text => Ok(Value::from(text)),
         Kind::Number => text.parse::<u64>().map(Value::from).map_err(|_| "is not a whole number".to_owned()),
+        Kind::Boolean => text.parse::<bool>().map(Value::from).map_err(|_| "is not `true` or `false`".to_owned()),
     }
 }
 

@@ -9,6 +9,7 @@ use super::Config;
 pub(super) enum Kind {
     Text,
     Number,
+    Boolean,
     /// Comma-separated.
     List,
     /// `name:key:role`, comma-separated.
@@ -71,6 +72,7 @@ fn kind_of(section: &str, key: &str, default: &serde_json::Value) -> Kind {
     match default {
         _ if (section, key) == ("auth", "api_keys") => Kind::ApiKeys,
         serde_json::Value::Number(_) => Kind::Number,
+        serde_json::Value::Bool(_) => Kind::Boolean,
         serde_json::Value::Array(_) => Kind::List,
         _ => Kind::Text,
     }

@@ -107,11 +107,10 @@ fn removals_are_limited() {
 #[test]
 fn nearly_full_ledger_accepts_updates_and_removals() {
     let mut harness = Harness::with_settings(Settings { ledger_bytes_max: 3_000, ..Settings::default() });
-    let mut note = String::new();
-    while harness.ledger.counts().ledger_bytes < 2_700 {
-        note.push_str("0123456789");
-        patch(&mut harness, &json!({"note": note, "plan": "pro"}));
-    }
+    let note = |length: usize| json!({"note": "x".repeat(length), "plan": "pro"});
+    (1..300)
+        .find(|tens| patch(&mut harness, &note(10 * tens)).reply == Reply::Attributes(AttributesReply::Full))
+        .expect("the ledger fills");
     harness.advance(10_000);
     let bytes = harness.ledger.counts().ledger_bytes;
     identify(&mut harness, &json!({"plan": "max", "unknown": null}), 5);

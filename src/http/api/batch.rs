@@ -114,7 +114,7 @@ pub struct BatchError {
 /// The body may be compressed with gzip. The messages of one user are applied in order. An invalid message does not
 /// fail the batch. After a 503, some messages may have been applied, and it is safe to send the batch again.
 ///
-/// `/v1/import` and `/v1/import/` are the same route. Without an `Authorization` header, the key is the body's `writeKey`.
+/// `/v1/import` and `/v1/import/` are the same route. The key may also be the body's `writeKey`.
 #[utoipa::path(
     post, path = "/v1/batch", tag = "users", operation_id = "sendBatch",
     request_body(content = AnalyticsBatch),
@@ -253,7 +253,7 @@ impl Runner<'_> {
                 tracked.map(|()| 0).map_err(|error| targeting::event_problem(self.api, error))
             }
             Operation::Identify(traits) => {
-                // The merge comes first, so that the traits cannot cause an offer that the visitor has already answered.
+                // Merge first, so that the traits cannot cause an offer that the visitor has already answered.
                 let merged = match &traits.merges {
                     Some(anonymous) => self.merge_anonymous(&user, anonymous).await,
                     None => Ok(()),
@@ -283,7 +283,7 @@ impl Runner<'_> {
         }
     }
 
-    /// Merges an `anonymousId` into the user. An ID that is already merged stays with its user, as on a shared computer.
+    /// Merges an `anonymousId` into the user. An ID that is already merged stays with its first user.
     async fn merge_anonymous(&self, user: &UserId, anonymous: &UserId) -> Result<(), Problem> {
         let read = &self.api.read;
         // SDKs repeat both IDs in every message, and even a repeated merge takes several commits.

@@ -84,8 +84,8 @@ pub async fn attributes(api: web::Data<Api>, request: HttpRequest) -> Result<Htt
 /// Change a user's attributes
 ///
 /// Merges the object into the stored attributes. `null` removes a key and the keys below it, so `company` also removes
-/// `company.plan`. A user has at most 64 keys and 4 KiB, which expire 400 days after the last change. A connected user who
-/// starts to match a campaign is offered it immediately.
+/// `company.plan`. A user has at most 64 keys and 4 KiB, which expire 400 days after the last change. A connected user
+/// who starts to match a campaign is offered it immediately.
 #[utoipa::path(
     patch, path = "/v1/users/{user}/attributes", tag = "users", operation_id = "setAttributes",
     params(schemas::UserPath),

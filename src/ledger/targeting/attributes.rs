@@ -164,8 +164,8 @@ impl AttributePatch {
         if fits { Ok(patch) } else { Err(AttributesError::TooLarge) }
     }
 
-    /// Reads the traits of an analytics SDK. Nested objects are flattened, and unsupported values are skipped. The patch
-    /// may exceed the limits, because only the ledger can tell which names the user already has.
+    /// Reads the traits of an analytics SDK. Nested objects are flattened, and unsupported values are skipped. The
+    /// patch may exceed the limits, because only the ledger can tell which names the user already has.
     #[must_use]
     pub fn from_traits(traits: &Map<String, Json>) -> AttributePatch {
         let mut changes = BTreeMap::new();

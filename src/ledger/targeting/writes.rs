@@ -1,8 +1,8 @@
 //! Writes to a user's attributes, ordered by their times instead of by their arrival.
 //!
 //! Analytics SDKs retry and reorder their messages. Each attribute therefore keeps the time of its last write, and a
-//! removal keeps its time too, so that an older message cannot restore the value. Times are whole seconds. Of two writes
-//! in the same second, the later arrival wins.
+//! removal keeps its time too, so that an older message cannot restore the value. Times are whole seconds. Within one
+//! second, the later arrival wins.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

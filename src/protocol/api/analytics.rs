@@ -26,7 +26,7 @@ use crate::ledger::targeting::trigger::Event;
 
 /// Limit on the errors that are reported individually.
 const ERRORS_MAX: usize = 100;
-/// Limit on the memory of one message's flattened traits, which is enough for about 2,000 of them.
+/// Limit on the memory of one message's flattened traits, which is enough for about 3,000 of them.
 const PATCH_MAX_BYTES: usize = 256 * 1024;
 
 /// An error that affects the whole batch.

@@ -157,8 +157,11 @@ async fn message_time_is_corrected_by_sent_at() {
 async fn traits_over_the_limits_are_dropped_and_counted() {
     let node = dedicated(&[]);
     let many = |count: usize| Value::Object((0..count).map(|index| (format!("k{index}"), json!(1))).collect());
-    let messages =
-        [identify("ann", &json!({"plan": "pro"})), identify("ann", &with(many(1_000), "plan", "free")), identify("bob", &many(3_000))];
+    let messages = [
+        identify("ann", &json!({"plan": "pro"})),
+        identify("ann", &with(many(1_000), "plan", "free")),
+        identify("bob", &json!({"x".repeat(100): many(2_000)})),
+    ];
     let result = send(&node, &messages).await.ok(200);
     assert_eq!(json!([result["accepted"], result["rejected"], result["dropped_attributes"]]), json!([2, 1, 937]), "{result}");
     assert_eq!(attributes(&node, "ann").await["plan"], "free");

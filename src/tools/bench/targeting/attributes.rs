@@ -1,4 +1,4 @@
-//! The `attributes` job: measures the memory per user with ten attributes and their write times, set through `/v1/batch`.
+//! The `attributes` job: measures the memory per user with ten attributes and their write times, from `/v1/batch`.
 //!
 //! The nodes run in this process, so that the job can wait for their snapshots. As in `answers`, memory is the growth in
 //! anonymous resident memory of the whole process. It includes the users' IDs, the caches of the Raft log and whatever
