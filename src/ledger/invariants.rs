@@ -201,8 +201,9 @@ impl Ledger {
         ensure(due == user.settled.forget_due(), || "the stored expiry time of the settled records is wrong".to_string())
     }
 
-    /// Checks that no delivery waits while an eligible device has capacity, and that no hidden device holds a delivery
-    /// for the active device while another device is visible.
+    /// Checks that no delivery waits while an eligible device has capacity, that no hidden device holds a delivery
+    /// for the active device while another device is visible, and that no attached device of an ineligible user holds
+    /// one.
     fn check_nothing_waits(&self, id: &UserId, user: &User) -> Result<(), InvariantViolation> {
         if is_behind(self, user)
             || self.campaigns.is_start_due(self.now)
@@ -232,6 +233,10 @@ impl Ledger {
                 format!("{} is not offered although a device has capacity", delivery.id())
             })?;
             ensure(user.next_grant(&context, delivery).is_none(), || format!("{} is not granted although it may resume", delivery.id()))?;
+            let is_held = delivery.holders().iter().any(|holder| user.devices.connection_of(&holder.device).is_some());
+            ensure(!is_held || !user.is_ineligible_for(&context, delivery), || {
+                format!("{} is held although the user is no longer eligible", delivery.id())
+            })?;
             ensure(user.hidden_holder(delivery, &context).is_none(), || {
                 format!("{} is held by a hidden device while another device is visible", delivery.id())
             })?;

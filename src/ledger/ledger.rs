@@ -602,6 +602,10 @@ impl Ledger {
         if !version_before.limits_targeting_data() && self.campaigns.changes() > 0 {
             self.schedule_cleanup();
         }
+        // The new rules may select other users, and may withdraw offers.
+        if version.compares_by_meaning() && !version_before.compares_by_meaning() && self.campaigns.changes() > 0 {
+            self.campaigns.start_sweep();
+        }
         if version.stores_responses() && !version_before.stores_responses() {
             self.import_responses();
         }

@@ -19,7 +19,8 @@
 //! | How is a delivery withdrawn or settled? | `User::withdraw`, `User::settle` | `user/state.rs` |
 //! | When does a delivery or lease expire? | `User::pass_time` | `user/due.rs` |
 //! | Which campaigns does a user receive? | `User::join_campaigns` | `campaign/deliveries.rs` |
-//! | Does a campaign select a user? | `Subject::is_selected_by` | `campaign/selection.rs` |
+//! | Does a campaign select a user? | `Subject::exclusions` | `campaign/selection.rs` |
+//! | When is a campaign's offer withdrawn? | `User::withdraw_ineligible` | `campaign/eligibility.rs` |
 //! | When does an event trigger a campaign? | `User::track` | `targeting/progress.rs` |
 //! | Which answers are stored? | `User::record` | `responses/record.rs` |
 //!

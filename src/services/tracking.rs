@@ -21,6 +21,7 @@ use crate::interfaces::{Read, ReadError};
 use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::model::reply::TrackReply;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::targeting::condition::Comparison;
 use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ledger::targeting::trigger::{Evaluation, Event, Track, Trigger};
 use crate::ledger::{Command, Reply};
@@ -55,13 +56,15 @@ pub enum EventError {
 pub struct Triggers {
     digest: u64,
     by_event: BTreeMap<String, Vec<Trigger>>,
+    /// Follows the rule version of shard 0, so that all nodes get the same results during an upgrade.
+    comparison: Comparison,
 }
 
 impl Triggers {
-    fn new(digest: u64, triggers: Vec<Trigger>) -> Triggers {
+    fn new(digest: u64, triggers: Vec<Trigger>, comparison: Comparison) -> Triggers {
         let mut by_event: BTreeMap<String, Vec<Trigger>> = BTreeMap::new();
         triggers.into_iter().for_each(|trigger| by_event.entry(trigger.event.to_string()).or_default().push(trigger));
-        Triggers { digest, by_event }
+        Triggers { digest, by_event, comparison }
     }
 
     /// Returns whether any campaign names the event.
@@ -84,7 +87,7 @@ impl Triggers {
 
     /// Returns an evaluation for each trigger that names the event, or `None` if none of them matches.
     fn evaluate(&self, event: &Event) -> Option<Vec<Evaluation>> {
-        let evaluations = event.evaluate(self.by_event.get(event.name.as_str())?, LedgerTime(clock::cluster_ms()));
+        let evaluations = event.evaluate(self.by_event.get(event.name.as_str())?, LedgerTime(clock::cluster_ms()), self.comparison);
         evaluations.iter().any(|evaluation| evaluation.is_match).then_some(evaluations)
     }
 }
@@ -137,7 +140,8 @@ impl Events {
         }
         let (check, checked_at) = (self.check_count.fetch_add(1, Ordering::SeqCst) + 1, Some(clock::monotonic()));
         let triggers = match self.read.targeting(CAMPAIGN_SHARD, &TargetingQuery::Triggers { known: cache.triggers.digest }).await? {
-            TargetingReply::Triggers { digest, triggers } => Arc::new(Triggers::new(digest, triggers)),
+            TargetingReply::Triggers { digest, triggers } => Arc::new(Triggers::new(digest, triggers, Comparison::BySpelling)),
+            TargetingReply::TriggersByMeaning { digest, triggers } => Arc::new(Triggers::new(digest, triggers, Comparison::ByMeaning)),
             TargetingReply::SameTriggers => Arc::clone(&cache.triggers),
             // No trigger can exist while an older node owns the shard.
             TargetingReply::Unsupported => Arc::default(),

@@ -130,6 +130,29 @@ test("what belongs on another page keeps nothing waiting, however much it is", a
   await page.getByRole("region", { name: "Here" }).waitFor();
 });
 
+test("a campaign that waits for its page is shown only while the user is in its audience", async () => {
+  const user = `ann-${++users}`;
+  const setPlan = (plan) => node.api.call("PATCH", `/v1/users/${user}/attributes`, { body: { billing_plan: plan } });
+  const waitsFor = (reason) =>
+    until(`the reason is ${reason}`, async () => (await node.api.call("GET", `/v1/users/${user}/campaigns`)).body.campaigns[0].reason === reason);
+  const engagement = { payload: { kind: "banner", title: "Upgrade", where: "/billing" } };
+  await node.api.call("PUT", "/v1/campaigns/upgrade", { body: { engagement, audience: { match: { billing_plan: "free" } } } });
+  await setPlan("free");
+  const page = await open({ user });
+  await waitsFor("page");
+
+  await setPlan("pro");
+  // Messages arrive in order, so the page has the withdraw once it shows this toast.
+  await node.api.publish(user, { id: "marker", payload: { kind: "toast", title: "Marker" } });
+  await page.getByRole("region", { name: "Marker" }).waitFor();
+  await page.evaluate(() => history.pushState(null, "", "/billing"));
+  await waitsFor("audience");
+  assert.equal(await page.getByRole("region", { name: "Upgrade" }).count(), 0);
+
+  await setPlan("free");
+  await page.getByRole("region", { name: "Upgrade" }).waitFor();
+});
+
 test("who signs in later, without a new page, is shown what waits for them", async () => {
   const user = `ann-${++users}`;
   let isSignedIn = false;

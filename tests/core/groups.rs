@@ -253,12 +253,13 @@ fn paused_campaign_delays_the_grant_only_while_unseen() {
 }
 
 #[test]
-fn grant_waits_while_the_audience_excludes_the_user() {
+fn excluded_user_gets_a_new_offer_instead_of_a_grant() {
     let mut harness = with_deferred_campaign();
     let audience = Audience::Tags([("plan".to_owned(), ["pro".to_owned()].into())].into());
     put(&mut harness, CampaignSpec { audience, ..nps() });
     assert!(harness.resume("phone", "nps", 2).is_empty());
-    assert!(put(&mut harness, nps()).contains(&"phone: grant nps 2".to_owned()));
+    let effects = put(&mut harness, nps());
+    assert!(matches!(&effects[..], [offer] if offer.starts_with("phone: offer nps #2")), "{effects:?}");
 }
 
 #[test]

@@ -13,6 +13,8 @@ mod limits;
 mod device_scope;
 mod campaigns;
 mod targeting;
+mod conditions;
+mod eligibility;
 mod capacity;
 mod audit;
 mod groups;

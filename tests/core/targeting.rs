@@ -32,7 +32,7 @@ pub const DAY: u64 = 24 * HOUR;
 
 type Step = fn(&mut Harness);
 
-fn trigger(count: u32, delay_ms: u64) -> Trigger {
+pub fn trigger(count: u32, delay_ms: u64) -> Trigger {
     Trigger { event: EventName::parse("checkout").unwrap(), condition: None, count, delay: Millis(delay_ms), expires: Millis(HOUR) }
 }
 
@@ -48,7 +48,7 @@ fn draft() -> CampaignSpec {
     with(CampaignOptions { is_draft: true, ..CampaignOptions::default() })
 }
 
-fn matching(condition: &Value) -> CampaignSpec {
+pub fn matching(condition: &Value) -> CampaignSpec {
     CampaignSpec { audience: Audience::Match(Condition::parse(&condition.to_string()).unwrap()), ..nps() }
 }
 

@@ -1,5 +1,5 @@
-//! Creates campaigns for everyone, edits and pauses them, and ends or deletes some. A campaign that is still running
-//! must have reached every user by the end of the run.
+//! Creates campaigns for everyone, edits and pauses them, and ends or deletes some. Users leave the audience for a
+//! while. A campaign that is still running must have reached every user by the end of the run.
 
 use engage::tools::history::record::Event;
 use rand::rngs::StdRng;
@@ -60,7 +60,25 @@ pub fn is_campaign(id: &str) -> bool {
     id.starts_with(ID_PREFIX)
 }
 
+/// Returns an audience of all users, except those who have left and not yet returned. Each attribute is written only
+/// once, so a delayed request cannot exclude a user again.
+fn audience(id: &str) -> Value {
+    json!({"match": {"$or": [{format!("left-{id}"): null}, {format!("returned-{id}"): true}]}})
+}
+
 impl Workload {
+    /// Takes some users out of a new campaign's audience, while their offers are probably not yet acked.
+    async fn exclude_temporarily(&mut self, id: &str) {
+        let users: Vec<String> = self.context.users().into_iter().filter(|_| self.rng.random_bool(0.5)).collect();
+        for (change, counter) in [("left", "audience_left"), ("returned", "audience_returned")] {
+            for user in &users {
+                let body = Some(json!({format!("{change}-{id}"): true}));
+                self.send(Request { method: "PATCH", path: format!("/v1/users/{user}/attributes"), body }, counter).await;
+            }
+            sleep_ms(self.rng.random_range(RETRY_DELAY_MS)).await;
+        }
+    }
+
     async fn run(&mut self, id: &str) {
         self.has_unknown_result = false;
         let steps = self.rng.random_range(1..=3);
@@ -77,9 +95,12 @@ impl Workload {
             }
             let payload = json!({"campaign": id, "edit": edit});
             self.context.record(Event::Campaign { id: id.to_owned(), payload: payload.clone() });
-            let body = json!({"audience": "everyone", "engagement": {"payload": payload, "steps": steps}});
+            let body = json!({"audience": audience(id), "engagement": {"payload": payload, "steps": steps}});
             let put = Request { method: "PUT", path: campaign_path(id), body: Some(body) };
             self.send(put, if edit == 0 { "campaign_made" } else { "campaign_edited" }).await;
+            if edit == 0 {
+                self.exclude_temporarily(id).await;
+            }
         }
         if self.rng.random_bool(0.3) {
             sleep_ms(self.rng.random_range(BETWEEN_CHANGES_MS)).await;

@@ -4,7 +4,6 @@
 //! and withdrawn when it is withdrawn.
 
 use super::registry::{Campaigns, Due, Listable};
-use super::selection::Subject;
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::limits::Settings;
@@ -118,7 +117,7 @@ impl User {
         if self.merge_wait_until(context.settings).is_some_and(|until| until > context.at) {
             return;
         }
-        for id in context.campaigns.for_user(&Subject::of(context.user, self, context.at)) {
+        for id in context.campaigns.for_user(&self.subject(context)) {
             if self.has_received(context.campaigns, (context.at, context.settings.version), &id) {
                 continue;
             }
@@ -134,15 +133,6 @@ impl User {
             self.create_campaign_delivery(context, &id);
         }
         self.evaluated_change = context.campaigns.changes();
-    }
-
-    /// Returns whether a delivery may still be offered. An edit to the campaign's audience or start time can exclude a
-    /// delivery that the user has not seen yet.
-    pub fn is_still_targeted(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
-        let ignores_edits = !context.settings.version.campaign_edit_affects_unseen() || delivery.is_seen() || !delivery.is_of_campaign();
-        ignores_edits
-            || mutant!(CampaignEditIgnored)
-            || context.campaigns.targets_user(&delivery.content, &Subject::of(context.user, self, context.at))
     }
 
     /// Returns whether an open delivery or a record of this ID blocks the campaign.

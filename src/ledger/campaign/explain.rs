@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::registry::{Presence, StoredCampaign};
-use super::selection::Subject;
+use super::selection::{Criteria, Exclusion, Subject};
 use super::{Audience, Campaign, CampaignEnd, CampaignState};
 use crate::ledger::capacity::Capacity;
 use crate::ledger::ledger::Ledger;
@@ -61,6 +61,7 @@ pub struct Explanation {
 
 type Finding = (Cause, Cow<'static, str>);
 
+const TAGS_UNKNOWN: &str = "Token tags are checked only while the user is connected";
 const NOT_CONNECTED: Finding = (Cause::Offline, Cow::Borrowed("the user is not connected"));
 const STORE_FULL: Finding = (Cause::Storage, Cow::Borrowed("the response store is full, so the campaign is not offered to more users"));
 const LEDGER_FULL: Finding =
@@ -79,7 +80,7 @@ impl Ledger {
     /// Explains every campaign that is not deleted, newest first.
     pub(crate) fn explain(&self, id: &UserId, at: LedgerTime) -> Vec<Explanation> {
         let user = self.user_with_campaign_changes(id).unwrap_or_default();
-        let inquiry = Inquiry { ledger: self, user: &user, subject: Subject::of(id, &user, at) };
+        let inquiry = Inquiry { ledger: self, user: &user, subject: Subject::of(id, &user, (at, self.settings.version)) };
         let mut all: Vec<&StoredCampaign> =
             self.campaigns.by_id.values().filter(|stored| !stored.snapshot.campaign.is_taken_back()).collect();
         all.sort_by_key(|stored| Reverse(stored.snapshot.campaign.number));
@@ -99,13 +100,13 @@ impl Inquiry<'_> {
             return finding;
         }
         if let Some(delivery) = self.user.replay.of(campaign.id()).next() {
-            let may_be_excluded = delivery.holders().is_empty() && !delivery.is_seen() && self.subject.can_check(campaign);
             let storage = storage().filter(|_| delivery.state == State::Queued);
-            let finding = storage.or_else(|| self.excluded(campaign).filter(|_| may_be_excluded));
+            let finding = storage.or_else(|| self.withheld(campaign, delivery));
             let device = || self.no_matching_device(campaign).filter(|_| delivery.holders().is_empty());
             return finding.or_else(device).unwrap_or_else(|| self.open(delivery));
         }
-        let finding = self.settled(campaign).or_else(storage).or_else(|| self.excluded(campaign)).or_else(|| self.untriggered(campaign));
+        let finding = self.settled(campaign).or_else(storage).or_else(|| self.excluded(campaign));
+        let finding = finding.or_else(|| self.untriggered(campaign).filter(|_| !self.subject.has_unused_trigger(campaign)));
         finding.or_else(|| self.no_matching_device(campaign)).unwrap_or(match self.subject.presence {
             _ if self.ledger.capacity() == Capacity::Full => LEDGER_FULL,
             Presence::Offline => NOT_CONNECTED,
@@ -171,27 +172,38 @@ impl Inquiry<'_> {
         Some((Cause::Settled, format!("{what} {} ago; {next}", approximately(at.since(record.times.settled_at))).into()))
     }
 
-    /// Checks the audience and the rollout.
+    /// Describes the first requirement that the user does not meet.
     fn excluded(&self, campaign: &Campaign) -> Option<Finding> {
-        let subject = &self.subject;
-        let is_offline = subject.presence == Presence::Offline;
-        let audience = match &campaign.spec().audience {
-            _ if subject.is_in_audience(campaign) => None,
+        self.subject.exclusions(Criteria::of(campaign)).find_map(|exclusion| match exclusion {
+            Exclusion::Audience => self.outside_audience(campaign).map(|detail| (Cause::Audience, detail.into())),
+            Exclusion::Rollout => {
+                let percent = Number::parse(&format!("{}e-2", campaign.spec().options.rollout?))?;
+                Some((Cause::Percent, format!("the user is not among the selected {percent}% of users").into()))
+            }
+            Exclusion::Trigger => self.untriggered(campaign),
+        })
+    }
+
+    /// Describes the requirement that keeps an open delivery from being shown.
+    fn withheld(&self, campaign: &Campaign, delivery: &Delivery) -> Option<Finding> {
+        let is_enforced = self.ledger.settings.version.requires_eligibility_until_shown();
+        let (cause, detail) = self.excluded(campaign).filter(|_| !delivery.is_seen())?;
+        // The tags that the user had when the delivery was created probably return with the next connection.
+        let needs_tags = detail.ends_with(TAGS_UNKNOWN);
+        (!needs_tags && (is_enforced || delivery.holders().is_empty() && cause != Cause::Trigger)).then_some((cause, detail))
+    }
+
+    fn outside_audience(&self, campaign: &Campaign) -> Option<String> {
+        let is_offline = self.subject.presence == Presence::Offline;
+        match &campaign.spec().audience {
             Audience::Match(condition) => {
-                condition.mismatch(subject.inputs()).map(|detail| match is_offline && detail.contains(" is not set;") {
-                    true => format!("{detail}. Token tags are checked only while the user is connected"),
-                    false => detail,
-                })
+                let detail = condition.mismatch(self.subject.inputs())?;
+                Some(if is_offline && detail.contains(" is not set;") { format!("{detail}. {TAGS_UNKNOWN}") } else { detail })
             }
             Audience::Tags(_) if is_offline => None,
             Audience::Tags(required) => self.missing_tag(required),
             Audience::Everyone | Audience::Listed => Some("the user is not on the campaign's list".to_owned()),
-        };
-        audience.map(|detail| (Cause::Audience, detail.into())).or_else(|| {
-            let percent = Number::parse(&format!("{}e-2", campaign.spec().options.rollout?))?;
-            (!subject.is_in_rollout(campaign))
-                .then(|| (Cause::Percent, format!("the user is not among the selected {percent}% of users").into()))
-        })
+        }
     }
 
     fn no_matching_device(&self, campaign: &Campaign) -> Option<Finding> {
@@ -213,8 +225,9 @@ impl Inquiry<'_> {
         let (trigger, progress) = (campaign.trigger()?, self.subject.progress(campaign));
         let (event, count) = (&trigger.event, progress.map_or(0, |progress| progress.count));
         let detail = match progress.map(|progress| progress.stage) {
-            Some(Stage::Ready { .. }) => return None,
-            Some(Stage::Delayed { ready_at, .. }) => format!("the user has triggered it, and it is due in {}", self.until(ready_at)),
+            Some(Stage::Delayed { ready_at, .. }) if count >= trigger.count => {
+                format!("the user has triggered it, and it is due in {}", self.until(ready_at))
+            }
             _ if !self.ledger.capacity().accepts_targeting(self.user) => return Some(EVENTS_REJECTED),
             _ if count >= trigger.count => {
                 format!("the user triggered it, but did not see it in time; it waits for the next {event} event")

@@ -4,12 +4,14 @@
 //! [`registry`], along with its own [`totals`]. `deliveries` creates and updates each user's delivery, `collection`
 //! tracks which campaigns collect responses, and [`tags`] holds the token claims that an audience can select on.
 //! `selection` decides which users a campaign reaches, and [`explain`] puts that decision into words.
+//! `eligibility` applies it again until a delivery is shown.
 //! `cleanup` frees the data that a withdrawn campaign leaves behind.
 
 pub mod registry;
 pub(super) mod cleanup;
 pub(super) mod collection;
 pub(super) mod deliveries;
+mod eligibility;
 pub mod options;
 pub(super) mod selection;
 pub mod explain;

@@ -8,6 +8,7 @@ use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::storage::extensible::impl_extensible;
+use crate::ledger::targeting::condition::Condition;
 use crate::ledger::targeting::trigger::Trigger;
 
 /// A rollout to all users, in hundredths of a percent.
@@ -34,16 +35,20 @@ impl CampaignSpec {
     #[must_use]
     pub fn version(&self) -> Version {
         let is_extended = self.options != CampaignOptions::default() || matches!(self.audience, Audience::Match(_));
-        self.engagement.version().max(if is_extended { Version::TARGETING } else { Version::EXTENDED_COMMANDS })
+        let version = self.engagement.version().max(if is_extended { Version::TARGETING } else { Version::EXTENDED_COMMANDS });
+        self.conditions().map(Condition::version).fold(version, Version::max)
+    }
+
+    fn conditions(&self) -> impl Iterator<Item = &Condition> {
+        let audience = if let Audience::Match(condition) = &self.audience { Some(condition) } else { None };
+        audience.into_iter().chain(self.options.trigger.iter().flat_map(|trigger| &trigger.condition)).chain(&self.engagement.show_on)
     }
 
     /// Returns the size of the name, the conditions and the recorded attribute names.
     #[must_use]
     pub fn targeting_bytes(&self) -> usize {
-        let CampaignOptions { name, trigger, record, .. } = &self.options;
-        let audience = if let Audience::Match(condition) = &self.audience { Some(condition) } else { None };
-        let conditions = audience.into_iter().chain(trigger.iter().flat_map(|trigger| &trigger.condition)).chain(&self.engagement.show_on);
-        name.iter().chain(record).map(String::len).sum::<usize>() + conditions.map(|condition| condition.text().len()).sum::<usize>()
+        let CampaignOptions { name, record, .. } = &self.options;
+        name.iter().chain(record).map(String::len).sum::<usize>() + self.conditions().map(|condition| condition.text().len()).sum::<usize>()
     }
 }
 

@@ -244,7 +244,7 @@ impl Campaigns {
     }
 
     /// Counts a change and starts a sweep, or schedules a repeat of the running one.
-    pub(super) fn start_sweep(&mut self) {
+    pub fn start_sweep(&mut self) {
         self.meta.changes += 1;
         match &mut self.meta.sweep {
             Some(sweep) => sweep.is_repeated = true,
@@ -329,12 +329,11 @@ impl Campaigns {
         })
     }
 
-    /// Returns whether a delivery's campaign has started and still targets the user. An offline user's tags are unknown
-    /// and are assumed to match.
+    /// Returns whether a delivery's campaign has started and still targets the user.
     pub fn targets_user(&self, content: &Content, subject: &Subject<'_>) -> bool {
         self.of(content).map(|stored| &stored.snapshot.campaign).is_some_and(|campaign| {
             let is_launched = has_started(campaign, subject.at) && !campaign.spec().options.is_draft;
-            is_launched && subject.is_in_rollout(campaign) && (!subject.can_check(campaign) || subject.is_in_audience(campaign))
+            is_launched && subject.stays_eligible(campaign)
         })
     }
 

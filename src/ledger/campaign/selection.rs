@@ -1,4 +1,7 @@
 //! Decides whether a campaign selects a user, by audience, rollout and trigger.
+//!
+//! Deliveries, offers, withdrawals, explanations and estimates all use [`Subject::exclusions`], so they cannot
+//! disagree.
 
 use std::cell::OnceCell;
 use std::sync::Arc;
@@ -11,18 +14,52 @@ use super::tags::Tags;
 use super::{Audience, Campaign, CampaignState};
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
 use crate::ledger::storage::content::Content;
 use crate::ledger::targeting::attributes::Attributes;
-use crate::ledger::targeting::condition::Inputs;
+use crate::ledger::targeting::condition::{Comparison, Inputs};
 use crate::ledger::targeting::progress::{Progress, Stage};
 use crate::ledger::targeting::trigger::{Track, Trigger};
 use crate::ledger::user::profile::Profile;
 use crate::ledger::user::state::User;
 
+/// The rollout's seed without a campaign. It is not 0, so that positions are independent of other hashes of a user's
+/// ID.
+const ROLLOUT_SEED: u64 = 0x726f_6c6c_6f75_7473;
+
+/// The requirements that a user must meet.
+#[derive(Clone, Copy)]
+pub(crate) struct Criteria<'a> {
+    audience: &'a Audience,
+    rollout: Option<u16>,
+    /// Supplies the list, the trigger and the users' positions in the rollout.
+    campaign: Option<&'a Campaign>,
+}
+
+impl<'a> Criteria<'a> {
+    /// Creates criteria without a campaign. They have no trigger, and a listed audience is empty.
+    pub fn new(audience: &'a Audience, rollout: Option<u16>) -> Criteria<'a> {
+        Criteria { audience, rollout, campaign: None }
+    }
+
+    pub fn of(campaign: &'a Campaign) -> Criteria<'a> {
+        Criteria { campaign: Some(campaign), ..Criteria::new(&campaign.spec().audience, campaign.spec().options.rollout) }
+    }
+}
+
+/// A requirement that a user does not meet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Exclusion {
+    Audience,
+    Rollout,
+    Trigger,
+}
+
 /// A user as campaigns see them at one time.
 pub(crate) struct Subject<'a> {
     id: &'a UserId,
     pub at: LedgerTime,
+    version: Version,
     pub presence: Presence,
     pub(super) tags: Option<&'a Tags>,
     profile: Option<&'a Profile>,
@@ -31,22 +68,22 @@ pub(crate) struct Subject<'a> {
 }
 
 impl<'a> Subject<'a> {
-    pub fn of(id: &'a UserId, user: &'a User, at: LedgerTime) -> Subject<'a> {
+    pub fn of(id: &'a UserId, user: &'a User, (at, version): (LedgerTime, Version)) -> Subject<'a> {
         let presence = if user.devices.attached_count() > 0 { Presence::Connected } else { Presence::Offline };
         let profile = user.profile.as_deref();
-        Subject { id, at, presence, tags: profile.and_then(|profile| profile.tags.as_ref()), profile, inputs: OnceCell::new() }
+        Subject { id, at, version, presence, tags: profile.and_then(|profile| profile.tags.as_ref()), profile, inputs: OnceCell::new() }
     }
 
     /// Describes the user as they will be once a device has connected with these tags.
-    pub fn connecting(id: &'a UserId, user: Option<&'a User>, tags: &'a Tags, at: LedgerTime) -> Subject<'a> {
+    pub fn connecting(id: &'a UserId, user: Option<&'a User>, tags: &'a Tags, (at, version): (LedgerTime, Version)) -> Subject<'a> {
         let profile = user.and_then(|user| user.profile.as_deref());
-        Subject { id, at, presence: Presence::Connected, tags: Some(tags), profile, inputs: OnceCell::new() }
+        Subject { id, at, version, presence: Presence::Connected, tags: Some(tags), profile, inputs: OnceCell::new() }
     }
 
     pub(super) fn inputs(&self) -> &Inputs {
         self.inputs.get_or_init(|| {
             let attributes = self.profile.and_then(|profile| profile.targeting.as_ref()).map(|targeting| &targeting.attributes);
-            Inputs::new(self.tags.map(Attributes::from_tags).as_ref(), attributes, self.at)
+            Inputs::new(self.tags.map(Attributes::from_tags).as_ref(), attributes, self.at).compared(Comparison::of(self.version))
         })
     }
 
@@ -55,19 +92,33 @@ impl<'a> Subject<'a> {
         self.presence == Presence::Connected || matches!(campaign.spec().audience, Audience::Listed)
     }
 
-    pub(super) fn is_in_audience(&self, campaign: &Campaign) -> bool {
-        match &campaign.spec().audience {
+    /// Returns the requirements that the user does not meet. They are checked lazily, in the order of [`Exclusion`].
+    pub fn exclusions(&self, criteria: Criteria<'_>) -> impl Iterator<Item = Exclusion> {
+        [Exclusion::Audience, Exclusion::Rollout, Exclusion::Trigger].into_iter().filter(move |exclusion| match exclusion {
+            Exclusion::Audience => !self.is_in_audience(criteria),
+            Exclusion::Rollout => !self.is_in_rollout(criteria),
+            Exclusion::Trigger => criteria.campaign.is_some_and(|campaign| !self.is_triggered(campaign)),
+        })
+    }
+
+    /// Returns whether the user meets all requirements, as far as the user's tags are known.
+    pub fn is_eligible(&self, criteria: Criteria<'_>) -> bool {
+        self.exclusions(criteria).next().is_none()
+    }
+
+    fn is_in_audience(&self, Criteria { audience, campaign, .. }: Criteria<'_>) -> bool {
+        match audience {
             Audience::Everyone => true,
-            Audience::Listed => self.profile.is_some_and(|profile| profile.is_listed(campaign.number)),
+            Audience::Listed => self.profile.zip(campaign).is_some_and(|(profile, campaign)| profile.is_listed(campaign.number)),
             Audience::Tags(required) => required.iter().all(|(key, values)| self.tags.is_some_and(|tags| tags.has_any(key, values))),
             Audience::Match(condition) => condition.matches(self.inputs()),
         }
     }
 
     /// Each campaign ID gives every user a fixed position, so raising the share keeps all selected users.
-    pub(super) fn is_in_rollout(&self, campaign: &Campaign) -> bool {
-        let position = || xxh3_64_with_seed(self.id.as_bytes(), xxh3_64(campaign.id().as_bytes())) % u64::from(ROLLOUT_ALL);
-        campaign.spec().options.rollout.is_none_or(|share| position() < u64::from(share))
+    fn is_in_rollout(&self, Criteria { rollout, campaign, .. }: Criteria<'_>) -> bool {
+        let seed = || campaign.map_or(ROLLOUT_SEED, |campaign| xxh3_64(campaign.id().as_bytes()));
+        rollout.is_none_or(|share| xxh3_64_with_seed(self.id.as_bytes(), seed()) % u64::from(ROLLOUT_ALL) < u64::from(share))
     }
 
     pub(super) fn progress(&self, campaign: &Campaign) -> Option<&'a Progress> {
@@ -75,13 +126,36 @@ impl<'a> Subject<'a> {
     }
 
     /// Returns whether the campaign has no trigger, or its trigger has fired.
-    pub(super) fn is_triggered(&self, campaign: &Campaign) -> bool {
+    pub fn is_triggered(&self, campaign: &Campaign) -> bool {
+        campaign.trigger().is_none() || self.progress(campaign).is_some_and(|progress| progress.has_fired(campaign, self.version))
+    }
+
+    /// Returns whether the campaign has no trigger, or its trigger has yet to create a delivery.
+    pub(super) fn has_unused_trigger(&self, campaign: &Campaign) -> bool {
         campaign.trigger().is_none() || self.progress(campaign).is_some_and(|progress| matches!(progress.stage, Stage::Ready { .. }))
     }
 
     /// Returns whether the user should get a delivery of a running campaign.
     pub(super) fn is_selected_by(&self, campaign: &Campaign) -> bool {
-        self.can_check(campaign) && self.is_triggered(campaign) && self.is_in_audience(campaign) && self.is_in_rollout(campaign)
+        self.can_check(campaign) && self.has_unused_trigger(campaign) && self.is_eligible(Criteria::of(campaign))
+    }
+
+    /// Returns whether an existing delivery may be offered. An offline user's tags are unknown and are assumed to
+    /// match.
+    pub(super) fn stays_eligible(&self, campaign: &Campaign) -> bool {
+        self.exclusions(Criteria::of(campaign)).all(|exclusion| match exclusion {
+            Exclusion::Audience => !self.can_check(campaign),
+            Exclusion::Rollout => false,
+            Exclusion::Trigger => !self.version.requires_eligibility_until_shown(),
+        })
+    }
+
+    /// Returns the next time at which the user may enter or leave the audience only because time passes.
+    pub(super) fn next_audience_change(&self, campaign: &Campaign) -> Option<LedgerTime> {
+        match &campaign.spec().audience {
+            Audience::Match(condition) if condition.depends_on_time() => condition.next_change(self.inputs()),
+            _ => None,
+        }
     }
 }
 

@@ -444,6 +444,20 @@ impl Version {
     /// The first version that decodes `show_on` and a device's context.
     pub(crate) const DEVICE_CONDITIONS: Version = Version::EIGHTH;
 
+    /// The first version that parses `$contains`, `$startsWith` and `$endsWith`.
+    pub(crate) const TEXT_OPERATORS: Version = Version::EIGHTH;
+
+    /// Conditions compare values by meaning instead of by spelling.
+    pub(crate) fn compares_by_meaning(self) -> bool {
+        self >= Version::EIGHTH
+    }
+
+    /// A user must stay eligible for a campaign, including its trigger, until the first ack. Otherwise its offer is
+    /// withdrawn.
+    pub(crate) fn requires_eligibility_until_shown(self) -> bool {
+        self >= Version::EIGHTH
+    }
+
     /// Nodes take part in backup cuts.
     pub(crate) const BACKUP_CUTS: Version = Version::EIGHTH;
 

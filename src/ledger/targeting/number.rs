@@ -47,6 +47,13 @@ impl Number {
         Some(Number { digits: if text.starts_with('-') { -digits } else { digits }, exponent: i16::try_from(exponent).ok()? })
     }
 
+    /// Returns the number times `10^shift` without its fraction, or `None` if that overflows.
+    pub(super) fn scaled(self, shift: i32) -> Option<i64> {
+        let exponent = i32::from(self.exponent) + shift;
+        let factor = 10_i64.checked_pow(exponent.unsigned_abs());
+        if exponent < 0 { Some(factor.map_or(0, |factor| self.digits / factor)) } else { self.digits.checked_mul(factor?) }
+    }
+
     /// Returns a key that orders absolute values: the position of the first digit, then the left-aligned digits.
     fn magnitude(self) -> (i64, u64) {
         let digits = self.digits.unsigned_abs();
@@ -57,6 +64,9 @@ impl Number {
 
 impl Ord for Number {
     fn cmp(&self, other: &Number) -> Ordering {
+        if self.exponent == other.exponent {
+            return self.digits.cmp(&other.digits);
+        }
         let by_magnitude = self.magnitude().cmp(&other.magnitude());
         self.digits.signum().cmp(&other.digits.signum()).then(if self.digits < 0 { by_magnitude.reverse() } else { by_magnitude })
     }

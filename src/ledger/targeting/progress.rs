@@ -16,6 +16,7 @@ use crate::ledger::capacity::Capacity;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::reply::{State, TrackReply};
 use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::user::context::Context;
@@ -55,6 +56,13 @@ impl Progress {
         self.campaign_number == campaign.number && campaign.trigger().is_some_and(|trigger| trigger.fingerprint() == self.trigger)
     }
 
+    /// Returns whether the campaign's current trigger has fired and has not expired. An edit may have raised its count
+    /// since.
+    pub fn has_fired(&self, campaign: &Campaign, version: Version) -> bool {
+        let is_short = version.requires_eligibility_until_shown() && campaign.trigger().is_some_and(|trigger| self.count < trigger.count);
+        self.is_of(campaign) && !is_short && matches!(self.stage, Stage::Ready { .. } | Stage::Delivered { .. })
+    }
+
     /// Returns when the current stage ends.
     pub fn due(&self, retention: Millis) -> LedgerTime {
         match self.stage {
@@ -64,7 +72,7 @@ impl Progress {
         }
     }
 
-    /// Counts an event. The user must not have an open delivery of the campaign.
+    /// Counts an event. The user must not have an open delivery for which the trigger has fired.
     fn count_event(&mut self, trigger: &Trigger, at: LedgerTime) {
         (self.count, self.last_event_at) = (self.count.saturating_add(1), at);
         if self.count >= trigger.count && matches!(self.stage, Stage::Counting | Stage::Delivered { .. }) {
@@ -138,7 +146,10 @@ impl User {
         if context.bytes_left == 0 || !capacity.accepts_targeting(self) {
             return TrackReply::Full;
         }
-        campaigns.retain(|campaign| !self.has_received(context.campaigns, (context.at, context.settings.version), campaign.id()));
+        let version = context.settings.version;
+        campaigns.retain(|campaign| {
+            !self.has_received(context.campaigns, (context.at, version), campaign.id()) || self.waits_for_trigger(context, campaign)
+        });
         let targeting = self.targeting_for_update(if track.is_anonymous { Identity::Anonymous } else { Identity::Known });
         targeting.counted.insert(track.key, context.at);
         targeting.progress.retain(|progress| context.campaigns.is_current(&progress.campaign, progress.campaign_number));
@@ -154,6 +165,10 @@ impl User {
                 last_event_at: context.at,
                 stage: Stage::Counting,
             });
+            // An edit may have raised the count after the trigger fired.
+            if progress.count < trigger.count && version.requires_eligibility_until_shown() {
+                progress.stage = Stage::Counting;
+            }
             progress.count_event(trigger, context.at);
             targeting.progress.push(progress);
         }
@@ -163,20 +178,30 @@ impl User {
 
     /// Ends the stages that are due.
     pub(crate) fn pass_triggers(&mut self, context: &mut Context<'_>) {
-        let at = context.at;
+        let (at, version) = (context.at, context.settings.version);
         while let Some((retention, list)) = self.targeting_mut().map(|targeting| (targeting.retention(), &mut targeting.progress))
             && let Some(index) = list.iter().position(|progress| progress.due(retention) <= at)
         {
+            let number = list[index].campaign_number;
             match list[index].stage {
                 Stage::Counting => drop(list.remove(index)),
                 Stage::Delayed { until, .. } => {
                     list[index].stage = Stage::Ready { until };
                     self.evaluated_change = 0;
+                    let has_delivery = self.replay.iter().any(|delivery| delivery.content.campaign() == Some(number));
+                    if has_delivery && version.requires_eligibility_until_shown() {
+                        self.mark_delivered(Some(number));
+                    }
                 }
                 Stage::Ready { .. } | Stage::Delivered { .. } => {
-                    list[index].stage = Stage::Counting;
-                    let number = list[index].campaign_number;
-                    self.expire_unseen(context, number);
+                    let progress = &mut list[index];
+                    // After an edit of the trigger, the delivery waits for the new one.
+                    let is_current =
+                        context.campaigns.get(&progress.campaign).is_some_and(|campaign| progress.has_fired(campaign, version));
+                    progress.stage = Stage::Counting;
+                    if is_current || !version.requires_eligibility_until_shown() {
+                        self.expire_unseen(context, number);
+                    }
                 }
             }
         }

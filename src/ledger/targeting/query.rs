@@ -36,7 +36,7 @@ pub enum TargetingReply {
     Unsupported,
     /// The caller's copy of the triggers is current.
     SameTriggers,
-    /// The digest of an empty list is 0.
+    /// Triggers whose conditions compare by spelling. The digest of an empty list is 0.
     Triggers {
         digest: u64,
         triggers: Vec<Trigger>,
@@ -47,6 +47,11 @@ pub enum TargetingReply {
     /// Newest first.
     Audit(Vec<AuditEntry>),
     Capacity(Capacity),
+    /// Replaces `Triggers` once conditions compare by meaning. The same triggers then have another digest.
+    TriggersByMeaning {
+        digest: u64,
+        triggers: Vec<Trigger>,
+    },
 }
 
 impl TargetingQuery {
@@ -73,10 +78,15 @@ impl Ledger {
         let at = at.max(self.now);
         match query {
             TargetingQuery::Triggers { known } => {
-                let fold = |digest, trigger: &Trigger| xxh3_64_with_seed(&trigger.fingerprint().to_le_bytes(), digest);
+                let is_by_meaning = self.settings.version.compares_by_meaning();
+                let fold = |digest: u64, trigger: &Trigger| {
+                    xxh3_64_with_seed(&trigger.fingerprint().to_le_bytes(), digest ^ u64::from(is_by_meaning))
+                };
+                let triggers = || self.campaigns.triggers(at).cloned().collect();
                 match self.campaigns.triggers(at).fold(0, fold) {
                     digest if digest == *known => TargetingReply::SameTriggers,
-                    digest => TargetingReply::Triggers { digest, triggers: self.campaigns.triggers(at).cloned().collect() },
+                    digest if is_by_meaning => TargetingReply::TriggersByMeaning { digest, triggers: triggers() },
+                    digest => TargetingReply::Triggers { digest, triggers: triggers() },
                 }
             }
             TargetingQuery::Attributes(user) => {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use super::attributes::Attributes;
-use super::condition::{Condition, Inputs};
+use super::condition::{Comparison, Condition, Inputs};
 use crate::ledger::model::ids::{EventId, EventName};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::storage::extensible::impl_extensible;
@@ -54,8 +54,13 @@ impl Event {
 
     /// Tests the event against the triggers that name it.
     #[must_use]
-    pub fn evaluate<'a>(&self, triggers: impl IntoIterator<Item = &'a Trigger>, now: LedgerTime) -> Vec<Evaluation> {
-        let inputs = &Inputs::new(None, Some(&self.properties), now);
+    pub fn evaluate<'a>(
+        &self,
+        triggers: impl IntoIterator<Item = &'a Trigger>,
+        now: LedgerTime,
+        comparison: Comparison,
+    ) -> Vec<Evaluation> {
+        let inputs = &Inputs::new(None, Some(&self.properties), now).compared(comparison);
         let evaluation = |trigger: &Trigger| Evaluation {
             trigger: trigger.fingerprint(),
             is_match: trigger.condition.as_ref().is_none_or(|condition| condition.matches(inputs)),

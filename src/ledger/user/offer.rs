@@ -20,10 +20,12 @@ pub(crate) struct Candidate {
 impl User {
     /// Makes every offer and grant that is possible now. Runs at the end of every command for the user.
     ///
-    /// It first creates campaign and per-device deliveries, and takes deliveries away from hidden devices.
+    /// It first creates campaign and per-device deliveries, and withdraws offers from ineligible users and hidden
+    /// devices.
     pub fn fill(&mut self, context: &mut Context<'_>) {
         self.join_campaigns(context);
         self.expand_spreads(context);
+        self.withdraw_ineligible(context);
         self.move_from_hidden(context);
         // Fast path: usually every open delivery already has its holder.
         if !self.replay.iter().any(|delivery| delivery.may_be_offered() || delivery.has_pending_request()) {

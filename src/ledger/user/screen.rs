@@ -58,7 +58,7 @@ impl User {
     ///
     /// Deliveries beyond `max_in_flight` are released instead. An earlier connection may have allowed more. Deferred
     /// deliveries are released too, because a resent offer would bypass their group, and so are those whose window has
-    /// closed, which may only stay on a screen.
+    /// closed, which may only stay on a screen, and those that the user is no longer eligible for.
     fn resend_lost_offers(&mut self, context: &mut Context<'_>, attach: &Attach) {
         let mut held_count = self.replay.iter().filter(|delivery| delivery.is_held_by(&attach.device)).count();
         for index in 0..self.replay.len() {
@@ -70,10 +70,11 @@ impl User {
             let may_show = attach.visibility == Visibility::Visible && self.is_off_other_screens(delivery);
             let is_deferred = holder.deferral.is_some();
             let is_late = delivery.is_overdue(context.at) && context.settings.version.lost_offer_ends_with_window();
+            let is_ineligible = self.is_ineligible_for(context, delivery);
             if delivery.is_single_holder() && !may_show && !is_deferred {
                 // The device never showed it and may not now, so the offer passes to the next device.
                 self.replay.get_mut(index).undo_offer(&attach.device);
-            } else if is_deferred || is_late || holder.offer == 0 || held_count > usize::from(attach.max_in_flight) {
+            } else if is_deferred || is_late || is_ineligible || holder.offer == 0 || held_count > usize::from(attach.max_in_flight) {
                 held_count -= 1;
                 self.replay.get_mut(index).release(&attach.device);
             } else {
@@ -124,7 +125,7 @@ impl User {
             return false;
         }
         let filter = DeviceFilter::of(&delivery.content, context);
-        if !filter.accepts(&attach.context) {
+        if !filter.accepts(&attach.context) || self.is_ineligible_for(context, delivery) {
             return false;
         }
         if !delivery.is_single_holder() {

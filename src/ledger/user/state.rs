@@ -49,7 +49,8 @@ pub(crate) struct User {
     /// The issue time, in Unix seconds, of the token that supplied the user's tags. 0 if unknown or if there is none.
     #[serde(skip)]
     pub tags_issued_at: u64,
-    /// When the window of a settled campaign delivery next closes, so that the campaign may repeat. 0 if none.
+    /// When campaigns are next evaluated, or 0. By then the window of a settled delivery closes, so that its campaign
+    /// may repeat, or the audience of an unseen delivery changes with time.
     #[serde(skip)]
     pub next_turn_at: LedgerTime,
     /// The next due time, as stored in the shard's expiry index. Recomputed only when the user is processed.
@@ -367,12 +368,16 @@ impl User {
 
     fn schedule_next_turn(&mut self, record: &Settled, at: LedgerTime) {
         if record.turn.is_some() && !record.times.is_forever() && record.times.closes_at > at {
-            let known = Some(self.next_turn_at).filter(|at| *at > LedgerTime(0));
-            self.next_turn_at = known.map_or(record.times.closes_at, |known| known.min(record.times.closes_at));
+            self.evaluate_campaigns_at(record.times.closes_at);
         }
     }
 
-    /// Re-evaluates campaigns when the window of a repeating campaign has closed.
+    /// Schedules an evaluation of the campaigns, unless an earlier one is scheduled.
+    pub fn evaluate_campaigns_at(&mut self, at: LedgerTime) {
+        self.next_turn_at = if self.next_turn_at > LedgerTime(0) { self.next_turn_at.min(at) } else { at };
+    }
+
+    /// Re-evaluates campaigns once `next_turn_at` has passed.
     pub fn process_due_turns(&mut self, at: LedgerTime) {
         if self.next_turn_at == LedgerTime(0) || self.next_turn_at > at {
             return;

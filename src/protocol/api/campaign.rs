@@ -100,7 +100,7 @@ pub(crate) fn read_with_schemes(body: &[u8], id: &EngagementId, link_schemes: &[
         again: fields.flag("again")?,
         options,
     };
-    warnings.extend(targeting::audience_warnings(&spec.audience));
+    warnings.extend(targeting::warnings(&spec));
     Ok((spec, warnings))
 }
 

@@ -7,12 +7,12 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
 use super::fields::{BodyError, Fields, text_of};
-use crate::ledger::campaign::Audience;
 use crate::ledger::campaign::options::{CampaignOptions, ROLLOUT_ALL};
+use crate::ledger::campaign::{Audience, CampaignSpec};
 use crate::ledger::model::ids::{EventId, EventName};
 use crate::ledger::model::time::Millis;
 use crate::ledger::targeting::attributes::{AttributePatch, Attributes, AttributesError, NAME_MAX_BYTES, is_name};
-use crate::ledger::targeting::condition::{CONDITION_MAX_BYTES, Condition};
+use crate::ledger::targeting::condition::{CONDITION_MAX_BYTES, Condition, stray_space_warning};
 use crate::ledger::targeting::trigger::{Event, Trigger};
 use crate::protocol::duration::DAY;
 use crate::protocol::kinds::Fault;
@@ -77,15 +77,41 @@ pub(super) fn condition_field(name: &str, condition: &RawValue, max_bytes: usize
     Condition::parse(condition.get()).map_err(|error| BodyError::bad(format!("{name}{}", error.path), error.must))
 }
 
+/// Returns warnings for a campaign's audience, trigger, device condition and recorded attributes.
+pub(super) fn warnings(spec: &CampaignSpec) -> Vec<Fault> {
+    let mut warnings = audience_warnings(&spec.audience);
+    if let Some(trigger) = &spec.options.trigger {
+        warnings.extend(space_warning("trigger.event".to_owned(), trigger.event.as_str()));
+        warnings.extend(trigger.condition.iter().flat_map(|condition| condition_warnings("trigger.match", condition)));
+    }
+    warnings.extend(spec.engagement.show_on.iter().flat_map(|condition| condition_warnings("engagement.show_on", condition)));
+    warnings.extend(spec.options.record.iter().enumerate().filter_map(|(index, name)| space_warning(format!("record[{index}]"), name)));
+    warnings
+}
+
+fn condition_warnings(field: &str, condition: &Condition) -> Vec<Fault> {
+    condition.warnings().into_iter().map(|warning| Fault { field: format!("{field}{}", warning.path), must: warning.must }).collect()
+}
+
+fn space_warning(field: String, text: &str) -> Option<Fault> {
+    stray_space_warning(text).map(|must| Fault { field, must })
+}
+
 /// Returns warnings for a valid audience that probably does not select the intended users.
 pub(super) fn audience_warnings(audience: &Audience) -> Vec<Fault> {
     match audience {
-        Audience::Tags(tags) => comparison_warnings(tags).collect(),
+        Audience::Tags(tags) => {
+            let spaces = tags.iter().filter_map(|(key, values)| {
+                std::iter::once(key).chain(values).find_map(|text| space_warning(format!("audience.tags.{key}"), text))
+            });
+            comparison_warnings(tags).chain(spaces).collect()
+        }
         Audience::Match(condition) if condition.is_empty() => {
             let must = r#"has no rules, so it matches every user; hint: add a rule, or use "audience":"everyone""#;
             vec![Fault { field: "audience.match".to_owned(), must: must.to_owned() }]
         }
-        Audience::Everyone | Audience::Listed | Audience::Match(_) => Vec::new(),
+        Audience::Match(condition) => condition_warnings("audience.match", condition),
+        Audience::Everyone | Audience::Listed => Vec::new(),
     }
 }
 

@@ -236,6 +236,46 @@ async fn tag_that_looks_like_a_comparison_returns_a_warning() {
 }
 
 #[tokio::test]
+async fn stray_spaces_and_ordered_versions_return_warnings() {
+    let campaign = Campaign::new(common());
+    let settings = json!({
+        "draft": true,
+        "audience": {"match": {"plan ": "pro"}},
+        "trigger": {"event": "Order Completed ", "match": {"coupon": {"$in": [" SALE"]}}},
+        "engagement": {"payload": 1, "show_on": {"app_version": {"$gt": "1.9.0"}}},
+        "record": [" plan"],
+    });
+    let fields = |response: Value| -> Vec<String> {
+        let warnings = response["warnings"].as_array().expect("a list").iter();
+        warnings.map(|warning| warning.as_str().unwrap().split('`').nth(1).unwrap().to_owned()).collect()
+    };
+    assert_eq!(
+        fields(campaign.put(settings).await.ok(201)),
+        ["audience.match.plan ", "trigger.event", "trigger.match.coupon.$in", "engagement.show_on.app_version.$gt", "record[0]"]
+    );
+    let tags = json!({"draft": true, "audience": {"tags": {"plan": ["pro "]}}});
+    assert_eq!(fields(campaign.put(tags).await.ok(200)), ["audience.tags.plan"]);
+}
+
+#[tokio::test]
+async fn offer_is_withdrawn_while_the_user_does_not_match() {
+    let campaign = Campaign::new(common());
+    let mut settings = campaign.requiring(json!({"email": {"$not": {"$endsWith": "@acme.com"}}}));
+    settings["trigger"] = json!({"event": campaign.id, "match": {"paid": true, "items": {"$in": [3]}}});
+    campaign.put(settings).await.ok(201);
+    let ann = campaign.user().await;
+    let mut device = Device::connect_idle(common(), &ann, "phone").await;
+    let event = json!({"event": campaign.id, "properties": {"paid": "True", "items": "3"}});
+    campaign.api.post(&format!("/v1/users/{ann}/events"), &event).await.ok(200);
+    let offer = device.expect("offer").await;
+    set_attributes(&campaign.api, &ann, &json!({"email": "ann@ACME.com"})).await.ok(200);
+    assert_eq!(device.expect("withdraw").await["reason"], "moved");
+    assert_eq!(campaign.reason(&ann).await, "audience");
+    set_attributes(&campaign.api, &ann, &json!({"email": null})).await.ok(200);
+    assert_eq!(device.expect("offer").await["window"], offer["window"]);
+}
+
+#[tokio::test]
 async fn empty_condition_returns_a_warning() {
     let campaign = Campaign::new(common());
     let draft = |condition: Value| json!({"audience": {"match": condition}, "draft": true});

@@ -73,6 +73,7 @@ pub const PATHS: &[(&str, u64)] = &[
     ("campaign_finished", 1),
     ("update", 10),
     ("campaign_ended", 3),
+    ("audience_left", 20),
     // Events count once. About four seeds in ten have a trigger, and each of those reaches all three paths.
     ("trigger_reached", 1),
     ("trigger_one_short", 1),

@@ -192,7 +192,7 @@ fn scalar() -> ObjectBuilder {
 }
 
 fn condition() -> Object {
-    let about = "A condition in GrowthBook's format, such as `{\"seats\":{\"$gt\":5}}`, with up to 100 operators, 8 levels and 16 KiB. The operators are `$eq $ne $in $nin $gt $gte $lt $lte $exists $and $or $not`, `$veq $vne $vgt $vgte $vlt $vlte` for versions, and `$olderThan $newerThan` for dates.";
+    let about = "A condition in GrowthBook's format, such as `{\"seats\":{\"$gt\":5}}`, with up to 100 operators, 8 levels and 16 KiB. The operators are `$eq $ne $in $nin $gt $gte $lt $lte $exists $and $or $not`, `$contains $startsWith $endsWith` for text, `$veq $vne $vgt $vgte $vlt $vlte` for versions, and `$olderThan $newerThan` for dates. All except `$eq` and `$ne` compare by meaning, so `3` equals `\"3\"`.";
     ObjectBuilder::new()
         .schema_type(Type::Object)
         .additional_properties(Some(AdditionalProperties::FreeForm(true)))

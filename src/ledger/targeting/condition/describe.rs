@@ -1,6 +1,6 @@
 //! Explains in words why a condition does not match.
 
-use super::{Condition, Input, Inputs, Node, Relation, Test};
+use super::{Condition, Input, Inputs, Node, Position, Relation, Test};
 use crate::ledger::model::duration;
 use crate::ledger::targeting::attributes::{Scalar, Value};
 
@@ -62,13 +62,15 @@ impl Test {
         let positive = match self {
             Test::Exists if required == Required::Mismatch => return "that it is not set".to_owned(),
             Test::Exists => "a value".to_owned(),
-            Test::Resembles(value) => quote(value),
+            Test::Resembles(operand) => one(&operand.scalar),
+            Test::ResemblesList(operands) => quote(&Value::List(operands.iter().map(|operand| operand.scalar.clone()).collect())),
             Test::Equals(scalar) => one(scalar),
-            Test::OneOf(scalars) => match scalars.as_slice() {
+            Test::OneOf { listed, .. } => match &**listed {
                 [only] => one(only),
                 scalars => format!("one of {}", quote(&Value::List(scalars.into()))),
             },
-            Test::Compare(relation, scalar) => format!("{} {}", relation.phrase(), one(scalar)),
+            Test::Compare(relation, operand) => format!("{} {}", relation.phrase(), one(&operand.scalar)),
+            Test::HasText(position, text) => format!("text that {} {}", position.phrase(), one(&Scalar::Text(text.clone()))),
             Test::Version { relation, operand, .. } => format!("{} version {}", relation.phrase(), shorten(operand)),
             Test::OlderThan(span) => format!("a date more than {} ago", duration::format(*span)),
             Test::NewerThan(span) => format!("a date less than {} ago", duration::format(*span)),
@@ -89,11 +91,21 @@ impl Relation {
     }
 }
 
+impl Position {
+    fn phrase(self) -> &'static str {
+        match self {
+            Position::Anywhere => "contains",
+            Position::Start => "starts with",
+            Position::End => "ends with",
+        }
+    }
+}
+
 /// Writes a value as JSON, so that `5` and `"5"` look different.
 fn quote(value: &Value) -> String {
     shorten(&value.to_json().to_string())
 }
 
-fn shorten(text: &str) -> String {
+pub(super) fn shorten(text: &str) -> String {
     text.char_indices().nth(QUOTE_MAX_CHARS).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
 }

@@ -3,28 +3,83 @@
 use std::ops::RangeInclusive;
 
 /// Numeric parts of a version are padded to this width, so that they sort as text.
-const PART_WIDTH: usize = 20;
+pub(super) const PART_WIDTH: usize = 20;
 
-/// Returns a key that sorts versions as GrowthBook does. A leading `v` and build metadata are ignored, and a release
+/// Returns a key that sorts versions. A leading `v` and build metadata are ignored, missing parts are 0, and a release
 /// follows its pre-releases.
+///
+/// Text that does not start with a number, such as `release-5`, gets a key with another first byte. Only keys with the
+/// same first byte are comparable.
 pub(super) fn version_key(version: &str) -> String {
-    let version = version.strip_prefix('v').unwrap_or(version);
-    let version = version.split_once('+').map_or(version, |(version, _)| version);
-    let (mut key, mut part_count) = (String::with_capacity(4 * PART_WIDTH), 0);
-    for part in version.split(['-', '.']) {
-        if part_count > 0 {
-            key.push('-');
-        }
-        if !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit()) {
-            key.extend(std::iter::repeat_n(' ', PART_WIDTH.saturating_sub(part.len())));
-        }
-        key.push_str(part);
-        part_count += 1;
+    let (release, pre_release) = split_version(version);
+    let mut key = String::with_capacity(4 * PART_WIDTH);
+    key.push(if release.is_empty() { 't' } else { 'n' });
+    let mut significant_len = key.len();
+    for part in release.split(['.', '-']).map(|part| part.trim_start_matches('0')) {
+        key.push('.');
+        push_part(&mut key, if part.is_empty() { "0" } else { part });
+        significant_len = if part.is_empty() { significant_len } else { key.len() };
     }
-    if part_count == 3 {
-        key.push_str("-~");
+    key.truncate(significant_len);
+    // In ASCII, `!` precedes `,`, and both precede the `.` of a further part.
+    key.push(if pre_release.is_empty() { ',' } else { '!' });
+    for part in pre_release.strip_prefix('-').unwrap_or(pre_release).split(['.', '-']) {
+        key.push('-');
+        push_part(&mut key, part);
     }
     key
+}
+
+/// Splits a version into its leading numbers and its pre-release. The numbers are empty if it starts with other text.
+fn split_version(version: &str) -> (&str, &str) {
+    let version = version.trim();
+    let version = version.strip_prefix(['v', 'V']).unwrap_or(version);
+    let version = version.split_once('+').map_or(version, |(version, _)| version);
+    if !version.starts_with(|c: char| c.is_ascii_digit()) {
+        return ("", version);
+    }
+    // Mobile apps append their build number, as in `2.1.0 (345)`.
+    let version = version.split_once('(').map_or(version, |(version, _)| version.trim_end());
+    // As in GrowthBook, `1-2-3` is `1.2.3`.
+    let is_dashed = version.split('-').next().is_some_and(is_digits) && version.split(['-', '.']).map(is_digits).eq([true; 3]);
+    let end = version.find(|c: char| !c.is_ascii_digit() && c != '.').filter(|_| !is_dashed);
+    version.split_at(end.unwrap_or(version.len()))
+}
+
+/// Returns whether the text starts like `1.2` or `v1`.
+pub(super) fn looks_like_version(text: &str) -> bool {
+    let (release, _) = split_version(text);
+    release.split('.').filter(|part| is_digits(part)).count() >= if text.starts_with(['v', 'V']) { 1 } else { 2 }
+}
+
+/// Appends a part of a version to its key.
+pub(super) fn push_part(key: &mut String, part: &str) {
+    if is_digits(part) {
+        key.extend(std::iter::repeat_n(' ', PART_WIDTH.saturating_sub(part.len())));
+    }
+    key.push_str(part);
+}
+
+fn is_digits(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Like [`date_ms`], and also accepts what databases and other languages print: a time without seconds, an offset
+/// without minutes or after a space, and a trailing ` UTC`.
+pub(super) fn instant_ms(text: &str) -> Option<i64> {
+    date_ms(text).or_else(|| {
+        let text = text.trim();
+        let (date, time) = text.strip_suffix(" UTC").unwrap_or(text).split_at_checked("2000-01-01".len())?;
+        let midnight_ms = date_ms(date)?;
+        if time.is_empty() {
+            return Some(midnight_ms);
+        }
+        let (clock, offset) = split_offset(time.strip_prefix(['T', 't', ' '])?);
+        let clock = clock.trim_end();
+        let seconds = if clock.len() == "00:00".len() { ":00" } else { "" };
+        let offset_minutes = if offset.len() == "+00".len() { ":00" } else { "" };
+        Some(midnight_ms + time_ms(&format!("{clock}{seconds}{offset}{offset_minutes}"))?)
+    })
 }
 
 /// Parses an RFC 3339 date, or date and time, into milliseconds since the Unix epoch. A missing time means midnight,
@@ -49,11 +104,11 @@ pub(super) fn is_impossible_date(text: &str) -> bool {
 
 /// Parses a time with an optional offset into milliseconds after midnight in UTC.
 fn time_ms(text: &str) -> Option<i64> {
-    let (time, offset) = text.split_at(text.find(['Z', 'z', '+', '-']).unwrap_or(text.len()));
+    let (time, offset) = split_offset(text);
     let (time, fraction) = time.split_once('.').unwrap_or((time, "0"));
     let [hour, minute, second] = three_parts(time, ':')?;
     let seconds = digits(hour, 2, 0..=23)? * 3_600 + digits(minute, 2, 0..=59)? * 60 + digits(second, 2, 0..=60)?;
-    if fraction.is_empty() || !fraction.bytes().all(|byte| byte.is_ascii_digit()) {
+    if !is_digits(fraction) {
         return None;
     }
     let ms = fraction.bytes().chain(*b"00").take(3).fold(0, |ms, digit| ms * 10 + i64::from(digit - b'0'));
@@ -66,6 +121,10 @@ fn time_ms(text: &str) -> Option<i64> {
         Some(_) => return None,
     };
     Some((seconds - offset_minutes * 60) * 1_000 + ms)
+}
+
+fn split_offset(time: &str) -> (&str, &str) {
+    time.split_at(time.find(['Z', 'z', '+', '-']).unwrap_or(time.len()))
 }
 
 fn three_parts(text: &str, separator: char) -> Option<[&str; 3]> {

@@ -1,14 +1,16 @@
 //! The values that conditions are evaluated against, prepared once for any number of conditions.
 //!
 //! A page view evaluates up to 256 conditions on every replica. Names are therefore looked up by hash, and each value is
-//! parsed as a date or version at most once.
+//! parsed as a number, a date or a version at most once.
 
 use std::cell::OnceCell;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{as_text, formats};
+use super::meaning::Meaning;
+use super::{as_text, formats, spelling};
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
 use crate::ledger::targeting::attributes::{Attributes, Scalar, Value};
 
 /// An attribute's name in a condition.
@@ -31,11 +33,29 @@ pub(super) enum Typing {
     Untyped,
 }
 
+/// How values are compared.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Comparison {
+    /// The rules of rule version 7.
+    BySpelling,
+    #[default]
+    ByMeaning,
+}
+
+impl Comparison {
+    /// Returns the rules of a rule version.
+    #[must_use]
+    pub fn of(version: Version) -> Comparison {
+        if version.compares_by_meaning() { Comparison::ByMeaning } else { Comparison::BySpelling }
+    }
+}
+
 /// A user's tags and attributes, or an event's properties.
 pub struct Inputs {
     /// Invariant: sorted by hash, without duplicates.
     by_hash: Vec<Input>,
-    now: LedgerTime,
+    pub(super) now: LedgerTime,
+    pub(super) comparison: Comparison,
 }
 
 /// One named value.
@@ -45,10 +65,14 @@ pub(super) struct Input {
     pub typing: Typing,
     date_ms: OnceCell<Option<i64>>,
     version_key: OnceCell<Option<String>>,
+    /// The meaning of a single value, which needs no allocation.
+    meaning: OnceCell<Meaning>,
+    list_meanings: OnceCell<Box<[Meaning]>>,
+    lowercase: OnceCell<Box<[String]>>,
 }
 
 impl Inputs {
-    /// Combines token tags with attributes. A tag overrides the attribute of the same name.
+    /// Combines token tags with attributes. A tag overrides the attribute of the same name. The newest rules apply.
     #[must_use]
     pub fn new(tags: Option<&Attributes>, attributes: Option<&Attributes>, now: LedgerTime) -> Inputs {
         let mut by_hash = Vec::new();
@@ -59,12 +83,21 @@ impl Inputs {
                 typing,
                 date_ms: OnceCell::new(),
                 version_key: OnceCell::new(),
+                meaning: OnceCell::new(),
+                list_meanings: OnceCell::new(),
+                lowercase: OnceCell::new(),
             }));
         }
         // The sort is stable, so the tag comes first and is kept.
         by_hash.sort_by_key(|input| input.hash);
         by_hash.dedup_by_key(|input| input.hash);
-        Inputs { by_hash, now }
+        Inputs { by_hash, now, comparison: Comparison::default() }
+    }
+
+    /// Selects the rules. Call it before the first evaluation, because parsed values are cached.
+    #[must_use]
+    pub(crate) fn compared(self, comparison: Comparison) -> Inputs {
+        Inputs { comparison, ..self }
     }
 
     pub(super) fn get(&self, name: &Name) -> Option<&Input> {
@@ -73,18 +106,36 @@ impl Inputs {
 
     /// Returns the age of a date, which is negative for a date in the future. `None` if the value is not a date.
     pub(super) fn age_ms(&self, input: &Input) -> Option<i128> {
-        let parse = || if let Value::One(Scalar::Text(text)) = &input.value { formats::date_ms(text) } else { None };
+        let parse = || match (&input.value, self.comparison) {
+            (Value::One(Scalar::Text(text)), Comparison::BySpelling) => formats::date_ms(text),
+            (Value::One(_), Comparison::ByMeaning) => input.meanings().first()?.instant_ms(),
+            _ => None,
+        };
         input.date_ms.get_or_init(parse).map(|date_ms| i128::from(self.now.0) - i128::from(date_ms))
+    }
+
+    /// Returns the value's sort key as a version. `None` for a boolean or a list.
+    pub(super) fn version_key<'a>(&self, input: &'a Input) -> Option<&'a str> {
+        let parse = || match (&input.value, self.comparison) {
+            (Value::One(Scalar::Bool(_)) | Value::List(_), _) => None,
+            (Value::One(value), Comparison::BySpelling) => Some(spelling::version_key(&as_text(value))),
+            (Value::One(value), Comparison::ByMeaning) => Some(formats::version_key(&as_text(value))),
+        };
+        input.version_key.get_or_init(parse).as_deref()
     }
 }
 
 impl Input {
-    /// Returns the value's sort key as a version. `None` for a boolean or a list.
-    pub fn version_key(&self) -> Option<&str> {
-        let parse = || match &self.value {
-            Value::One(Scalar::Bool(_)) | Value::List(_) => None,
-            Value::One(value) => Some(formats::version_key(&as_text(value))),
-        };
-        self.version_key.get_or_init(parse).as_deref()
+    /// Returns the meaning of each element of a list, or of the single value.
+    pub fn meanings(&self) -> &[Meaning] {
+        match &self.value {
+            Value::One(value) => std::slice::from_ref(self.meaning.get_or_init(|| Meaning::of(value))),
+            Value::List(items) => self.list_meanings.get_or_init(|| items.iter().map(Meaning::of).collect()),
+        }
+    }
+
+    /// Returns each element of a list, or the single value, as text in ASCII lower case.
+    pub fn lowercase(&self) -> &[String] {
+        self.lowercase.get_or_init(|| self.value.items().iter().map(|item| as_text(item).to_ascii_lowercase()).collect())
     }
 }

@@ -1,12 +1,15 @@
-//! Conditions over attributes, in GrowthBook's format. This file evaluates them, `parse` reads them, and `describe`
-//! explains a mismatch.
+//! Conditions over attributes, in GrowthBook's format. This file evaluates them, `parse` reads them, `warnings` finds
+//! likely mistakes, and `describe` explains a mismatch. `meaning` compares values, and `spelling` has the older rules.
 //!
 //! Every replica must get the same result, so a change to these rules needs a new rule version.
 
 mod describe;
 mod inputs;
 mod formats;
+mod meaning;
 mod parse;
+mod spelling;
+mod warnings;
 #[cfg(test)]
 mod tests;
 
@@ -16,12 +19,15 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-pub use self::inputs::Inputs;
+pub use self::inputs::{Comparison, Inputs};
 use self::inputs::{Input, Name, Typing};
+use self::meaning::{Meaning, Operand};
 pub use self::parse::{CONDITION_MAX_BYTES, ConditionError};
+pub use self::warnings::stray_space_warning;
 use super::attributes::{Scalar, Value};
 use super::number::Number;
-use crate::ledger::model::time::Millis;
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::version::Version;
 
 /// A parsed condition. It is stored as its JSON text, and compared by fingerprint.
 #[derive(Clone, Debug)]
@@ -29,6 +35,8 @@ pub struct Condition {
     text: Arc<str>,
     root: Arc<Node>,
     fingerprint: u64,
+    version: Version,
+    depends_on_time: bool,
 }
 
 #[derive(Debug)]
@@ -45,19 +53,38 @@ enum Node {
 #[derive(Debug)]
 enum Test {
     Exists,
-    /// A bare value, which is compared after converting the attribute to its type.
-    Resembles(Value),
+    /// A bare value. The attribute, or any element of it, has the same meaning.
+    Resembles(Operand),
+    /// A bare list. The attribute is a list whose elements have the same meanings, in the same order.
+    ResemblesList(Box<[Operand]>),
+    /// The attribute has the same type and value.
     Equals(Scalar),
-    /// The attribute, or any element of it, equals one of these. Invariant: sorted.
-    OneOf(Vec<Scalar>),
-    Compare(Relation, Scalar),
+    /// The attribute, or any element of it, has the same meaning as one of these.
+    OneOf {
+        /// Invariant: sorted.
+        listed: Box<[Scalar]>,
+        /// Invariant: sorted, without [`Meaning::Text`].
+        meanings: Box<[Meaning]>,
+    },
+    Compare(Relation, Operand),
     Version {
         relation: Relation,
         operand: Box<str>,
-        key: String,
+        key: Box<str>,
+        spelling_key: Box<str>,
     },
+    /// The attribute, or any element of it, has this text. Invariant: the text is in ASCII lower case.
+    HasText(Position, Box<str>),
     OlderThan(Millis),
     NewerThan(Millis),
+}
+
+/// Where an attribute must have a text.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Position {
+    Anywhere,
+    Start,
+    End,
 }
 
 /// How an attribute must compare to an operand.
@@ -94,6 +121,22 @@ impl Condition {
     pub fn matches(&self, inputs: &Inputs) -> bool {
         self.root.matches(inputs)
     }
+
+    /// Returns the lowest rule version that can parse the condition.
+    #[must_use]
+    pub fn version(&self) -> Version {
+        self.version
+    }
+
+    /// Returns whether the result can change while the inputs stay the same.
+    pub(crate) fn depends_on_time(&self) -> bool {
+        self.depends_on_time
+    }
+
+    /// Returns the next time at which an `$olderThan` or `$newerThan` changes its result for these inputs.
+    pub(crate) fn next_change(&self, inputs: &Inputs) -> Option<LedgerTime> {
+        self.root.next_change(inputs)
+    }
 }
 
 impl Node {
@@ -102,8 +145,23 @@ impl Node {
             Node::All(nodes) => nodes.iter().all(|node| node.matches(inputs)),
             Node::Any(nodes) => nodes.iter().any(|node| node.matches(inputs)),
             Node::Not(node) => !node.matches(inputs),
-            Node::Attribute(name, test) => inputs.get(name).is_some_and(|input| test.passes(input, inputs)),
+            Node::Attribute(name, test) => inputs.get(name).is_some_and(|input| match inputs.comparison {
+                Comparison::ByMeaning => test.passes(input, inputs),
+                Comparison::BySpelling => test.passes_by_spelling(input, inputs),
+            }),
         }
+    }
+
+    fn next_change(&self, inputs: &Inputs) -> Option<LedgerTime> {
+        let (name, changes_at_age_ms) = match self {
+            Node::All(nodes) | Node::Any(nodes) => return nodes.iter().filter_map(|node| node.next_change(inputs)).min(),
+            Node::Not(node) => return node.next_change(inputs),
+            Node::Attribute(name, Test::OlderThan(span)) => (name, i128::from(span.0) + 1),
+            Node::Attribute(name, Test::NewerThan(span)) => (name, i128::from(span.0)),
+            Node::Attribute(..) => return None,
+        };
+        let wait_ms = u64::try_from(changes_at_age_ms - inputs.age_ms(inputs.get(name)?)?).ok()?;
+        (wait_ms > 0).then(|| inputs.now.plus(Millis(wait_ms)))
     }
 
     /// Returns whether evaluating this node reads memory outside of it, which is most of an evaluation's cost.
@@ -115,8 +173,8 @@ impl Node {
                 Test::Exists
                     | Test::OlderThan(_)
                     | Test::NewerThan(_)
-                    | Test::Compare(_, Scalar::Number(_))
-                    | Test::Resembles(Value::One(Scalar::Bool(_) | Scalar::Number(_)))
+                    | Test::Compare(_, Operand { scalar: Scalar::Number(_), .. })
+                    | Test::Resembles(Operand { scalar: Scalar::Bool(_) | Scalar::Number(_), .. })
             )
         )
     }
@@ -124,18 +182,27 @@ impl Node {
 
 impl Test {
     fn passes(&self, input: &Input, inputs: &Inputs) -> bool {
-        let (value, typing) = (&input.value, input.typing);
-        match (self, value) {
+        let items = || input.value.items().iter().zip(input.meanings().iter().copied());
+        match (self, &input.value) {
             (Test::Exists, _) => true,
-            (Test::Resembles(Value::One(operand)), _) => matches!(value.items(), [only] if resembles(only, operand)),
-            (Test::Resembles(list), _) => list == value,
-            (Test::OneOf(operands), _) => value.items().iter().any(|item| is_among(item, typing, operands)),
-            (_, Value::List(_)) => false,
-            (Test::Equals(operand), Value::One(value)) => is_among(value, typing, std::slice::from_ref(operand)),
-            (Test::Compare(relation, operand), Value::One(value)) => {
-                compare(value, typing, operand).is_some_and(|order| relation.holds(order))
+            (Test::Resembles(operand), value) if operand.is_plain_text() => value.items().contains(&operand.scalar),
+            (Test::Resembles(operand), _) => items().any(|(item, meaning)| operand.equals(item, meaning)),
+            (Test::ResemblesList(operands), Value::List(list)) => {
+                list.len() == operands.len() && items().zip(operands).all(|((item, meaning), operand)| operand.equals(item, meaning))
             }
-            (Test::Version { relation, key, .. }, _) => input.version_key().is_some_and(|own| relation.holds(own.cmp(key.as_str()))),
+            (Test::OneOf { listed, meanings }, value) => {
+                value.items().iter().any(|item| contains(listed, item))
+                    || !meanings.is_empty() && input.meanings().iter().any(|meaning| meaning.is_among(meanings))
+            }
+            (Test::HasText(position, operand), _) => input.lowercase().iter().any(|text| position.has(text, operand)),
+            (_, Value::List(_)) | (Test::ResemblesList(_), _) => false,
+            (Test::Equals(operand), Value::One(value)) => is_strictly_among(value, input.typing, std::slice::from_ref(operand)),
+            (Test::Compare(relation, operand), _) => {
+                items().any(|(item, meaning)| operand.order_of(item, meaning).is_some_and(|order| relation.holds(order)))
+            }
+            (Test::Version { relation, key, .. }, _) => {
+                inputs.version_key(input).is_some_and(|own| own.bytes().next() == key.bytes().next() && relation.holds(own.cmp(key)))
+            }
             (Test::OlderThan(span), _) => inputs.age_ms(input).is_some_and(|age| age > i128::from(span.0)),
             (Test::NewerThan(span), _) => inputs.age_ms(input).is_some_and(|age| age < i128::from(span.0)),
         }
@@ -154,40 +221,28 @@ impl Relation {
     }
 }
 
-fn resembles(value: &Scalar, operand: &Scalar) -> bool {
-    match operand {
-        Scalar::Text(text) => as_text(value) == **text,
-        Scalar::Number(number) => as_number(value) == Some(*number),
-        Scalar::Bool(expected) => *expected != matches!(&*as_text(value), "" | "0" | "false"),
+impl Position {
+    fn has(self, text: &str, part: &str) -> bool {
+        match self {
+            Position::Anywhere => text.contains(part),
+            Position::Start => text.starts_with(part),
+            Position::End => text.ends_with(part),
+        }
     }
 }
 
-fn is_among(value: &Scalar, typing: Typing, sorted: &[Scalar]) -> bool {
+/// Compares without conversion, except that an untyped value may have been a boolean or a number.
+fn is_strictly_among(value: &Scalar, typing: Typing, sorted: &[Scalar]) -> bool {
     let converted = || match (value, typing) {
         (Scalar::Text(text), Typing::Untyped) => text.parse().ok().map(Scalar::Bool).or_else(|| Number::parse(text).map(Scalar::Number)),
         _ => None,
     };
+    contains(sorted, value) || converted().is_some_and(|value| contains(sorted, &value))
+}
+
+fn contains(sorted: &[Scalar], value: &Scalar) -> bool {
     // A scan is faster for a short list, because it skips texts of another length without reading them.
-    let contains = |value: &Scalar| if sorted.len() <= 8 { sorted.contains(value) } else { sorted.binary_search(value).is_ok() };
-    contains(value) || converted().is_some_and(|value| contains(&value))
-}
-
-/// Compares two strings as text, and anything else as numbers. An untyped value that looks like a number is one.
-fn compare(value: &Scalar, typing: Typing, operand: &Scalar) -> Option<Ordering> {
-    let numerically = || Some(as_number(value)?.cmp(&as_number(operand)?));
-    match (value, operand, typing) {
-        (Scalar::Text(value), Scalar::Text(operand), Typing::Typed) => Some(value.cmp(operand)),
-        (Scalar::Text(value), Scalar::Text(operand), Typing::Untyped) => numerically().or(Some(value.cmp(operand))),
-        _ => numerically(),
-    }
-}
-
-fn as_number(value: &Scalar) -> Option<Number> {
-    match value {
-        Scalar::Number(number) => Some(*number),
-        Scalar::Text(text) => Number::parse(text),
-        Scalar::Bool(_) => None,
-    }
+    if sorted.len() <= 8 { sorted.contains(value) } else { sorted.binary_search(value).is_ok() }
 }
 
 fn as_text(value: &Scalar) -> Cow<'_, str> {

@@ -7,8 +7,9 @@ use std::sync::Arc;
 use serde_json::{Map, Value as Json};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{Condition, Name, Node, Relation, Test, formats};
+use super::{Condition, Meaning, Name, Node, Operand, Position, Relation, Test, formats, spelling};
 use crate::ledger::model::duration;
+use crate::ledger::model::version::Version;
 use crate::ledger::targeting::attributes::{NAME_MAX_BYTES, Scalar, Value, is_name};
 
 /// Maximum size of a condition's JSON text.
@@ -17,9 +18,10 @@ pub const CONDITION_MAX_BYTES: usize = 16 * 1024;
 const OPERATORS_MAX: usize = 100;
 /// The outer object is the first level. Each `$and`, `$or` and `$not` adds one.
 const LEVELS_MAX: usize = 8;
-const OPERATORS: &str = "$eq $ne $in $nin $gt $gte $lt $lte $exists $not $veq $vne $vgt $vgte $vlt $vlte $olderThan $newerThan";
+const OPERATORS: &str = "$eq $ne $in $nin $gt $gte $lt $lte $exists $not $contains $startsWith $endsWith \
+                         $veq $vne $vgt $vgte $vlt $vlte $olderThan $newerThan";
 
-/// Why a condition is invalid.
+/// Why a condition is invalid, or probably a mistake.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("condition{path} {must}")]
 pub struct ConditionError {
@@ -49,7 +51,7 @@ impl Condition {
     pub fn parse(text: &str) -> Result<Condition, ConditionError> {
         let json: Json =
             serde_json::from_str(text).map_err(|error| invalid(format!("must be JSON with at most {LEVELS_MAX} levels: {error}")))?;
-        let mut parser = Parser { operator_count: 0 };
+        let mut parser = Parser { operator_count: 0, version: Version::TARGETING, depends_on_time: false };
         let root = parser.condition(&json, 1)?;
         if parser.operator_count > OPERATORS_MAX {
             return Err(invalid(format!(
@@ -57,12 +59,15 @@ impl Condition {
                 parser.operator_count
             )));
         }
-        Ok(Condition { text: text.into(), root: Arc::new(root), fingerprint: xxh3_64(json.to_string().as_bytes()) })
+        let (fingerprint, Parser { version, depends_on_time, .. }) = (xxh3_64(json.to_string().as_bytes()), parser);
+        Ok(Condition { text: text.into(), root: Arc::new(root), fingerprint, version, depends_on_time })
     }
 }
 
 struct Parser {
     operator_count: usize,
+    version: Version,
+    depends_on_time: bool,
 }
 
 impl Parser {
@@ -100,7 +105,10 @@ impl Parser {
         }
         self.operator_count += 1;
         match Value::from_json(json) {
-            Some(value) => Ok(Node::Attribute(Name::new(name), Test::Resembles(value))),
+            Some(Value::One(scalar)) => Ok(Node::Attribute(Name::new(name), Test::Resembles(Operand::new(scalar)))),
+            Some(Value::List(items)) => {
+                Ok(Node::Attribute(Name::new(name), Test::ResemblesList(items.into_iter().map(Operand::new).collect())))
+            }
             None if json.is_null() => Ok(not(Node::Attribute(Name::new(name), Test::Exists))),
             None => Err(invalid("must be a list of strings, numbers or booleans")),
         }
@@ -111,6 +119,13 @@ impl Parser {
             return Err(invalid(r#"must be a value or have an operator, such as {"$gt":5}"#));
         }
         self.operator_count += operators.len();
+        for key in operators.keys() {
+            match key.as_str() {
+                "$contains" | "$startsWith" | "$endsWith" => self.version = Version::TEXT_OPERATORS,
+                "$olderThan" | "$newerThan" => self.depends_on_time = true,
+                _ => {}
+            }
+        }
         let node = |(key, operand): (&String, &Json)| match key.as_str() {
             "$not" => under(key, self.attribute(name, operand, level + 1).map(not)),
             _ => under(key, operator(name, key, operand)),
@@ -128,12 +143,19 @@ fn operator(name: &str, key: &str, operand: &Json) -> Parsed<Node> {
     let scalar = |must: &str| Scalar::from_json(operand).ok_or_else(|| invalid(must));
     let compare = |relation| match Scalar::from_json(operand) {
         Some(Scalar::Text(text)) if formats::is_impossible_date(&text) => Err(invalid(r#"must be a valid date, such as "2027-01-31""#)),
-        Some(operand @ (Scalar::Number(_) | Scalar::Text(_))) => Ok(node(Test::Compare(relation, operand))),
+        Some(operand @ (Scalar::Number(_) | Scalar::Text(_))) => Ok(node(Test::Compare(relation, Operand::new(operand)))),
         _ => Err(invalid("must be a number or a string")),
     };
     let version = |relation| match operand.as_str().filter(|text| text.contains(|c: char| c.is_ascii_digit())) {
-        Some(text) => Ok(node(Test::Version { relation, operand: text.into(), key: formats::version_key(text) })),
+        Some(text) => {
+            let (key, spelling_key) = (formats::version_key(text).into(), spelling::version_key(text).into());
+            Ok(node(Test::Version { relation, operand: text.into(), key, spelling_key }))
+        }
         None => Err(invalid(r#"must be a version string, such as "2.10.0""#)),
+    };
+    let has_text = |position| match operand.as_str() {
+        Some(text) => Ok(node(Test::HasText(position, text.to_ascii_lowercase().into()))),
+        None => Err(invalid("must be a string")),
     };
     let span = || {
         let span = operand.as_str().and_then(|text| duration::parse(text).ok());
@@ -143,10 +165,7 @@ fn operator(name: &str, key: &str, operand: &Json) -> Parsed<Node> {
         "$eq" if operand.is_null() => Ok(not(node(Test::Exists))),
         "$eq" => scalar("must be a string, a number, a boolean or null; hint: use `$in` for a list").map(Test::Equals).map(node),
         "$in" => match Value::from_json(operand) {
-            Some(Value::List(mut items)) => {
-                items.sort();
-                Ok(node(Test::OneOf(items.into())))
-            }
+            Some(Value::List(items)) => Ok(node(one_of(items))),
             _ => Err(invalid("must be a list of strings, numbers or booleans")),
         },
         "$ne" => operator(name, "$eq", operand).map(not),
@@ -166,6 +185,9 @@ fn operator(name: &str, key: &str, operand: &Json) -> Parsed<Node> {
         "$veq" => version(Relation::Equal),
         "$vgte" => version(Relation::AtLeast),
         "$vgt" => version(Relation::Greater),
+        "$contains" => has_text(Position::Anywhere),
+        "$startsWith" => has_text(Position::Start),
+        "$endsWith" => has_text(Position::End),
         "$olderThan" => span().map(Test::OlderThan).map(node),
         "$newerThan" => span().map(Test::NewerThan).map(node),
         _ if key.starts_with('$') => Err(invalid(format!("is an unknown operator; hint: use one of {OPERATORS}"))),
@@ -173,6 +195,13 @@ fn operator(name: &str, key: &str, operand: &Json) -> Parsed<Node> {
             Err(invalid(r#"is not an operator; hint: operators start with $, and nested values have dotted names such as "address.city""#))
         }
     }
+}
+
+fn one_of(mut listed: Box<[Scalar]>) -> Test {
+    let mut meanings: Box<[Meaning]> = listed.iter().map(Meaning::of).filter(|meaning| *meaning != Meaning::Text).collect();
+    meanings.sort_unstable();
+    listed.sort();
+    Test::OneOf { listed, meanings }
 }
 
 fn not(node: Node) -> Node {

@@ -35,15 +35,15 @@ fn operators_test_stored_attributes() {
     let user = json!({"seats": 12, "code": "7", "beta": true, "roles": ["ops", "dev"], "app": "2.10.0", "home": {"city": "Oslo"},
         "joined": "2026-12-01", "seen": "2027-01-14T23:30:00-01:00", "build": "1.0.100000"});
     let matching = json!([
-        {}, {"seats": "12"}, {"seats": {"$gt": 5, "$lte": 12.0}}, {"code": 7}, {"code": {"$lt": 10}}, {"code": {"$gt": "10"}},
+        {}, {"seats": "12"}, {"seats": {"$gt": 5, "$lte": 12.0}}, {"code": 7}, {"code": {"$lt": 10}}, {"code": {"$lt": "10"}},
         {"beta": true}, {"roles": {"$in": ["dev"]}}, {"roles": ["ops", "dev"]}, {"roles": {"$nin": ["hr"]}}, {"home.city": "Oslo"},
         {"app": {"$vgt": "v2.9.9", "$vlt": "3.0.0-rc.1", "$vne": "2.10.0-rc.1"}}, {"build": {"$vgt": "1.0.99999"}},
         {"joined": {"$olderThan": "44d", "$newerThan": "46d"}}, {"seen": {"$newerThan": "1s"}}, {"gone": null}, {"gone": {"$ne": 1}},
         {"gone": {"$not": {"$gt": 1}}}, {"$or": [{"seats": 1}, {"beta": {"$eq": true}}]}, {"$not": {"seats": 1}}, {"$or": []},
-        {"seats": {"$in": [20, 19, 18, 17, 16, 15, 14, 13, 12, "a"]}}
+        {"seats": {"$in": [20, 19, 18, 17, 16, 15, 14, 13, 12, "a"]}}, {"code": {"$in": [7]}}, {"roles": "dev"}
     ]);
     let failing = json!([
-        {"seats": {"$eq": "12"}}, {"code": {"$in": [7]}}, {"seats": {"$gt": 12}}, {"roles": "dev"}, {"beta": false}, {"beta": {"$gt": 0}},
+        {"seats": {"$eq": "12"}}, {"code": {"$eq": 7}}, {"seats": {"$gt": 12}}, {"roles": "hr"}, {"beta": false}, {"beta": {"$gt": 0}},
         {"gone": {"$lt": 1}}, {"gone": {"$vlt": "1.0.0"}}, {"gone": {"$newerThan": "1d"}}, {"gone": 0}, {"app": {"$olderThan": "1s"}},
         {"seats": {"$exists": false}}, {"$and": [{"seats": 12}, {"code": 8}]}, {"$not": {}}
     ]);
@@ -67,6 +67,7 @@ fn mismatch_names_the_attribute_and_the_requirement() {
     let cases = [
         (json!({"plan": "free", "seats": {"$gt": 5}}), "seats is 3; the campaign requires more than 5"),
         (json!({"plan": {"$nin": ["free", "a"]}}), r#"plan is "free"; the campaign requires anything but one of ["a","free"]"#),
+        (json!({"plan": {"$startsWith": "pro"}}), r#"plan is "free"; the campaign requires text that starts with "pro""#),
         (
             json!({"joined": {"$olderThan": "30d"}}),
             r#"joined is "soon", which is not an RFC 3339 date; the campaign requires a date more than 30d ago"#,

@@ -1,0 +1,78 @@
+//! A user must stay eligible for a campaign until its delivery is shown.
+//!
+//! Otherwise the offer is withdrawn. The delivery stays open, because a device may have shown it before the withdraw
+//! arrived, and because the user may become eligible again.
+
+use super::Campaign;
+use super::selection::Subject;
+use crate::ledger::model::effect::{Action, WithdrawReason};
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::user::context::Context;
+use crate::ledger::user::delivery::Delivery;
+use crate::ledger::user::state::User;
+
+impl Delivery {
+    /// Returns whether this is a campaign delivery that the user has not seen.
+    fn depends_on_eligibility(&self) -> bool {
+        self.is_of_campaign() && !self.is_seen()
+    }
+}
+
+impl User {
+    pub(super) fn subject<'a>(&'a self, context: &Context<'a>) -> Subject<'a> {
+        Subject::of(context.user, self, (context.at, context.settings.version))
+    }
+
+    /// Returns whether a delivery may still be offered. Once the user has seen it, the user may always finish it.
+    pub fn is_still_targeted(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
+        is_targeted(&self.subject(context), context, delivery)
+    }
+
+    /// Returns whether no device may keep the delivery.
+    pub fn is_ineligible_for(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
+        context.settings.version.requires_eligibility_until_shown() && !self.is_still_targeted(context, delivery)
+    }
+
+    /// Returns whether the user has an unseen delivery that waits for the campaign's trigger, after an edit of the
+    /// trigger.
+    pub fn waits_for_trigger(&self, context: &Context<'_>, campaign: &Campaign) -> bool {
+        context.settings.version.requires_eligibility_until_shown()
+            && self.replay.of(campaign.id()).any(Delivery::depends_on_eligibility)
+            && !self.subject(context).is_triggered(campaign)
+    }
+
+    /// Withdraws the offers that the user is no longer eligible for, and schedules the next check that depends on time.
+    ///
+    /// A holder on a lease cannot receive a withdraw. It is checked when it reattaches.
+    pub fn withdraw_ineligible(&mut self, context: &mut Context<'_>) {
+        let may_hold_offers = self.replay.copies_count() > 0 && self.devices.attached_count() > 0;
+        if !may_hold_offers || !context.settings.version.requires_eligibility_until_shown() {
+            return;
+        }
+        let subject = self.subject(context);
+        let is_ineligible = |delivery: &Delivery| !delivery.holders().is_empty() && !is_targeted(&subject, context, delivery);
+        let ineligible: Vec<usize> = (0..self.replay.len()).filter(|index| is_ineligible(self.replay.get(*index))).collect();
+        if let Some(at) = self.next_eligibility_change(&subject, context) {
+            self.evaluate_campaigns_at(at);
+        }
+        for index in ineligible {
+            let delivery = self.replay.get_mut(index);
+            for holder in delivery.holders().to_vec() {
+                let Some(connection) = self.devices.connection_of(&holder.device) else { continue };
+                let (id, window, at) = (delivery.id(), delivery.window, context.at);
+                context.send(connection, Action::Withdraw { id, window, reason: WithdrawReason::Moved, at });
+                delivery.demote_holder(&holder.device);
+            }
+        }
+    }
+
+    fn next_eligibility_change(&self, subject: &Subject<'_>, context: &Context<'_>) -> Option<LedgerTime> {
+        let unseen = self.replay.iter().filter(|delivery| delivery.depends_on_eligibility());
+        unseen.filter_map(|delivery| subject.next_audience_change(&context.campaigns.of(&delivery.content)?.snapshot.campaign)).min()
+    }
+}
+
+fn is_targeted(subject: &Subject<'_>, context: &Context<'_>, delivery: &Delivery) -> bool {
+    let ignores_edits = !context.settings.version.campaign_edit_affects_unseen() || !delivery.depends_on_eligibility();
+    ignores_edits || mutant!(CampaignEditIgnored) || context.campaigns.targets_user(&delivery.content, subject)
+}
