@@ -14,6 +14,8 @@ mod device_scope;
 mod campaigns;
 mod targeting;
 mod write_times;
+mod conditions;
+mod eligibility;
 mod capacity;
 mod audit;
 mod groups;
