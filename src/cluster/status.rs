@@ -73,8 +73,14 @@ impl ClusterStatus {
             clock_offset_ms: self.clocks.offset_ms(id),
             zone: profile.zone.clone(),
             is_edge: profile.is_edge,
-            is_replaced: node_state == NodeState::Unreachable && !profile.is_edge && !state.is_placed(id),
+            is_replaced: node_state == NodeState::Unreachable && !profile.is_edge && self.is_unneeded(state, id),
         }
+    }
+
+    /// Whether no group depends on a node. The placement is only a target, so the groups must confirm it: a shard that
+    /// has not elected a leader yet still needs its old voters.
+    fn is_unneeded(&self, state: &MetaState, node: NodeId) -> bool {
+        !state.is_placed(node) && self.directory.is_in_no_shard(node) && !self.membership.parts.log.may_need_vote_of(node)
     }
 }
 

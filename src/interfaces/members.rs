@@ -52,7 +52,7 @@ pub struct NodeView {
     pub zone: Option<String>,
     /// Whether it serves clients and holds no replicas.
     pub is_edge: bool,
-    /// Whether it is unreachable and all its replicas are assigned to other nodes.
+    /// Whether it is unreachable, and other nodes have taken over all its replicas and its metadata vote.
     pub is_replaced: bool,
 }
 

@@ -49,6 +49,10 @@ impl MetaLog for GroupLog {
         self.peers.version().max(self.shards.version())
     }
 
+    fn may_need_vote_of(&self, node: NodeId) -> bool {
+        self.shards.meta().members().is_none_or(|members| members.voters.contains(&node) || !members.is_settled)
+    }
+
     async fn propose(&self, command: Bytes) -> Result<Bytes, ProposeError> {
         self.shards.meta().propose(command, PROPOSE_TIMEOUT).await
     }

@@ -1,5 +1,6 @@
 //! The health verdict: lost nodes, a stalled disk, failing backups, and the votes of replaced nodes.
 
+use std::cell::RefCell;
 use std::future::ready;
 
 use serde_json::{Value, json};
@@ -15,8 +16,10 @@ use crate::support::{fresh, runner};
 /// Waits until the status of every running node meets a condition.
 async fn until_all(cluster: &Cluster, what: &str, is_met: impl Fn(&View) -> bool) {
     for index in cluster.running() {
-        let check = || async { cluster.view_of(index).await.filter(&is_met) };
-        until_with_deadline(CHANGE_DEADLINE, check, || format!("{} reports: {what}", cluster.name(index))).await;
+        let last = RefCell::new(Value::Null);
+        let check = || async { cluster.view_of(index).await.inspect(|view| drop(last.replace(view.0.clone()))).filter(&is_met) };
+        let describe = || format!("{} reports: {what}; its last status: {}", cluster.name(index), last.borrow());
+        until_with_deadline(CHANGE_DEADLINE, check, describe).await;
     }
 }
 

@@ -57,8 +57,8 @@ async fn nine_nodes_survive_a_zone_and_then_a_node() {
     cluster.until_healthy().await;
 
     kill_nodes(&mut cluster, &load, &[4]).await;
-    let view = until_view(&cluster, "n5 is replaced", |view| has_no_replicas(view, "n5") && is_spread(view)).await;
-    assert_eq!((view.state_of("n5"), &view.node("n5").unwrap()["replaced"]), ("unreachable", &json!(true)));
+    let view = until_view(&cluster, "n5 is replaced", |view| view.node("n5").unwrap()["replaced"] == true && is_spread(view)).await;
+    assert_eq!((view.state_of("n5"), has_no_replicas(&view, "n5")), ("unreachable", true));
     cluster.restart(4).await;
     load.fault("n5", Fault::Start);
     until_view(&cluster, "n5 gets replicas again", |view| !has_no_replicas(view, "n5")).await;

@@ -30,7 +30,6 @@ use super::meta::{Member, MemberStatus, MetaState};
 use crate::interfaces::members::NodeState;
 use crate::interfaces::owners::Owners;
 use crate::interfaces::peers::NodeId;
-use crate::ledger::model::ids::ShardId;
 use crate::util::clock;
 
 /// Maximum number of groups changed concurrently.
@@ -270,20 +269,12 @@ impl PassContext {
     async fn finish_removals(&self, state: &MetaState, meta: Option<&GroupMembers>) -> bool {
         let leaving: Vec<(NodeId, &Member)> = state.members().filter(|(_, member)| member.standing == MemberStatus::Leaving).collect();
         for (node, member) in &leaving {
-            if !state.is_placed(*node) && self.is_in_no_group(*node, meta) {
+            if !state.is_placed(*node) && meta.is_some_and(|meta| meta.excludes(*node)) && self.directory.is_in_no_shard(*node) {
                 info!(node = node.0, name = member.name, "removing node that no longer holds replicas");
                 let _ = self.propose(Command::Gone { node: *node }).await;
             }
         }
         !leaving.is_empty()
-    }
-
-    /// Whether every group has confirmed that `node` is not one of its members.
-    fn is_in_no_group(&self, node: NodeId, meta: Option<&GroupMembers>) -> bool {
-        let is_out = |members: &GroupMembers| !members.voters.contains(&node) && !members.learners.contains(&node) && !members.is_changing;
-        let shards = (0..self.directory.shard_count()).map(ShardId);
-        meta.is_some_and(is_out)
-            && shards.into_iter().all(|shard| self.directory.members_of(shard).is_some_and(|(_, members)| is_out(&members)))
     }
 
     fn groups(&self, state: &MetaState) -> impl Iterator<Item = Group> + use<> {

@@ -53,6 +53,13 @@ pub struct GroupMembers {
     pub lags: BTreeMap<NodeId, u64>,
 }
 
+impl GroupMembers {
+    /// Whether `node` is not a member, and no uncommitted change could make it one again.
+    pub(crate) fn excludes(&self, node: NodeId) -> bool {
+        !self.voters.contains(&node) && !self.learners.contains(&node) && !self.is_changing
+    }
+}
+
 /// One idempotent change to a group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Step {

@@ -14,6 +14,7 @@ use crate::cluster::testing::{
     FakeGroups, FakeLocalReport, FakeMetaLog, FakeOps, Logged, Net, SHARDS, apply_to, directory, meta_with_shards, until,
 };
 use crate::interfaces::peers::Service;
+use crate::ledger::model::ids::ShardId;
 
 const REPLACE_AFTER: Duration = Duration::from_secs(40);
 

@@ -79,6 +79,11 @@ impl Directory {
         self.shard(shard).map(|(node, owned)| (node, owned.members))
     }
 
+    /// Whether every shard has an owner that confirms that `node` is not one of its members.
+    pub(crate) fn is_in_no_shard(&self, node: NodeId) -> bool {
+        (0..self.parts.shard_count).all(|shard| self.members_of(ShardId(shard)).is_some_and(|(_, members)| members.excludes(node)))
+    }
+
     /// Returns the member status of this run. A restart ends a drain, even before the new run has been announced.
     #[must_use]
     pub fn own_standing(&self) -> Option<MemberStatus> {

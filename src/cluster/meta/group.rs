@@ -98,6 +98,10 @@ pub trait MetaLog: Send + Sync {
     fn version(&self) -> Version {
         Version::NEWEST
     }
+    /// Whether the group may still count `node` towards its quorum, according to the local replica.
+    fn may_need_vote_of(&self, _node: NodeId) -> bool {
+        false
+    }
     /// Commits and applies a command. This node must be the leader.
     async fn propose(&self, command: Bytes) -> Result<Bytes, ProposeError>;
 }

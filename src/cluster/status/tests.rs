@@ -192,6 +192,24 @@ async fn view_shows_draining_and_unreachable_nodes() {
 }
 
 #[tokio::test]
+async fn node_is_replaced_only_when_every_shard_confirms_it() {
+    let meta = meta_of(3);
+    let status = status_of(1, &meta);
+    let nodes_revision = meta.state().nodes_revision;
+    let _ = apply_to(&meta, Command::SetPlacement { nodes_revision, placement: BTreeMap::new(), meta_voters: vec![NodeId(1)] });
+    let mut changing = owned(1, &[1], &[]);
+    changing.members.is_changing = true;
+    for (first, expected) in
+        [(None, false), (Some(owned(1, &[1, 3], &[])), false), (Some(changing), false), (Some(owned(1, &[1], &[])), true)]
+    {
+        let others = (1..SHARDS).map(|shard| (ShardId(shard), owned(1, &[1], &[])));
+        let all = others.chain(first.map(|first| (ShardId(0), first))).collect();
+        let _ = status.directory.record_own_report(all, 0, clock::monotonic_ms());
+        assert_eq!(status.view().nodes[2].is_replaced, expected);
+    }
+}
+
+#[tokio::test]
 async fn readiness_names_every_reason() {
     let status = status_of(1, &Arc::new(Meta::default()));
     assert!(status.not_ready().contains(&"the node has not joined yet".to_owned()));
