@@ -7,7 +7,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::fields::{BodyError, Fields, new_id, text_of};
-use super::publish::{NOT_BEFORE, NOT_BEFORE_LEAST, Purpose, UNSEEN_AFTER, engagement_of, not_before};
+use super::publish::{NOT_BEFORE, NOT_BEFORE_LEAST, Purpose, engagement_of, not_before};
 use super::targeting;
 use crate::ledger::campaign::{Audience, CampaignSpec, Change, Reached};
 use crate::ledger::model::engagement::Scope;
@@ -83,9 +83,9 @@ pub(crate) fn read_with_schemes(body: &[u8], id: &EngagementId, link_schemes: &[
     let ((engagement, mut warnings), _) = engagement.map_err(|error| error.under("engagement"))?;
     let options = targeting::options(&fields)?;
     for fault in &mut warnings {
-        // The fix would change `settle_on` or `steps`, which are immutable after the first offer.
-        if fault.field != UNSEEN_AFTER && !options.is_draft {
-            fault.must.push_str("; hint: to change this after the first offer, delete the campaign and PUT it again");
+        // A PUT can fix every other warning.
+        if fault.field == "settle_on" && !options.is_draft {
+            fault.must.push_str(r#"; hint: after the first offer, use another ID; {"ended":true} ends this campaign and keeps its results"#);
         }
         fault.field = format!("engagement.{}", fault.field);
     }

@@ -65,7 +65,7 @@ pub const STEPS: RangeInclusive<i64> = 1..=STEPS_MAX as i64;
 pub const MAX_OFFERS: RangeInclusive<i64> = 0..=u32::MAX as i64;
 /// The allowed range of `not_before`, up to the end of the year 9999.
 pub const NOT_BEFORE: RangeInclusive<i64> = 0..=253_402_300_799_999;
-pub(super) const UNSEEN_AFTER: &str = "unseen_after";
+const UNSEEN_AFTER: &str = "unseen_after";
 /// The start of 2001. An earlier non-zero `not_before` is assumed to be in seconds by mistake.
 pub(super) const NOT_BEFORE_LEAST: i64 = 978_307_200_000;
 

@@ -201,6 +201,10 @@ async fn lossy_edit_returns_warnings() {
     assert!(put(&api, &id, &banner(json!([]))).await.ok(201).get("warnings").is_none());
     let warnings = put(&api, &id, &banner(json!([{"text": "Try it"}]))).await.ok(200)["warnings"].to_string();
     assert!(warnings.contains("`engagement.settle_on` should be") && warnings.contains("not counted"), "{warnings}");
+    assert!(warnings.contains("keeps its results"), "{warnings}");
+    let page = for_tag(&id, &json!({"payload": {"kind": "banner", "title": "New", "where": "/reports "}}));
+    let warnings = put(&api, &id, &page).await.ok(200)["warnings"].to_string();
+    assert!(warnings.contains("where") && !warnings.contains("delete") && !warnings.contains("another ID"), "{warnings}");
 
     let id = fresh("campaign");
     let survey = |ids: [&str; 2]| {
