@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use clap::{CommandFactory, Parser, Subcommand};
 
 use super::{
-    audit, backup, bench, campaign, check, check_history, completions, connect, demo, drain, join, manual, output, publish, rebalance,
-    remove, restore, serve, status, token, user,
+    audience, audit, backup, bench, campaign, check, check_history, completions, connect, demo, drain, join, manual, output, publish,
+    rebalance, remove, restore, serve, status, token, user,
 };
 use crate::tools::history::HistoryError;
 
@@ -51,6 +51,8 @@ enum Verb {
     Campaign(campaign::Campaigns),
     /// Set a user's attributes, send events, and explain which campaigns the user gets
     User(user::Users),
+    /// Estimate the size of an audience, and list the attributes in use
+    Audience(audience::Audiences),
     /// Show the audit log of administrative actions, newest first
     Audit(audit::Audit),
     /// Connect as a device and print server messages
@@ -103,6 +105,7 @@ pub fn run() -> ExitCode {
         Verb::Publish(publish) => in_runtime(publish.run()),
         Verb::Campaign(campaigns) => in_runtime(campaigns.run()),
         Verb::User(users) => in_runtime(users.run()),
+        Verb::Audience(audiences) => in_runtime(audiences.run()),
         Verb::Audit(audit) => in_runtime(audit.run()),
         Verb::Connect(connect) => in_runtime(connect.run()),
         Verb::Demo(demo) => in_runtime(demo.run()),

@@ -25,7 +25,7 @@ pub(super) struct Bench {
     job: JobName,
     /// Number of users, each with one device [default: deliver 1000; idle, recover, commit and failover 10000; absent
     /// and answers 100000; growth up to 1000000; campaign 15000; page-views twice the rate; events 10000; triggers 2000;
-    /// attributes 1000000]
+    /// attributes and estimates 1000000]
     #[arg(long, value_parser = input::whole::<usize>(1..=10_000_000))]
     users: Option<usize>,
     /// Number of responses that `answers` loads into the response store [default: 100000]
@@ -34,7 +34,7 @@ pub(super) struct Bench {
     /// Run `page-views` without campaigns, then with this many campaigns that have conditions, and compare the CPU cost
     #[arg(long, value_name = "COUNT", value_parser = input::whole::<usize>(1..=10_000))]
     conditions: Option<usize>,
-    /// Number of nodes to start [default: 3; absent, answers, events and attributes 1; growth up to 5]
+    /// Number of nodes to start [default: 3; absent, answers, events, attributes and estimates 1; growth up to 5]
     #[arg(long, value_parser = input::whole::<usize>(1..=9))]
     nodes: Option<usize>,
     /// Number of shards in the started cluster [default: 16; growth up to 64]
@@ -63,14 +63,14 @@ pub(super) struct Bench {
     #[arg(long, default_value = "3s", value_parser = input::span())]
     warm_up: Span,
     /// Fixed rate in deliveries or page views per second (open loop) [default: closed loop; failover 1000; page-views
-    /// 400; triggers 100; campaign no deliveries]
+    /// 400; estimates 400; triggers 100; campaign no deliveries]
     #[arg(long, value_parser = input::rate())]
     rate: Option<f64>,
     /// Payload size in bytes
     #[arg(long, default_value_t = 200, value_parser = input::bytes(12..=16_384))]
     payload: usize,
-    /// Maximum number of pending publishes to send in one request, or items per request to /v1/batch [default: 1; events
-    /// and attributes 100]
+    /// Maximum number of pending publishes to send in one request, or items per request to /v1/batch [default: 1;
+    /// events, attributes and estimates 100]
     #[arg(long, value_parser = input::whole::<usize>(1..=1_000))]
     batch: Option<usize>,
     /// Pending deliveries per user in `recover` and `absent`
@@ -129,6 +129,8 @@ enum JobName {
     Triggers,
     /// Memory per user with ten stored attributes
     Attributes,
+    /// Latency and accuracy of audience estimates, and the latency of deliveries without and with them
+    Estimates,
 }
 
 /// The default node count for jobs that run nodes as separate processes.
@@ -182,6 +184,7 @@ impl Bench {
             JobName::Events => Job::Events,
             JobName::Triggers => Job::Triggers,
             JobName::Attributes => Job::Attributes,
+            JobName::Estimates => Job::Estimates,
         };
         if self.rate.is_some_and(|rate| !(0.1..=1_000_000.0).contains(&rate)) {
             bail!("--rate is out of range; hint: 0.1 to 1000000 per second");
@@ -199,7 +202,7 @@ impl Bench {
         let user_count = self.users.unwrap_or(match job {
             Job::Deliver => 1_000,
             Job::Absent | Job::Answers => 100_000,
-            Job::Growth | Job::Attributes => 1_000_000,
+            Job::Growth | Job::Attributes | Job::Estimates => 1_000_000,
             Job::Idle | Job::Recover | Job::Commit | Job::Failover | Job::Events => 10_000,
             Job::Triggers => 2_000,
             Job::PageViews => (2.0 * view_rate).ceil() as usize,
@@ -221,7 +224,11 @@ impl Bench {
             warm_up: self.warm_up.duration(),
             rate: self.rate.or((job == Job::Failover).then_some(FAILOVER_RATE)),
             payload_bytes: self.payload,
-            batch_count: self.batch.unwrap_or(if matches!(job, Job::Events | Job::Attributes) { SEGMENT_BATCH } else { 1 }),
+            batch_count: self.batch.unwrap_or(if matches!(job, Job::Events | Job::Attributes | Job::Estimates) {
+                SEGMENT_BATCH
+            } else {
+                1
+            }),
             waiting_count: self.waiting,
             settled_count: self.settled,
             kill_count: self.kills,
@@ -233,7 +240,7 @@ impl Bench {
     fn place(&self, job: Job) -> anyhow::Result<LoadTarget> {
         if !self.target.is_given() {
             let (nodes, shards) = match job {
-                Job::Absent | Job::Answers | Job::Events | Job::Attributes => (1, 16),
+                Job::Absent | Job::Answers | Job::Events | Job::Attributes | Job::Estimates => (1, 16),
                 Job::Growth => (5, 64),
                 Job::Idle | Job::Deliver | Job::Recover | Job::Commit | Job::Failover | Job::PageViews | Job::Campaign | Job::Triggers => {
                     (NODES, 16)

@@ -39,6 +39,7 @@ mod publish;
 mod campaign;
 mod results;
 mod user;
+mod audience;
 mod audit;
 mod time_range;
 mod user_list;

@@ -27,6 +27,7 @@ pub mod publish;
 pub mod campaign;
 pub mod results;
 pub mod targeting;
+pub mod audiences;
 pub mod audit;
 pub mod answer;
 pub mod api;
@@ -50,6 +51,7 @@ pub use answer::{
     WithdrawnEnd, Zone,
 };
 pub use api::{Api, OutcomesQuery};
+pub use audiences::{AttributeInUse, AttributesInUse, AudienceEstimate};
 pub use audit::AuditEntry;
 pub use backoff::Backoff;
 pub use campaign::{Campaign, CampaignList, CampaignStatus, CampaignTest, CampaignTotals, CampaignTrigger, ResponseStorage};

@@ -11,8 +11,8 @@ use crate::protocol::code::Code;
 
 use super::admin::{backup, cluster, metrics, replicas, shed};
 use super::api::{
-    audit as audit_log, batch, bulk, campaign_answers, campaign_responses, campaign_summary, campaigns, key, merge, outcomes, publish,
-    readers, targeting, user_export, user_search, users, webhooks,
+    audiences, audit as audit_log, batch, bulk, campaign_answers, campaign_responses, campaign_summary, campaigns, key, merge, outcomes,
+    publish, readers, targeting, user_export, user_search, users, webhooks,
 };
 use super::middleware::audit::{self, Action, AuditRule, Target};
 use super::middleware::auth::Grant;
@@ -157,6 +157,13 @@ pub static ROUTES: &[ApiRoute] = &[
         method: Method::GET,
         access: PUBLISHERS_AND_READERS,
         handler: || web::get().to(targeting::explain),
+    },
+    ApiRoute { path: "/v1/attributes", method: Method::GET, access: READERS, handler: || web::get().to(audiences::attributes) },
+    ApiRoute {
+        path: "/v1/audiences/estimate",
+        method: Method::POST,
+        access: PUBLISHERS_AND_READERS,
+        handler: || web::post().to(audiences::estimate),
     },
     ApiRoute { path: WRITE_KEY_ROUTE, method: Method::POST, access: PUBLISHERS, handler: || web::post().to(batch::send) },
     ApiRoute { path: "/v1/campaigns", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(campaigns::list) },

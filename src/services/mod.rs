@@ -1,5 +1,6 @@
 //! Features that span shards. Each one drives the ledgers through [`crate::interfaces`].
 
+pub(crate) mod audiences;
 pub mod campaigns;
 pub mod merges;
 pub mod outcome_feed;

@@ -55,7 +55,7 @@ pub struct Shards {
     pub(super) outcomes_changed: watch::Receiver<u64>,
     pub(super) ownership_changed: watch::Receiver<u64>,
     pub(super) read_timeout: Duration,
-    /// Allows one search at a time, because a search scans all users of a shard and is CPU-heavy.
+    /// Allows one search or sample of a shard's users at a time, because both are CPU-heavy.
     pub(super) searches: Semaphore,
     /// Limits concurrent scans of the response stores to half of the cores, but allows at least two.
     pub(super) scans: Semaphore,

@@ -32,6 +32,8 @@ const GOOD = {
   "PATCH /v1/users/{user}/attributes": { body: { plan: "pro" } },
   "POST /v1/users/{user}/events": { body: { event: "checkout" } },
   "GET /v1/users/{user}/campaigns": {},
+  "GET /v1/attributes": {},
+  "POST /v1/audiences/estimate": { body: { audience: "everyone" } },
   "POST /v1/batch": { body: { batch: [{ type: "track", userId: "ann", event: "checkout" }] } },
   "GET /v1/key": {},
   "GET /v1/audit": {},
@@ -298,6 +300,14 @@ test("targeting, batch, key and audit responses match the document", async () =>
   await ask(patch, { user, body: { notes: "x".repeat(5_000) } }, 413);
   await ask(patch, { user, body: {}, headers: csv }, 415);
 
+  const estimate = "POST /v1/audiences/estimate";
+  await ask(estimate, { body: { audience: { match: { plan: "pro" } }, percent: 2.5 } }, 200);
+  await ask(estimate, { body: { audience: { tags: { unused: "x" } } } }, 200);
+  await ask(estimate, { body: {} }, 400);
+  await ask(estimate, { body: { audience: { match: { large } } } }, 413);
+  await ask(estimate, { body: { audience: "everyone" }, headers: csv }, 415);
+  await ask("GET /v1/attributes", {}, 200);
+
   const track = "POST /v1/users/{user}/events";
   await ask(track, { user, body: { event: "checkout", properties: { total: 80 }, id: "order-1" } }, 200);
   await ask(track, { user, body: { event: "" } }, 400);
@@ -380,9 +390,9 @@ test("what the node says of itself is as described", async () => {
 test("without a key, and with one of another role, every route refuses as described", async () => {
   for (const [route, good] of Object.entries(GOOD)) {
     await ask(route, { ...good, key: null }, 401);
-    const isForReaders = route === "GET /v1/users" || route.includes("outcomes") || /\/(answers|responses|summary)$/.test(route);
+    const isForReaders = ["GET /v1/users", "GET /v1/attributes"].includes(route) || route.includes("outcomes") || /\/(answers|responses|summary)$/.test(route);
     const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/campaigns", "GET /v1/campaigns/{id}", "GET /v1/key"].includes(route);
-    if (!isForBoth) await ask(route, { ...good, key: isForReaders ? PUBLISH_KEY : READ_KEY }, 403);
+    if (!isForBoth && route !== "POST /v1/audiences/estimate") await ask(route, { ...good, key: isForReaders ? PUBLISH_KEY : READ_KEY }, 403);
   }
 });
 

@@ -20,6 +20,7 @@ mod campaigns;
 mod responses;
 mod repair;
 mod triggers;
+mod audiences;
 mod formation;
 mod kills;
 mod pauses;

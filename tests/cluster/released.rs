@@ -9,7 +9,7 @@ mod binary;
 mod upgrade;
 mod cursors;
 mod responses;
-mod targeting;
+pub mod targeting;
 
 use std::path::{Path, PathBuf};
 

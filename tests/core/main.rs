@@ -13,6 +13,7 @@ mod limits;
 mod device_scope;
 mod campaigns;
 mod targeting;
+mod samples;
 mod capacity;
 mod audit;
 mod groups;

@@ -29,13 +29,14 @@ const ALLOWED: &[(&str, &str)] = &[
         "services/outcome_feed ledger interfaces protocol config telemetry util/clock util/rng util/backoff util/outbound",
     ),
     ("services/campaigns", "ledger interfaces telemetry util/clock"),
+    ("services/audiences", "ledger interfaces util/blocking"),
     ("services/merges", "ledger interfaces"),
     ("services/tracking", "ledger interfaces telemetry util/clock util/rng"),
     ("backup", "shard ledger interfaces config telemetry util/clock util/rng"),
     (
         "http",
         "services/campaigns services/merges services/tracking services/outcome_feed services/webhooks edge owner protocol \
-         interfaces ledger config telemetry telemetry/traces util/clock util/rng",
+         services/audiences interfaces ledger config telemetry telemetry/traces util/clock util/rng",
     ),
     (
         "node",

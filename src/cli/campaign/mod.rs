@@ -14,7 +14,7 @@ use serde_json::json;
 use self::add::Add;
 use self::display::{rows, sentences, storage_warning};
 use self::put::Put;
-pub(super) use self::targeting::tag;
+pub(super) use self::targeting::{AudienceOptions, tag};
 use super::results::{Download, Responses, Summarize};
 use super::target::{Permission, Target};
 use super::{escape, output, value_parsers};

@@ -8,8 +8,9 @@ use crate::cli::arguments::UsageError;
 use crate::cli::{input, value_parsers};
 use crate::config::Span;
 
+// The options that `engage audience estimate` shares. A doc comment would replace the help of both commands.
 #[derive(Debug, Args)]
-pub(super) struct Targeting {
+pub(in crate::cli) struct AudienceOptions {
     /// Target every user who is connected or connects later
     #[arg(long, group = "audience")]
     everyone: bool,
@@ -24,7 +25,13 @@ pub(super) struct Targeting {
     condition: Option<Map<String, Value>>,
     /// Limit the campaign to this percentage of the audience, such as 10 or 2.5%; raising it keeps the selected users
     #[arg(long, allow_negative_numbers = true, value_parser = input::percent())]
-    percent: Option<f64>,
+    pub percent: Option<f64>,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Targeting {
+    #[command(flatten)]
+    selection: AudienceOptions,
     /// Offer the campaign only after the user has sent this event
     #[arg(long, value_name = "EVENT", value_parser = value_parsers::text)]
     trigger: Option<String>,
@@ -74,10 +81,12 @@ impl Targeting {
             delay: self.trigger_delay.map(|span| span.to_string()),
             expires: self.trigger_expires.map(|span| span.to_string()),
         });
-        Ok(TargetingBody { audience: self.audience()?, percent: self.percent, trigger })
+        Ok(TargetingBody { audience: self.selection.audience()?, percent: self.selection.percent, trigger })
     }
+}
 
-    fn audience(&self) -> Result<Value, UsageError> {
+impl AudienceOptions {
+    pub(in crate::cli) fn audience(&self) -> Result<Value, UsageError> {
         if self.everyone {
             return Ok(json!("everyone"));
         }

@@ -19,6 +19,7 @@ pub(super) mod campaign_responses;
 pub(super) mod campaign_summary;
 pub(super) mod answer_table;
 pub(super) mod targeting;
+pub(super) mod audiences;
 pub mod outcomes;
 pub(super) mod outcome_streams;
 pub(super) mod readers;

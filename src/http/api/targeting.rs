@@ -195,7 +195,7 @@ async fn query(api: &Api, user: &UserId, about: fn(UserId) -> TargetingQuery) ->
     Ok(api.read.targeting(api.read.shard_of(&user), &about(user)).await?)
 }
 
-async fn read(api: &Api, request: &HttpRequest, payload: web::Payload) -> Result<Bytes, Problem> {
+pub(super) async fn read(api: &Api, request: &HttpRequest, payload: web::Payload) -> Result<Bytes, Problem> {
     let bounds = &api.limits.bounds;
     body::read_json(request, payload, body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await
 }

@@ -90,17 +90,18 @@ fn plain(name: &str) -> String {
     plain
 }
 
-/// Appends a `warnings` field to a JSON object. Other bodies are returned unchanged.
+/// Appends a `warnings` field to a JSON object, or fills in an empty one at its end. Other bodies are unchanged.
 fn with(body: BoxBody, warnings: &[String]) -> BoxBody {
     let object = match body.try_into_bytes() {
         Ok(object) => object,
         Err(body) => return body,
     };
     let Some(fields) = object.strip_prefix(b"{").and_then(|rest| rest.strip_suffix(b"}")) else { return BoxBody::new(object) };
+    let fields = fields.strip_suffix(br#","warnings":[]"#).unwrap_or(fields);
     let comma = if fields.is_empty() { "" } else { "," };
     let warnings = serde_json::to_string(warnings).expect("strings always serialize");
     let more = format!("{comma}\"warnings\":{warnings}}}");
-    BoxBody::new(Bytes::from([&object[..object.len() - 1], more.as_bytes()].concat()))
+    BoxBody::new(Bytes::from([&object[..=fields.len()], more.as_bytes()].concat()))
 }
 
 #[cfg(test)]

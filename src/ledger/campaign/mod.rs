@@ -4,7 +4,7 @@
 //! [`registry`], along with its own [`totals`]. `deliveries` creates and updates each user's delivery, `collection`
 //! tracks which campaigns collect responses, and [`tags`] holds the token claims that an audience can select on.
 //! `selection` decides which users a campaign reaches, and [`explain`] puts that decision into words.
-//! `cleanup` frees the data that a withdrawn campaign leaves behind.
+//! `cleanup` frees the data that a withdrawn campaign leaves behind. [`sample`] counts an audience.
 
 pub mod registry;
 pub(super) mod cleanup;
@@ -13,6 +13,7 @@ pub(super) mod deliveries;
 pub mod options;
 pub(super) mod selection;
 pub mod explain;
+pub mod sample;
 pub mod tags;
 pub mod totals;
 

@@ -453,6 +453,9 @@ impl Version {
     /// The first version that decodes attributes and events of an `anonymousId`, and serves the capacity query.
     pub(crate) const TARGETING_LIMITS: Version = Version::EIGHTH;
 
+    /// The first version whose owners sample their users for other nodes.
+    pub(crate) const SAMPLE_QUERY: Version = Version::EIGHTH;
+
     /// Attributes and event counts cannot fill the ledger, and the leftovers of withdrawn campaigns are freed.
     pub(crate) fn limits_targeting_data(self) -> bool {
         self >= Version::TARGETING_LIMITS

@@ -227,6 +227,11 @@ impl Store {
         self.iter_after(None)
     }
 
+    /// Iterates over the users of each bucket. Each bucket is a random sample of the users.
+    pub fn buckets(&self) -> impl Iterator<Item = impl Iterator<Item = KnownUser<'_>>> {
+        self.buckets.iter().map(|bucket| bucket.iter_after(None))
+    }
+
     /// Sorts IDs into the order of [`Store::iter`].
     pub fn sort(users: &mut [UserId]) {
         users.sort_by_cached_key(|user| (bucket_of(user), user.clone()));

@@ -2,8 +2,8 @@
 //!
 //! A [`condition`] tests a user's [`attributes`] and token tags, or an event's properties. A [`trigger`] delays a
 //! campaign until the user has sent enough matching events, and `progress` counts them. `test_delivery` shows a campaign
-//! to one user without targeting. [`device`] selects among a user's devices. [`query`] serves the reads. This file
-//! defines the state that a user needs for all of these.
+//! to one user without targeting. [`device`] selects among a user's devices. [`query`] serves the reads, and
+//! [`usage`] counts the attributes in use. This file defines the state that a user needs for all of these.
 
 pub mod number;
 pub mod attributes;
@@ -13,6 +13,7 @@ pub mod trigger;
 pub(super) mod progress;
 mod test_delivery;
 pub mod query;
+pub mod usage;
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! Reads of triggers, attributes, explanations, capacity and the audit log, which one node sends to a shard's owner.
+//! Reads of triggers, attributes, explanations, capacity, samples and the audit log, which a shard's owner serves.
 
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -7,6 +7,7 @@ use super::attributes::Attributes;
 use super::trigger::Trigger;
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::campaign::explain::Explanation;
+use crate::ledger::campaign::sample::{Sample, SampleQuery};
 use crate::ledger::capacity::Capacity;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::ids::UserId;
@@ -27,6 +28,7 @@ pub enum TargetingQuery {
         limit: usize,
     },
     Capacity,
+    Sample(SampleQuery),
 }
 
 /// The result of a [`TargetingQuery`].
@@ -47,6 +49,7 @@ pub enum TargetingReply {
     /// Newest first.
     Audit(Vec<AuditEntry>),
     Capacity(Capacity),
+    Sample(Sample),
 }
 
 impl TargetingQuery {
@@ -55,14 +58,18 @@ impl TargetingQuery {
     pub fn user(&self) -> Option<&UserId> {
         match self {
             TargetingQuery::Attributes(user) | TargetingQuery::Explain(user) => Some(user),
-            TargetingQuery::Triggers { .. } | TargetingQuery::Audit { .. } | TargetingQuery::Capacity => None,
+            TargetingQuery::Triggers { .. } | TargetingQuery::Audit { .. } | TargetingQuery::Capacity | TargetingQuery::Sample(_) => None,
         }
     }
 
     /// Returns the lowest rule version that can decode the query.
     #[must_use]
     pub fn version(&self) -> Version {
-        if *self == TargetingQuery::Capacity { Version::TARGETING_LIMITS } else { Version::TARGETING }
+        match self {
+            TargetingQuery::Capacity => Version::TARGETING_LIMITS,
+            TargetingQuery::Sample(_) => Version::SAMPLE_QUERY,
+            _ => Version::TARGETING,
+        }
     }
 }
 
@@ -85,6 +92,7 @@ impl Ledger {
             }
             TargetingQuery::Explain(user) => TargetingReply::Explanations(self.explain(user, at)),
             TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
+            TargetingQuery::Sample(query) => TargetingReply::Sample(self.population(at).sample(query)),
             TargetingQuery::Audit { limit } => TargetingReply::Audit(self.audit.iter().rev().take(*limit).cloned().collect()),
         }
     }

@@ -85,7 +85,9 @@ pub(crate) fn read_with_schemes(body: &[u8], id: &EngagementId, link_schemes: &[
     for fault in &mut warnings {
         // A PUT can fix every other warning.
         if fault.field == "settle_on" && !options.is_draft {
-            fault.must.push_str(r#"; hint: after the first offer, use another ID; {"ended":true} ends this campaign and keeps its results"#);
+            fault
+                .must
+                .push_str(r#"; hint: after the first offer, use another ID; {"ended":true} ends this campaign and keeps its results"#);
         }
         fault.field = format!("engagement.{}", fault.field);
     }
@@ -120,7 +122,7 @@ fn time(fields: &Fields<'_>, name: &'static str) -> Result<Option<LedgerTime>, B
     Ok(at.map(|at| LedgerTime(at.cast_unsigned())))
 }
 
-fn audience_of(audience: &RawValue) -> Result<Audience, BodyError> {
+pub(super) fn audience_of(audience: &RawValue) -> Result<Audience, BodyError> {
     match text_of(audience).as_deref() {
         Some("everyone") => return Ok(Audience::Everyone),
         Some("listed") => return Ok(Audience::Listed),

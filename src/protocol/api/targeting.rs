@@ -46,7 +46,7 @@ pub(super) fn options(fields: &Fields<'_>) -> Result<CampaignOptions, BodyError>
     })
 }
 
-fn rollout(percent: &RawValue) -> Result<u16, BodyError> {
+pub(super) fn rollout(percent: &RawValue) -> Result<u16, BodyError> {
     let hundredths = serde_json::from_str::<f64>(percent.get()).ok().map(|percent| percent * 100.0);
     let is_valid = |hundredths: &f64| (0.0..=f64::from(ROLLOUT_ALL)).contains(hundredths) && (hundredths - hundredths.round()).abs() < 1e-6;
     let share = hundredths.filter(is_valid).map(|hundredths| hundredths.round() as u16);

@@ -61,7 +61,10 @@ pub enum CampaignError {
     /// The field cannot change because users may be viewing the engagement.
     #[error("`{}` cannot change after the campaign's first offer; hint: use another ID; a PATCH with `paused` or `ended` stops this campaign and keeps its results", field_of(*.0))]
     Fixed(Fixed),
-    #[error("the limit of {} active campaigns is reached; hint: end an unused one with {{\"ended\":true}} or `engage campaign end --keep-results`", crate::ledger::campaign::registry::RUNNING_MAX)]
+    #[error(
+        "the limit of {} active campaigns is reached; hint: end an unused one with {{\"ended\":true}} or `engage campaign end --keep-results`",
+        crate::ledger::campaign::registry::RUNNING_MAX
+    )]
     Full,
     /// A new campaign would end before it starts.
     #[error("`ends_at` is in the past")]

@@ -12,6 +12,7 @@ use super::shard_group::Group;
 use crate::interfaces::{Read, ReadError, ShardStatus};
 use crate::ledger::Ledger;
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
+use crate::ledger::campaign::sample::{Sample, SampleQuery};
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::PublishReply;
@@ -42,9 +43,9 @@ impl Shards {
         tokio::time::timeout(self.read_timeout, reading).await.unwrap_or(Err(ReadError))
     }
 
-    /// Commits the shard's quiet commands, so that a read of the user's devices includes every welcomed connection.
-    async fn apply_quiet_commands(&self, user: &UserId) -> Result<(), ReadError> {
-        let group = self.served(self.shard_of(user))?;
+    /// Commits the shard's quiet commands, so that a read of devices or tags includes every welcomed connection.
+    async fn apply_quiet_commands(&self, shard: ShardId) -> Result<(), ReadError> {
+        let group = self.served(shard)?;
         if !group.queue.has_quiet() {
             return Ok(());
         }
@@ -55,6 +56,19 @@ impl Shards {
         let group = self.served(shard)?;
         tokio::time::timeout(self.read_timeout, confirm_ownership(&group)).await.unwrap_or(Err(ReadError))?;
         Ok(group.ledger.read(read))
+    }
+
+    /// Samples the shard's users on the blocking pool, without the ledger's lock.
+    async fn sample(&self, shard: ShardId, query: SampleQuery) -> Result<Sample, ReadError> {
+        let group = self.served(shard)?;
+        let sampling = async {
+            self.apply_quiet_commands(shard).await?;
+            confirm_ownership(&group).await?;
+            let _turn = self.searches.acquire().await.map_err(|_| ReadError)?;
+            let population = group.ledger.read(|ledger| ledger.population(LedgerTime(clock::cluster_ms())));
+            blocking::run(move || population.sample(&query)).await.map_err(|_| ReadError)
+        };
+        tokio::time::timeout(self.read_timeout, sampling).await.unwrap_or(Err(ReadError))
     }
 
     /// Returns the shard's group if this node owns it. Only the owner serves reads.
@@ -93,7 +107,7 @@ impl Read for Shards {
     }
 
     async fn user(&self, user: &UserId) -> Result<Option<UserView>, ReadError> {
-        self.apply_quiet_commands(user).await?;
+        self.apply_quiet_commands(self.shard_of(user)).await?;
         self.read_user(user, |ledger| ledger.user(user)).await
     }
 
@@ -175,16 +189,19 @@ impl Read for Shards {
     }
 
     async fn export(&self, user: &UserId, after: u64) -> Result<Option<ExportPage>, ReadError> {
-        self.apply_quiet_commands(user).await?;
+        self.apply_quiet_commands(self.shard_of(user)).await?;
         let read = |ledger: &Ledger| (if after == 0 { ledger.user_state(user) } else { None }, ledger.outcomes().clone());
         let ((state, outcomes), user) = (self.read_user(user, read).await?, user.clone());
         blocking::run(move || Some(ExportPage::new(state, &outcomes, &user, after))).await.map_err(|_| ReadError)
     }
 
     async fn targeting(&self, shard: ShardId, query: &TargetingQuery) -> Result<TargetingReply, ReadError> {
+        if let TargetingQuery::Sample(query) = query {
+            return self.sample(shard, query.clone()).await.map(TargetingReply::Sample);
+        }
         let read = |ledger: &Ledger| ledger.query_targeting(query, LedgerTime(clock::cluster_ms()));
         let Some(user) = query.user() else { return self.read_shard(shard, read).await };
-        self.apply_quiet_commands(user).await?;
+        self.apply_quiet_commands(self.shard_of(user)).await?;
         self.read_user(user, read).await
     }
 

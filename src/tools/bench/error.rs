@@ -25,7 +25,7 @@ pub enum BenchError {
     BatchRejected { accepted: u64, sent: u64, detail: String },
     #[error("timed out after {seconds} s waiting for: {what}")]
     TooSlow { what: &'static str, seconds: u64 },
-    #[error("{job} must start its own nodes because it kills them or accesses their internals; hint: omit --url")]
+    #[error("{job} must start its own nodes because it kills them, fills them with users or accesses their internals; hint: omit --url")]
     NeedsOwnNodes { job: &'static str },
     #[error("{job} must start its own nodes because it creates campaigns that could reach real users; hint: omit --url")]
     CreatesCampaigns { job: &'static str },

@@ -40,6 +40,8 @@ pub enum Job {
     Triggers,
     /// Memory per user with stored attributes.
     Attributes,
+    /// Latency and accuracy of audience estimates, and their effect on deliveries.
+    Estimates,
 }
 
 impl Job {
@@ -60,6 +62,7 @@ impl Job {
             Job::Events => "events",
             Job::Triggers => "triggers",
             Job::Attributes => "attributes",
+            Job::Estimates => "estimates",
         }
     }
 }
@@ -104,7 +107,7 @@ pub struct Options {
     /// In `page-views` it counts views. In `campaign`, `None` means no rounds.
     pub rate: Option<f64>,
     pub payload_bytes: usize,
-    /// Maximum publishes per request, or items per request in `events` and `attributes`.
+    /// Maximum publishes per request, or items per request in `events`, `attributes` and `estimates`.
     pub batch_count: usize,
     /// Waiting deliveries per user in `recover` and `absent`.
     pub waiting_count: usize,

@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use super::options::{Job, LoadTarget, Options};
 use super::report::Report;
 use super::target_nodes::TargetNodes;
-use super::targeting::{attributes, conditions, events, triggers};
+use super::targeting::{attributes, conditions, estimates, events, triggers};
 use super::{BenchError, absent, answers, campaign, commit, deliver, failover, growth, idle, page_views, plot, recover};
 use crate::tools::local_cluster;
 use crate::util::clock;
@@ -45,7 +45,7 @@ pub(super) fn user_name(number: usize) -> String {
 /// # Errors
 /// Returns [`BenchError`] if the job cannot be completed.
 pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
-    if options.job == Job::Failover && matches!(options.place, LoadTarget::Given { .. }) {
+    if matches!(options.job, Job::Failover | Job::Estimates) && matches!(options.place, LoadTarget::Given { .. }) {
         return Err(BenchError::NeedsOwnNodes { job: options.job.name() });
     }
     if matches!(options.job, Job::PageViews | Job::Campaign | Job::Events | Job::Triggers)
@@ -61,6 +61,7 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
         Job::Events => return events::run(options, show).await,
         Job::Triggers => return triggers::run(options, show).await,
         Job::Attributes => return attributes::run(options, show).await,
+        Job::Estimates => return estimates::run(options, show).await,
         Job::Idle | Job::Deliver | Job::Recover | Job::Failover | Job::PageViews | Job::Campaign => {}
     }
     let nodes = TargetNodes::prepare(options, &|progress| show(Stage::Nodes(progress))).await?;
@@ -71,7 +72,7 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
         Job::Failover => failover::run(&nodes, options, show).await,
         Job::PageViews => page_views::run(&nodes, options, show).await,
         Job::Campaign => campaign::run(&nodes, options, show).await,
-        Job::Commit | Job::Absent | Job::Answers | Job::Growth | Job::Events | Job::Triggers | Job::Attributes => {
+        Job::Commit | Job::Absent | Job::Answers | Job::Growth | Job::Events | Job::Triggers | Job::Attributes | Job::Estimates => {
             unreachable!("these jobs return above")
         }
     }

@@ -63,3 +63,15 @@ async fn targeting_is_rejected_until_the_upgrade_is_finished() {
     let export = send(&api, Method::GET, "/v1/users/ann/export", &Value::Null).await.ok(200);
     assert_eq!((&export["triggers"][0]["campaign"], &export["triggers"][0]["count"]), (&json!("csat"), &json!(1)), "{export}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn samples_are_rejected_while_an_older_node_owns_a_shard() {
+    let Some(released) = binary::released("3bbb3be") else { return };
+    let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
+    installations[1..].iter().for_each(|installation| installation.replace(&binary::current()));
+    let cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;
+    cluster.until_balanced().await;
+    let api = cluster.member(1).admin();
+    assert!(needs_upgrade(&send(&api, Method::POST, "/v1/audiences/estimate", &json!({"audience": "everyone"})).await));
+    assert!(needs_upgrade(&send(&api, Method::GET, "/v1/attributes", &Value::Null).await));
+}

@@ -144,6 +144,12 @@ fn attributes_are_measured() {
 }
 
 #[test]
+fn estimates_are_compared_with_the_true_counts() {
+    let report = run_job(&["estimates", "--memory", "--shards", "2", "--users", "250", "--rate", "40"], SPANS[0]);
+    assert!(metric(&report, "estimates") >= 10.0 && metric(&report, "error_max_percent") == 0.0, "{report}");
+}
+
+#[test]
 fn campaign_reaches_every_user() {
     let job = ["campaign", "--nodes", "1", "--memory", "--shards", "2", "--users", "40"];
     for rate in [&[][..], &["--rate", "50"][..]] {

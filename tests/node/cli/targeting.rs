@@ -122,3 +122,20 @@ fn invalid_targeting_changes_nothing() {
     }
     assert_eq!(parsed(&node, READ_KEY, "campaign list"), json!([]));
 }
+
+#[test]
+fn audience_commands_estimate_and_list() {
+    let node = start();
+    for number in 0..6 {
+        stdout_of(&node, PUBLISH_KEY, &format!(r#"user attributes u{number} --set {{"plan":"pro","seats":{number}}}"#));
+    }
+    let estimate = r#"audience estimate --match {"seats":{"$gt":1}}"#;
+    assert_eq!(stdout_of(&node, READ_KEY, estimate), "4 of 6 known users\n");
+    assert_eq!(stdout_of(&node, EDITOR_KEY, &format!("{estimate} --percent 50")), "about 2 of 6 known users\n");
+    assert_eq!(parsed(&node, READ_KEY, estimate), json!({"users": 4, "known": 6, "exact": true, "warnings": []}));
+    assert!(attempt(&node, READ_KEY, "audience estimate --tag plan=pro").stderr.contains("warning: no sampled user has the token tag"));
+    assert_eq!(attempt(&node, READ_KEY, "audience estimate").code, 2);
+
+    assert_eq!(stdout_of(&node, READ_KEY, "audience attributes"), "NAME   TYPES   COMMON VALUES\nplan   string  \"pro\"\nseats  number\n");
+    assert_eq!(parsed(&node, READ_KEY, "audience attributes")["attributes"][0]["values"], json!(["pro"]));
+}

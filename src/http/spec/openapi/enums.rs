@@ -13,6 +13,7 @@ use crate::ledger::campaign::explain::Cause;
 use crate::ledger::model::engagement::{Scope, SettleOn, Targets};
 use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
+use crate::ledger::targeting::usage::ValueType;
 use crate::protocol::code::Code;
 
 const STATES: [State; 9] = [
@@ -76,6 +77,10 @@ pub fn of_api() -> Vec<(&'static str, Object)> {
         ),
         ("ExplainReason", one_of("The main reason why a campaign is or is not shown to a user.", &Cause::ALL)),
         ("Condition", condition()),
+        (
+            "ValueType",
+            one_of("The type of an attribute's value.", &[ValueType::String, ValueType::Number, ValueType::Boolean, ValueType::List]),
+        ),
         (
             "AttributePatch",
             values_by_name(
@@ -179,6 +184,17 @@ pub fn attributes() -> Object {
 /// Schema of a user's stored attributes.
 pub fn stored_attributes() -> Object {
     values_by_name("The user's stored attributes.", OneOfBuilder::new())
+}
+
+/// Schema of the types that an attribute has.
+pub fn value_types() -> Array {
+    ArrayBuilder::new().items(Ref::from_schema_name("ValueType")).description(Some("A token tag is a string or a list.")).build()
+}
+
+/// Schema of an attribute's common values.
+pub fn shared_values() -> Array {
+    let about = "The values and list elements that at least five sampled users share, most common first.";
+    ArrayBuilder::new().items(scalar()).description(Some(about)).build()
 }
 
 /// Builds an object whose values are scalars, lists of scalars, or one of `others`.

@@ -39,7 +39,7 @@ pub(super) fn finish(document: &mut Value) {
         let own =
             if schema.get("allOf").is_some() { schema["allOf"].as_array_mut().and_then(|parts| parts.last_mut()) } else { Some(schema) };
         if let Some(properties) = own.and_then(|own| own.get_mut("properties")) {
-            properties["warnings"] = json!({"type": "array", "items": {"type": "string"}, "description": "Warnings, including those in the `Engage-Warning` header. Omitted if there are none."});
+            properties["warnings"] = json!({"type": "array", "items": {"type": "string"}, "description": "Warnings, including those in the `Engage-Warning` header. May be omitted if there are none."});
         }
     }
 }

@@ -20,8 +20,8 @@ use utoipa::{Modify, OpenApi};
 use super::asyncapi;
 use crate::http::admin::{backup, cluster, metrics, replicas, shed};
 use crate::http::api::{
-    audit, batch, bulk, campaign_answers, campaign_responses, campaign_summary, campaigns, delivery_responses, key, merge, outcomes,
-    publish, readers, targeting, user_export, user_search, users, webhooks,
+    audiences, audit, batch, bulk, campaign_answers, campaign_responses, campaign_summary, campaigns, delivery_responses, key, merge,
+    outcomes, publish, readers, targeting, user_export, user_search, users, webhooks,
 };
 use crate::http::problem;
 
@@ -61,6 +61,8 @@ use crate::http::problem;
         targeting::track,
         targeting::explain,
         targeting::test,
+        audiences::estimate,
+        audiences::attributes,
         batch::send,
         key::get,
         audit::list,
@@ -98,7 +100,7 @@ use crate::http::problem;
     servers((url = "/", description = "The node that serves this document. Any node in the cluster accepts any request.")),
     tags(
         (name = "publish", description = "Publish, withdraw and reset engagements. Requires role `publish` or `admin`."),
-        (name = "users", description = "Read and manage users. Any role can read a user. Searching requires role `read` or `editor`, sign-out, merge, events and setting attributes require `publish`, and erasing and exporting require `admin`. Role `admin` can use every route."),
+        (name = "users", description = "Read and manage users. Any role can read a user. Searching and listing attributes require role `read` or `editor`, sign-out, merge, events and setting attributes require `publish`, and erasing and exporting require `admin`. Role `admin` can use every route."),
         (name = "outcomes", description = "Read the outcomes of deliveries. Requires role `read`, `editor` or `admin`."),
         (name = "campaigns", description = "Deliver one engagement to many users, and edit, track or end it with a single request. Changes require role `publish`, `editor` or `admin`."),
         (name = "webhooks", description = "Send outcomes to URLs. Requires role `admin`."),
@@ -120,7 +122,7 @@ const OPTIONAL_BODY_OPERATION: &str = "signOut";
 
 /// Common error statuses that an operation never returns, because it has no input, needs no quorum, allows every role,
 /// or reports errors per item.
-const NEVER: [(&str, &[&str]); 15] = [
+const NEVER: [(&str, &[&str]); 17] = [
     ("cluster", &["400", "503"]),
     ("figures", &["400", "503"]),
     ("replicas", &["400", "503"]),
@@ -135,6 +137,8 @@ const NEVER: [(&str, &[&str]); 15] = [
     ("getCampaign", &["403"]),
     ("getAttributes", &["403"]),
     ("explainCampaigns", &["403"]),
+    ("estimateAudience", &["403"]),
+    ("listAttributes", &["400"]),
     ("getKey", &["400", "403", "503"]),
 ];
 

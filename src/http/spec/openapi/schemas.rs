@@ -134,6 +134,17 @@ pub struct UserEvent {
     id: Option<String>,
 }
 
+/// The users to count, as in a campaign.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EstimateRequest {
+    #[schema(schema_with = enums::audience)]
+    audience: String,
+    /// The share of the audience, with up to two decimals.
+    #[schema(minimum = 0, maximum = 100)]
+    percent: Option<f64>,
+}
+
 /// The user who receives a test.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

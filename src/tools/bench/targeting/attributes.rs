@@ -17,7 +17,7 @@ use crate::tools::bench::run::{Show, Stage};
 
 const LIMITS: &str = "[limits]\nledger_bytes_per_shard = \"64GiB\"\npublishes_per_second = 0\n";
 /// Progress is reported once per this many users.
-const PROGRESS_STEP: usize = 10_000;
+pub(super) const PROGRESS_STEP: usize = 10_000;
 /// About this many users are read back at the end.
 const SAMPLE_COUNT: usize = 100;
 

@@ -1,8 +1,10 @@
-//! The jobs that measure targeting: attributes, conditions, events and triggers. All load goes through the public API.
+//! The jobs that measure targeting: attributes, conditions, estimates, events and triggers. All load goes through the
+//! public API.
 
 mod segment;
 pub(super) mod attributes;
 pub(super) mod conditions;
+pub(super) mod estimates;
 pub(super) mod events;
 pub(super) mod triggers;
 

@@ -39,7 +39,7 @@ pub(super) fn track(user: &str, number: usize) -> Value {
 }
 
 /// Builds an `identify` item. No user has signed up after 2025, has 200 seats or more, or runs a version other than 4.
-fn identify(user: &str, number: usize) -> Value {
+pub(super) fn identify(user: &str, number: usize) -> Value {
     let rng = &mut StdRng::seed_from_u64(number as u64);
     let date = format!("{}-{:02}-{:02}", rng.random_range(2020..2026), rng.random_range(1..13), rng.random_range(1..29));
     let time = format!("{:02}:{:02}:{:02}", rng.random_range(0..24), rng.random_range(0..60), rng.random_range(0..60));

@@ -1,0 +1,93 @@
+//! Routes that help to write an audience: its estimated size, and the attributes in use.
+
+use std::collections::BTreeSet;
+
+use actix_web::{HttpRequest, HttpResponse, web};
+use serde::Serialize;
+use serde_json::Value;
+use utoipa::ToSchema;
+
+use super::targeting::read;
+use crate::http::middleware::warnings;
+use crate::http::problem::Problem;
+use crate::http::spec::openapi::{enums, schemas};
+use crate::http::state::{Api, CallError};
+use crate::ledger::targeting::usage::ValueType;
+use crate::protocol::api::estimate::{self, EstimateRequest};
+use crate::services::audiences::{self, AttributeList, Estimate, ListedAttribute, SampleError};
+
+/// The size of an audience.
+#[derive(Serialize, ToSchema)]
+pub struct AudienceEstimate {
+    /// The number of known users who match. With `percent`, the expected share of them.
+    pub users: u64,
+    /// The number of users that the cluster knows, without merged IDs and erased users.
+    pub known: u64,
+    /// Whether every known user was tested. Always true up to 10,000 known users.
+    pub exact: bool,
+    // The last field, so that the middleware can fill it in.
+    pub warnings: Vec<String>,
+}
+
+/// The attributes and token tags in use.
+#[derive(Serialize, ToSchema)]
+pub struct AttributesInUse {
+    /// Sorted by name.
+    pub attributes: Vec<AttributeInUse>,
+    /// The number of users that the cluster knows, without merged IDs and erased users.
+    pub known: u64,
+    /// Whether the sample had every known user. Always true up to 10,000 known users.
+    pub exact: bool,
+}
+
+/// An attribute or token tag that at least one sampled user has.
+#[derive(Serialize, ToSchema)]
+pub struct AttributeInUse {
+    pub name: String,
+    #[schema(schema_with = enums::value_types)]
+    pub types: BTreeSet<ValueType>,
+    #[schema(schema_with = enums::shared_values)]
+    pub values: Vec<Value>,
+}
+
+/// Estimate an audience
+///
+/// Tests a sample of the known users against an audience, as a campaign would. Token tags count only while they are
+/// known, which is usually while the user is connected. Nothing is changed.
+#[utoipa::path(
+    post, path = "/v1/audiences/estimate", tag = "campaigns", operation_id = "estimateAudience",
+    request_body(content = schemas::EstimateRequest, example = json!({"audience": {"match": {"plan": "pro"}}, "percent": 10})),
+    responses((status = 200, description = "The estimate. It warns about each name that no sampled user has.", body = AudienceEstimate)),
+)]
+pub async fn estimate(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+    let EstimateRequest { audience, rollout, warnings: faults } = estimate::read(&read(&api, &request, payload).await?)?;
+    let Estimate { user_count, known, warnings: findings } =
+        audiences::estimate(api.read.as_ref(), &audience, rollout).await.map_err(|error| to_problem(&api, error))?;
+    warnings::warn(&request, faults.iter().map(ToString::to_string).chain(findings).collect());
+    Ok(HttpResponse::Ok().json(AudienceEstimate { users: user_count, known: known.count, exact: known.is_exact, warnings: Vec::new() }))
+}
+
+/// List the attributes in use
+///
+/// Returns the attributes and token tags of a sample of the known users. A value is listed only if at least five
+/// sampled users share it.
+#[utoipa::path(
+    get, path = "/v1/attributes", tag = "users", operation_id = "listAttributes",
+    responses((status = 200, description = "The names, with their types and common values.", body = AttributesInUse)),
+)]
+pub async fn attributes(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+    let AttributeList { attributes, known, is_truncated } =
+        audiences::attributes(api.read.as_ref()).await.map_err(|error| to_problem(&api, error))?;
+    if is_truncated {
+        warnings::warn(&request, vec!["the users have too many names or values, so rare ones may be missing".to_owned()]);
+    }
+    let attributes = attributes.into_iter().map(|ListedAttribute { name, types, values }| AttributeInUse { name, types, values }).collect();
+    Ok(HttpResponse::Ok().json(AttributesInUse { attributes, known: known.count, exact: known.is_exact }))
+}
+
+fn to_problem(api: &Api, error: SampleError) -> Problem {
+    match error {
+        SampleError::Unsupported => api.unavailable(CallError::TooNew),
+        SampleError::Read(error) => error.into(),
+    }
+}

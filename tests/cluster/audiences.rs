@@ -1,0 +1,27 @@
+//! Audience estimates and attribute lists cover the shards of all nodes.
+
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use crate::released::targeting::send;
+use crate::support::cluster::{Cluster, Plan};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn edge_node_estimates_before_and_after_a_failover() {
+    let mut cluster = Cluster::start(Plan::of(3)).await;
+    let edge = cluster.add();
+    cluster.join_via(edge, &[0], &["--edge"]);
+    cluster.until_ready(edge).await;
+    let api = cluster.member(edge).admin();
+    let identify = |number: u32| json!({"type": "identify", "userId": format!("user-{number}"), "traits": {"team": number / 5}});
+    send(&api, Method::POST, "/v1/batch", &json!({"batch": (0..12).map(identify).collect::<Vec<_>>()})).await.ok(200);
+
+    let check = async || {
+        let estimate = send(&api, Method::POST, "/v1/audiences/estimate", &json!({"audience": {"match": {"team": 1}}})).await;
+        assert_eq!(estimate.ok(200), json!({"users": 5, "known": 12, "exact": true, "warnings": []}));
+        assert_eq!(send(&api, Method::GET, "/v1/attributes", &Value::Null).await.ok(200)["attributes"][0]["values"], json!([0, 1]));
+    };
+    check().await;
+    cluster.member_mut(1).kill();
+    check().await;
+}
