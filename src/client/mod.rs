@@ -28,6 +28,7 @@ pub mod campaign;
 pub mod revisions;
 pub mod results;
 pub mod targeting;
+pub mod audiences;
 pub mod audit;
 pub mod answer;
 pub mod api;
@@ -51,6 +52,7 @@ pub use answer::{
     WithdrawnEnd, Zone,
 };
 pub use api::{Api, OutcomesQuery};
+pub use audiences::{AttributeInUse, AttributesInUse, AudienceEstimate};
 pub use audit::AuditEntry;
 pub use backoff::Backoff;
 pub use campaign::{Campaign, CampaignList, CampaignStatus, CampaignTest, CampaignTotals, CampaignTrigger, ResponseStorage};

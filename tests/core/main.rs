@@ -16,6 +16,7 @@ mod targeting;
 mod write_times;
 mod conditions;
 mod eligibility;
+mod samples;
 mod capacity;
 mod audit;
 mod groups;

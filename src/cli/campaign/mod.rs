@@ -21,7 +21,7 @@ use self::display::{rows, sentences, storage_warning};
 use self::history::Definition;
 use self::put::Put;
 use self::sync::{Diff, Directory};
-pub(super) use self::targeting::tag;
+pub(super) use self::targeting::{AudienceOptions, tag};
 use super::results::{Download, Responses, Summarize};
 use super::target::{Permission, Target};
 use super::{encoding, escape, output, value_parsers};

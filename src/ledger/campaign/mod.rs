@@ -4,7 +4,7 @@
 //! [`registry`], along with its own [`totals`]. `deliveries` creates and updates each user's delivery, `collection`
 //! tracks which campaigns collect responses, and [`tags`] holds the token claims that an audience can select on.
 //! `selection` decides which users a campaign reaches, and [`explain`] puts that decision into words.
-//! `eligibility` applies it again until a delivery is shown.
+//! `eligibility` applies it again until a delivery is shown, and [`sample`] counts an audience.
 //! `cleanup` frees the data that a withdrawn campaign leaves behind, and [`revisions`] keeps the history of edits.
 
 pub mod registry;
@@ -16,6 +16,7 @@ pub mod options;
 pub mod revisions;
 pub(super) mod selection;
 pub mod explain;
+pub mod sample;
 pub mod tags;
 pub mod totals;
 

@@ -23,27 +23,22 @@ use crate::ledger::targeting::trigger::{Track, Trigger};
 use crate::ledger::user::profile::Profile;
 use crate::ledger::user::state::User;
 
-/// The rollout's seed without a campaign. It is not 0, so that positions are independent of other hashes of a user's
-/// ID.
-const ROLLOUT_SEED: u64 = 0x726f_6c6c_6f75_7473;
-
 /// The requirements that a user must meet.
 #[derive(Clone, Copy)]
 pub(crate) struct Criteria<'a> {
     audience: &'a Audience,
-    rollout: Option<u16>,
-    /// Supplies the list, the trigger and the users' positions in the rollout.
+    /// Supplies the list, the rollout and the trigger.
     campaign: Option<&'a Campaign>,
 }
 
 impl<'a> Criteria<'a> {
-    /// Creates criteria without a campaign. They have no trigger, and a listed audience is empty.
-    pub fn new(audience: &'a Audience, rollout: Option<u16>) -> Criteria<'a> {
-        Criteria { audience, rollout, campaign: None }
+    /// Creates criteria without a campaign. They have no rollout or trigger, and a listed audience is empty.
+    pub fn of_audience(audience: &'a Audience) -> Criteria<'a> {
+        Criteria { audience, campaign: None }
     }
 
     pub fn of(campaign: &'a Campaign) -> Criteria<'a> {
-        Criteria { campaign: Some(campaign), ..Criteria::new(&campaign.spec().audience, campaign.spec().options.rollout) }
+        Criteria { audience: &campaign.spec().audience, campaign: Some(campaign) }
     }
 }
 
@@ -96,7 +91,7 @@ impl<'a> Subject<'a> {
     pub fn exclusions(&self, criteria: Criteria<'_>) -> impl Iterator<Item = Exclusion> {
         [Exclusion::Audience, Exclusion::Rollout, Exclusion::Trigger].into_iter().filter(move |exclusion| match exclusion {
             Exclusion::Audience => !self.is_in_audience(criteria),
-            Exclusion::Rollout => !self.is_in_rollout(criteria),
+            Exclusion::Rollout => criteria.campaign.is_some_and(|campaign| !self.is_in_rollout(campaign)),
             Exclusion::Trigger => criteria.campaign.is_some_and(|campaign| !self.is_triggered(campaign)),
         })
     }
@@ -106,7 +101,7 @@ impl<'a> Subject<'a> {
         self.exclusions(criteria).next().is_none()
     }
 
-    fn is_in_audience(&self, Criteria { audience, campaign, .. }: Criteria<'_>) -> bool {
+    fn is_in_audience(&self, Criteria { audience, campaign }: Criteria<'_>) -> bool {
         match audience {
             Audience::Everyone => true,
             Audience::Listed => self.profile.zip(campaign).is_some_and(|(profile, campaign)| profile.is_listed(campaign.number)),
@@ -116,9 +111,9 @@ impl<'a> Subject<'a> {
     }
 
     /// Each campaign ID gives every user a fixed position, so raising the share keeps all selected users.
-    fn is_in_rollout(&self, Criteria { rollout, campaign, .. }: Criteria<'_>) -> bool {
-        let seed = || campaign.map_or(ROLLOUT_SEED, |campaign| xxh3_64(campaign.id().as_bytes()));
-        rollout.is_none_or(|share| xxh3_64_with_seed(self.id.as_bytes(), seed()) % u64::from(ROLLOUT_ALL) < u64::from(share))
+    fn is_in_rollout(&self, campaign: &Campaign) -> bool {
+        let position = || xxh3_64_with_seed(self.id.as_bytes(), xxh3_64(campaign.id().as_bytes())) % u64::from(ROLLOUT_ALL);
+        campaign.spec().options.rollout.is_none_or(|share| position() < u64::from(share))
     }
 
     pub(super) fn progress(&self, campaign: &Campaign) -> Option<&'a Progress> {

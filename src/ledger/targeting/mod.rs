@@ -3,7 +3,8 @@
 //! A [`condition`] tests a user's [`attributes`] and token tags, or an event's properties. A [`trigger`] delays a
 //! campaign until the user has sent enough matching events, and `progress` counts them. `test_delivery` shows a campaign
 //! to one user without targeting. [`device`] selects among a user's devices. [`writes`] orders the changes to
-//! attributes, and [`query`] serves the reads. This file defines the state that a user needs for all of these.
+//! attributes, [`usage`] counts those in use, and [`query`] serves the reads.
+//! This file defines the state that a user needs for all of these.
 
 pub mod number;
 pub mod attributes;
@@ -14,6 +15,7 @@ pub mod trigger;
 pub(super) mod progress;
 mod test_delivery;
 pub mod query;
+pub mod usage;
 
 use serde::{Deserialize, Serialize};
 

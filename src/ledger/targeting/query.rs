@@ -1,5 +1,5 @@
-//! Reads of triggers, attributes, explanations, capacity, revisions and the audit log, which one node sends to a shard's
-//! owner.
+//! Reads of triggers, attributes, explanations, capacity, revisions, samples and the audit log, which a shard's owner
+//! serves.
 
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -9,6 +9,7 @@ use super::trigger::Trigger;
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::campaign::explain::Explanation;
 use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply};
+use crate::ledger::campaign::sample::{Sample, SampleQuery};
 use crate::ledger::capacity::Capacity;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::ids::UserId;
@@ -30,6 +31,7 @@ pub enum TargetingQuery {
     },
     Capacity,
     History(HistoryQuery),
+    Sample(SampleQuery),
 }
 
 /// The result of a [`TargetingQuery`].
@@ -56,6 +58,7 @@ pub enum TargetingReply {
         digest: u64,
         triggers: Vec<Trigger>,
     },
+    Sample(Sample),
 }
 
 impl TargetingQuery {
@@ -64,7 +67,11 @@ impl TargetingQuery {
     pub fn user(&self) -> Option<&UserId> {
         match self {
             TargetingQuery::Attributes(user) | TargetingQuery::Explain(user) => Some(user),
-            TargetingQuery::Triggers { .. } | TargetingQuery::Audit { .. } | TargetingQuery::Capacity | TargetingQuery::History(_) => None,
+            TargetingQuery::Triggers { .. }
+            | TargetingQuery::Audit { .. }
+            | TargetingQuery::Capacity
+            | TargetingQuery::History(_)
+            | TargetingQuery::Sample(_) => None,
         }
     }
 
@@ -74,6 +81,7 @@ impl TargetingQuery {
         match self {
             TargetingQuery::Capacity => Version::TARGETING_LIMITS,
             TargetingQuery::History(_) => Version::REVISIONS,
+            TargetingQuery::Sample(_) => Version::SAMPLE_QUERY,
             _ => Version::TARGETING,
         }
     }
@@ -104,6 +112,7 @@ impl Ledger {
             TargetingQuery::Explain(user) => TargetingReply::Explanations(self.explain(user, at)),
             TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
             TargetingQuery::History(query) => TargetingReply::History(self.query_history(query, at)),
+            TargetingQuery::Sample(query) => TargetingReply::Sample(self.population(at).sample(query)),
             TargetingQuery::Audit { limit } => TargetingReply::Audit(self.audit.iter().rev().take(*limit).cloned().collect()),
         }
     }

@@ -15,6 +15,7 @@ mod tests;
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -122,6 +123,12 @@ impl Condition {
         self.root.matches(inputs)
     }
 
+    /// Returns the names that the condition tests.
+    #[must_use]
+    pub fn names(&self) -> BTreeSet<&str> {
+        self.root.names()
+    }
+
     /// Returns the lowest rule version that can parse the condition.
     #[must_use]
     pub fn version(&self) -> Version {
@@ -140,6 +147,14 @@ impl Condition {
 }
 
 impl Node {
+    fn names(&self) -> BTreeSet<&str> {
+        match self {
+            Node::All(nodes) | Node::Any(nodes) => nodes.iter().flat_map(Node::names).collect(),
+            Node::Not(node) => node.names(),
+            Node::Attribute(name, _) => BTreeSet::from([&*name.text]),
+        }
+    }
+
     fn matches(&self, inputs: &Inputs) -> bool {
         match self {
             Node::All(nodes) => nodes.iter().all(|node| node.matches(inputs)),
