@@ -12,8 +12,8 @@ use crate::protocol::code::Code;
 
 use super::admin::{backup, cluster, metrics, replicas, shed};
 use super::api::{
-    audiences, audit as audit_log, batch, bulk, campaign_answers, campaign_history, campaign_put, campaign_responses, campaign_summary,
-    campaigns, key, merge, outcomes, publish, readers, targeting, user_export, user_search, users, webhooks,
+    audiences, audit as audit_log, batch, bulk, campaigns, key, merge, outcomes, publish, readers, targeting, user_export, user_search,
+    users, webhooks,
 };
 use super::middleware::audit::{self, Action, AuditRule, Target};
 use super::middleware::auth::Grant;
@@ -176,7 +176,7 @@ pub static ROUTES: &[ApiRoute] = &[
         path: "/v1/campaigns/{id}",
         method: Method::PUT,
         access: PUBLISHERS_AND_EDITORS,
-        handler: || web::put().to(campaign_put::put),
+        handler: || web::put().to(campaigns::put::put),
     },
     ApiRoute {
         path: "/v1/campaigns/{id}",
@@ -194,13 +194,13 @@ pub static ROUTES: &[ApiRoute] = &[
         path: "/v1/campaigns/{id}/definition",
         method: Method::GET,
         access: PUBLISHERS_AND_READERS,
-        handler: || web::get().to(campaign_history::definition),
+        handler: || web::get().to(campaigns::history::definition),
     },
     ApiRoute {
         path: "/v1/campaigns/{id}/revisions",
         method: Method::GET,
         access: PUBLISHERS_AND_READERS,
-        handler: || web::get().to(campaign_history::revisions).wrap(Compress::default()),
+        handler: || web::get().to(campaigns::history::revisions).wrap(Compress::default()),
     },
     ApiRoute {
         path: "/v1/campaigns/{id}/users",
@@ -218,19 +218,19 @@ pub static ROUTES: &[ApiRoute] = &[
         path: "/v1/campaigns/{id}/answers",
         method: Method::GET,
         access: READERS,
-        handler: || web::get().to(campaign_answers::answers).wrap(Compress::default()),
+        handler: || web::get().to(campaigns::answers::answers).wrap(Compress::default()),
     },
     ApiRoute {
         path: "/v1/campaigns/{id}/responses",
         method: Method::GET,
         access: READERS,
-        handler: || web::get().to(campaign_responses::list).wrap(Compress::default()),
+        handler: || web::get().to(campaigns::responses::list).wrap(Compress::default()),
     },
     ApiRoute {
         path: "/v1/campaigns/{id}/summary",
         method: Method::GET,
         access: READERS,
-        handler: || web::get().to(campaign_summary::summary).wrap(Compress::default()),
+        handler: || web::get().to(campaigns::summary::summary).wrap(Compress::default()),
     },
     ApiRoute {
         path: "/v1/outcomes",

@@ -26,7 +26,7 @@ use crate::protocol::code::Code;
 use crate::services::campaigns::Campaigns;
 use crate::util::clock;
 
-use super::campaign_responses::{ResponseLine, empty_object};
+use super::campaigns::responses::{ResponseLine, empty_object};
 use super::delivery_responses::{DeliveryBody, OutcomeLine, raw_json};
 use super::outcomes::json_line;
 use super::responses::DeviceBody;

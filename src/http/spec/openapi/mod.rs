@@ -20,8 +20,8 @@ use utoipa::{Modify, OpenApi};
 use super::asyncapi;
 use crate::http::admin::{backup, cluster, metrics, replicas, shed};
 use crate::http::api::{
-    audiences, audit, batch, bulk, campaign_answers, campaign_history, campaign_put, campaign_responses, campaign_summary, campaigns,
-    delivery_responses, key, merge, outcomes, publish, readers, targeting, user_export, user_search, users, webhooks,
+    audiences, audit, batch, bulk, campaigns, delivery_responses, key, merge, outcomes, publish, readers, targeting, user_export,
+    user_search, users, webhooks,
 };
 use crate::http::problem;
 
@@ -47,15 +47,15 @@ use crate::http::problem;
         outcomes::outcomes,
         campaigns::list,
         campaigns::get,
-        campaign_put::put,
-        campaign_history::definition,
-        campaign_history::revisions,
+        campaigns::put::put,
+        campaigns::history::definition,
+        campaigns::history::revisions,
         campaigns::patch,
         campaigns::delete,
         campaigns::users,
-        campaign_answers::answers,
-        campaign_responses::list,
-        campaign_summary::summary,
+        campaigns::answers::answers,
+        campaigns::responses::list,
+        campaigns::summary::summary,
         users::sign_out,
         merge::merge,
         targeting::attributes,

@@ -16,9 +16,9 @@ use crate::protocol::kinds::{self, Fault};
 use crate::services::campaigns::{CampaignError, Campaigns, PutOutcome};
 use crate::util::rng::rng;
 
-use super::campaign_bodies::CampaignBody;
-use super::campaign_history::{entity_tag, precondition};
-use super::campaigns::{Size, read, to_problem};
+use super::bodies::CampaignBody;
+use super::history::{entity_tag, precondition};
+use super::{Size, read, to_problem};
 use crate::http::middleware::auth::Caller;
 use crate::http::middleware::{audit, warnings};
 use crate::http::problem::Problem;

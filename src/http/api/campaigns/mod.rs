@@ -1,5 +1,13 @@
 //! Campaign routes. The ledger implements campaign behaviour, and [`crate::services::campaigns`] keeps the shards consistent.
 
+pub(crate) mod put;
+pub(crate) mod history;
+pub(crate) mod answers;
+pub(crate) mod responses;
+pub(crate) mod summary;
+mod bodies;
+mod columns;
+
 use actix_web::{HttpRequest, HttpResponse, web};
 use futures_util::future::try_join;
 use futures_util::{StreamExt as _, stream};
@@ -17,7 +25,7 @@ use crate::protocol::code::Code;
 use crate::services::campaigns::{CampaignError, Campaigns, field_of};
 use crate::util::clock;
 
-use super::campaign_bodies::{CampaignBody, CampaignsBody};
+use self::bodies::{CampaignBody, CampaignsBody};
 use crate::http::middleware::audit;
 use crate::http::problem::Problem;
 use crate::http::request::{body, input};
@@ -76,12 +84,12 @@ async fn respond(campaigns: &Campaigns, view: CampaignView) -> Result<HttpRespon
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Size {
+enum Size {
     One,
     BulkPublish,
 }
 
-pub(super) async fn read(api: &Api, request: &HttpRequest, payload: web::Payload, size: Size) -> Result<bytes::Bytes, Problem> {
+async fn read(api: &Api, request: &HttpRequest, payload: web::Payload, size: Size) -> Result<bytes::Bytes, Problem> {
     let bounds = &api.limits.bounds;
     let max_bytes = if size == Size::One { bounds.body_max_bytes } else { bounds.batch_max_bytes };
     body::read_json(request, payload, body::BodyLimits { max_bytes, timeout: bounds.body_timeout }).await

@@ -22,9 +22,9 @@ use crate::protocol::api::targeting;
 use crate::services::campaigns::{Campaigns, Page, Selection};
 use crate::util::clock;
 
-use super::answer_table::{QuestionColumns, ResponseColumns};
-use super::campaigns::to_problem;
-use super::delivery_responses::raw_json;
+use super::columns::{QuestionColumns, ResponseColumns};
+use super::to_problem;
+use crate::http::api::delivery_responses::raw_json;
 use crate::http::export::{self, Format, json};
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
@@ -80,7 +80,7 @@ impl From<&Response> for ResponseLine {
     }
 }
 
-pub(super) fn empty_object() -> Box<RawValue> {
+pub(crate) fn empty_object() -> Box<RawValue> {
     RawValue::from_string("{}".to_owned()).expect("an empty object is valid JSON")
 }
 

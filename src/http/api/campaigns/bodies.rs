@@ -19,7 +19,7 @@ use crate::protocol::duration;
 use crate::services::campaigns::Storage;
 use crate::util::clock;
 
-use super::delivery_responses::raw_json;
+use crate::http::api::delivery_responses::raw_json;
 use crate::http::spec::openapi::enums;
 
 /// A campaign and its progress.

@@ -13,9 +13,9 @@ use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::services::campaigns::{Answer, Campaigns};
 
-use super::answer_table::{AnswerColumns, QuestionColumns};
-use super::campaigns::to_problem;
-use super::delivery_responses::raw_json;
+use super::columns::{AnswerColumns, QuestionColumns};
+use super::to_problem;
+use crate::http::api::delivery_responses::raw_json;
 use crate::http::export::{self, Format, json};
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};

@@ -11,8 +11,8 @@ use crate::ledger::responses::question_map::MappedQuestion;
 use crate::ledger::responses::summary::{GroupKey, GroupTally, Interval, Progress, QuestionTally, Tally};
 use crate::services::campaigns::Campaigns;
 
-use super::campaign_responses::select;
-use super::campaigns::to_problem;
+use super::responses::select;
+use super::to_problem;
 use crate::http::export::{self, json};
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};

@@ -16,8 +16,8 @@ use crate::protocol::api::publish::{FOREVER, campaign_defaults};
 use crate::protocol::code::Code;
 use crate::services::campaigns::Campaigns;
 
-use super::campaign_bodies::{AudienceBody, CampaignEngagement, TriggerBody, percent, stop_after};
-use super::campaigns::to_problem;
+use super::bodies::{AudienceBody, CampaignEngagement, TriggerBody, percent, stop_after};
+use super::to_problem;
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
 use crate::http::request::input;

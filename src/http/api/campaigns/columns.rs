@@ -9,7 +9,7 @@ use crate::protocol::kinds;
 use crate::protocol::server_message;
 use crate::services::campaigns::Answer;
 
-use super::campaign_answers::state;
+use super::answers::state;
 use crate::http::export::table::{self, Cell};
 
 const ATTRIBUTE_PREFIX: &str = "attributes.";
