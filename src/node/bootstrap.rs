@@ -80,7 +80,7 @@ struct DiscoveryRound {
 struct BootstrapNode {
     name: String,
     uuid: String,
-    says: Bytes,
+    advertised: Bytes,
     /// `None` if the node has not reported its settings yet, or runs an earlier version.
     settings: Option<Settings>,
 }
@@ -159,7 +159,7 @@ impl Bootstrap {
                 me.says.store(Arc::new(Bytes::from_static(CONTACTED_MARKER)));
             }
             let advertised = Bytes::from(format!("{}\n{}", self.expect, seen.join("\n")));
-            let do_agree = round.unformed.iter().all(|node| node.says == advertised) && self.difference(&round).is_none();
+            let do_agree = round.unformed.iter().all(|node| node.advertised == advertised) && self.difference(&round).is_none();
             let is_first = seen.first() == Some(&me.uuid.as_str());
             let stable_remaining = stable.remaining(now);
             // Advertise only after the stable period. Until then, a member of an existing cluster may still make
@@ -191,7 +191,7 @@ impl Bootstrap {
     /// Explains the wait if a bootstrap node is missing, has been contacted by an existing cluster, or has other
     /// settings.
     fn wait_reason(&self, round: &DiscoveryRound, seen_count: usize) -> Option<String> {
-        if round.unformed.iter().any(|node| node.says == CONTACTED_MARKER) {
+        if round.unformed.iter().any(|node| node.advertised == CONTACTED_MARKER) {
             Some(EXISTING_CLUSTER_REASON.to_owned())
         } else if !round.missing.is_empty() {
             let why = round.rejection.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
@@ -242,7 +242,7 @@ impl Bootstrap {
                         if is_bootstrap_node && round.unformed.iter().all(|known| known.uuid != host.uuid) =>
                     {
                         let settings = decode_bootstrap_settings(&settings);
-                        round.unformed.push(BootstrapNode { name: host.name, uuid: host.uuid, says: advertised, settings });
+                        round.unformed.push(BootstrapNode { name: host.name, uuid: host.uuid, advertised, settings });
                     }
                     ProbeResult::Unformed { .. } | ProbeResult::Starting(_) | ProbeResult::Nobody { .. } => {}
                 }

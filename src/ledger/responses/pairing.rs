@@ -168,39 +168,41 @@ impl TrackedQuestion {
         indexes
     }
 
-    /// Pairs buttons one to one: by ID, then by text, then by position. Returns the index of each.
-    fn track_buttons(&mut self, buttons: &[Button], revision: u64, warnings: &mut Vec<LayoutWarning>) -> Vec<usize> {
+    /// Pairs buttons one to one, and returns the index of each button's earlier form.
+    fn pair_buttons(&self, buttons: &[Button]) -> Vec<Option<usize>> {
         let mut paired: Vec<Option<usize>> = vec![None; buttons.len()];
-        for pass in [Pass::Id, Pass::Text, Pass::RemovedText, Pass::Position] {
+        for pass in [Pass::Id, Pass::TextAndPosition, Pass::Text, Pass::RemovedText, Pass::Position] {
             for (position, button) in buttons.iter().enumerate() {
-                let fits = |index: &usize| {
-                    let known = &self.labels[*index];
-                    let Some((known_position, known_button)) = &known.button else { return false };
-                    let is_current = known.last_seen + 1 == self.version;
-                    let has_same_text = button.texts.iter().any(|text| known_button.texts.contains(text));
-                    match pass {
-                        Pass::Id => is_current && button.id.is_some() && button.id == known_button.id,
-                        Pass::Text => is_current && has_same_text,
-                        Pass::RemovedText => has_same_text,
-                        // Two different IDs mean that the author replaced the button.
-                        Pass::Position => {
-                            let has_removed_id = self.labels.iter().any(|other| other.has_button_id(button));
-                            is_current
-                                && *known_position == position
-                                && (button.id.is_none() || known_button.id.is_none())
-                                && !has_removed_id
-                        }
-                    }
-                };
-                let found = (0..self.labels.len()).rev().filter(|index| !paired.contains(&Some(*index))).min_by_key(|index| {
-                    // Among buttons with the same text, prefer the one in the same position.
-                    (!fits(index), self.labels[*index].button.as_ref().map(|(own, _)| *own) != Some(position))
-                });
-                paired[position] = paired[position].or(found.filter(fits));
+                let is_pair =
+                    |index: &usize| !paired.contains(&Some(*index)) && self.is_pair(pass, &self.labels[*index], (position, button));
+                paired[position] = paired[position].or((0..self.labels.len()).rfind(is_pair));
             }
         }
+        paired
+    }
+
+    fn is_pair(&self, pass: Pass, known: &Item, (position, button): (usize, &Button)) -> bool {
+        let Some((known_position, known_button)) = &known.button else { return false };
+        let is_current = known.last_seen + 1 == self.version;
+        let has_same_text = button.texts.iter().any(|text| known_button.texts.contains(text));
+        let has_same_position = is_current && *known_position == position;
+        match pass {
+            Pass::Id => is_current && known.has_button_id(button),
+            Pass::TextAndPosition => has_same_text && has_same_position,
+            Pass::Text => has_same_text && is_current,
+            Pass::RemovedText => has_same_text,
+            // Another ID, or the ID of a removed button, means that the author replaced the button.
+            Pass::Position => {
+                let has_two_ids = button.id.is_some() && known_button.id.is_some();
+                has_same_position && !has_two_ids && !self.labels.iter().any(|other| other.has_button_id(button))
+            }
+        }
+    }
+
+    /// Pairs buttons, and returns the index of each.
+    fn track_buttons(&mut self, buttons: &[Button], revision: u64, warnings: &mut Vec<LayoutWarning>) -> Vec<usize> {
         let mut indexes = Vec::new();
-        for (position, (button, index)) in buttons.iter().zip(paired).enumerate() {
+        for (position, (button, index)) in buttons.iter().zip(self.pair_buttons(buttons)).enumerate() {
             let change = match index {
                 Some(index) => (self.labels[index].last_seen + 1 < self.version).then_some(LayoutChange::Restored),
                 None => {
@@ -229,6 +231,7 @@ impl TrackedQuestion {
 #[derive(Clone, Copy)]
 enum Pass {
     Id,
+    TextAndPosition,
     Text,
     RemovedText,
     Position,
