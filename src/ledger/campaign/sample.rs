@@ -84,7 +84,7 @@ impl Population {
                 let (criteria, names, mut counts) = (Criteria::of_audience(audience), audience.names(), AudienceCounts::default());
                 let sample = self.scan(query.size, |id, user| {
                     // Saving the campaign upgrades the rules.
-                    let subject = Subject::of(id, user, (self.at, Version::NEWEST));
+                    let subject = Subject::of(id, user, (self.at, Version::NEWEST)).limited_to(&names);
                     counts.matching_count += u64::from(subject.is_eligible(criteria));
                     counts.offline_count += u64::from(subject.presence == Presence::Offline);
                     counts.record_names(&names, user);

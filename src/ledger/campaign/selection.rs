@@ -4,6 +4,7 @@
 //! disagree.
 
 use std::cell::OnceCell;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
@@ -75,11 +76,19 @@ impl<'a> Subject<'a> {
         Subject { id, at, version, presence: Presence::Connected, tags: Some(tags), profile, inputs: OnceCell::new() }
     }
 
+    /// Prepares only these tags and attributes, for a subject that is tested against a single audience.
+    pub fn limited_to(self, names: &BTreeSet<String>) -> Subject<'a> {
+        Subject { inputs: OnceCell::from(self.prepare(|name| names.contains(name))), ..self }
+    }
+
     pub(super) fn inputs(&self) -> &Inputs {
-        self.inputs.get_or_init(|| {
-            let attributes = self.profile.and_then(|profile| profile.targeting.as_ref()).map(|targeting| &targeting.attributes);
-            Inputs::new(self.tags.map(Attributes::from_tags).as_ref(), attributes, self.at).compared(Comparison::of(self.version))
-        })
+        self.inputs.get_or_init(|| self.prepare(|_| true))
+    }
+
+    fn prepare(&self, is_needed: impl Fn(&str) -> bool) -> Inputs {
+        let attributes = self.profile.and_then(|profile| profile.targeting.as_ref()).map(|targeting| &targeting.attributes);
+        Inputs::selected(self.tags.map(Attributes::from_tags).as_ref(), attributes, self.at, is_needed)
+            .compared(Comparison::of(self.version))
     }
 
     /// Returns whether the audience can be checked. Token tags are unknown while the user is offline.

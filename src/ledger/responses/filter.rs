@@ -3,19 +3,19 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::value::RawValue;
 
 use super::question_map::QuestionMap;
 use super::{ResponseRecord, json};
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::targeting::attributes::Attributes;
+use crate::ledger::targeting::attributes::{Scalar, Value};
 use crate::ledger::targeting::condition::{Condition, Inputs};
 
 /// The prefix of the names that refer to answers. All other names refer to attributes.
 pub const ANSWER_PREFIX: &str = "answer.";
 /// Limits on the results that a [`Matcher`] remembers, and on the size of the values for each.
 const CACHED_MAX: usize = 1_024;
-const CACHED_MAX_BYTES: usize = 96;
+const CACHED_MAX_BYTES: usize = 64;
 
 /// A condition on responses.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,56 +44,50 @@ impl ResponseFilter {
 pub(crate) struct Matcher<'a> {
     filter: &'a ResponseFilter,
     map: &'a QuestionMap,
-    /// The fields to read from each source, with the condition's name for each as a JSON string.
-    answers: Vec<(&'a str, String)>,
-    attributes: Vec<(&'a str, String)>,
-    /// The named values of the current response, as a JSON object.
-    values: String,
+    names: Vec<&'a str>,
+    /// The named values of the current response, each followed by a zero byte.
+    key: String,
     results: BTreeMap<String, bool>,
 }
 
 impl<'a> Matcher<'a> {
     pub fn new(filter: &'a ResponseFilter, map: &'a QuestionMap) -> Matcher<'a> {
-        let (mut answers, mut attributes) = (Vec::new(), Vec::new());
-        for name in filter.condition.names() {
-            let quoted = Value::from(name).to_string();
-            match name.strip_prefix(ANSWER_PREFIX) {
-                Some(question) => answers.push((question, quoted)),
-                None => attributes.push((name, quoted)),
-            }
-        }
-        Matcher { filter, map, answers, attributes, values: String::new(), results: BTreeMap::new() }
+        Matcher { filter, map, names: filter.condition.names().into_iter().collect(), key: String::new(), results: BTreeMap::new() }
     }
 
     pub fn matches(&mut self, record: &ResponseRecord) -> bool {
-        self.values.clear();
-        self.values.push('{');
-        if let Some(data) = record.data.as_ref().filter(|_| !self.answers.is_empty()) {
-            push_fields(&mut self.values, &self.map.with_current_keys(record.into(), &data.0), &self.answers);
-        }
-        if let Some(attributes) = record.attributes.as_ref().filter(|_| !self.attributes.is_empty()) {
-            push_fields(&mut self.values, &attributes.0, &self.attributes);
-        }
-        self.values.push('}');
-        let is_short = self.values.len() <= CACHED_MAX_BYTES;
-        if let Some(is_match) = is_short.then(|| self.results.get(&self.values)).flatten() {
+        let is_answer = |name: &&str| name.starts_with(ANSWER_PREFIX);
+        let data = record.data.as_ref().filter(|_| self.names.iter().any(is_answer));
+        let data = data.map(|data| self.map.with_current_keys(record.into(), &data.0));
+        let answers = data.as_deref().map(json::fields).unwrap_or_default();
+        let attributes = record.attributes.as_ref().filter(|_| !self.names.iter().all(is_answer));
+        let attributes = attributes.map(|attributes| json::fields(&attributes.0)).unwrap_or_default();
+        let field = |name: &str| match name.strip_prefix(ANSWER_PREFIX) {
+            Some(question) => json::field(&answers, question),
+            None => json::field(&attributes, name),
+        };
+
+        self.key.clear();
+        self.key.extend(self.names.iter().flat_map(|name| [field(name).map_or("", RawValue::get), "\0"]));
+        let is_short = self.key.len() <= CACHED_MAX_BYTES;
+        if let Some(is_match) = is_short.then(|| self.results.get(&self.key)).flatten() {
             return *is_match;
         }
-        let values = Attributes::from_properties(&serde_json::from_str(&self.values).unwrap_or_default());
-        let is_match = self.filter.condition.matches(&Inputs::new(None, Some(&values), self.filter.now));
+        let values = self.names.iter().filter_map(|name| Some((*name, parse(field(name)?)?)));
+        let is_match = self.filter.condition.matches(&Inputs::of_values(values, self.filter.now));
         if is_short && self.results.len() < CACHED_MAX {
-            self.results.insert(self.values.clone(), is_match);
+            self.results.insert(self.key.clone(), is_match);
         }
         is_match
     }
 }
 
-/// Appends the named fields of `object` to an unfinished JSON object.
-fn push_fields(values: &mut String, object: &[u8], names: &[(&str, String)]) {
-    let fields = json::fields(object);
-    for (name, quoted) in names {
-        if let Some(value) = json::field(&fields, name) {
-            values.extend([if values.len() > 1 { "," } else { "" }, quoted, ":", value.get()]);
-        }
+/// Returns `None` for a skipped question, and for a value that conditions cannot test.
+fn parse(json: &RawValue) -> Option<Value> {
+    let json = json.get();
+    // The JSON is valid, so text without escapes needs no parsing.
+    match json.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).filter(|text| !text.contains('\\')) {
+        Some(text) => Some(Value::One(Scalar::Text(text.into()))),
+        None => Value::from_json(&serde_json::from_str(json).ok()?),
     }
 }

@@ -52,7 +52,7 @@ impl Scalar {
 }
 
 impl Value {
-    pub(super) fn from_json(json: &Json) -> Option<Value> {
+    pub(crate) fn from_json(json: &Json) -> Option<Value> {
         match json {
             Json::Array(items) => items.iter().map(Scalar::from_json).collect::<Option<_>>().map(Value::List),
             json => Scalar::from_json(json).map(Value::One),

@@ -75,19 +75,30 @@ impl Inputs {
     /// Combines token tags with attributes. A tag overrides the attribute of the same name. The newest rules apply.
     #[must_use]
     pub fn new(tags: Option<&Attributes>, attributes: Option<&Attributes>, now: LedgerTime) -> Inputs {
+        Inputs::selected(tags, attributes, now, |_| true)
+    }
+
+    /// Like [`Inputs::new`], with only some names. That is faster if only one condition will be evaluated.
+    pub(crate) fn selected(
+        tags: Option<&Attributes>,
+        attributes: Option<&Attributes>,
+        now: LedgerTime,
+        is_needed: impl Fn(&str) -> bool,
+    ) -> Inputs {
         let mut by_hash = Vec::new();
         for (source, typing) in [(tags, Typing::Untyped), (attributes, Typing::Typed)] {
-            by_hash.extend(source.into_iter().flat_map(Attributes::iter).map(|(name, value)| Input {
-                hash: xxh3_64(name.as_bytes()),
-                value: value.clone(),
-                typing,
-                date_ms: OnceCell::new(),
-                version_key: OnceCell::new(),
-                meaning: OnceCell::new(),
-                list_meanings: OnceCell::new(),
-                lowercase: OnceCell::new(),
-            }));
+            let needed = source.into_iter().flat_map(Attributes::iter).filter(|(name, _)| is_needed(name));
+            by_hash.extend(needed.map(|(name, value)| Input::new(name, value.clone(), typing)));
         }
+        Inputs::sorted(by_hash, now)
+    }
+
+    /// Takes typed values that are not stored as [`Attributes`].
+    pub(crate) fn of_values<'a>(values: impl Iterator<Item = (&'a str, Value)>, now: LedgerTime) -> Inputs {
+        Inputs::sorted(values.map(|(name, value)| Input::new(name, value, Typing::Typed)).collect(), now)
+    }
+
+    fn sorted(mut by_hash: Vec<Input>, now: LedgerTime) -> Inputs {
         // The sort is stable, so the tag comes first and is kept.
         by_hash.sort_by_key(|input| input.hash);
         by_hash.dedup_by_key(|input| input.hash);
@@ -126,6 +137,19 @@ impl Inputs {
 }
 
 impl Input {
+    fn new(name: &str, value: Value, typing: Typing) -> Input {
+        Input {
+            hash: xxh3_64(name.as_bytes()),
+            value,
+            typing,
+            date_ms: OnceCell::new(),
+            version_key: OnceCell::new(),
+            meaning: OnceCell::new(),
+            list_meanings: OnceCell::new(),
+            lowercase: OnceCell::new(),
+        }
+    }
+
     /// Returns the meaning of each element of a list, or of the single value.
     pub fn meanings(&self) -> &[Meaning] {
         match &self.value {
