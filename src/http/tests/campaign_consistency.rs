@@ -61,10 +61,10 @@ async fn invalid_result_query_names_the_parameter() {
         ("responses?from=1800000000", "bad_request", "from", "use 1800000000000"),
         ("responses?to=2027-01-15", "bad_request", "to", "milliseconds"),
         ("responses?limit=1001", "bad_request", "limit", "1 to 1000"),
-        ("responses?since=1", "unknown_field", "since", "from, to, limit"),
+        ("responses?since=1", "unknown_field", "since", "from, to, match, limit, after"),
         ("summary?from=20270115", "bad_request", "from", "milliseconds"),
         ("summary?from=1800000000001&to=1800000000000", "bad_request", "from", "after `to`"),
-        ("summary?interval=year", "bad_request", "interval", "day, week or month"),
+        ("summary?interval=year", "bad_request", "interval", "day, week, month or quarter"),
         ("summary?by=", "bad_request", "by", "attribute name"),
     ] {
         let problem = send(&node, admin(Method::GET, &format!("/v1/campaigns/nps/{query}"))).await.problem(400, code);

@@ -80,17 +80,19 @@ async fn role_permissions_match_documentation() {
         "PATCH /v1/users/{user}/attributes",
         "POST /v1/users/{user}/events",
         "GET /v1/users/{user}/campaigns",
+        "POST /v1/audiences/estimate",
         "POST /v1/batch",
     ];
+    let history = ["GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions"];
     let key = ["GET /v1/key"];
     let user_routes = ["POST /v1/users/{user}/sign-out", "POST /v1/users/{user}/merge"];
     let of_one = [writes[0], reads[0], reads[1], writes[1], writes[2], reads[2], writes[3], user_routes[0], user_routes[1]];
-    assert_eq!(may(Role::Publish), [&of_one[..], &targeting, &campaigns, &of_editors, &key].concat());
+    assert_eq!(may(Role::Publish), [&of_one[..], &targeting, &campaigns, &of_editors[..3], &history, &of_editors[3..], &key].concat());
     let outcomes =
         ["GET /v1/outcomes", "GET /v1/outcomes/readers", "POST /v1/outcomes/readers/{name}", "DELETE /v1/outcomes/readers/{name}"];
-    let of_readers = [reads[0], reads[1], "GET /v1/users", reads[2], targeting[0], targeting[3]];
+    let of_readers = [reads[0], reads[1], "GET /v1/users", reads[2], targeting[0], targeting[3], "GET /v1/attributes", targeting[4]];
     let results = ["GET /v1/campaigns/{id}/answers", "GET /v1/campaigns/{id}/responses", "GET /v1/campaigns/{id}/summary"];
-    assert_eq!(may(Role::Read), [&of_readers[..], &campaigns, &results, &outcomes, &key].concat());
+    assert_eq!(may(Role::Read), [&of_readers[..], &campaigns, &history, &results, &outcomes, &key].concat());
     assert_eq!(
         may(Role::Admin),
         [
@@ -144,7 +146,7 @@ async fn unsupported_dry_run_is_rejected() {
     assert!(node.users.received.lock().unwrap().is_empty());
     let spec = json!({"engagement": {"payload": {}}, "audience": "everyone"});
     let put = |query: &str| admin(Method::PUT, &format!("/v1/campaigns/nps?{query}")).set_json(&spec);
-    send(&node, put("dry_run")).await.problem(400, "unknown_field");
+    send(&node, put("dry_run")).await.problem(400, "bad_request");
     send(&node, admin(Method::GET, "/v1/campaigns/nps")).await.problem(404, "not_found");
     assert_eq!(send(&node, put("dry_run=false")).await.status, 201, "dry_run=false is accepted");
 }
