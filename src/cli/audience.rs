@@ -2,9 +2,9 @@
 
 use clap::{Args, Subcommand};
 
-use super::campaign::AudienceOptions;
+use super::campaign::{AudienceOptions, OutputOptions};
 use super::output;
-use super::target::{Permission, Target};
+use super::target::Permission;
 use crate::client::AttributeInUse;
 
 /// The number of values that the table shows for one attribute.
@@ -30,15 +30,6 @@ struct Estimate {
     selection: AudienceOptions,
     #[command(flatten)]
     options: OutputOptions,
-}
-
-#[derive(Debug, Args)]
-struct OutputOptions {
-    /// Print the response as JSON
-    #[arg(long)]
-    json: bool,
-    #[command(flatten)]
-    target: Target,
 }
 
 impl Audiences {

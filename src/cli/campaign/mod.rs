@@ -101,12 +101,12 @@ struct End {
 }
 
 #[derive(Debug, Args)]
-struct OutputOptions {
+pub(super) struct OutputOptions {
     /// Print the response as JSON
     #[arg(long)]
-    json: bool,
+    pub json: bool,
     #[command(flatten)]
-    target: Target,
+    pub target: Target,
 }
 
 impl Campaigns {

@@ -31,7 +31,7 @@ pub(super) struct Diff {
     check: bool,
 }
 
-/// What `apply` does with one file.
+/// The planned change for one file.
 #[derive(Serialize)]
 struct Step {
     id: String,

@@ -115,8 +115,8 @@ impl Precondition {
 }
 
 impl Revision {
-    /// Returns a campaign's current revision without its author, and dated at the campaign's creation. It stands in for
-    /// a revision that was saved under older rules, or dropped.
+    /// Returns a campaign's current revision without its author, and dated at the campaign's creation. It is used when
+    /// the revision was saved under older rules, or was dropped.
     #[must_use]
     pub fn current(campaign: &Campaign) -> Revision {
         let (revision, spec) = (campaign.revision, campaign.spec().clone());

@@ -41,7 +41,8 @@ pub(super) struct Span {
     pub saved_at: LedgerTime,
     /// An index into [`Layouts::distinct`].
     pub layout: usize,
-    /// The wording of the first and last revision. It tells a restored question or choice from a new one that reuses an ID.
+    /// The wording of the first and last revision. It distinguishes a restored question or choice from a new one
+    /// that reuses an ID.
     pub first_wording: Wording,
     pub last_wording: Wording,
 }

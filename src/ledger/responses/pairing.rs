@@ -54,8 +54,8 @@ struct TrackedQuestion {
     labels: Vec<Item>,
 }
 
-/// Where a label is in the newest layout, and its wording at the start and end of the span.
-struct Written<'a> {
+/// One question within one span: its path in the payload, its wording, and the span's first revision.
+struct QuestionInSpan<'a> {
     field: String,
     first_wording: &'a [u32],
     last_wording: &'a [u32],
@@ -90,8 +90,9 @@ impl Layouts {
             let layout = &self.distinct[span.layout];
             let wordings = span.first_wording.iter().zip(&span.last_wording);
             let targets = layout.questions.iter().zip(wordings).enumerate().map(|(index, (question, (first_wording, last_wording)))| {
-                let written = Written { field: format!("questions[{index}]"), first_wording, last_wording, revision: span.first_revision };
-                tracker.track(number, (layout, question), &written)
+                let in_span =
+                    QuestionInSpan { field: format!("questions[{index}]"), first_wording, last_wording, revision: span.first_revision };
+                tracker.track(number, (layout, question), &in_span)
             });
             spans.push(MappedSpan::new(span, targets.collect()));
         }
@@ -108,31 +109,31 @@ impl Layouts {
 
 impl Tracker {
     /// Pairs a question of the span with this number, which starts at 1.
-    fn track(&mut self, span: usize, (layout, question): (&Layout, &Question), written: &Written<'_>) -> Target {
+    fn track(&mut self, span: usize, (layout, question): (&Layout, &Question), in_span: &QuestionInSpan<'_>) -> Target {
         let same_id =
             || self.questions.iter().enumerate().rev().filter(|(_, known)| known.item.name == question.id && known.item.last_seen < span);
         let is_current = |known: &TrackedQuestion| known.item.last_seen + 1 == span;
         let current = same_id().find(|(_, known)| is_current(known));
         let restored =
-            same_id().find(|(_, known)| is_compatible(&known.question, question) && known.item.wording == written.first_wording[0]);
+            same_id().find(|(_, known)| is_compatible(&known.question, question) && known.item.wording == in_span.first_wording[0]);
         let (index, change) = match (current, restored) {
             (Some((index, known)), _) if is_compatible(&known.question, question) => (Some(index), None),
             (Some((_, known)), _) => (restored.map(|(index, _)| index), Some(LayoutChange::Incompatible(known.item.qualified_name()))),
             (None, Some((index, _))) => (Some(index), Some(LayoutChange::Restored).filter(|_| !question.is_buttons())),
             (None, None) => (None, same_id().next().map(|(_, known)| LayoutChange::ReusedId(known.item.qualified_name()))),
         };
-        self.warnings.extend(change.map(|change| LayoutWarning { field: written.field.clone(), id: question.id.clone(), change }));
+        self.warnings.extend(change.map(|change| LayoutWarning { field: in_span.field.clone(), id: question.id.clone(), change }));
         let index = index.unwrap_or_else(|| {
-            let item = Item::new(question.id.clone(), written.revision);
+            let item = Item::new(question.id.clone(), in_span.revision);
             self.questions.push(TrackedQuestion { item, question: question.clone(), version: 0, labels: Vec::new() });
             self.questions.len() - 1
         });
         let tracked = &mut self.questions[index];
-        (tracked.item.last_seen, tracked.item.wording) = (span, written.last_wording[0]);
+        (tracked.item.last_seen, tracked.item.wording) = (span, in_span.last_wording[0]);
         (tracked.question, tracked.version) = (question.clone(), tracked.version + 1);
         let labels = match question.is_buttons() {
-            true => tracked.track_buttons(&layout.buttons, written.revision, &mut self.warnings),
-            false => tracked.track_labels(written, &mut self.warnings),
+            true => tracked.track_buttons(&layout.buttons, in_span.revision, &mut self.warnings),
+            false => tracked.track_labels(in_span, &mut self.warnings),
         };
         Target { question: index, labels }
     }
@@ -140,29 +141,29 @@ impl Tracker {
 
 impl TrackedQuestion {
     /// Pairs ratings or choices, and returns the index of each.
-    fn track_labels(&mut self, written: &Written<'_>, warnings: &mut Vec<LayoutWarning>) -> Vec<usize> {
+    fn track_labels(&mut self, in_span: &QuestionInSpan<'_>, warnings: &mut Vec<LayoutWarning>) -> Vec<usize> {
         let mut indexes = Vec::new();
         for (position, name) in self.question.labels().into_iter().enumerate() {
             let wording = |hashes: &[u32]| hashes.get(position + 1).copied().unwrap_or(0);
             let same_id = || self.labels.iter().enumerate().rev().filter(|(_, known)| known.name == name && known.last_seen < self.version);
             let current = same_id().find(|(_, known)| known.last_seen + 1 == self.version);
-            let restored = same_id().find(|(_, known)| known.wording == wording(written.first_wording));
+            let restored = same_id().find(|(_, known)| known.wording == wording(in_span.first_wording));
             let change = match (current, restored) {
                 (Some(_), _) => None,
                 // The free-text choice has no ID in the payload.
-                (None, Some(_)) => (position + 1 < written.first_wording.len()).then_some(LayoutChange::Restored),
+                (None, Some(_)) => (position + 1 < in_span.first_wording.len()).then_some(LayoutChange::Restored),
                 (None, None) => same_id().next().map(|(_, known)| LayoutChange::ReusedId(known.qualified_name())),
             };
             warnings.extend(change.map(|change| LayoutWarning {
-                field: format!("{}.choices[{position}]", written.field),
+                field: format!("{}.choices[{position}]", in_span.field),
                 id: name.clone(),
                 change,
             }));
             let index = current.or(restored).map_or(self.labels.len(), |(index, _)| index);
             if index == self.labels.len() {
-                self.labels.push(Item::new(name, written.revision));
+                self.labels.push(Item::new(name, in_span.revision));
             }
-            (self.labels[index].last_seen, self.labels[index].wording) = (self.version, wording(written.last_wording));
+            (self.labels[index].last_seen, self.labels[index].wording) = (self.version, wording(in_span.last_wording));
             indexes.push(index);
         }
         indexes

@@ -24,6 +24,7 @@ pub(crate) struct QuestionColumns {
 impl QuestionColumns {
     pub(crate) fn new(Payload(payload): &Payload, map: QuestionMap) -> QuestionColumns {
         let mut names = serde_json::from_slice(payload).map_or_else(|_| Vec::new(), |payload| kinds::answer_names(&payload));
+        // Add the columns that edits have removed, including the text of a removed `other` choice.
         for question in &map.questions {
             let other = question.labels.iter().any(|label| label.key == "other").then(|| format!("{}.other", question.question.id));
             let is_former = question.is_removed || question.labels.iter().any(|label| label.key == "other" && label.is_removed);
