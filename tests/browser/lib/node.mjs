@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { Api } from "./api.mjs";
 import { freePort } from "./ports.mjs";
 import { Process, clear, home } from "./process.mjs";
-import { ADMIN_KEY, PUBLISH_KEY, READ_KEY, SECRET } from "./tokens.mjs";
+import { ADMIN_KEY, COLLEAGUE_KEY, EDITOR_KEY, PUBLISH_KEY, READ_KEY, SECRET } from "./tokens.mjs";
 import { until } from "./wait.mjs";
 
 const DEFAULTS = {
   "auth.jwt_secret": SECRET,
-  "auth.api_keys": `publisher:${PUBLISH_KEY}:publish,reader:${READ_KEY}:read,admin:${ADMIN_KEY}:admin`,
+  "auth.api_keys": `publisher:${PUBLISH_KEY}:publish,reader:${READ_KEY}:read,admin:${ADMIN_KEY}:admin,editor:${EDITOR_KEY}:editor,colleague:${COLLEAGUE_KEY}:editor`,
   "cluster.shards": "4",
   "cluster.lease": "3s",
   "limits.drain_spread": "300ms",

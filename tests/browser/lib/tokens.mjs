@@ -9,6 +9,9 @@ export const SECRET = "the-secret-of-the-browser-tests-0123456789-abcdef";
 export const PUBLISH_KEY = "key-of-the-publisher-0123456789abcdef";
 export const READ_KEY = "key-of-the-reader-0123456789abcdef012";
 export const ADMIN_KEY = "key-of-the-admin-0123456789abcdef0123";
+export const EDITOR_KEY = "key-of-the-editor-0123456789abcdef012";
+/** A second editor. */
+export const COLLEAGUE_KEY = "key-of-the-colleague-0123456789abcdef";
 
 /** A token for a user, good for an hour, or for so many seconds (negative: it has ended), and for one device only if it is named. */
 export function token(user, { seconds = 3600, device, tags } = {}) {

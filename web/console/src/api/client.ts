@@ -1,0 +1,34 @@
+import createClient from "openapi-fetch";
+import { ApiError, NetworkError } from "./errors";
+import { currentKey, expireSession } from "./session";
+import type { paths } from "./types";
+
+/** The node's URL, ending in a slash. It has a path if a proxy serves the node under one. */
+export const NODE_URL = new URL(".", globalThis.location?.href ?? "http://localhost");
+
+/** The limit for a response's headers. A body, such as an export, may take longer. */
+const RESPONSE_TIMEOUT_MS = 60_000;
+
+async function send(request: Request): Promise<Response> {
+  const key = currentKey();
+  if (key !== null) request.headers.set("authorization", `Bearer ${key}`);
+  const timeout = new AbortController();
+  const timer = setTimeout(() => timeout.abort(), RESPONSE_TIMEOUT_MS);
+  const response = await fetch(request, { signal: AbortSignal.any([request.signal, timeout.signal]) })
+    .catch((error: unknown) => {
+      throw request.signal.reason?.name === "AbortError" ? error : new NetworkError(error);
+    })
+    .finally(() => clearTimeout(timer));
+  if (response.ok) return response;
+  if (response.status === 401 && key !== null && key === currentKey()) expireSession();
+  // A proxy's error page is not JSON.
+  throw new ApiError(response.status, await response.json().catch(() => ({})));
+}
+
+/** The typed HTTP API. A failed call throws `ApiError` or `NetworkError`. */
+export const api = createClient<paths>({ baseUrl: NODE_URL.href, fetch: send, cache: "no-store", redirect: "error" });
+
+/** Returns the body of a call, as in `bodyOf(api.GET("/v1/key"))`. */
+export async function bodyOf<T>(call: Promise<{ data?: T }>): Promise<NonNullable<T>> {
+  return (await call).data as NonNullable<T>;
+}

@@ -1,0 +1,39 @@
+// The API key of this tab. Session storage keeps it through a reload, and hides it from other tabs.
+
+import { useSyncExternalStore } from "react";
+import { listStored, readStored, writeStored } from "@/lib/storage";
+
+/** The prefix of everything that the console stores. Logging out removes it all. */
+export const STORAGE_PREFIX = "engage-console-";
+const KEY_NAME = `${STORAGE_PREFIX}key`;
+
+interface Session {
+  key: string | null;
+  /** Whether the node rejected the previous key. */
+  hasExpired: boolean;
+}
+
+let session: Session = { key: readStored(KEY_NAME), hasExpired: false };
+const listeners = new Set<() => void>();
+
+function update(next: Session): void {
+  session = next;
+  writeStored(KEY_NAME, next.key);
+  for (const listener of listeners) listener();
+}
+
+export function subscribeToSession(listener: () => void): () => void {
+  listeners.add(listener);
+  return () => listeners.delete(listener);
+}
+
+export const currentKey = (): string | null => session.key;
+export const useSession = (): Session => useSyncExternalStore(subscribeToSession, () => session);
+export const logIn = (key: string): void => update({ key, hasExpired: false });
+/** Asks for another key, and keeps unsaved work. */
+export const expireSession = (): void => update({ key: null, hasExpired: true });
+
+export function logOut(): void {
+  for (const name of listStored(STORAGE_PREFIX)) writeStored(name, null);
+  update({ key: null, hasExpired: false });
+}

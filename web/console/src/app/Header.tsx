@@ -1,0 +1,45 @@
+import { LogOut } from "lucide-react";
+import type { ReactNode } from "react";
+import { Link, NavLink, useLocation } from "react-router";
+import { useCaller } from "@/api/caller";
+import { NODE_URL } from "@/api/client";
+import { logOut } from "@/api/session";
+import { Button, IconButton } from "@/ui/Button";
+import { Badge } from "@/ui/Notice";
+import icon from "./icon.svg";
+
+export function Header(): ReactNode {
+  const { name, role, isAdmin } = useCaller();
+  const isOperations = /^\/(overview|nodes|shards)/.test(useLocation().pathname);
+  return (
+    <header className="app-header">
+      <Button className="visually-hidden" onClick={() => document.getElementById("main")?.focus()}>
+        Skip to content
+      </Button>
+      <Link className="brand" to="/campaigns">
+        <img src={icon} alt="" width={30} height={30} />
+        <span>
+          <strong>Engage</strong> <span className="muted small">{NODE_URL.host + NODE_URL.pathname.slice(0, -1)}</span>
+        </span>
+      </Link>
+      <nav className="tabs" aria-label="Main">
+        <NavLink to="/campaigns">Campaigns</NavLink>
+        <NavLink to="/users">Users</NavLink>
+        <NavLink to="/outcomes">Outcomes</NavLink>
+        {isAdmin && (
+          <>
+            <Link to="/overview" aria-current={isOperations}>
+              Operations
+            </Link>
+            <NavLink to="/webhooks">Webhooks</NavLink>
+            <NavLink to="/audit">Audit log</NavLink>
+          </>
+        )}
+      </nav>
+      <div className="row account">
+        <span className="visually-hidden">Logged in as</span> {name} <Badge>{role}</Badge>
+        <IconButton icon={LogOut} label="Log out" onClick={logOut} />
+      </div>
+    </header>
+  );
+}

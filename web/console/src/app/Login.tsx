@@ -1,0 +1,62 @@
+import { useMutation } from "@tanstack/react-query";
+import { type ReactNode, type SyntheticEvent, useEffect } from "react";
+import { api, bodyOf, NODE_URL } from "@/api/client";
+import { hasStatus } from "@/api/errors";
+import { logIn } from "@/api/session";
+import { Button } from "@/ui/Button";
+import { Field } from "@/ui/Field";
+import { ErrorNotice, Notice } from "@/ui/Notice";
+import icon from "./icon.svg";
+
+const INVALID_KEY =
+  "Invalid API key. Keys are configured in auth.api_keys. A key that the node generated is in secrets.toml in its data directory.";
+
+async function verifyAndLogIn(key: string): Promise<void> {
+  // A header cannot hold other characters.
+  if (!/^[ -~]+$/.test(key)) throw new Error(INVALID_KEY);
+  const { role } = await bodyOf(api.GET("/v1/key", { headers: { authorization: `Bearer ${key}` } })).catch(
+    (error: unknown) => {
+      throw hasStatus(error, 401) ? new Error(INVALID_KEY) : error;
+    },
+  );
+  if (role === "publish")
+    throw new Error("A publish key cannot use the console. Log in with a read, editor or admin key.");
+  logIn(key);
+}
+
+export function Login({ hasExpired }: { hasExpired: boolean }): ReactNode {
+  const login = useMutation({ mutationFn: verifyAndLogIn });
+  useEffect(() => {
+    document.title = "Log in · Engage";
+  }, []);
+  function submit(event: SyntheticEvent<HTMLFormElement>): void {
+    event.preventDefault();
+    login.mutate(String(new FormData(event.currentTarget).get("key")).trim());
+  }
+  return (
+    <main className="login">
+      <form className="card stack" onSubmit={submit}>
+        <h1 className="brand">
+          <img src={icon} alt="" width={32} height={32} /> Log in to Engage
+        </h1>
+        <p className="muted">{NODE_URL.host}</p>
+        {hasExpired && login.isIdle && <Notice tone="warning">Your key is no longer valid. Log in again.</Notice>}
+        {/* Password managers store a key under a user name. */}
+        <input hidden readOnly name="username" autoComplete="username" value="engage console" />
+        <Field
+          label="API key"
+          hint="Use a read, editor or admin key. It stays in this tab until you log out or close it."
+        >
+          {(control) => (
+            // biome-ignore lint/a11y/noAutofocus: the page has no other field
+            <input name="key" type="password" autoComplete="current-password" required autoFocus {...control} />
+          )}
+        </Field>
+        <ErrorNotice error={login.error} />
+        <Button type="submit" variant="primary" disabled={login.isPending}>
+          Log in
+        </Button>
+      </form>
+    </main>
+  );
+}

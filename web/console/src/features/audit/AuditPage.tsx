@@ -1,0 +1,3 @@
+export default function AuditPage() {
+  return null;
+} // STUB

@@ -1,0 +1,141 @@
+// The payloads of the built-in views, as web/engagement.schema.json describes them.
+
+import { isObject } from "@/lib/json";
+
+/** A string, or one string per language. */
+export type Texts = string | Record<string, string>;
+export type Slot = "top" | "bottom" | "corner" | "center";
+export type Score = "nps" | "csat" | "ces";
+
+interface View {
+  title?: Texts;
+  lang?: string;
+  where?: string;
+  closable?: boolean;
+}
+
+export interface MessageButton {
+  id?: string;
+  text: Texts;
+  href?: string;
+  does?: "complete" | "dismiss";
+}
+
+export interface Message extends View {
+  kind: "banner" | "toast" | "modal";
+  text?: Texts;
+  slot?: Slot;
+  push?: boolean;
+  buttons?: MessageButton[];
+}
+
+export interface Branch {
+  is?: string[];
+  min?: number;
+  max?: number;
+  skipped?: true;
+  /** The ID of a later question, or `end`. */
+  to: string;
+}
+
+interface QuestionBase {
+  id: string;
+  title: Texts;
+  text?: Texts;
+  optional?: boolean;
+  next?: Branch[];
+}
+
+export interface RatingQuestion extends QuestionBase {
+  type: "rating";
+  look?: "numbers" | "stars" | "faces";
+  score?: Score;
+  from?: number;
+  to?: number;
+  low?: Texts;
+  high?: Texts;
+}
+
+export interface ChoiceQuestion extends QuestionBase {
+  type: "one" | "some";
+  choices: { id: string; text: Texts }[];
+  other?: boolean;
+  shuffle?: boolean;
+  min?: number;
+  max?: number;
+}
+
+export interface TextQuestion extends QuestionBase {
+  type: "text";
+  max?: number;
+  input?: "text" | "email" | "number" | "url" | "tel";
+}
+
+export interface InfoQuestion extends QuestionBase {
+  type: "info";
+  href?: string;
+  button?: Texts;
+}
+
+export type Question = RatingQuestion | ChoiceQuestion | TextQuestion | InfoQuestion;
+
+export interface Survey extends View {
+  kind: "survey";
+  text?: Texts;
+  slot?: Slot;
+  questions: Question[];
+  thanks?: Texts;
+}
+
+export interface Stop {
+  title: Texts;
+  text?: Texts;
+  target?: string;
+  where?: string;
+  advance?: "button" | "click";
+}
+
+export interface Tour extends View {
+  kind: "tour";
+  stops: Stop[];
+}
+
+export type Payload = Message | Survey | Tour;
+
+const KIND_LABELS: Record<Payload["kind"], string> = {
+  survey: "Survey",
+  tour: "Tour",
+  banner: "Banner",
+  toast: "Toast",
+  modal: "Modal",
+};
+const SCALES: Record<Score, [number, number]> = { nps: [0, 10], csat: [1, 5], ces: [1, 7] };
+
+const isKind = (kind: unknown): kind is Payload["kind"] => typeof kind === "string" && Object.hasOwn(KIND_LABELS, kind);
+
+export const kindLabel = (kind: unknown): string => (isKind(kind) ? KIND_LABELS[kind] : "Custom");
+
+/** Returns the payload of a built-in view, or null for a payload that the app renders. */
+export function asBuiltIn(payload: unknown): Payload | null {
+  return isObject(payload) && isKind(payload.kind) ? (payload as unknown as Payload) : null;
+}
+
+/** Returns the text in `lang`, or else in its first language. Pass the payload's `lang` for the original text. */
+export function textOf(texts: Texts | undefined, lang: string | undefined): string {
+  return typeof texts === "object" ? (texts[lang ?? ""] ?? Object.values(texts)[0] ?? "") : (texts ?? "");
+}
+
+/** Returns the lowest and the highest rating. */
+export function scaleOf({ score, from = 1, to = 5 }: RatingQuestion): [number, number] {
+  return score ? SCALES[score] : [from, to];
+}
+
+/** Turns a language tag into a name, such as `German`. */
+export function languageName(tag: string): string {
+  try {
+    return new Intl.DisplayNames("en", { type: "language" }).of(tag) ?? tag;
+  } catch {
+    // A client can send any text as its language.
+    return tag;
+  }
+}

@@ -1,0 +1,4 @@
+// STUB
+export default function OperationsPage(_: { tab: "overview" | "nodes" | "shards" }) {
+  return null;
+}

@@ -1,0 +1,3 @@
+export default function OutcomesPage() {
+  return null;
+} // STUB

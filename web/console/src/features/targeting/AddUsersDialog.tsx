@@ -1,0 +1,4 @@
+// STUB
+export function AddUsersDialog(_: { campaignId: string; onClose: () => void }) {
+  return null;
+}

@@ -1,0 +1,5 @@
+// STUB
+import type { Definition } from "@/api/types";
+export function AudienceEstimate(_: { definition: Definition }) {
+  return null;
+}

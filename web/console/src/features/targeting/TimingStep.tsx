@@ -1,0 +1,5 @@
+// STUB
+import type { TargetingStepProps } from "./form";
+export function TimingStep(_: TargetingStepProps) {
+  return null;
+}

@@ -1,0 +1,64 @@
+// Formats numbers, times and lists for display.
+
+type Optional = number | null | undefined;
+
+/** Shown in place of an unknown value. */
+export const NONE = "–";
+
+const isKnown = (value: Optional): value is number => Number.isFinite(value);
+
+function numberFormat(options: Intl.NumberFormatOptions): (value: Optional) => string {
+  const format = new Intl.NumberFormat("en", options);
+  return (value) => (isKnown(value) ? format.format(value) : NONE);
+}
+
+function timeFormat(options: Intl.DateTimeFormatOptions): (ms: Optional) => string {
+  const format = new Intl.DateTimeFormat("en-GB", options);
+  return (ms) => (isKnown(ms) && !Number.isNaN(new Date(ms).getTime()) ? format.format(ms) : NONE);
+}
+
+/** `1,234,567` or `4.2` */
+export const formatNumber = numberFormat({ maximumFractionDigits: 1 });
+/** Formats a share from 0 to 1, as in `12%`. */
+export const formatPercent = numberFormat({ style: "percent" });
+/** `14:02:11` */
+export const formatTime = timeFormat({ timeStyle: "medium" });
+/** `23 Nov 2026` */
+export const formatDate = timeFormat({ dateStyle: "medium" });
+/** `23 Nov 2026, 14:02` */
+export const formatDateTime = timeFormat({ dateStyle: "medium", timeStyle: "short" });
+/** `23 Nov 2026, 14:02:11` */
+export const formatTimestamp = timeFormat({ dateStyle: "medium", timeStyle: "medium" });
+
+/** `3.4 kB` */
+export function formatBytes(bytes: Optional): string {
+  if (!isKnown(bytes)) return NONE;
+  const power = Math.min(4, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
+  return `${formatNumber(bytes / 1000 ** power)} ${["B", "kB", "MB", "GB", "TB"][power]}`;
+}
+
+/** Formats a length of time in its two largest units, as in `3 min 20 s`. */
+export function formatElapsed(ms: Optional): string {
+  if (!isKnown(ms)) return NONE;
+  const seconds = Math.max(0, Math.round(ms / 1000));
+  const counts = [seconds / 86_400, (seconds / 3600) % 24, (seconds / 60) % 60, seconds % 60].map(Math.floor);
+  const parts = counts.map((count, index) => (count > 0 ? `${count} ${["d", "h", "min", "s"][index]}` : ""));
+  const first = parts.findIndex(Boolean);
+  return first < 0 ? "0 s" : `${parts[first]} ${parts[first + 1] ?? ""}`.trim();
+}
+
+/** `a, b and c`. A list with more than `max` items ends in `and 5 more`. */
+export function formatList(items: readonly string[], conjunction: "and" | "or" = "and", max = 6): string {
+  const shown = items.length > max ? [...items.slice(0, max - 1), `${items.length - max + 1} more`] : items;
+  return new Intl.ListFormat("en-GB", { type: conjunction === "or" ? "disjunction" : "conjunction" }).format(shown);
+}
+
+/** `1 node`, `3 nodes` */
+export function plural(count: number, one: string, many = `${one}s`): string {
+  return `${formatNumber(count)} ${count === 1 ? one : many}`;
+}
+
+/** Turns an API name such as `in_progress` into `In progress`. */
+export function humanize(name: string): string {
+  return name.charAt(0).toUpperCase() + name.slice(1).replaceAll("_", " ");
+}

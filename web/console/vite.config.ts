@@ -1,0 +1,24 @@
+import { fileURLToPath } from "node:url";
+import react from "@vitejs/plugin-react";
+import { defineConfig } from "vite";
+
+const node = { target: process.env.ENGAGE_URL ?? "http://127.0.0.1:7400", changeOrigin: true };
+
+export default defineConfig({
+  plugins: [react()],
+  base: "./",
+  resolve: { alias: { "@": fileURLToPath(new URL("src", import.meta.url)) } },
+  server: { proxy: { "/v1": node, "/engage-ui.js": node } },
+  build: {
+    outDir: "../generated/console",
+    emptyOutDir: true,
+    assetsDir: "",
+    cssCodeSplit: false,
+    license: { fileName: "licenses.txt" },
+    modulePreload: { polyfill: false },
+  },
+  experimental: {
+    // The page is `/console` and its files are below it. Relative URLs also work behind a proxy's path prefix.
+    renderBuiltUrl: (name, { hostType }) => (hostType === "html" ? `console/${name}` : { relative: true }),
+  },
+});
