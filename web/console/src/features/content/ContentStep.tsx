@@ -1,6 +1,50 @@
-// STUB
-import type { ContentForm } from "./form";
+import "./content.css";
+import { Braces } from "lucide-react";
+import type { ReactNode } from "react";
+import { Button } from "@/ui/Button";
+import { bindPayload } from "./binding";
+import { ContentContext } from "./fields/context";
+import { type ContentForm, parseContent, resolveSettling } from "./form";
+import { JsonCard } from "./JsonCard";
+import { ViewFields } from "./kinds";
+import { LanguagesCard } from "./LanguagesCard";
+import { languagesOf } from "./languages";
+import { asBuiltIn } from "./payload";
+
+interface ContentProps {
+  form: ContentForm;
+  onChange: (form: ContentForm) => void;
+  isLocked: boolean;
+}
+
 /** The cards of the Content step. The editor supplies ProblemsContext, the name field and the preview. */
-export function ContentStep(_: { form: ContentForm; onChange: (form: ContentForm) => void; isLocked: boolean }) {
-  return null;
+export function ContentStep({ form, onChange, isLocked }: ContentProps): ReactNode {
+  const { content } = form;
+  const isJson = typeof content === "string";
+  const view = asBuiltIn(parseContent(form).payload);
+  // After the first offer, adding or removing buttons no longer changes when the campaign settles.
+  const update = (changes: Partial<ContentForm>): void =>
+    onChange({ ...form, ...(isLocked && resolveSettling(form, view)), ...changes });
+  function switchMode(): void {
+    const next = isJson ? (view ?? content) : JSON.stringify(content, null, 2);
+    update({ content: next, lang: undefined, translations: undefined });
+  }
+  return (
+    <>
+      {isJson ? (
+        <JsonCard form={form} json={content} isCustom={!view} isLocked={isLocked} update={update} />
+      ) : (
+        <ContentContext value={{ original: languagesOf(content)[0], isLocked }}>
+          <ViewFields
+            {...bindPayload(content, (next) => update({ content: next, lang: undefined }))}
+            settleOn={{ value: form.settleOn, path: "engagement.settle_on", set: (settleOn) => update({ settleOn }) }}
+          />
+          <LanguagesCard payload={content} added={form.translations} update={update} />
+        </ContentContext>
+      )}
+      <Button variant="ghost" disabled={isJson && !view} onClick={switchMode}>
+        <Braces /> {isJson ? "Edit as form" : "Edit as JSON"}
+      </Button>
+    </>
+  );
 }

@@ -1,5 +1,87 @@
-// STUB
-/** A card "Preview" with a desktop and phone switch. Without `lang`, it offers the languages of the payload. */
-export function Preview(_: { payload: unknown; lang?: string }) {
-  return null;
+import "./content.css";
+import { useQuery } from "@tanstack/react-query";
+import { RotateCcw } from "lucide-react";
+import { type ReactNode, useEffect, useMemo, useRef, useState } from "react";
+import { NODE_URL } from "@/api/client";
+import { isSameJson } from "@/lib/json";
+import { useDebounced } from "@/lib/useDebounced";
+import { IconButton } from "@/ui/Button";
+import { Segmented, Select } from "@/ui/Field";
+import { Card } from "@/ui/Page";
+import { languagesOf } from "./languages";
+import { asBuiltIn, defaultSlot, languageName, type Payload, stepsOf } from "./payload";
+
+interface Views {
+  preview: (element: Element, payload: unknown, options: { lang: string }) => { stop: () => void };
+}
+
+const DEVICES = { desktop: "Desktop", phone: "Phone" };
+
+const loadViews = (): Promise<Views> => import(/* @vite-ignore */ new URL("engage-ui.js", NODE_URL).href);
+
+/** Shows a payload with the views that users get. It switches to `lang` whenever that changes. */
+export function Preview({ payload, lang }: { payload: unknown; lang?: string }): ReactNode {
+  // Comparing text keeps the preview running when an equal payload is fetched again.
+  const json = useDebounced(JSON.stringify(payload ?? null));
+  const view = useMemo(() => asBuiltIn(JSON.parse(json)), [json]);
+  if (view) return <ViewPreview view={view} lang={lang} />;
+  return <Card title="Preview" description="There is no preview, because this payload is not a built-in view." />;
+}
+
+function ViewPreview({ view, lang }: { view: Payload; lang?: string }): ReactNode {
+  const [device, setDevice] = useState<keyof typeof DEVICES>("desktop");
+  const [run, setRun] = useState({ view, start: 0, restarts: 0 });
+  const [language, setLanguage] = useState({ given: lang, chosen: lang });
+  if (run.view !== view) setRun({ ...run, view, start: editedStep(run.view, view) });
+  if (language.given !== lang) setLanguage({ given: lang, chosen: lang });
+  const languages = languagesOf(view);
+  const shownLang = languages.find((tag) => tag === language.chosen) ?? languages[0];
+  const restart = (): void => setRun({ view, start: 0, restarts: run.restarts + 1 });
+  const actions = (
+    <>
+      <Segmented label="Preview device" options={DEVICES} value={device} onChange={setDevice} />
+      <IconButton icon={RotateCcw} label="Restart" onClick={restart} />
+    </>
+  );
+  return (
+    <Card title="Preview" actions={actions}>
+      <div className="content-device" data-device={device}>
+        <Screen key={run.restarts} view={view} start={run.start} lang={shownLang} />
+      </div>
+      {languages.length > 1 && (
+        <Select
+          label="Preview language"
+          hideLabel
+          options={languages.map((tag) => [tag, languageName(tag)] as const)}
+          value={shownLang}
+          onChange={(chosen) => setLanguage({ given: lang, chosen })}
+        />
+      )}
+      <p className="muted small">{run.start > 0 && `Starts at step ${run.start + 1}. `}Nothing is recorded here.</p>
+    </Card>
+  );
+}
+
+function Screen({ view, start, lang }: { view: Payload; start: number; lang: string }): ReactNode {
+  const screen = useRef<HTMLDivElement>(null);
+  const { data: views, error } = useQuery({ queryKey: ["views"], queryFn: loadViews, staleTime: "static" });
+  useEffect(() => {
+    if (views && screen.current) return views.preview(screen.current, fromStep(view, start), { lang }).stop;
+  }, [views, view, start, lang]);
+  if (error) return <p className="empty">The preview could not be loaded. Reload the page to try again.</p>;
+  const slot = (view.kind !== "tour" && view.slot) || defaultSlot(view.kind);
+  return <div ref={screen} className="content-screen" data-slot={slot} />;
+}
+
+/** Returns the index of the only question or stop that was added or edited, or else 0. */
+function editedStep(before: Payload, after: Payload): number {
+  const earlier = stepsOf(before);
+  const edited = stepsOf(after).flatMap((step, index) => (isSameJson(step, earlier[index]) ? [] : [index]));
+  return edited.length === 1 ? (edited[0] ?? 0) : 0;
+}
+
+function fromStep(view: Payload, start: number): Payload {
+  if (view.kind === "tour") return { ...view, stops: view.stops.slice(start) };
+  if (view.kind !== "survey" || start === 0) return view;
+  return { ...view, title: undefined, text: undefined, questions: view.questions.slice(start) };
 }

@@ -1,19 +1,99 @@
-// STUB
 import type { Engagement } from "@/api/types";
+import { plural } from "@/lib/format";
+import { isObject, isSameJson, parseExactJson } from "@/lib/json";
 import type { Problem } from "@/ui/Field";
-/** The state of the Content step. It is JSON, and opaque to the editor except for `lang`, the language being edited. */
+import { at, bindPayload, PAYLOAD_PATH, patch } from "./binding";
+import { checkPages, errorIf, warningIf } from "./checks";
+import { completeIds } from "./ids";
+import { inspectView } from "./kinds";
+import { checkTexts, languagesOf } from "./languages";
+import { asBuiltIn, isKind, type MessageButton, type Payload, stepsOf } from "./payload";
+import { defaultSettleOn, defaultSteps, type SettleOn } from "./settling";
+
+/** The state of the Content step. It is JSON, and opaque to the editor except for `lang`. */
 export interface ContentForm {
-  payload: unknown;
+  /** A built-in payload, or the text of the JSON field. */
+  content: Payload | string;
+  /** The translation that is being edited. */
   lang?: string;
+  /** The languages to translate into. The payload has no record of a language without texts. */
+  translations?: string[];
+  /** The number of steps of a custom payload. */
+  steps: number;
+  settleOn?: SettleOn;
 }
-export function toContentForm(engagement: Engagement): ContentForm {
-  return { payload: engagement.payload };
+
+export function toContentForm({ payload, steps, settle_on }: Engagement): ContentForm {
+  const view = asBuiltIn(payload);
+  const content = view ?? JSON.stringify(payload ?? null, null, 2);
+  return { content, steps: steps ?? defaultSteps(view), settleOn: settle_on ?? undefined };
 }
-/** Returns `base` with the payload, `steps` and `settle_on` of the form. Never throws. `isLocked`: the campaign was offered. */
+
+export function parseContent({ content }: ContentForm): { payload?: unknown; error?: string } {
+  try {
+    return { payload: typeof content === "string" ? parseExactJson(content) : content };
+  } catch (error) {
+    return { error: `The payload is not valid JSON: ${error instanceof Error ? error.message : error}` };
+  }
+}
+
+/** Returns `base` with the form's payload, `steps` and `settle_on`. `isLocked`: the campaign has been offered. */
 export function applyContent(
   form: ContentForm,
   base: Engagement,
-  _isLocked: boolean,
+  isLocked: boolean,
 ): { engagement: Engagement; problems: Problem[] } {
-  return { engagement: { ...base, payload: form.payload }, problems: [] };
+  const { payload, error } = parseContent(form);
+  if (error) return { engagement: base, problems: [{ path: PAYLOAD_PATH, message: error }] };
+  const [view, saved] = [asBuiltIn(payload), asBuiltIn(base.payload)];
+  const { steps, settleOn } = isLocked ? resolveSettling(toContentForm(base), saved) : resolveSettling(form, view);
+  const engagement = patch(base, {
+    payload: view ? completeIds(view, saved) : payload,
+    steps: omitDefault(steps, defaultSteps(view), base.steps),
+    settle_on: omitDefault(settleOn, defaultSettleOn(view, steps), base.settle_on),
+  });
+  if (!view) {
+    const message = "A field of this built-in view is missing or has the wrong type. Saving reports which one.";
+    return { engagement, problems: warningIf(isObject(payload) && isKind(payload.kind), PAYLOAD_PATH, message) };
+  }
+  const binding = bindPayload(view);
+  const inspection = inspectView(binding);
+  const stepsMessage = `The campaign must keep its ${plural(steps, "step")}, because users have received it.`;
+  const problems = [
+    ...checkTexts(inspection.texts, languagesOf(view, form.translations)),
+    ...inspection.problems,
+    ...checkPages(at(binding, "where")),
+    ...errorIf(steps !== defaultSteps(view), PAYLOAD_PATH, stepsMessage),
+    ...checkClickCounts(buttonsOf(view), isLocked ? buttonsOf(saved) : [], settleOn),
+  ];
+  const isJson = typeof form.content === "string";
+  return { engagement, problems: isJson ? problems.map((problem) => ({ ...problem, path: PAYLOAD_PATH })) : problems };
+}
+
+/** Returns the `steps` and `settle_on` that apply, including defaults. */
+export function resolveSettling(form: ContentForm, view: Payload | null): { steps: number; settleOn: SettleOn } {
+  const steps = view ? defaultSteps(view) : form.steps;
+  return { steps, settleOn: stepsOf(view).length > 0 ? "completed" : (form.settleOn ?? defaultSettleOn(view, steps)) };
+}
+
+function omitDefault<T>(value: T, fallback: T, saved: T | null | undefined): T | null | undefined {
+  if (value === (saved ?? fallback)) return saved;
+  return value === fallback ? undefined : value;
+}
+
+function buttonsOf(view: Payload | null): MessageButton[] {
+  return !view || view.kind === "survey" || view.kind === "tour" ? [] : (view.buttons ?? []);
+}
+
+function checkClickCounts(buttons: MessageButton[], offered: MessageButton[], settleOn: SettleOn): Problem[] {
+  return buttons.flatMap(({ id }, index) => {
+    const path = `${PAYLOAD_PATH}.buttons[${index}].does`;
+    // The node pairs a button that has no ID by its text, or else by its position.
+    const earlier = offered[index];
+    const inheritsClicks = id && earlier && !earlier.id && !buttons.some(({ text }) => isSameJson(text, earlier.text));
+    return [
+      ...warningIf(settleOn === "shown", path, "Clicks are not counted, because this message is shown only once."),
+      ...warningIf(inheritsClicks, path, "This button takes over the clicks of the button that it replaces."),
+    ];
+  });
 }

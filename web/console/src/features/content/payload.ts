@@ -1,6 +1,7 @@
 // The payloads of the built-in views, as web/engagement.schema.json describes them.
 
 import { isObject } from "@/lib/json";
+import { SHAPES } from "./shapes";
 
 /** A string, or one string per language. */
 export type Texts = string | Record<string, string>;
@@ -111,14 +112,26 @@ const KIND_LABELS: Record<Payload["kind"], string> = {
 };
 const SCALES: Record<Score, [number, number]> = { nps: [0, 10], csat: [1, 5], ces: [1, 7] };
 
-const isKind = (kind: unknown): kind is Payload["kind"] => typeof kind === "string" && Object.hasOwn(KIND_LABELS, kind);
+export const isKind = (kind: unknown): kind is Payload["kind"] =>
+  typeof kind === "string" && Object.hasOwn(KIND_LABELS, kind);
 
 export const kindLabel = (kind: unknown): string => (isKind(kind) ? KIND_LABELS[kind] : "Custom");
 
-/** Returns the payload of a built-in view, or null for a payload that the app renders. */
+/** Returns the payload of a built-in view, or null for a payload that is malformed or that the app renders. */
 export function asBuiltIn(payload: unknown): Payload | null {
-  return isObject(payload) && isKind(payload.kind) ? (payload as unknown as Payload) : null;
+  return isObject(payload) && isKind(payload.kind) && SHAPES[payload.kind](payload)
+    ? (payload as unknown as Payload)
+    : null;
 }
+
+/** Returns the questions of a survey or the stops of a tour. */
+export function stepsOf(payload: Payload | null): (Question | Stop)[] {
+  if (payload?.kind === "survey") return payload.questions;
+  return payload?.kind === "tour" ? payload.stops : [];
+}
+
+export const defaultSlot = (kind: Payload["kind"]): Slot =>
+  (({ banner: "top", toast: "corner", modal: "center", survey: "corner", tour: "center" }) as const)[kind];
 
 /** Returns the text in `lang`, or else in its first language. Pass the payload's `lang` for the original text. */
 export function textOf(texts: Texts | undefined, lang: string | undefined): string {

@@ -1,9 +1,88 @@
-// STUB
-import type { Definition } from "@/api/types";
+import type { Definition, Engagement } from "@/api/types";
+import type { Payload, Question, Score } from "./payload";
+
 export interface Template {
   id: string;
   label: string;
   description: string;
   definition: Definition;
 }
-export const TEMPLATES: Template[] = [];
+
+function template(id: string, label: string, description: string, engagement: Engagement): Template {
+  return { id, label, description, definition: { name: label, audience: "everyone", engagement } };
+}
+
+function view(payload: Payload, options?: Partial<Engagement>): Engagement {
+  return { payload: { ...payload, lang: "en" }, ...options };
+}
+
+const survey = (...questions: Question[]): Engagement => view({ kind: "survey", questions, thanks: "Thank you!" });
+const comment = (title: string): Question => ({ id: "why", type: "text", title, optional: true });
+
+function rating(score: Score, title: string, low: string, high: string): Question {
+  return { id: score, type: "rating", score, title, low, high, ...(score === "csat" && { look: "stars" }) };
+}
+
+const nps = survey(
+  rating("nps", "How likely are you to recommend us to a friend?", "Not at all likely", "Very likely"),
+  comment("What is the main reason for your score?"),
+);
+const csat = survey(
+  rating("csat", "How satisfied are you with your experience?", "Very dissatisfied", "Very satisfied"),
+  comment("What could we do better?"),
+);
+const ces = survey(
+  { ...rating("ces", "How easy was it to finish your task?", "Very hard", "Very easy"), next: [{ min: 5, to: "end" }] },
+  comment("What made it hard?"),
+);
+const choices = ["Dark mode", "Exports", "A mobile app"].map((text, index) => ({ id: `choice_${index + 1}`, text }));
+const poll = survey({ id: "poll", type: "one", title: "What should we build next?", choices, other: true });
+
+const tryButton = { id: "primary", text: "Try it", href: "/settings" };
+const banner = view({ kind: "banner", title: "Dark mode is here", push: true, buttons: [tryButton] });
+const maintenance = view(
+  { kind: "banner", title: "Scheduled maintenance", text: "We will be offline on Sunday at 02:00 UTC.", push: true },
+  { settle_on: "completed" },
+);
+const toast = view({ kind: "toast", title: "Exports are now faster", text: "Large tables export in seconds." });
+const modal = view(
+  {
+    kind: "modal",
+    title: "Our terms have changed",
+    text: "The new terms take effect next month.",
+    buttons: [
+      { id: "primary", text: "I agree" },
+      { id: "later", text: "Later", does: "dismiss" },
+    ],
+  },
+  { snooze: "1d" },
+);
+const tour = view({
+  kind: "tour",
+  stops: [
+    { title: "Welcome", text: "Take a 30-second tour of the basics." },
+    { title: "Find anything", text: "Search from any page.", target: "#search" },
+    { title: "You are all set" },
+  ],
+});
+
+export const TEMPLATE_GROUPS = {
+  Surveys: [
+    template("nps", "NPS survey", "Measure loyalty from 0 to 10, and ask why.", nps),
+    template("csat", "CSAT survey", "Rate satisfaction with five stars.", csat),
+    template("ces", "Effort survey (CES)", "Find out how easy a task was.", ces),
+    template("poll", "Poll", "Ask one question with a few choices.", poll),
+  ],
+  Messages: [
+    template("banner", "Banner", "Announce news across the page.", banner),
+    template("maintenance", "Maintenance notice", "Stays until it is closed or ends.", maintenance),
+    template("toast", "Toast", "Show a short note in a corner, once.", toast),
+    template("modal", "Modal", "Ask for a decision. “Later” snoozes for a day.", modal),
+  ],
+  "Tours and more": [
+    template("tour", "Tour", "Guide users through your app.", tour),
+    template("custom", "Custom", "Send JSON that your app renders.", { payload: { message: "Hello", lang: "en" } }),
+  ],
+};
+
+export const TEMPLATES: Template[] = Object.values(TEMPLATE_GROUPS).flat();

@@ -1,0 +1,118 @@
+import { type ReactNode, useRef, useState } from "react";
+import { flushSync } from "react-dom";
+import { Button } from "@/ui/Button";
+import { Dialog } from "@/ui/Dialog";
+import { Select } from "@/ui/Field";
+import { Badge } from "@/ui/Notice";
+import { Card } from "@/ui/Page";
+import { bindPayload, PAYLOAD_PATH } from "./binding";
+import { TextInput } from "./fields/inputs";
+import type { ContentForm } from "./form";
+import { inspectView } from "./kinds";
+import { languagesOf, missingTexts, removeLanguage, setOriginalLanguage } from "./languages";
+import { languageName, type Payload } from "./payload";
+
+const COMMON_LANGUAGES = `ar bg bn ca cs da de el en es et fa fi fr he hi hr hu id it ja ko lt lv ms nb nl pl pt pt-BR
+  ro ru sk sl sr sv th tr uk ur vi zh zh-TW`
+  .split(/\s+/)
+  .map((lang) => [lang, languageName(lang)] as const)
+  .sort(([, a], [, b]) => a.localeCompare(b));
+
+interface LanguagesProps {
+  payload: Payload;
+  added: string[] | undefined;
+  update: (changes: Partial<ContentForm>) => void;
+}
+
+export function LanguagesCard({ payload, added, update }: LanguagesProps): ReactNode {
+  const [original, ...translations] = languagesOf(payload, added);
+  const [selected, setSelected] = useState("");
+  const [removing, setRemoving] = useState<string | null>(null);
+  const picker = useRef<HTMLSelectElement>(null);
+  const originals = new Map(COMMON_LANGUAGES.filter(([lang]) => !translations.includes(lang)));
+  const unused = [...originals].filter(([lang]) => lang !== original);
+  originals.set(original, languageName(original));
+
+  function add(): void {
+    const content = { ...payload, lang: original };
+    flushSync(() => update({ content, lang: selected, translations: [...translations, selected] }));
+    setSelected("");
+    const card = document.getElementById(`translation-${selected}`);
+    card?.setAttribute("open", "");
+    card?.querySelector<HTMLElement>("input, textarea, button")?.focus();
+  }
+  function remove(lang: string): void {
+    const rest = translations.filter((other) => other !== lang);
+    update({ content: removeLanguage(payload, lang), lang: undefined, translations: rest });
+    flushSync(() => setRemoving(null));
+    picker.current?.focus();
+  }
+
+  return (
+    <Card title="Languages" description="Users see each text in their own language, or else in the original.">
+      <div className="row bottom">
+        <Select
+          label="Original language"
+          path={`${PAYLOAD_PATH}.lang`}
+          options={payload.lang ? [...originals] : [["", "Not set"], ...originals]}
+          value={payload.lang ?? ""}
+          onChange={(lang) => update({ content: setOriginalLanguage(payload, lang) })}
+        />
+        <Select
+          ref={picker}
+          label="Translate into"
+          options={[["", "Choose…"], ...unused]}
+          value={selected}
+          onChange={setSelected}
+        />
+        <Button disabled={!unused.some(([lang]) => lang === selected)} onClick={add}>
+          Add language
+        </Button>
+      </div>
+      {translations.map((lang) => (
+        <Translation
+          key={lang}
+          {...{ payload, lang, original }}
+          onChange={(content) => update({ content, lang, translations })}
+          onRemove={() => setRemoving(lang)}
+        />
+      ))}
+      {removing !== null && (
+        <Dialog
+          title={`Remove ${languageName(removing)}?`}
+          action={{ label: "Remove", isDangerous: true, run: () => remove(removing) }}
+          onClose={() => setRemoving(null)}
+        >
+          <p>Its translations are deleted from this campaign.</p>
+        </Dialog>
+      )}
+    </Card>
+  );
+}
+
+interface TranslationProps {
+  payload: Payload;
+  lang: string;
+  original: string;
+  onChange: (payload: Payload) => void;
+  onRemove: () => void;
+}
+
+function Translation({ payload, lang, original, onChange, onRemove }: TranslationProps): ReactNode {
+  const entries = inspectView(bindPayload(payload, onChange)).texts.filter(({ value }) => value);
+  const missing = missingTexts(entries, lang, original).length;
+  const name = languageName(lang);
+  return (
+    <details id={`translation-${lang}`} className="content-card" name="translation" aria-label={name}>
+      <summary>
+        {name} <Badge tone={missing > 0 ? "warning" : "good"}>{missing > 0 ? `${missing} missing` : "Complete"}</Badge>
+      </summary>
+      <div className="stack">
+        {entries.map((entry) => (
+          <TextInput key={entry.path} entry={entry} lang={lang} />
+        ))}
+        <Button onClick={onRemove}>Remove {name}</Button>
+      </div>
+    </details>
+  );
+}

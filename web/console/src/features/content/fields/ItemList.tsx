@@ -1,0 +1,78 @@
+import { ArrowDown, ArrowUp, Plus, Trash2 } from "lucide-react";
+import { type ReactNode, useRef } from "react";
+import { flushSync } from "react-dom";
+import { Button, IconButton } from "@/ui/Button";
+import { type Binding, itemsOf } from "../binding";
+
+export interface ItemListProps<T> {
+  list: Binding<T[]>;
+  /** The name of an item in labels, as in "Remove choice 2". */
+  noun: string;
+  min?: number;
+  max?: number;
+  /** Functions that create an item, by the label of their button. */
+  add: Record<string, () => NoInfer<T>>;
+  isLocked?: boolean;
+  layout?: "rows" | "boxes" | "cards";
+  children: (item: Binding<T>, index: number) => ReactNode;
+}
+
+const FIRST_FIELD = "input, select";
+
+/** A list whose items can be added, moved and removed. The focus follows each change. */
+export function ItemList<T>(props: ItemListProps<T>): ReactNode {
+  const { list, noun, min = 0, max = 20, add, isLocked, layout = "boxes", children } = props;
+  const items = list.value;
+  const root = useRef<HTMLDivElement>(null);
+
+  function change(next: T[], focusIndex: number, selector: string): void {
+    flushSync(() => list.set(next));
+    const item = root.current?.querySelectorAll(":scope > fieldset")[focusIndex];
+    item?.querySelector(":scope > details")?.setAttribute("open", "");
+    (item?.querySelector<HTMLElement>(selector) ?? root.current?.querySelector("button"))?.focus();
+  }
+  function moveButton(item: T, index: number, direction: "up" | "down"): ReactNode {
+    const target = direction === "up" ? index - 1 : index + 1;
+    const moved = items.toSpliced(index, 1).toSpliced(target, 0, item);
+    return (
+      <IconButton
+        name={direction}
+        icon={direction === "up" ? ArrowUp : ArrowDown}
+        label={`Move ${noun} ${index + 1} ${direction}`}
+        disabled={target < 0 || target === items.length}
+        onClick={() => change(moved, target, `:scope > .content-actions [name=${direction}]`)}
+      />
+    );
+  }
+
+  return (
+    <div ref={root} className={`stack content-list content-${layout}`} data-path={list.path} tabIndex={-1}>
+      {itemsOf(list).map((item, index) => (
+        <fieldset key={item.path} aria-label={`${noun} ${index + 1}`}>
+          {children(item, index)}
+          {!isLocked && (
+            <div className="content-actions">
+              {moveButton(item.value, index, "up")}
+              {moveButton(item.value, index, "down")}
+              <IconButton
+                icon={Trash2}
+                label={`Remove ${noun} ${index + 1}`}
+                disabled={items.length <= min}
+                onClick={() => change(items.toSpliced(index, 1), Math.min(index, items.length - 2), FIRST_FIELD)}
+              />
+            </div>
+          )}
+        </fieldset>
+      ))}
+      {!isLocked && items.length < max && (
+        <div className="row">
+          {Object.entries(add).map(([label, create]) => (
+            <Button key={label} onClick={() => change([...items, create()], items.length, FIRST_FIELD)}>
+              <Plus /> <span className="visually-hidden">Add</span> {label}
+            </Button>
+          ))}
+        </div>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,64 @@
+import { expect, test } from "vitest";
+import pageCases from "../../../../../src/protocol/kinds/where-cases.json";
+import { bindPayload } from "./binding";
+import { checkPages } from "./checks";
+import { applyContent, toContentForm } from "./form";
+import { removeLanguage, setOriginalLanguage } from "./languages";
+import { asBuiltIn } from "./payload";
+import { TEMPLATES } from "./templates";
+
+const survey = (...questions: unknown[]) => ({ kind: "survey", questions });
+const info = { id: "a", type: "info", title: "A" };
+const edit = (base, content, isLocked = false) => applyContent({ ...toContentForm(base), content }, base, isLocked);
+
+test.each([
+  ...TEMPLATES.map(({ definition }) => definition.engagement),
+  { payload: { ...survey({ ...info, optional: false }), future: 1 }, steps: 1, settle_on: "completed", ttl: "1d" },
+  { payload: null, steps: 3, settle_on: "shown" },
+])("an untouched form returns its engagement (%#)", (engagement) => {
+  const form = JSON.parse(JSON.stringify(toContentForm(engagement)));
+  for (const isLocked of [false, true])
+    expect(applyContent(form, engagement, isLocked)).toStrictEqual({ engagement, problems: [] });
+});
+
+test.each([{ kind: "tour" }, survey(null), survey({ ...info, type: "one" }), { kind: "toast", title: null }])(
+  "a malformed payload is flagged (%#)",
+  (payload) => {
+    expect(asBuiltIn(payload)).toBeNull();
+    expect(edit({ payload }, JSON.stringify(payload)).problems).toHaveLength(1);
+  },
+);
+
+test("steps and settle_on follow the payload until the first offer", () => {
+  const base = { payload: survey(info), steps: 1 };
+  const longer = survey(info, { ...info, id: "b" });
+  expect(edit(base, longer).engagement).toEqual({ payload: longer });
+  expect(edit(base, longer, true).problems[0].message).toContain("must keep its 1 step");
+  const plain = { kind: "toast", title: "A" };
+  const withButton = { ...plain, buttons: [{ text: "B" }] };
+  expect(edit({ payload: plain }, withButton).engagement.settle_on).toBeUndefined();
+  expect(edit({ payload: plain }, withButton, true).engagement.settle_on).toBe("shown");
+  expect(edit({ payload: withButton }, plain, true).engagement.settle_on).toBe("completed");
+});
+
+test("a new ID is readable, and is stable once it is saved", () => {
+  const draft = (title: string) => survey({ ...info, next: [{ to: "_k3j9x" }] }, { ...info, id: "_k3j9x", title });
+  const saved = edit({ payload: null }, draft("2 Cafés?")).engagement;
+  const [first, second] = edit(saved, draft("Renamed")).engagement.payload.questions;
+  expect([first.next[0].to, second.id]).toEqual(["n2_cafes_k3j9x", "n2_cafes_k3j9x"]);
+});
+
+test("languages can be relabelled and removed", () => {
+  const payload = { kind: "toast", title: { en: "A", de: "B" }, text: { en: "C", de: "D" } };
+  expect(removeLanguage(setOriginalLanguage(payload, "fr"), "de")).toEqual({
+    kind: "toast",
+    lang: "fr",
+    title: "A",
+    text: "C",
+  });
+});
+
+test.each(pageCases)("the page pattern %j gets the node's warning", (pattern, warning) => {
+  const messages = checkPages(bindPayload(pattern)).map(({ message }) => message);
+  expect(messages).toEqual(warning ? [expect.stringContaining(warning)] : []);
+});

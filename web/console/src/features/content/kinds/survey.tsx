@@ -1,0 +1,57 @@
+import type { ReactNode } from "react";
+import { plural } from "@/lib/format";
+import { Card } from "@/ui/Page";
+import { at, type Binding, itemsOf } from "../binding";
+import type { Inspection } from "../checks";
+import { DisplayCard } from "../fields/DisplayCard";
+import { TextInput } from "../fields/inputs";
+import { StepList } from "../fields/StepList";
+import type { Question, Survey } from "../payload";
+import { inspectQuestion, newQuestion, QuestionFields, TYPE_LABELS } from "../questions";
+import { optionalText, type TextEntry, withPrefix } from "../texts";
+
+const ADD_BUTTONS = Object.fromEntries(
+  Object.entries(TYPE_LABELS).map(([type, label]) => [label, () => newQuestion(type as Question["type"])]),
+);
+
+const surveyTexts = (survey: Binding<Survey>): [TextEntry, TextEntry, TextEntry] => [
+  optionalText("Heading", "title", at(survey, "title")),
+  optionalText("Introduction", "body", at(survey, "text")),
+  optionalText("Thank-you message", "body", at(survey, "thanks")),
+];
+
+export function inspectSurvey(survey: Binding<Survey>): Inspection {
+  const [heading, introduction, thanks] = surveyTexts(survey);
+  const list = at(survey, "questions");
+  const questions = itemsOf(list).map((question, index) => inspectQuestion(question, list.value.slice(index + 1)));
+  const texts = questions.flatMap((question, index) => withPrefix(`Question ${index + 1}`, question.texts));
+  return { texts: [heading, introduction, ...texts, thanks], problems: questions.flatMap(({ problems }) => problems) };
+}
+
+function describe(question: Question): string {
+  const type = (question.type === "rating" && question.score?.toUpperCase()) || TYPE_LABELS[question.type];
+  const rules = question.next?.length && plural(question.next.length, "branching rule");
+  return [type, question.optional && "optional", rules].filter(Boolean).join(" · ");
+}
+
+export function SurveyFields(survey: Binding<Survey>): ReactNode {
+  const [heading, introduction, thanks] = surveyTexts(survey);
+  return (
+    <>
+      <Card title="Questions">
+        <StepList list={at(survey, "questions")} noun="question" add={ADD_BUTTONS} describe={describe}>
+          {(question) => <QuestionFields key={question.value.id} question={question} all={survey.value.questions} />}
+        </StepList>
+        <TextInput entry={thanks} />
+        <details>
+          <summary>Heading and introduction</summary>
+          <div className="stack">
+            <TextInput entry={heading} />
+            <TextInput entry={introduction} />
+          </div>
+        </details>
+      </Card>
+      <DisplayCard view={survey} slot={at(survey, "slot")} />
+    </>
+  );
+}

@@ -1,0 +1,72 @@
+import type { ReactNode } from "react";
+import { Card } from "@/ui/Page";
+import { at, type Binding, itemsOf } from "../binding";
+import { checkPages, checkSelector, errorIf, type Inspection } from "../checks";
+import { DisplayCard } from "../fields/DisplayCard";
+import { OptionInput, StringInput, TextInput } from "../fields/inputs";
+import { StepList } from "../fields/StepList";
+import type { Stop, Tour } from "../payload";
+import { optionalText, requiredText, type TextEntry, withPrefix } from "../texts";
+
+const ADVANCES = { button: "The Next button", click: "A click on the target" };
+
+const newStop = (): Stop => ({ title: "" });
+const tourTitle = (tour: Binding<Tour>): TextEntry => optionalText("Tour title", "title", at(tour, "title"));
+const stopTexts = (stop: Binding<Stop>): TextEntry[] => [
+  requiredText("Title", "title", at(stop, "title")),
+  optionalText("Text", "body", at(stop, "text")),
+];
+
+export function inspectTour(tour: Binding<Tour>): Inspection {
+  const stops = itemsOf(at(tour, "stops"));
+  return {
+    texts: [tourTitle(tour), ...stops.flatMap((stop, index) => withPrefix(`Stop ${index + 1}`, stopTexts(stop)))],
+    problems: stops.flatMap((stop) => [
+      ...checkSelector(at(stop, "target")),
+      ...checkPages(at(stop, "where")),
+      ...errorIf(
+        stop.value.advance === "click" && !stop.value.target,
+        `${stop.path}.advance`,
+        "Set a target to click.",
+      ),
+    ]),
+  };
+}
+
+export function TourFields(tour: Binding<Tour>): ReactNode {
+  return (
+    <>
+      <Card title="Stops">
+        <StepList
+          list={at(tour, "stops")}
+          noun="stop"
+          add={{ Stop: newStop }}
+          describe={(stop) => stop.target ?? "Centered"}
+        >
+          {(stop) => <StopFields {...stop} />}
+        </StepList>
+        <TextInput entry={tourTitle(tour)} />
+      </Card>
+      <DisplayCard view={tour} />
+    </>
+  );
+}
+
+function StopFields(stop: Binding<Stop>): ReactNode {
+  return (
+    <>
+      {stopTexts(stop).map((entry) => (
+        <TextInput key={entry.path} entry={entry} />
+      ))}
+      <StringInput
+        label="Target"
+        {...at(stop, "target")}
+        hint="A CSS selector such as #export. Leave empty to center."
+      />
+      <div className="fields">
+        <OptionInput label="Advance with" {...at(stop, "advance")} fallback="button" options={ADVANCES} />
+        <StringInput label="Pages of this stop" {...at(stop, "where")} placeholder="Same as before" />
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,63 @@
+import { formatNumber, plural } from "@/lib/format";
+import type { Problem } from "@/ui/Field";
+import { bindPayload } from "./binding";
+import { errorIf } from "./checks";
+import { inspectView } from "./kinds";
+import { languageName, type Payload, type Texts } from "./payload";
+import { byLanguage, MAX_LENGTH, type TextEntry, textPath, withText } from "./texts";
+
+/** Returns the original language, followed by those that have translations or were `added` in the form. */
+export function languagesOf(payload: Payload, added: string[] = []): [string, ...string[]] {
+  const { texts } = inspectView(bindPayload(payload));
+  const used = texts.flatMap(({ value }) => (typeof value === "object" ? Object.keys(value) : []));
+  const original = payload.lang ?? used[0] ?? "en";
+  return [original, ...new Set([...added, ...used].filter((lang) => lang !== original))];
+}
+
+/** Returns the texts that exist in some language, but not in `lang`. */
+export function missingTexts(entries: TextEntry[], lang: string, original: string): TextEntry[] {
+  return entries.filter(({ value }) => value && !byLanguage(value, original).get(lang)?.trim());
+}
+
+function mapTranslated(payload: Payload, change: (texts: Record<string, string>) => Texts | undefined): Payload {
+  let result = payload;
+  const set = (next: Payload): void => {
+    result = next;
+  };
+  for (const [index, { value }] of inspectView(bindPayload(payload)).texts.entries()) {
+    // A binding replaces its text in the payload that it was created for, so each change needs a new one.
+    if (typeof value === "object") inspectView(bindPayload(result, set)).texts[index]?.set(change(value));
+  }
+  return result;
+}
+
+export function removeLanguage(payload: Payload, lang: string): Payload {
+  const [original] = languagesOf(payload);
+  return { ...mapTranslated(payload, (texts) => withText(texts, lang, "", original)), lang: original };
+}
+
+/** Declares that the original texts are written in `lang`, which must have no translations. */
+export function setOriginalLanguage(payload: Payload, lang: string): Payload {
+  const [original] = languagesOf(payload);
+  const rename = (texts: Record<string, string>): Texts =>
+    Object.fromEntries(Object.entries(texts).map(([tag, text]) => [tag === original ? lang : tag, text]));
+  return { ...mapTranslated(payload, rename), lang };
+}
+
+/** Returns an error per empty or overlong text, and a warning per incomplete language. */
+export function checkTexts(entries: TextEntry[], languages: [string, ...string[]]): Problem[] {
+  const [original] = languages;
+  const errors = entries.flatMap((entry) => {
+    if (!entry.value) return errorIf(entry.isRequired, entry.path, `${entry.label} is required.`);
+    const max = MAX_LENGTH[entry.size];
+    const message = `${entry.label} is longer than ${formatNumber(max)} characters.`;
+    const texts = [...byLanguage(entry.value, original)];
+    return texts.flatMap(([lang, text]) => errorIf([...text].length > max, textPath(entry, lang, original), message));
+  });
+  const warnings = languages.flatMap((lang) => {
+    const missing = missingTexts(entries, lang, original);
+    const message = `${languageName(lang)} is missing ${plural(missing.length, lang === original ? "text" : "translation")}.`;
+    return missing[0] ? [{ path: textPath(missing[0], lang, original), message, isWarning: true }] : [];
+  });
+  return [...errors, ...warnings];
+}

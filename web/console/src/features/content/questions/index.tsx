@@ -1,0 +1,107 @@
+// The fields that all questions have, and the dispatch to each type's module.
+
+import { type ReactElement, type ReactNode, useContext, useRef } from "react";
+import { Select } from "@/ui/Field";
+import { at, type Binding, patch } from "../binding";
+import type { Inspection } from "../checks";
+import { ContentContext } from "../fields/context";
+import { FlagInput, TextInput } from "../fields/inputs";
+import { newId } from "../ids";
+import type { Question } from "../payload";
+import { optionalText, requiredText, type TextEntry } from "../texts";
+import { Branching } from "./Branching";
+import { checkBranches } from "./branches";
+import { ChoiceFields, inspectChoice, newChoice } from "./choice";
+import { InfoFields, inspectInfo } from "./info";
+import { inspectRating, RatingFields } from "./rating";
+import { inspectText, TextFields } from "./text";
+
+export const TYPE_LABELS: Record<Question["type"], string> = {
+  rating: "Rating",
+  one: "Single choice",
+  some: "Multiple choice",
+  text: "Text",
+  info: "Info",
+};
+
+export function newQuestion(type: Question["type"]): Question {
+  const id = newId();
+  if (type === "one" || type === "some") return { id, type, title: "", choices: [newChoice(), newChoice()] };
+  return type === "text" ? { id, type, title: "", optional: true } : { id, type, title: "" };
+}
+
+/** Returns `target` with the fields that `question` has in common with it. */
+function convert(question: Question, target: Question): Question {
+  const { id, title, text, optional, next } = question;
+  const converted = patch(target, { id, title, text, optional, next });
+  if (!("choices" in question && "choices" in converted)) return converted;
+  return patch(converted, { choices: question.choices, other: question.other, shuffle: question.shuffle });
+}
+
+const commonTexts = (question: Binding<Question>): [TextEntry, TextEntry] => [
+  requiredText("Title", "title", at(question, "title")),
+  optionalText("Description", "body", at(question, "text")),
+];
+
+function inspectType({ value, ...binding }: Binding<Question>): Inspection {
+  switch (value.type) {
+    case "rating":
+      return inspectRating({ ...binding, value });
+    case "one":
+    case "some":
+      return inspectChoice({ ...binding, value });
+    case "text":
+      return inspectText({ ...binding, value });
+    case "info":
+      return inspectInfo({ ...binding, value });
+  }
+}
+
+export function inspectQuestion(question: Binding<Question>, later: Question[]): Inspection {
+  const { texts, problems } = inspectType(question);
+  return { texts: [...commonTexts(question), ...texts], problems: [...problems, ...checkBranches(question, later)] };
+}
+
+function TypeFields({ value, ...binding }: Binding<Question>): ReactElement {
+  switch (value.type) {
+    case "rating":
+      return <RatingFields {...binding} value={value} />;
+    case "one":
+    case "some":
+      return <ChoiceFields {...binding} value={value} />;
+    case "text":
+      return <TextFields {...binding} value={value} />;
+    case "info":
+      return <InfoFields {...binding} value={value} />;
+  }
+}
+
+export function QuestionFields({ question, all }: { question: Binding<Question>; all: Question[] }): ReactNode {
+  const { value, path, set } = question;
+  const { isLocked } = useContext(ContentContext);
+  const [title, description] = commonTexts(question);
+  // Switching back to a type restores its settings.
+  const earlier = useRef(new Map<Question["type"], Question>());
+  function setType(type: Question["type"]): void {
+    earlier.current.set(value.type, value);
+    set(convert(value, earlier.current.get(type) ?? newQuestion(type)));
+  }
+  const hint = isLocked && "If you change the type or scale, earlier answers are reported separately.";
+  return (
+    <>
+      <TextInput entry={title} />
+      <TextInput entry={description} />
+      <Select
+        label="Type"
+        path={`${path}.type`}
+        hint={hint}
+        options={TYPE_LABELS}
+        value={value.type}
+        onChange={setType}
+      />
+      <TypeFields {...question} />
+      <FlagInput label="Users can skip it" {...at(question, "optional")} />
+      <Branching question={question} all={all} />
+    </>
+  );
+}

@@ -1,0 +1,50 @@
+// Checks that a payload's fields have the types in payload.ts. Unknown fields pass, and the node checks all limits.
+
+import { isObject } from "@/lib/json";
+
+type Check = (value: unknown) => boolean;
+type Checks = Record<string, Check>;
+
+function object(required: Checks, optional: Checks = {}): Check {
+  return (value) =>
+    isObject(value) &&
+    Object.entries(required).every(([name, check]) => check(value[name])) &&
+    Object.entries(optional).every(([name, check]) => value[name] === undefined || check(value[name]));
+}
+
+function list(check: Check): Check {
+  return (value) => Array.isArray(value) && value.every(check);
+}
+
+function oneOf(...allowed: unknown[]): Check {
+  return (value) => allowed.includes(value);
+}
+
+const string: Check = (value) => typeof value === "string";
+const number: Check = (value) => typeof value === "number";
+const texts: Check = (value) => string(value) || (isObject(value) && Object.values(value).every(string));
+const flag = oneOf(true, false);
+
+const branch = object({ to: string }, { is: list(string), min: number, max: number, skipped: oneOf(true) });
+const choices = list(object({ id: string, text: texts }));
+const scale = { score: oneOf("nps", "csat", "ces"), from: oneOf(0, 1), to: oneOf(2, 3, 4, 5, 6, 7, 8, 9, 10) };
+const questionBase = object({ id: string, title: texts }, { text: texts, optional: flag, next: list(branch) });
+const questionTypes = [
+  object({ type: oneOf("rating") }, { ...scale, look: string, low: texts, high: texts }),
+  object({ type: oneOf("one", "some"), choices }, { other: flag, shuffle: flag, min: number, max: number }),
+  object({ type: oneOf("text") }, { max: number, input: string }),
+  object({ type: oneOf("info") }, { href: string, button: texts }),
+];
+const question: Check = (value) => questionBase(value) && questionTypes.some((check) => check(value));
+const stop = object({ title: texts }, { text: texts, target: string, where: string, advance: string });
+const button = object({ text: texts }, { id: string, href: string, does: string });
+const view = { title: texts, text: texts, lang: string, slot: string, where: string, closable: flag };
+const message = object({}, { ...view, push: flag, buttons: list(button) });
+
+export const SHAPES = {
+  banner: message,
+  toast: message,
+  modal: message,
+  survey: object({ questions: list(question) }, { ...view, thanks: texts }),
+  tour: object({ stops: list(stop) }, view),
+};
