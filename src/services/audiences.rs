@@ -15,8 +15,8 @@ use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ledger::targeting::usage::{AttributeUsage, ValueType};
 use crate::util::blocking;
 
-/// For an audience of 10 %, this sample has a relative standard error of 1.5 %.
-const ESTIMATE_SAMPLE_SIZE: u64 = 40_000;
+/// For an audience of 10 %, this sample has a relative standard error of 1.8 %.
+const ESTIMATE_SAMPLE_SIZE: u64 = 28_000;
 /// Smaller, because the shards return the values themselves.
 const ATTRIBUTES_SAMPLE_SIZE: u64 = 12_000;
 /// A value that fewer users share could identify one of them.

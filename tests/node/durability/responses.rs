@@ -89,6 +89,12 @@ async fn responses_survive_backup_and_restore() {
     survey.respond(&survey.user("cid"), 2, &json!({"nps": 7})).await;
     let responses = survey.responses().await;
     assert_eq!(responses.len(), 3);
+    let mut rescaled = survey.spec(1);
+    rescaled["engagement"]["payload"]["questions"][0]["score"] = json!("csat");
+    survey.put(&rescaled).await.ok(200);
+    let history = async || (survey.get("/revisions").await.ok(200), survey.get("/summary").await.ok(200));
+    let (revisions, summary) = history().await;
+    assert_eq!(summary["groups"][0]["questions"]["nps@1"]["counts"]["7"], 1, "{summary}");
     let folder = tempfile::tempdir().unwrap();
     let (file, data_dir) = (folder.path().join("backup"), node.data_dir());
     let file = file.to_str().unwrap();
@@ -99,6 +105,7 @@ async fn responses_survive_backup_and_restore() {
     run(&["restore", file], &[("ENGAGE_CLUSTER__SHARDS", "1"), ("ENGAGE_NODE__DATA_DIR", data_dir.to_str().unwrap())]).succeeds();
     node.start_again();
     assert_eq!(survey.responses().await, responses);
+    assert_eq!(history().await, (revisions, summary));
 
     node.kill();
     node.start_again();
