@@ -1,10 +1,11 @@
-//! Passes the source commit (printed by `engage --version`) and the optimisation level to the compiler.
+//! Passes the source commit (printed by `engage --version`) and the optimisation level to the compiler, and lists the
+//! console's files for embedding.
 
 use std::path::Path;
 use std::process::Command;
 
 /// Cargo reruns this script when one of these changes. `.git` is left out so that a commit does not cause a rebuild.
-const SOURCES: [&str; 5] = ["src", "web", "build.rs", "Cargo.toml", "Cargo.lock"];
+const SOURCES: [&str; 7] = ["src", "web/demo", "web/generated", "web/engagement.schema.json", "build.rs", "Cargo.toml", "Cargo.lock"];
 
 /// Appended to the commit if the sources have uncommitted changes.
 const CHANGED: &str = "+changes";
@@ -17,6 +18,22 @@ fn main() {
     let commit = given().or_else(of_crate).or_else(of_checkout).unwrap_or_else(|| "unknown".to_owned());
     println!("cargo::rustc-env=ENGAGE_COMMIT={commit}");
     println!("cargo::rustc-env=ENGAGE_OPT_LEVEL={}", std::env::var("OPT_LEVEL").unwrap_or_default());
+    list_console_files().expect("web/generated/console is readable");
+}
+
+/// Writes an array of the console's assets to `OUT_DIR`. Their names contain a hash, so they change with the bundle.
+fn list_console_files() -> std::io::Result<()> {
+    let mut entries = Vec::new();
+    for file in std::fs::read_dir("web/generated/console")? {
+        let name = file?.file_name().to_string_lossy().into_owned();
+        // File managers add hidden files.
+        if !name.starts_with('.') {
+            entries.push(format!("asset!({name:?})"));
+        }
+    }
+    entries.sort();
+    let out_dir = std::env::var_os("OUT_DIR").expect("Cargo sets OUT_DIR");
+    std::fs::write(Path::new(&out_dir).join("console_files.rs"), format!("[{}]", entries.join(", ")))
 }
 
 /// Reads `ENGAGE_COMMIT`, which builds without Git (such as the container image) can set.

@@ -12,8 +12,8 @@ use crate::protocol::code::Code;
 
 use super::admin::{backup, cluster, metrics, replicas, shed};
 use super::api::{
-    audiences, audit as audit_log, batch, bulk, campaigns, key, merge, outcomes, publish, readers, targeting, user_export, user_search,
-    users, webhooks,
+    audiences, audit as audit_log, batch, bulk, campaigns, connections, key, merge, outcomes, publish, readers, targeting, user_export,
+    user_search, users, webhooks,
 };
 use super::middleware::audit::{self, Action, AuditRule, Target};
 use super::middleware::auth::Grant;
@@ -162,6 +162,12 @@ pub static ROUTES: &[ApiRoute] = &[
         access: PUBLISHERS_AND_READERS,
         handler: || web::get().to(targeting::explain),
     },
+    ApiRoute {
+        path: "/v1/users/{user}/responses",
+        method: Method::GET,
+        access: READERS,
+        handler: || web::get().to(user_export::responses),
+    },
     ApiRoute { path: "/v1/attributes", method: Method::GET, access: READERS, handler: || web::get().to(audiences::attributes) },
     ApiRoute {
         path: "/v1/audiences/estimate",
@@ -255,6 +261,7 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: "/v1/cluster/nodes/{name}/drain", method: Method::POST, access: ADMINS, handler: || web::post().to(cluster::drain) },
     ApiRoute { path: "/v1/cluster/nodes/{name}/shed", method: Method::POST, access: ADMINS, handler: || web::post().to(shed::shed) },
     ApiRoute { path: "/v1/cluster/nodes/{name}", method: Method::DELETE, access: ADMINS, handler: || web::delete().to(cluster::remove) },
+    ApiRoute { path: "/v1/connections", method: Method::GET, access: READERS, handler: || web::get().to(connections::count) },
     ApiRoute { path: "/v1/key", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(key::get) },
     ApiRoute {
         path: "/v1/audit",

@@ -137,7 +137,6 @@ impl Api {
     }
 
     pub(super) fn unavailable(&self, error: CallError) -> Problem {
-        // The console matches on `hint: send it again` (`notDone` in `web/console/api.js`).
         let advice = match error {
             CallError::Unknown => {
                 "the request may or may not have been applied; hint: send it again, which is safe while the original is retained"

@@ -24,6 +24,7 @@ const GOOD = {
   "GET /v1/users/{user}": {},
   "DELETE /v1/users/{user}": {},
   "GET /v1/users/{user}/export": {},
+  "GET /v1/users/{user}/responses": {},
   "POST /v1/engagements": { body: { items: [{ user: "ann", id: "x", payload: {} }] } },
   "POST /v1/users/{user}/engagements/{id}/reset": {},
   "POST /v1/users/{user}/sign-out": { body: {} },
@@ -33,6 +34,7 @@ const GOOD = {
   "POST /v1/users/{user}/events": { body: { event: "checkout" } },
   "GET /v1/users/{user}/campaigns": {},
   "GET /v1/attributes": {},
+  "GET /v1/connections": {},
   "POST /v1/audiences/estimate": { body: { audience: "everyone" } },
   "POST /v1/batch": { body: { batch: [{ type: "track", userId: "ann", event: "checkout" }] } },
   "GET /v1/key": {},
@@ -161,6 +163,7 @@ test("what readers and operators are answered is as described", async () => {
   await ask("GET /v1/users/{user}/export", {}, 200);
   await ask("GET /v1/users/{user}/export", { user: "nobody" }, 404);
   await ask("GET /v1/users/{user}/export", { user: "%00" }, 400);
+  await ask("GET /v1/users/{user}/responses", { user: "nobody" }, 404);
   await ask("GET /v1/outcomes", { query: "?limit=5" }, 200);
   await ask("GET /v1/outcomes", { query: "?limit=many" }, 400);
   await ask("GET /v1/cluster", {}, 200);
@@ -311,13 +314,14 @@ test("targeting, batch, key and audit responses match the document", async () =>
   await ask(estimate, { body: { audience: { match: { large } } } }, 413);
   await ask(estimate, { body: { audience: "everyone" }, headers: csv }, 415);
   await ask("GET /v1/attributes", {}, 200);
+  await ask("GET /v1/connections", {}, 200);
 
   const track = "POST /v1/users/{user}/events";
   await ask(track, { user, body: { event: "checkout", properties: { total: 80 }, id: "order-1" } }, 200);
   await ask(track, { user, body: { event: "" } }, 400);
   await ask(track, { user, body: { event: "checkout", properties: { large } } }, 413);
   await ask(track, { user, body: { event: "checkout" }, headers: csv }, 415);
-  for (const route of ["GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/users/{user}/export"]) {
+  for (const route of ["GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/users/{user}/export", "GET /v1/users/{user}/responses"]) {
     await ask(route, { user }, 200);
     await ask(route, { user: "%00" }, 400);
   }
@@ -397,7 +401,7 @@ test("what the node says of itself is as described", async () => {
 test("without a key, and with one of another role, every route refuses as described", async () => {
   for (const [route, good] of Object.entries(GOOD)) {
     await ask(route, { ...good, key: null }, 401);
-    const isForReaders = ["GET /v1/users", "GET /v1/attributes"].includes(route) || route.includes("outcomes") || /\/(answers|responses|summary)$/.test(route);
+    const isForReaders = ["GET /v1/users", "GET /v1/attributes", "GET /v1/connections"].includes(route) || route.includes("outcomes") || /\/(answers|responses|summary)$/.test(route);
     const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/campaigns", "GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/key"].includes(route);
     if (!isForBoth && route !== "POST /v1/audiences/estimate") await ask(route, { ...good, key: isForReaders ? PUBLISH_KEY : READ_KEY }, 403);
   }

@@ -1,9 +1,7 @@
 // The script tag as tag managers add it, and `where` patterns as people copy them from the address bar.
 
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
 import { after, afterEach, before, test } from "node:test";
-import { whereWarning } from "../../web/console/where-field.js";
 import { complaints, openBrowser } from "./lib/browser.mjs";
 import { startNode } from "./lib/node.mjs";
 import { startPages } from "./lib/ui-site.mjs";
@@ -73,14 +71,6 @@ test("where follows the query and the hash route", async () => {
   await banner().waitFor();
   await page.evaluate(() => location.assign("#/team"));
   await banner().waitFor({ state: "detached" });
-});
-
-test("the editor warns about the same patterns as the server", async () => {
-  const cases = JSON.parse(await readFile(new URL("../../src/protocol/kinds/where-cases.json", import.meta.url), "utf8"));
-  for (const [pattern, words] of [...cases, ["https://app.example/a", "full URL"], ["#/reports", "Start with"], ["", null]]) {
-    const warning = whereWarning(pattern);
-    assert.ok(words ? warning?.includes(words) : !warning, `${JSON.stringify(pattern)}: ${warning}`);
-  }
 });
 
 const banner = () => page.getByRole("region", { name: "Hello" });

@@ -34,6 +34,8 @@ const ROUTE_ROLES: &[(&str, &str, &[&str])] = &[
     ("patch", "/v1/users/{user}/attributes", &["publish"]),
     ("post", "/v1/users/{user}/events", &["publish"]),
     ("get", "/v1/users/{user}/campaigns", &["publish", "read"]),
+    ("get", "/v1/users/{user}/responses", &["read"]),
+    ("get", "/v1/connections", &["read"]),
     ("get", "/v1/attributes", &["read"]),
     ("post", "/v1/audiences/estimate", &["publish", "read"]),
     ("post", "/v1/batch", &["publish"]),

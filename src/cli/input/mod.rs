@@ -1,7 +1,7 @@
 //! Value parsers for numbers, durations and times as people type them.
 //!
 //! A value that is not in canonical form is echoed on stderr as it was understood. A value with several possible
-//! meanings is rejected. The console follows the same rules, and both are tested with `tests/inputs/cases.json`.
+//! meanings is rejected.
 
 mod number;
 mod duration;

@@ -1,4 +1,4 @@
-//! Runs the cases that the console shares, and checks the notes and the spellings that scripts rely on.
+//! Runs `tests/inputs/cases.json`, and checks the notes and the spellings that scripts rely on.
 
 use serde_json::{Value, json};
 

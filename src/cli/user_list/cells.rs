@@ -106,7 +106,7 @@ pub(super) fn is_coded(cell: &str) -> bool {
     cell.contains(|c: char| c.is_ascii_digit() || c == '@')
 }
 
-/// The kind of value in a cell, as in `shapeOf` of the console.
+/// The kind of value in a cell.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Shape {
     Number,

@@ -1,6 +1,6 @@
 //! The column headers that name user IDs.
 
-/// Known headers, the likeliest first, in the form that [`plain`] returns. The console has the same list.
+/// Known headers, the likeliest first, in the form that [`plain`] returns.
 pub(super) const HEADINGS: [&str; 81] = [
     "userid",
     "userids",

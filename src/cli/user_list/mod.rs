@@ -1,7 +1,6 @@
 //! Reads the user IDs for `engage campaign add --file` from a plain list or a table, and asks about what is unclear.
 //!
-//! Both this module and the console are tested with `tests/inputs/cases.json`. Only this module favours the first
-//! column for the sake of older scripts.
+//! The first column is favoured for the sake of older scripts.
 
 mod headings;
 mod cells;

@@ -102,8 +102,7 @@ fn detected_delimiter(text: &str) -> char {
     counted.max_by_key(|(count, _)| *count).map_or(',', |(_, delimiter)| delimiter)
 }
 
-/// Replaces the decimal comma in numbers like `1,23457E+12` with a point, so that it is not read as a delimiter. The
-/// console does the same.
+/// Replaces the decimal comma in numbers like `1,23457E+12` with a point, so that it is not read as a delimiter.
 fn with_decimal_points(text: &str) -> String {
     let bytes = text.as_bytes();
     let is_decimal = |at: usize| {

@@ -1,4 +1,4 @@
-//! Runs the lists that the console shares, and checks the report and the questions.
+//! Runs the lists in `tests/inputs/cases.json`, and checks the report and the questions.
 
 use serde_json::{Value, json};
 
@@ -22,13 +22,6 @@ fn lists_match_the_shared_cases() {
         };
         assert_eq!(result, case["expect"], "{case}");
     }
-}
-
-#[test]
-fn headings_match_the_console() {
-    let script = include_str!("../../../web/console/pasted-users.js");
-    let names = script.split("const NAMES = [").nth(1).and_then(|rest| rest.split(']').next()).expect("the script defines NAMES");
-    assert_eq!(names.split('"').skip(1).step_by(2).collect::<Vec<_>>(), headings::HEADINGS);
 }
 
 #[test]

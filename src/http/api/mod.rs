@@ -21,4 +21,5 @@ pub(super) mod readers;
 pub(super) mod webhooks;
 pub(super) mod batch;
 pub(super) mod audit;
+pub(super) mod connections;
 pub(super) mod key;

@@ -1,5 +1,5 @@
 //! `GET /v1/users/{user}/export`: everything held about one user, as one JSON document. The lists of responses and
-//! outcomes are streamed, because only the size of the stores limits them.
+//! outcomes are streamed, because only the size of the stores limits them. `/responses` returns only the responses.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,6 +32,7 @@ use super::outcomes::json_line;
 use super::responses::DeviceBody;
 use super::users::device_body;
 use crate::http::export::{self, json};
+use crate::http::middleware::limits::Permit;
 use crate::http::problem::Problem;
 use crate::http::request::input;
 use crate::http::spec::openapi::{enums, schemas};
@@ -112,6 +113,18 @@ pub struct ExportedResponse {
     pub response: ResponseLine,
 }
 
+/// A user's responses.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct UserResponses {
+    /// The IDs that were merged into this user. Their responses are included.
+    #[schema(value_type = Vec<String>)]
+    pub merged_ids: Vec<UserId>,
+    // Always empty here, because `document` appends the list.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = true)]
+    pub responses: Vec<ExportedResponse>,
+}
+
 /// Export a user
 ///
 /// Returns everything that the cluster holds about the user, including the responses and outcomes of merged IDs. It
@@ -128,10 +141,27 @@ pub async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: 
     let permit = api.limits.feeds.enter()?;
     let user = input::user(&request)?;
     let (state, sources) = export::scan(find(&api, &campaigns, &user)).await?;
-    let chunks = document(json::line(&UserExport::new(&api, &user, state)), &sources);
-    let mut response = HttpResponse::Ok();
-    response.insert_header((CACHE_CONTROL, "no-store")).content_type("application/json");
-    Ok(export::streamed(response, chunks, permit))
+    let unanswered = sources.records(|response| response.record.data.is_none());
+    let lists = vec![array("responses", sources.responses()), array("unanswered", unanswered), array("outcomes", sources.outcomes())];
+    Ok(document(json::line(&UserExport::new(&api, &user, state)), lists, permit))
+}
+
+/// List a user's responses
+///
+/// Returns the user's stored responses to all campaigns.
+#[utoipa::path(
+    get, path = "/v1/users/{user}/responses", tag = "users", operation_id = "userResponses",
+    params(schemas::UserPath),
+    responses(
+        (status = 200, description = "The responses, unordered.", body = UserResponses),
+        (status = 404, description = "`not_found`: nothing is held about this ID."),
+    ),
+)]
+pub async fn responses(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+    let permit = api.limits.feeds.enter()?;
+    let (state, sources) = export::scan(find(&api, &campaigns, &input::user(&request)?)).await?;
+    let head = json::line(&UserResponses { merged_ids: state.merged_ids, responses: Vec::new() });
+    Ok(document(head, vec![array("responses", sources.responses())], permit))
 }
 
 /// Reads the user's state, and checks that there is something to export.
@@ -195,17 +225,13 @@ impl<'a> UserExport<'a> {
 /// Parts of the document, read on demand.
 type Parts<T> = LocalBoxStream<'static, Result<T, ReadError>>;
 
-/// Appends the streamed lists to the JSON object `head`.
-fn document(mut head: String, sources: &Sources) -> Parts<Bytes> {
+/// Streams the JSON object `head`, with `lists` as its last fields.
+fn document(mut head: String, lists: Vec<Parts<Bytes>>, permit: Permit) -> HttpResponse {
     head.pop();
-    let parts = [
-        literal(head),
-        array("responses", sources.records(|response| response.record.data.is_some())),
-        array("unanswered", sources.records(|response| response.record.data.is_none())),
-        array("outcomes", sources.outcomes()),
-        literal("}".to_owned()),
-    ];
-    stream::iter(parts).flatten().boxed_local()
+    let chunks = literal(head).chain(stream::iter(lists).flatten()).chain(literal("}".to_owned())).boxed_local();
+    let mut response = HttpResponse::Ok();
+    response.insert_header((CACHE_CONTROL, "no-store")).content_type("application/json");
+    export::streamed(response, chunks, permit)
 }
 
 fn literal(text: String) -> Parts<Bytes> {
@@ -238,6 +264,11 @@ impl Sources {
         let read = Arc::clone(&self.read);
         let responses = stream::iter(self.ids.clone()).flat_map(move |user| responses_of(Arc::clone(&read), user));
         responses.try_filter_map(move |response| std::future::ready(Ok(encode(response)))).boxed_local()
+    }
+
+    /// Encodes the records that have answers.
+    fn responses(&self) -> Parts<String> {
+        self.records(|response| response.record.data.is_some())
     }
 
     /// Encodes the outcomes.

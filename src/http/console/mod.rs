@@ -1,24 +1,33 @@
-//! Serves the operator console at `/console`, from files embedded in the binary.
+//! Serves the console at `/console`. The binary embeds its bundle, which is built from `web/console`.
 //!
-//! The files are static and contain no data. The page calls the API with the operator's key. It runs under a strict
+//! The files are static and contain no data. The page calls the API with the user's key. It runs under a strict
 //! content security policy, so it must not use inline scripts, inline styles or external resources.
 
-mod files;
-
-use actix_web::http::header::{HeaderMap, LOCATION};
+use actix_web::http::header::LOCATION;
+use actix_web::middleware::Compress;
 use actix_web::{HttpRequest, HttpResponse, web};
 
 use super::asset::{self, Asset};
 use super::problem::{self, Problem};
-use files::{PAGE, PARTS};
+
+macro_rules! asset {
+    ($name:literal) => {
+        Asset::new($name, include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/web/generated/console/", $name)))
+    };
+}
+
+/// The bundle's files, as `build.rs` lists them.
+static FILES: &[Asset] = &include!(concat!(env!("OUT_DIR"), "/console_files.rs"));
+
+/// The file that is served at `/console`.
+const PAGE: &str = "index.html";
 
 /// Content security policy. It allows only the console's own files and requests to the same node, and it forbids inline
 /// code, form submission and framing.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'; \
     frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
 
-/// Headers sent with every file. `no-cache` makes browsers revalidate, so that they never mix files from two versions
-/// after an upgrade.
+/// Headers sent with every file.
 const HEADERS: &[(&str, &str)] = &[
     ("content-security-policy", POLICY),
     ("x-content-type-options", "nosniff"),
@@ -26,37 +35,28 @@ const HEADERS: &[(&str, &str)] = &[
     ("cross-origin-opener-policy", "same-origin"),
     ("cross-origin-resource-policy", "same-origin"),
     ("permissions-policy", "camera=(), geolocation=(), microphone=()"),
-    ("cache-control", "no-cache"),
 ];
 
 /// Registers the console routes.
 pub fn routes(app: &mut web::ServiceConfig) {
-    let only_get = |path: &str| web::resource(path).default_service(problem::other_methods("GET"));
-    app.service(only_get("/console").route(web::get().to(page)))
+    let only_get = |path: &str| web::resource(path).wrap(Compress::default()).default_service(problem::other_methods("GET"));
+    app.service(only_get("/console").route(web::get().to(file)))
         .service(only_get("/console/").route(web::get().to(to_page)))
-        .service(only_get("/console/{part:.*}").route(web::get().to(part)));
+        .service(only_get("/console/{part:.*}").route(web::get().to(file)));
 }
 
-async fn page(request: HttpRequest) -> HttpResponse {
-    respond(&PAGE, request.headers())
-}
-
-async fn part(request: HttpRequest) -> Result<HttpResponse, Problem> {
-    let asset = PARTS.iter().find(|asset| Some(asset.name()) == request.match_info().get("part"));
-    match asset {
-        Some(asset) => Ok(respond(asset, request.headers())),
-        None => problem::no_route(request).await,
-    }
+async fn file(request: HttpRequest) -> Result<HttpResponse, Problem> {
+    let name = request.match_info().get("part").unwrap_or(PAGE);
+    let Some(asset) = FILES.iter().find(|asset| asset.name() == name) else { return problem::no_route(request).await };
+    // A name such as `index-B2x9.js` contains a hash of the content.
+    let caching = if name.contains('-') { "public, max-age=31536000, immutable" } else { "no-cache" };
+    Ok(asset::respond(asset, request.headers(), &[HEADERS, &[("cache-control", caching)]].concat()))
 }
 
 /// Redirects `/console/` to `/console`. The page uses relative URLs, so that a proxy can serve the node under a path
 /// prefix.
 async fn to_page() -> Result<HttpResponse, Problem> {
     Ok(HttpResponse::PermanentRedirect().insert_header((LOCATION, "../console")).finish())
-}
-
-fn respond(asset: &Asset, headers: &HeaderMap) -> HttpResponse {
-    asset::respond(asset, headers, HEADERS)
 }
 
 #[cfg(test)]

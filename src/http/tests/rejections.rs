@@ -90,9 +90,19 @@ async fn role_permissions_match_documentation() {
     assert_eq!(may(Role::Publish), [&of_one[..], &targeting, &campaigns, &of_editors[..3], &history, &of_editors[3..], &key].concat());
     let outcomes =
         ["GET /v1/outcomes", "GET /v1/outcomes/readers", "POST /v1/outcomes/readers/{name}", "DELETE /v1/outcomes/readers/{name}"];
-    let of_readers = [reads[0], reads[1], "GET /v1/users", reads[2], targeting[0], targeting[3], "GET /v1/attributes", targeting[4]];
+    let of_readers = [
+        reads[0],
+        reads[1],
+        "GET /v1/users",
+        reads[2],
+        targeting[0],
+        targeting[3],
+        "GET /v1/users/{user}/responses",
+        "GET /v1/attributes",
+        targeting[4],
+    ];
     let results = ["GET /v1/campaigns/{id}/answers", "GET /v1/campaigns/{id}/responses", "GET /v1/campaigns/{id}/summary"];
-    assert_eq!(may(Role::Read), [&of_readers[..], &campaigns, &history, &results, &outcomes, &key].concat());
+    assert_eq!(may(Role::Read), [&of_readers[..], &campaigns, &history, &results, &outcomes, &["GET /v1/connections"], &key].concat());
     assert_eq!(
         may(Role::Admin),
         [

@@ -1,7 +1,7 @@
 //! Detects `where` patterns that are valid but will not match the pages that their author means.
 //!
 //! These are warnings, because released servers accept such patterns and a real path may look like one. The console
-//! applies the same rules in `where-field.js`, and both are tested against `where-cases.json`.
+//! applies the same rules, and both are tested against `where-cases.json`.
 
 use serde_json::Value;
 

@@ -86,7 +86,7 @@ export async function checkPage(page, name) {
     ["light", DESKTOP],
   ]) {
     await page.setViewportSize(viewport);
-    await page.emulateMedia({ colorScheme });
+    await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
     const violations = await barriers(page);
     if (process.env.SHOTS) await shot(page, `console-${name}-${colorScheme}`, { fullPage: true });
     assert.deepEqual(violations, [], `${name} in ${colorScheme} mode`);

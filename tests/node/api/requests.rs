@@ -26,7 +26,7 @@ async fn head_matches_get_without_a_body() {
         "/openapi.json",
         "/asyncapi.json",
         "/console",
-        "/console/main.js",
+        "/console/licenses.txt",
         "/v1/cluster",
         "/v1/outcomes",
     ];

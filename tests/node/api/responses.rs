@@ -198,6 +198,7 @@ async fn responses_of_merged_ids_are_exported_and_erased_with_the_user() {
     let erased = api.delete(&format!("/v1/users/{}", visitors[0])).await;
     assert!(erased.status == 204 && erased.header("engage-warning").contains(&ann), "{erased:?}");
     let export = api.get(&format!("/v1/users/{ann}/export")).await.ok(200);
+    assert_eq!(api.get(&format!("/v1/users/{ann}/responses")).await.ok(200)["responses"], export["responses"]);
     assert_eq!(export["merged_ids"], json!([visitors[1]]));
     assert_eq!(columns(list(&export, "responses"), &["user", "campaign"]), json!([[visitors[1], survey.id]]));
     assert!(list(&export, "outcomes").iter().any(|outcome| outcome["user"] == visitors[1]), "{export}");

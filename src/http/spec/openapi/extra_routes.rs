@@ -57,9 +57,9 @@ pub fn readyz() {}
 )]
 pub fn metrics() {}
 
-/// Open the operator console
+/// Open the console
 ///
-/// The console asks for a key with role `admin` and shows no data without one.
+/// The console asks for a key with role `read`, `editor` or `admin`, and shows no data without one.
 #[utoipa::path(
     get, path = "/console", tag = "node", operation_id = "console",
     responses((status = 200, description = "The console page. Its assets are under `/console/`.", body = String, content_type = "text/html")),

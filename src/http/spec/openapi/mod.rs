@@ -20,8 +20,8 @@ use utoipa::{Modify, OpenApi};
 use super::asyncapi;
 use crate::http::admin::{backup, cluster, metrics, replicas, shed};
 use crate::http::api::{
-    audiences, audit, batch, bulk, campaigns, delivery_responses, key, merge, outcomes, publish, readers, targeting, user_export,
-    user_search, users, webhooks,
+    audiences, audit, batch, bulk, campaigns, connections, delivery_responses, key, merge, outcomes, publish, readers, targeting,
+    user_export, user_search, users, webhooks,
 };
 use crate::http::problem;
 
@@ -40,6 +40,7 @@ use crate::http::problem;
         users::user,
         users::forget,
         user_export::get,
+        user_export::responses,
         users::deliveries,
         users::engagement,
         users::withdraw,
@@ -65,6 +66,7 @@ use crate::http::problem;
         targeting::test,
         audiences::estimate,
         audiences::attributes,
+        connections::count,
         batch::send,
         key::get,
         audit::list,
@@ -124,7 +126,7 @@ const OPTIONAL_BODY_OPERATION: &str = "signOut";
 
 /// Common error statuses that an operation never returns, because it has no input, needs no quorum, allows every role,
 /// or reports errors per item.
-const NEVER: [(&str, &[&str]); 19] = [
+const NEVER: [(&str, &[&str]); 20] = [
     ("cluster", &["400", "503"]),
     ("figures", &["400", "503"]),
     ("replicas", &["400", "503"]),
@@ -143,6 +145,7 @@ const NEVER: [(&str, &[&str]); 19] = [
     ("explainCampaigns", &["403"]),
     ("estimateAudience", &["403"]),
     ("listAttributes", &["400"]),
+    ("countConnections", &["400", "503"]),
     ("getKey", &["400", "403", "503"]),
 ];
 

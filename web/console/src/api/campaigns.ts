@@ -25,6 +25,8 @@ export const campaignQuery = (id: string) =>
 export const revisionsQuery = (id: string) =>
   queryOptions({
     queryKey: ["campaigns", id, "revisions"],
+    // Sharing would copy an exact number into a plain object.
+    structuralSharing: false,
     queryFn: async ({ signal }): Promise<Revision[]> => {
       const call = api.GET("/v1/campaigns/{id}/revisions", { params: { path: { id } }, parseAs: "text", signal });
       return (parseExactJson(await bodyOf(call)) as { revisions: Revision[] }).revisions;

@@ -8,4 +8,4 @@ export type Campaign = Schemas["CampaignAnswer"];
 /** A campaign's settings, as PUT accepts them. */
 export type Definition = Schemas["Campaign"];
 export type Engagement = Definition["engagement"];
-export type Revision = { revision: number; at: number; by?: string | null; definition: Definition };
+export type Revision = Schemas["RevisionAnswer"];

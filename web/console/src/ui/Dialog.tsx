@@ -9,7 +9,7 @@ interface DialogProps {
   /** The main button. Without it, the dialog only has Close. */
   action?: { label: string; run: () => void; isDangerous?: boolean; isDisabled?: boolean };
   /** The action's request. The dialog shows its error, and stays open while it is pending. */
-  mutation?: { isPending: boolean; error: Error | null };
+  mutation?: { isPending: boolean; isSuccess?: boolean; error: Error | null };
   /** Further buttons, placed before the main one. */
   buttons?: ReactNode;
   isWide?: boolean;
@@ -36,7 +36,7 @@ export function Dialog({ title, onClose, action, mutation, buttons, isWide, chil
             <ErrorNotice error={mutation?.error ?? null} isWrite />
             <div className="row end">
               <Button disabled={isPending} onClick={onClose}>
-                {action ? "Cancel" : "Close"}
+                {action && !mutation?.isSuccess ? "Cancel" : "Close"}
               </Button>
               {buttons}
               {action && (
