@@ -2,6 +2,7 @@ import { type ReactNode, useContext } from "react";
 import { ProblemsContext, Select, TextArea } from "@/ui/Field";
 import { Card } from "@/ui/Page";
 import { PAYLOAD_PATH } from "./binding";
+import { LOCKED_HINT } from "./fields/context";
 import { IntegerInput } from "./fields/inputs";
 import { type ContentForm, resolveSettling } from "./form";
 
@@ -14,19 +15,21 @@ interface JsonProps {
 }
 
 export function JsonCard({ form, json, isCustom, isLocked, update }: JsonProps): ReactNode {
-  // The node reports paths inside the payload, which have no fields here.
+  // Paths inside the payload have no fields of their own here.
   const problems = useContext(ProblemsContext).map((problem) =>
     problem.path.startsWith(PAYLOAD_PATH) ? { ...problem, path: PAYLOAD_PATH } : problem,
   );
-  const hint = isLocked ? "This cannot change, because users have received the campaign." : undefined;
+  const hint = isLocked ? LOCKED_HINT : undefined;
   return (
     <Card title="JSON" description={isCustom && "Your app receives this payload unchanged and renders it."}>
       <ProblemsContext value={problems}>
         <TextArea
           label="Payload"
           path={PAYLOAD_PATH}
-          hint={!isCustom && json.includes('"id": "_') && "An ID that starts with _ is saved with its text as a prefix."}
- className="mono"
+          hint={
+            !isCustom && json.includes('"id": "_') && "An ID that starts with _ is saved with its text as a prefix."
+          }
+          className="mono"
           rows={18}
           spellCheck={false}
           value={json}

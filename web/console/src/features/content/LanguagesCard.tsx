@@ -6,7 +6,7 @@ import { Select } from "@/ui/Field";
 import { Badge } from "@/ui/Notice";
 import { Card } from "@/ui/Page";
 import { bindPayload, PAYLOAD_PATH } from "./binding";
-import { TextInput } from "./fields/inputs";
+import { TextInputs } from "./fields/inputs";
 import type { ContentForm } from "./form";
 import { inspectView } from "./kinds";
 import { languagesOf, missingTexts, removeLanguage, setOriginalLanguage } from "./languages";
@@ -108,9 +108,7 @@ function Translation({ payload, lang, original, onChange, onRemove }: Translatio
         {name} <Badge tone={missing > 0 ? "warning" : "good"}>{missing > 0 ? `${missing} missing` : "Complete"}</Badge>
       </summary>
       <div className="stack">
-        {entries.map((entry) => (
-          <TextInput key={entry.path} entry={entry} lang={lang} />
-        ))}
+        <TextInputs entries={entries} lang={lang} />
         <Button onClick={onRemove}>Remove {name}</Button>
       </div>
     </details>

@@ -21,13 +21,16 @@ test.each([
     expect(applyContent(form, engagement, isLocked)).toStrictEqual({ engagement, problems: [] });
 });
 
-test.each([{ kind: "tour" }, survey(null), survey({ ...info, type: "one" }), { kind: "toast", title: null }])(
-  "a malformed payload is flagged (%#)",
-  (payload) => {
-    expect(asBuiltIn(payload)).toBeNull();
-    expect(edit({ payload }, JSON.stringify(payload)).problems).toHaveLength(1);
-  },
-);
+test.each([
+  { kind: "tour" },
+  { kind: "toast", title: "A", stops: 5 },
+  survey(null),
+  survey({ ...info, type: "one" }),
+  { kind: "toast", title: null },
+])("a malformed payload is flagged (%#)", (payload) => {
+  expect(asBuiltIn(payload)).toBeNull();
+  expect(edit({ payload }, JSON.stringify(payload)).problems).toHaveLength(1);
+});
 
 test("steps and settle_on follow the payload until the first offer", () => {
   const base = { payload: survey(info), steps: 1 };

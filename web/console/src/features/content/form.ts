@@ -66,8 +66,7 @@ export function applyContent(
     ...errorIf(steps !== defaultSteps(view), PAYLOAD_PATH, stepsMessage),
     ...checkClickCounts(buttonsOf(view), isLocked ? buttonsOf(saved) : [], settleOn),
   ];
-  const isJson = typeof form.content === "string";
-  return { engagement, problems: isJson ? problems.map((problem) => ({ ...problem, path: PAYLOAD_PATH })) : problems };
+  return { engagement, problems };
 }
 
 /** Returns the `steps` and `settle_on` that apply, including defaults. */

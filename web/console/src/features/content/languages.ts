@@ -48,9 +48,9 @@ export function setOriginalLanguage(payload: Payload, lang: string): Payload {
 export function checkTexts(entries: TextEntry[], languages: [string, ...string[]]): Problem[] {
   const [original] = languages;
   const errors = entries.flatMap((entry) => {
-    if (!entry.value) return errorIf(entry.isRequired, entry.path, `${entry.label} is required.`);
+    if (!entry.value) return errorIf(entry.isRequired, entry.path, "Enter a text.");
     const max = MAX_LENGTH[entry.size];
-    const message = `${entry.label} is longer than ${formatNumber(max)} characters.`;
+    const message = `Use at most ${formatNumber(max)} characters.`;
     const texts = [...byLanguage(entry.value, original)];
     return texts.flatMap(([lang, text]) => errorIf([...text].length > max, textPath(entry, lang, original), message));
   });

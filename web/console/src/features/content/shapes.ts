@@ -28,7 +28,7 @@ const flag = oneOf(true, false);
 const branch = object({ to: string }, { is: list(string), min: number, max: number, skipped: oneOf(true) });
 const choices = list(object({ id: string, text: texts }));
 const scale = { score: oneOf("nps", "csat", "ces"), from: oneOf(0, 1), to: oneOf(2, 3, 4, 5, 6, 7, 8, 9, 10) };
-const questionBase = object({ id: string, title: texts }, { text: texts, optional: flag, next: list(branch) });
+const questionBase = object({ id: string, title: texts }, { text: texts, optional: flag, next: list(branch), choices });
 const questionTypes = [
   object({ type: oneOf("rating") }, { ...scale, look: string, low: texts, high: texts }),
   object({ type: oneOf("one", "some"), choices }, { other: flag, shuffle: flag, min: number, max: number }),
@@ -38,7 +38,9 @@ const questionTypes = [
 const question: Check = (value) => questionBase(value) && questionTypes.some((check) => check(value));
 const stop = object({ title: texts }, { text: texts, target: string, where: string, advance: string });
 const button = object({ text: texts }, { id: string, href: string, does: string });
-const view = { title: texts, text: texts, lang: string, slot: string, where: string, closable: flag };
+// The views read these lists whatever the kind is.
+const steps = { questions: list(question), stops: list(stop) };
+const view = { ...steps, title: texts, text: texts, lang: string, slot: string, where: string, closable: flag };
 const message = object({}, { ...view, push: flag, buttons: list(button) });
 
 export const SHAPES = {

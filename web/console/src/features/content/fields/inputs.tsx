@@ -9,15 +9,8 @@ import { byLanguage, type TextEntry, textPath, withText } from "../texts";
 import { ContentContext } from "./context";
 
 /** Edits a text in the original language, or its translation into `lang`. */
-export function TextInput({
-  entry,
-  lang,
-  hideLabel,
-}: {
-  entry: TextEntry;
-  lang?: string;
-  hideLabel?: boolean;
-}): ReactNode {
+export function TextInput(props: { entry: TextEntry; lang?: string; hideLabel?: boolean }): ReactNode {
+  const { entry, lang, hideLabel } = props;
   const { original } = useContext(ContentContext);
   const texts = byLanguage(entry.value, original);
   const tag = lang ?? original;
@@ -35,6 +28,10 @@ export function TextInput({
       onChange={(text) => entry.set(withText(entry.value, tag, text, original))}
     />
   );
+}
+
+export function TextInputs({ entries, lang }: { entries: TextEntry[]; lang?: string }): ReactNode {
+  return entries.map((entry) => <TextInput key={entry.path} entry={entry} lang={lang} />);
 }
 
 type StringProps = Binding<string | undefined> & Omit<ComponentProps<typeof TextField>, "value" | "onChange">;

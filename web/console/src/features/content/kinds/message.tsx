@@ -5,10 +5,10 @@ import { Checkbox, Segmented } from "@/ui/Field";
 import { Card } from "@/ui/Page";
 import { at, type Binding, itemsOf, optionalList, patch } from "../binding";
 import { checkLink, errorIf, type Inspection } from "../checks";
-import { ContentContext } from "../fields/context";
+import { ContentContext, LOCKED_HINT } from "../fields/context";
 import { DisplayCard } from "../fields/DisplayCard";
 import { ItemList } from "../fields/ItemList";
-import { FlagInput, LinkInput, OptionInput, TextInput } from "../fields/inputs";
+import { FlagInput, LinkInput, OptionInput, TextInput, TextInputs } from "../fields/inputs";
 import { newId } from "../ids";
 import { defaultSlot, type Message, type MessageButton } from "../payload";
 import { defaultSettleOn, type SettleOn } from "../settling";
@@ -46,9 +46,8 @@ export function MessageFields(props: Binding<Message> & { settleOn: Binding<Sett
     <>
       <Card title="Message">
         <Segmented label="Type" options={KINDS} value={value.kind} onChange={at(message, "kind").set} />
-        {messageTexts(message).map((entry) => (
-          <TextInput key={entry.path} entry={entry} />
-        ))}
+        <TextInputs entries={messageTexts(message)} />
+        <h3>Buttons</h3>
         <ItemList list={buttons} noun="button" max={2} add={{ Button: newButton }}>
           {(button) => <ButtonFields {...button} />}
         </ItemList>
@@ -58,11 +57,7 @@ export function MessageFields(props: Binding<Message> & { settleOn: Binding<Sett
         {(!hasButtons || (settleOn.value && !isLocked)) && (
           <Checkbox
             label="Keep showing until it is closed or the campaign ends"
-            hint={
-              isLocked
-                ? "This cannot change, because users have received the campaign."
-                : "Otherwise, each user sees it once."
-            }
+            hint={isLocked ? LOCKED_HINT : "Otherwise, each user sees it once."}
             disabled={isLocked}
             value={(settleOn.value ?? defaultSettleOn(value)) === "completed"}
             onChange={(isOn) => settleOn.set(isOn ? "completed" : hasButtons ? "shown" : undefined)}

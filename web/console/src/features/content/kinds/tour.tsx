@@ -3,7 +3,7 @@ import { Card } from "@/ui/Page";
 import { at, type Binding, itemsOf } from "../binding";
 import { checkPages, checkSelector, errorIf, type Inspection } from "../checks";
 import { DisplayCard } from "../fields/DisplayCard";
-import { OptionInput, StringInput, TextInput } from "../fields/inputs";
+import { OptionInput, StringInput, TextInput, TextInputs } from "../fields/inputs";
 import { StepList } from "../fields/StepList";
 import type { Stop, Tour } from "../payload";
 import { optionalText, requiredText, type TextEntry, withPrefix } from "../texts";
@@ -11,6 +11,7 @@ import { optionalText, requiredText, type TextEntry, withPrefix } from "../texts
 const ADVANCES = { button: "The Next button", click: "A click on the target" };
 
 const newStop = (): Stop => ({ title: "" });
+const describe = (stop: Stop): string => stop.target ?? "Centered";
 const tourTitle = (tour: Binding<Tour>): TextEntry => optionalText("Tour title", "title", at(tour, "title"));
 const stopTexts = (stop: Binding<Stop>): TextEntry[] => [
   requiredText("Title", "title", at(stop, "title")),
@@ -37,12 +38,7 @@ export function TourFields(tour: Binding<Tour>): ReactNode {
   return (
     <>
       <Card title="Stops">
-        <StepList
-          list={at(tour, "stops")}
-          noun="stop"
-          add={{ Stop: newStop }}
-          describe={(stop) => stop.target ?? "Centered"}
-        >
+        <StepList list={at(tour, "stops")} noun="stop" add={{ Stop: newStop }} describe={describe}>
           {(stop) => <StopFields {...stop} />}
         </StepList>
         <TextInput entry={tourTitle(tour)} />
@@ -55,14 +51,8 @@ export function TourFields(tour: Binding<Tour>): ReactNode {
 function StopFields(stop: Binding<Stop>): ReactNode {
   return (
     <>
-      {stopTexts(stop).map((entry) => (
-        <TextInput key={entry.path} entry={entry} />
-      ))}
-      <StringInput
-        label="Target"
-        {...at(stop, "target")}
-        hint="A CSS selector such as #export. Leave empty to center."
-      />
+      <TextInputs entries={stopTexts(stop)} />
+      <StringInput label="Target" {...at(stop, "target")} hint="A CSS selector such as #export" placeholder="None" />
       <div className="fields">
         <OptionInput label="Advance with" {...at(stop, "advance")} fallback="button" options={ADVANCES} />
         <StringInput label="Pages of this stop" {...at(stop, "where")} placeholder="Same as before" />

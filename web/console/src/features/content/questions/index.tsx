@@ -5,7 +5,7 @@ import { Select } from "@/ui/Field";
 import { at, type Binding, patch } from "../binding";
 import type { Inspection } from "../checks";
 import { ContentContext } from "../fields/context";
-import { FlagInput, TextInput } from "../fields/inputs";
+import { FlagInput, TextInputs } from "../fields/inputs";
 import { newId } from "../ids";
 import type { Question } from "../payload";
 import { optionalText, requiredText, type TextEntry } from "../texts";
@@ -38,7 +38,7 @@ function convert(question: Question, target: Question): Question {
   return patch(converted, { choices: question.choices, other: question.other, shuffle: question.shuffle });
 }
 
-const commonTexts = (question: Binding<Question>): [TextEntry, TextEntry] => [
+const commonTexts = (question: Binding<Question>): TextEntry[] => [
   requiredText("Title", "title", at(question, "title")),
   optionalText("Description", "body", at(question, "text")),
 ];
@@ -77,9 +77,8 @@ function TypeFields({ value, ...binding }: Binding<Question>): ReactElement {
 }
 
 export function QuestionFields({ question, all }: { question: Binding<Question>; all: Question[] }): ReactNode {
-  const { value, path, set } = question;
+  const { value, set } = question;
   const { isLocked } = useContext(ContentContext);
-  const [title, description] = commonTexts(question);
   // Switching back to a type restores its settings.
   const earlier = useRef(new Map<Question["type"], Question>());
   function setType(type: Question["type"]): void {
@@ -89,16 +88,8 @@ export function QuestionFields({ question, all }: { question: Binding<Question>;
   const hint = isLocked && "If you change the type or scale, earlier answers are reported separately.";
   return (
     <>
-      <TextInput entry={title} />
-      <TextInput entry={description} />
-      <Select
-        label="Type"
-        path={`${path}.type`}
-        hint={hint}
-        options={TYPE_LABELS}
-        value={value.type}
-        onChange={setType}
-      />
+      <TextInputs entries={commonTexts(question)} />
+      <Select label="Type" hint={hint} options={TYPE_LABELS} value={value.type} onChange={setType} />
       <TypeFields {...question} />
       <FlagInput label="Users can skip it" {...at(question, "optional")} />
       <Branching question={question} all={all} />

@@ -2,7 +2,7 @@ import type { ReactNode } from "react";
 import { Select } from "@/ui/Field";
 import { at, type Binding, patch } from "../binding";
 import { errorIf, type Inspection } from "../checks";
-import { IntegerInput, OptionInput, TextInput } from "../fields/inputs";
+import { IntegerInput, OptionInput, TextInputs } from "../fields/inputs";
 import { type RatingQuestion, type Score, scaleOf } from "../payload";
 import { optionalText, type TextEntry } from "../texts";
 
@@ -41,9 +41,7 @@ export function RatingFields(question: Binding<RatingQuestion>): ReactNode {
         </div>
       )}
       <div className="fields">
-        {endLabels(question).map((entry) => (
-          <TextInput key={entry.path} entry={entry} />
-        ))}
+        <TextInputs entries={endLabels(question)} />
       </div>
     </>
   );
