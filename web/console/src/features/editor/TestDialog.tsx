@@ -1,5 +1,45 @@
-// STUB
+import { useMutation } from "@tanstack/react-query";
+import { type ReactNode, useState } from "react";
+import { api, bodyOf } from "@/api/client";
+import { STORAGE_PREFIX } from "@/api/session";
+import { readStored, writeStored } from "@/lib/storage";
+import { Dialog } from "@/ui/Dialog";
+import { TextField } from "@/ui/Field";
+import { Notice, Warnings } from "@/ui/Notice";
+
+const USER_KEY = `${STORAGE_PREFIX}test-user`;
+
+interface TestDialogProps {
+  campaignId: string;
+  hasUnsavedChanges?: boolean;
+  onClose: () => void;
+}
+
 /** Sends the saved campaign to one user. */
-export function TestDialog(_: { campaignId: string; onClose: () => void }) {
-  return null;
+export function TestDialog({ campaignId: id, hasUnsavedChanges, onClose }: TestDialogProps): ReactNode {
+  const [user, setUser] = useState(() => readStored(USER_KEY) ?? "");
+  const send = useMutation({
+    mutationFn: () =>
+      bodyOf(api.POST("/v1/campaigns/{id}/test", { params: { path: { id } }, body: { user: user.trim() } })),
+    onSuccess: (test) => writeStored(USER_KEY, test.user),
+  });
+  const test = send.data;
+  const action = { label: "Send test", run: send.mutate, isDisabled: user.trim() === "" };
+  return (
+    <Dialog title="Send a test" action={action} mutation={send} onClose={onClose}>
+      <p>This user gets the campaign now, whatever its audience and timing. A test does not count in the results.</p>
+      {hasUnsavedChanges && (
+        <Notice tone="warning">The test shows the saved version, without your unsaved changes.</Notice>
+      )}
+      <TextField label="User ID" hint="Your own ID in your app." autoCapitalize="off" value={user} onChange={setUser} />
+      {test && (
+        <Notice tone="good">
+          {test.state === "queued"
+            ? `Test queued. Open your app as ${test.user} within an hour to see it.`
+            : `Test sent to ${test.user}. Switch to your app to see it.`}
+        </Notice>
+      )}
+      <Warnings warnings={test?.warnings} />
+    </Dialog>
+  );
 }

@@ -1,0 +1,49 @@
+import { type ReactNode, useEffect, useState } from "react";
+import { Button } from "@/ui/Button";
+import { ErrorNotice, Notice } from "@/ui/Notice";
+import { ProblemList } from "./ProblemList";
+import { toProblem } from "./problems";
+import { ConflictError } from "./save";
+import { type EditorState, InvalidFormError } from "./useEditor";
+import { hasChanges } from "./work";
+
+export function EditorNotices({ editor }: { editor: EditorState }): ReactNode {
+  const { work, saving, steps } = editor;
+  const [wasRestored] = useState(() => hasChanges(work));
+  const isInvalid = saving.error instanceof InvalidFormError || toProblem(saving.error) !== null;
+  const failure = isInvalid || saving.error instanceof ConflictError ? null : saving.error;
+  useEffect(() => {
+    // The button that failed can be far below the notice.
+    if (failure) scrollTo(0, 0);
+  }, [failure]);
+  function continueAsNew(): void {
+    editor.update((newest) => ({ ...newest, saved: null, attempt: undefined }));
+    editor.edit({ id: undefined, again: false });
+    saving.reset();
+    steps.open("content", "name");
+  }
+  return (
+    <>
+      {work.note && <Notice>{work.note}</Notice>}
+      {wasRestored && saving.isIdle && (
+        <Notice>
+          Your unsaved changes were restored.
+          {work.attempt && " Your last save or launch got no response and may have succeeded. It is safe to repeat it."}
+        </Notice>
+      )}
+      {editor.hasStorageFailed && (
+        <Notice tone="warning">This browser cannot store your unsaved changes. Save before you leave this page.</Notice>
+      )}
+      {editor.isGone && (
+        <Notice tone="warning">
+          <div className="heading">
+            This campaign was ended or deleted, and can no longer be edited.
+            <Button onClick={continueAsNew}>Continue as a new campaign</Button>
+          </div>
+        </Notice>
+      )}
+      <ErrorNotice error={failure} isWrite />
+      {isInvalid && steps.current !== "review" && <ProblemList editor={editor} tone="danger" />}
+    </>
+  );
+}

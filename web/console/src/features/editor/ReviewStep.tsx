@@ -1,0 +1,75 @@
+import type { ReactNode } from "react";
+import { useNavigate } from "react-router";
+import { hasStatus } from "@/api/errors";
+import type { Campaign, Definition } from "@/api/types";
+import { DefinitionDiff } from "@/features/history/DefinitionDiff";
+import { withDraft } from "@/features/history/stored";
+import { AudienceEstimate } from "@/features/targeting/AudienceEstimate";
+import { describeSettings } from "@/features/targeting/describe";
+import { formatDateTime, plural } from "@/lib/format";
+import { campaignPath } from "@/lib/paths";
+import { Button } from "@/ui/Button";
+import { Checkbox } from "@/ui/Field";
+import { ErrorNotice } from "@/ui/Notice";
+import { Card, Facts } from "@/ui/Page";
+import { ProblemList } from "./ProblemList";
+import { toProblem } from "./problems";
+import type { EditorState } from "./useEditor";
+import { isLaunched } from "./work";
+
+function describeLaunch({ starts_at, engagement }: Definition): string {
+  const start = Math.max(starts_at ?? 0, engagement.not_before ?? 0);
+  const when = start > Date.now() ? `on ${formatDateTime(start)}` : "immediately";
+  return `The campaign starts ${when}. You can then edit, pause or end it, but not add or remove steps.`;
+}
+
+function describePublish({ state, engagement, totals }: Campaign): string {
+  if (state === "ended") return "The campaign has ended. A later end date or a higher quota starts it again.";
+  if (engagement?.settle_on === "shown") return "Users who are viewing it keep the old content until they close it.";
+  if (totals.open === 0) return "The changes apply immediately.";
+  return `It updates immediately for the ${plural(totals.open, "user who has", "users who have")} it open. Their answers are kept.`;
+}
+
+export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
+  const { id, work, campaign, definition, dryRun, saving } = editor;
+  const navigate = useNavigate();
+  const launched = isLaunched(work) ? work.saved : null;
+  const publish = (): void => editor.save({ work, isDraft: false, onSaved: () => navigate(campaignPath(id)) });
+  return (
+    <>
+      <ProblemList editor={editor} tone="danger" />
+      <ProblemList editor={editor} tone="warning" />
+      {/* Publishing resolves a conflict in its own dialog. */}
+      {!toProblem(dryRun.error) && !hasStatus(dryRun.error, 412) && <ErrorNotice error={dryRun.error} />}
+      {launched && (
+        <Card title="Changes">
+          <DefinitionDiff
+            label="Changes to publish"
+            before={withDraft(launched.definition, false)}
+            after={withDraft(definition, false)}
+          />
+        </Card>
+      )}
+      <Card title="Summary">
+        <Facts items={{ Name: definition.name, ID: id, ...describeSettings(definition) }} />
+      </Card>
+      <AudienceEstimate definition={definition} />
+      <Card
+        title={launched ? "Ready to publish?" : "Ready to launch?"}
+        description={launched && campaign ? describePublish(campaign) : describeLaunch(definition)}
+      >
+        {launched && (
+          <Checkbox
+            label="Ask finished users again"
+            hint="Users who completed or dismissed the campaign get it once more."
+            value={work.form.again}
+            onChange={(again) => editor.edit({ again })}
+          />
+        )}
+        <Button variant="primary" disabled={saving.isPending || dryRun.isFetching} onClick={publish}>
+          {launched ? "Publish changes" : "Launch"}
+        </Button>
+      </Card>
+    </>
+  );
+}

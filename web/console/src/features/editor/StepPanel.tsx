@@ -1,0 +1,58 @@
+import { ArrowRight } from "lucide-react";
+import type { ReactNode } from "react";
+import { ContentStep } from "@/features/content/ContentStep";
+import { AudienceStep } from "@/features/targeting/AudienceStep";
+import type { TargetingStepProps } from "@/features/targeting/form";
+import { TimingStep } from "@/features/targeting/TimingStep";
+import { humanize } from "@/lib/format";
+import { Button } from "@/ui/Button";
+import { ProblemsContext, TextField } from "@/ui/Field";
+import { ReviewStep } from "./ReviewStep";
+import type { EditorState } from "./useEditor";
+import { STEPS } from "./useSteps";
+
+export function StepPanel({ editor, onAddUsers }: { editor: EditorState; onAddUsers: () => void }): ReactNode {
+  const { steps, definition, edit } = editor;
+  const { form, saved, attempt } = editor.work;
+  const next = STEPS[STEPS.indexOf(steps.current) + 1];
+  const props: TargetingStepProps = { form: form.targeting, definition, onChange: (targeting) => edit({ targeting }) };
+  const isIdFixed = Boolean(saved ?? attempt);
+  return (
+    <div className="editor-step stack" ref={steps.panel} tabIndex={-1}>
+      <ProblemsContext value={editor.problems.map(steps.attach)}>
+        {steps.current === "content" && (
+          <>
+            <div className="card fields">
+              <TextField
+                label="Name"
+                path="name"
+                hint="Only your team sees it."
+                value={form.name}
+                onChange={(name) => edit({ name })}
+              />
+              <TextField
+                label="ID"
+                path="id"
+                hint="It cannot change after the first save."
+                disabled={isIdFixed}
+                value={isIdFixed ? editor.id : (form.id ?? editor.id)}
+                onChange={(id) => edit({ id })}
+              />
+            </div>
+            <ContentStep form={form.content} isLocked={editor.isLocked} onChange={(content) => edit({ content })} />
+          </>
+        )}
+        {steps.current === "audience" && <AudienceStep {...props} campaign={editor.campaign} onAddUsers={onAddUsers} />}
+        {steps.current === "timing" && <TimingStep {...props} />}
+        {steps.current === "review" && <ReviewStep editor={editor} />}
+      </ProblemsContext>
+      {next && (
+        <div className="row end">
+          <Button onClick={() => steps.open(next)}>
+            Next: {humanize(next)} <ArrowRight />
+          </Button>
+        </div>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,42 @@
+import { revisionsQuery } from "@/api/campaigns";
+import { queryClient } from "@/api/queryClient";
+import { TEMPLATES } from "@/features/content/templates";
+import { findCampaign, findEditable } from "@/features/history/stored";
+import { readWork } from "./useWork";
+import { type Source, startWork, type Work, workKey } from "./work";
+
+/** Returns the unsaved work for `source`, or starts new work. */
+export async function openWork(source: Source): Promise<Work> {
+  const key = workKey(source);
+  const open = { campaign: openCampaign, copy: openCopy, template: openTemplate }[source.kind];
+  return readWork(key) ?? open(key, source.id);
+}
+
+async function openCampaign(key: string, id: string): Promise<Work> {
+  const saved = await findEditable(id);
+  if (saved) return startWork(key, saved.definition, saved);
+  if (await findCampaign(id)) throw new Error("An ended or deleted campaign cannot be edited. Duplicate it instead.");
+  throw new Error(`The campaign ${id} does not exist.`);
+}
+
+async function openCopy(key: string, id: string): Promise<Work> {
+  // A deleted campaign has revisions, but no definition.
+  const [campaign, [newest]] = await Promise.all([findCampaign(id), queryClient.fetchQuery(revisionsQuery(id))]);
+  if (!campaign || !newest) throw new Error(`The campaign ${id} does not exist.`);
+  const { starts_at, ends_at, ...settings } = newest.definition;
+  const name = settings.name ?? id;
+  const notes = [
+    `This is a copy of “${name}”.`,
+    settings.audience === "listed" && "The user list is not copied.",
+    (starts_at || ends_at) && "The start and end dates are not copied.",
+    ["running", "scheduled"].includes(campaign.state) &&
+      "The original keeps running. Pause or end it, or users will get both.",
+  ];
+  return { ...startWork(key, { ...settings, name: `${name} (copy)` }), note: notes.filter(Boolean).join(" ") };
+}
+
+function openTemplate(key: string, id: string): Work {
+  const template = TEMPLATES.find((candidate) => candidate.id === id);
+  if (!template) throw new Error(`The template ${id} does not exist.`);
+  return startWork(key, { name: template.label, ...template.definition });
+}

@@ -1,0 +1,28 @@
+import { ApiError, toSentences } from "@/api/errors";
+import type { Problem } from "@/ui/Field";
+
+/** The node starts a message about a field with the field's path in backticks. */
+export function parseProblem(text: string): Problem {
+  const [prefix = "", path = ""] = /^`([^`]+)`:? /.exec(text) ?? [];
+  return { path, message: toSentences(text.slice(prefix.length)) };
+}
+
+/** Returns the problem that the node reported, or null if the error is not about a field. */
+export function toProblem(error: Error | null): Problem | null {
+  return error instanceof ApiError && error.problem.field
+    ? { ...parseProblem(error.message), path: error.problem.field }
+    : null;
+}
+
+/** Focuses the field at `path`, or else at its closest parent path. Returns the path of the focused field. */
+export function focusField(container: HTMLElement, path: string): string | undefined {
+  const pathOf = (field: HTMLElement): string => field.dataset.path ?? "";
+  const [field] = [...container.querySelectorAll<HTMLElement>("[data-path]")]
+    .filter((candidate) => [".", "["].some((separator) => `${path}.`.startsWith(pathOf(candidate) + separator)))
+    .sort((a, b) => pathOf(b).length - pathOf(a).length);
+  for (const details of container.querySelectorAll("details")) details.open ||= details.contains(field ?? null);
+  container.focus({ preventScroll: true });
+  field?.focus();
+  if (!field) scrollTo(0, 0);
+  return field?.dataset.path;
+}

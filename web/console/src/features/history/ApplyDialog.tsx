@@ -1,0 +1,95 @@
+import { skipToken, useMutation, useQuery } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { putCampaign } from "@/api/campaigns";
+import { hasStatus } from "@/api/errors";
+import type { Campaign, Definition } from "@/api/types";
+import { describeSettings } from "@/features/targeting/describe";
+import { Dialog } from "@/ui/Dialog";
+import { Notice, Warnings } from "@/ui/Notice";
+import { Facts, Loaded } from "@/ui/Page";
+import { DefinitionDiff } from "./DefinitionDiff";
+import { findCampaign, findEditable, SNAPSHOT, type StoredCampaign, validateId, withDraft } from "./stored";
+
+interface Plan {
+  current: StoredCampaign | null;
+  definition: Definition;
+  /** The result of the dry run. */
+  result: Campaign;
+}
+
+async function planChange(id: string, source: Definition): Promise<Plan> {
+  const idError = validateId(id);
+  if (idError) throw new Error(idError);
+  const current = await findEditable(id);
+  if (!current && (await findCampaign(id)))
+    throw new Error(`The campaign ${id} was ended or deleted, and cannot be changed.`);
+  const definition = withDraft(source, current?.campaign.draft ?? true);
+  const { campaign } = await putCampaign(id, definition, { etag: current?.etag ?? null, dryRun: true });
+  return { current, definition, result: campaign };
+}
+
+const isUnchanged = ({ current, result }: Plan): boolean => current?.campaign.revision === result.revision;
+
+interface ApplyDialogProps {
+  title: string;
+  actionLabel: string;
+  id: string;
+  definition: Definition | undefined;
+  onApplied: () => void;
+  onClose: () => void;
+  children?: ReactNode;
+}
+
+/** Shows the effect of saving a definition, and saves it on request. It never launches a campaign or reverts a launch. */
+export function ApplyDialog(props: ApplyDialogProps): ReactNode {
+  const { title, actionLabel, id, definition, onApplied, onClose, children } = props;
+  const plan = useQuery({
+    ...SNAPSHOT,
+    queryKey: ["plan", id, JSON.stringify(definition)],
+    queryFn: definition ? () => planChange(id, definition) : skipToken,
+  });
+  const apply = useMutation({
+    mutationFn: (planned: Plan) =>
+      putCampaign(id, planned.definition, { etag: planned.current?.etag ?? null }).catch(async (error: unknown) => {
+        if (!hasStatus(error, 412)) throw error;
+        await plan.refetch();
+        throw new Error("The campaign changed in the meantime. Review the updated comparison.");
+      }),
+  });
+  const action = {
+    label: actionLabel,
+    run: () => plan.data && apply.mutate(plan.data, { onSuccess: onApplied }),
+    isDisabled: !plan.isSuccess || isUnchanged(plan.data),
+  };
+  return (
+    <Dialog title={title} action={action} mutation={apply} onClose={onClose} isWide>
+      {children}
+      {definition && <Loaded query={plan}>{(data) => <PlanSummary plan={data} />}</Loaded>}
+    </Dialog>
+  );
+}
+
+function describeEffect({ current, result }: Plan): string {
+  if (!current) return "This creates a draft. No one sees it until you launch it.";
+  const { name, id, state } = current.campaign;
+  const subject = `This updates “${name ?? id}”`;
+  if (result.draft) return `${subject}, which stays a draft.`;
+  if (result.state === state) return `${subject} immediately. It stays ${state}.`;
+  return `${subject} immediately. Its schedule or quota changes its status from ${state} to ${result.state}.`;
+}
+
+function PlanSummary({ plan }: { plan: Plan }): ReactNode {
+  const { current, definition, result } = plan;
+  if (isUnchanged(plan)) return <Notice>The campaign already has this content and these settings.</Notice>;
+  return (
+    <>
+      <Notice>{describeEffect(plan)}</Notice>
+      {current ? (
+        <DefinitionDiff label="Changes" before={current.definition} after={definition} />
+      ) : (
+        <Facts items={{ Name: definition.name, ...describeSettings(definition) }} />
+      )}
+      <Warnings warnings={result.warnings} />
+    </>
+  );
+}

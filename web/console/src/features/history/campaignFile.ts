@@ -1,0 +1,38 @@
+// Campaign files, in the format of `engage campaign export` and `engage campaign apply`.
+
+import { fetchDefinition } from "@/api/campaigns";
+import type { Definition } from "@/api/types";
+import { readTextFile, saveFile } from "@/lib/files";
+import { isObject, parseExactJson } from "@/lib/json";
+
+const FILE_BYTES_MAX = 1_000_000;
+
+export function toFileName(id: string): string {
+  return `${id.replace(/^\.|[%/\\:*?"<>|]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)}.json`;
+}
+
+export function idFromFileName(name: string): string {
+  const stem = name.replace(/\.json$/i, "");
+  try {
+    return decodeURIComponent(stem);
+  } catch {
+    // A renamed file can have a `%` that starts no escape.
+    return stem;
+  }
+}
+
+export async function downloadCampaign(id: string): Promise<void> {
+  const { definition } = await fetchDefinition(id);
+  saveFile(toFileName(id), new Blob([JSON.stringify(definition, null, 2), "\n"], { type: "application/json" }));
+}
+
+/** Checks only the outline of the file. Validate the result with a dry run before displaying it. */
+export async function readCampaignFile(file: File): Promise<Definition> {
+  try {
+    const value = parseExactJson(await readTextFile(file, FILE_BYTES_MAX));
+    if (isObject(value) && isObject(value.engagement)) return value as Definition;
+  } catch (error) {
+    throw error instanceof SyntaxError ? new Error(`${file.name} is not valid JSON: ${error.message}`) : error;
+  }
+  throw new Error(`${file.name} is not a campaign file. Use “Download as file” on a campaign's page to get one.`);
+}

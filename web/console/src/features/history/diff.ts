@@ -1,0 +1,145 @@
+// Lists the differences between two definitions. A difference without a readable form is shown as JSON.
+
+import type { Definition } from "@/api/types";
+import { asBuiltIn, languageName } from "@/features/content/payload";
+import { describeSettings } from "@/features/targeting/describe";
+import { isObject, isSameJson } from "@/lib/json";
+import { fieldLabel, joinLabels } from "./labels";
+
+/** An addition has no `before`, and a removal has no `after`. */
+export interface Change {
+  label: string;
+  before?: string;
+  after?: string;
+}
+
+type Fields = Record<string, unknown>;
+/** The default languages before and after the change. */
+type Languages = [string, string];
+
+const TEXT_FIELDS = new Set(["title", "text", "thanks", "low", "high", "button"]);
+const LIST_FIELDS = new Set(["questions", "choices", "buttons", "stops"]);
+
+const isList = (value: unknown): value is Fields[] => Array.isArray(value) && value.every(isObject);
+const toJson = (value: unknown): string | undefined => JSON.stringify(value, null, 2);
+
+export function diffDefinitions(before: Definition, after: Definition): Change[] {
+  const statusOf = ({ draft }: Definition): string => (draft ? "Draft" : "Launched");
+  return [
+    ...diffValue("Name", before.name ?? undefined, after.name ?? undefined),
+    ...diffValue("Status", statusOf(before), statusOf(after)),
+    ...diffPayload(before.engagement.payload, after.engagement.payload),
+    ...diffSettings(before, after),
+  ];
+}
+
+/** Returns the name and both values of each field that differs. */
+function changedFields(before: object, after: object): [string, unknown, unknown][] {
+  const [old, current] = [new Map(Object.entries(before)), new Map(Object.entries(after))];
+  return [...new Set([...old.keys(), ...current.keys()])]
+    .filter((name) => !isSameJson(old.get(name), current.get(name)))
+    .map((name) => [name, old.get(name), current.get(name)]);
+}
+
+function display(value: unknown, field = ""): string | undefined {
+  if (typeof value === "boolean") return value ? "Yes" : "No";
+  if (typeof value === "string" && value !== "") return field === "lang" ? languageName(value) : value;
+  if (Array.isArray(value) && value.length > 0) return value.map((item) => `(${display(item)})`).join(", ");
+  if (!isObject(value)) return toJson(value);
+  const labelOf = TEXT_FIELDS.has(field) ? languageName : fieldLabel;
+  return Object.entries(value)
+    .map(([name, item]) => `${labelOf(name)}: ${display(item, name)}`)
+    .join(" · ");
+}
+
+function diffValue(label: string, before: unknown, after: unknown, field?: string): Change[] {
+  if (isSameJson(before, after)) return [];
+  const format = display(before, field) === display(after, field) ? toJson : display;
+  return [{ label, before: format(before, field), after: format(after, field) }];
+}
+
+function diffSettings(before: Definition, after: Definition): Change[] {
+  const sentences = describeSettings(after);
+  const described = changedFields(describeSettings(before), sentences).flatMap((change) => diffValue(...change));
+  // The sentences omit a difference if they stay the same when it is reverted.
+  const isOmitted = (reverted: object): boolean =>
+    described.length === 0 || isSameJson(describeSettings({ ...after, ...reverted }), sentences);
+  const omitted = [
+    ...changedFields(before, after).filter(
+      ([name, old]) => !["name", "draft", "engagement"].includes(name) && isOmitted({ [name]: old }),
+    ),
+    ...changedFields(before.engagement, after.engagement).filter(
+      ([name, old]) => name !== "payload" && isOmitted({ engagement: { ...after.engagement, [name]: old } }),
+    ),
+  ];
+  return [
+    ...described,
+    ...omitted.flatMap(([name, old, value]) => diffValue(fieldLabel(name), toJson(old), toJson(value))),
+  ];
+}
+
+function diffPayload(before: unknown, after: unknown): Change[] {
+  const [old, current] = [asBuiltIn(before), asBuiltIn(after)];
+  if (old && current)
+    return diffFields("", old, current, [old.lang ?? current.lang ?? "en", current.lang ?? old.lang ?? "en"]);
+  return isSameJson(before, after) ? [] : diffValue("Payload", toJson(before), toJson(after));
+}
+
+function diffFields(parent: string, before: object, after: object, languages: Languages): Change[] {
+  return changedFields(before, after).flatMap(([name, old, value]) => {
+    const label = joinLabels(parent, fieldLabel(name));
+    const [oldItems, items] = [old ?? [], value ?? []];
+    let changes: Change[] = [];
+    if (LIST_FIELDS.has(name) && isList(oldItems) && isList(items))
+      changes = diffList(label, oldItems, items, languages);
+    if (TEXT_FIELDS.has(name) && (isObject(old) || isObject(value))) changes = diffTexts(label, old, value, languages);
+    return changes.length > 0 ? changes : diffValue(label, old, value, name);
+  });
+}
+
+function diffTexts(label: string, before: unknown, after: unknown, languages: Languages): Change[] {
+  const byLanguage = (texts: unknown, lang: string): Fields => (isObject(texts) ? texts : { [lang]: texts });
+  return changedFields(byLanguage(before, languages[0]), byLanguage(after, languages[1])).flatMap(([lang, old, text]) =>
+    diffValue(`${label} (${languageName(lang)})`, old, text),
+  );
+}
+
+const haveSame =
+  (name: string) =>
+  (old: Fields, item: Fields): boolean =>
+    old[name] !== undefined && isSameJson(old[name], item[name]);
+
+/**
+ * Returns the earlier index of each item, or -1 if it is new. Stops and some buttons have no ID, so they are matched by
+ * content, and finally by position.
+ */
+function matchItems(before: Fields[], after: Fields[]): number[] {
+  const origins = after.map(() => -1);
+  const haveSameIndex = (old: Fields, item: Fields): boolean => before.indexOf(old) === after.indexOf(item);
+  for (const isMatch of [haveSame("id"), isSameJson, ...["title", "target", "text"].map(haveSame), haveSameIndex]) {
+    for (const [index, item] of after.entries()) {
+      if (origins[index] !== -1) continue;
+      origins[index] = before.findIndex(
+        (old, origin) => !origins.includes(origin) && (!old.id || !item.id || old.id === item.id) && isMatch(old, item),
+      );
+    }
+  }
+  return origins;
+}
+
+function diffList(noun: string, before: Fields[], after: Fields[], languages: Languages): Change[] {
+  const origins = matchItems(before, after);
+  const removed = before.flatMap((old, index) =>
+    origins.includes(index) ? [] : diffValue(`${noun} ${index + 1}`, old, undefined),
+  );
+  const kept = origins.filter((origin) => origin >= 0);
+  const isReordered = kept.some((origin, index) => origin < (kept[index - 1] ?? 0));
+  const changed = after.flatMap((item, index) => {
+    const [label, origin] = [`${noun} ${index + 1}`, origins[index] ?? -1];
+    const old = before[origin];
+    if (!old) return diffValue(label, undefined, item);
+    const moved = isReordered ? diffValue(joinLabels(label, "Order"), origin + 1, index + 1) : [];
+    return [...moved, ...diffFields(label, old, item, languages)];
+  });
+  return [...removed, ...changed];
+}
