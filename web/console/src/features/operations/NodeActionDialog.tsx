@@ -1,0 +1,94 @@
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { type ReactNode, useState } from "react";
+import { api, bodyOf } from "@/api/client";
+import { queryClient } from "@/api/queryClient";
+import type { Schemas } from "@/api/types";
+import { plural } from "@/lib/format";
+import { Dialog } from "@/ui/Dialog";
+import { TextField } from "@/ui/Field";
+import { Warnings } from "@/ui/Notice";
+import { statusQuery } from "./queries";
+import type { ClusterStatus, NodeStatus } from "./status";
+
+export interface NodeAction {
+  verb: "Drain" | "Remove";
+  node: NodeStatus;
+}
+
+interface NodeActionDialogProps {
+  action: NodeAction;
+  status: ClusterStatus;
+  onStarted: (change: Schemas["ChangeAnswer"]) => void;
+  onClose: () => void;
+}
+
+export function NodeActionDialog({ action, status, onStarted, onClose }: NodeActionDialogProps): ReactNode {
+  const { verb, node } = action;
+  const isRemoval = verb === "Remove";
+  const [typedName, setTypedName] = useState("");
+  const check = useQuery({
+    queryKey: ["node-dry-run", verb, node.name],
+    queryFn: () => dryRun(action, status),
+    // An old node ignores `dry_run` and executes the request. A node that reports zones is known to support it.
+    enabled: status.zones.length > 0,
+    staleTime: "static",
+    gcTime: 0,
+    retry: false,
+  });
+  const start = useMutation({
+    mutationFn: () => bodyOf(send(action, {})),
+    onSuccess: async (change) => {
+      await queryClient.invalidateQueries(statusQuery);
+      onClose();
+      onStarted(change);
+    },
+  });
+  const isDisabled = check.isLoading || (isRemoval && typedName.trim() !== node.name);
+  return (
+    <Dialog
+      title={`${verb} ${node.name}?`}
+      onClose={onClose}
+      mutation={start}
+      action={{ label: `${verb} node`, run: start.mutate, isDangerous: isRemoval, isDisabled }}
+    >
+      <p>{isRemoval ? describeRemoval(node, status) : describeDrain(node)}</p>
+      {check.isLoading && <p role="status">Checking the effect on zones…</p>}
+      <Warnings warnings={check.error ? [`The effect on zones is unknown: ${check.error.message}`] : check.data} />
+      {isRemoval && <TextField label={`Type ${node.name} to confirm`} value={typedName} onChange={setTypedName} />}
+    </Dialog>
+  );
+}
+
+function send(
+  { verb, node }: NodeAction,
+  query: { dry_run?: true },
+): Promise<{ data?: Schemas["ChangeAnswer"]; response: Response }> {
+  const params = { path: { name: node.name }, query };
+  return verb === "Drain"
+    ? api.POST("/v1/cluster/nodes/{name}/drain", { params })
+    : api.DELETE("/v1/cluster/nodes/{name}", { params });
+}
+
+async function dryRun(action: NodeAction, { versions }: ClusterStatus): Promise<string[]> {
+  // During an upgrade, a load balancer could pass the request to an old node.
+  if (versions.length === 0) return ["The effect on zones was not checked, because node versions are unknown."];
+  if (versions.length > 1) return ["The effect on zones was not checked, because nodes run different versions."];
+  const { data, response } = await send(action, { dry_run: true });
+  if (response.status === 202) return ["An older node ignored the dry run and has already started this operation."];
+  return data?.warnings ?? [];
+}
+
+function describeDrain({ edge, leaders, connections }: NodeStatus): string {
+  const clients = `The node asks ${plural(connections ?? 0, "client")} to reconnect elsewhere.`;
+  const shards = edge ? "" : `It hands ${plural(leaders, "shard")} to new leaders and keeps its replicas.`;
+  return `${clients} ${shards} Restart it to end the drain.`;
+}
+
+function describeRemoval({ name, replicas }: NodeStatus, { nodes, shards }: ClusterStatus): string {
+  const permanence = "Removal is permanent. To rejoin, the node needs an empty data directory.";
+  if (replicas === 0) return `The node holds no replicas. ${permanence}`;
+  const others = nodes.filter((node) => node.name !== name && node.state !== "leaving" && !node.edge && !node.replaced);
+  return shards.some(({ voters }) => voters.includes(name) && voters.length > others.length)
+    ? `No other node can take over its replicas, so each shard will have only ${others.length}. ${permanence}`
+    : `Other nodes take over its ${plural(replicas, "replica")}. ${permanence}`;
+}

@@ -1,0 +1,72 @@
+import { useMutation } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { api, bodyOf } from "@/api/client";
+import type { Schemas } from "@/api/types";
+import { formatList, formatNumber, formatTimestamp, humanize, plural } from "@/lib/format";
+import { Button } from "@/ui/Button";
+import { Menu } from "@/ui/Menu";
+import { Badge, ErrorNotice, Notice } from "@/ui/Notice";
+import { Card, Facts } from "@/ui/Page";
+import type { Webhook } from "./queries";
+import { outcomeLabel } from "./WebhookDialog";
+
+export type WebhookAction = "edit" | "replay" | "rotate" | "delete";
+
+export function WebhookCard({
+  webhook,
+  onAction,
+}: {
+  webhook: Webhook;
+  onAction: (action: WebhookAction) => void;
+}): ReactNode {
+  const { name, state, failing_since: failingSince } = webhook;
+  const test = useMutation({
+    mutationFn: () => bodyOf(api.POST("/v1/webhooks/{name}/test", { params: { path: { name } } })),
+  });
+  const actions = (
+    <>
+      <Button disabled={test.isPending} onClick={() => test.mutate()}>
+        Send test
+      </Button>
+      <Button onClick={() => onAction("edit")}>Edit</Button>
+      <Menu
+        label="More"
+        items={[
+          { label: "Replay", run: () => onAction("replay") },
+          { label: "Rotate secret", run: () => onAction("rotate") },
+          { label: "Delete", run: () => onAction("delete"), isDangerous: true },
+        ]}
+      />
+    </>
+  );
+  return (
+    <Card title={name} description={<code>{webhook.url}</code>} actions={actions}>
+      {state === "ended" && (
+        <Notice tone="warning">
+          The webhook stopped because the receiver returned 410. To restart it, edit and save it.
+        </Notice>
+      )}
+      <Facts
+        items={{
+          Status: <Badge tone={state === "active" ? "good" : "danger"}>{humanize(state)}</Badge>,
+          "Last error": webhook.error && <span className="text-danger">{webhook.error}</span>,
+          "Failing since": failingSince && `${formatTimestamp(failingSince)} (${plural(webhook.tries, "attempt")})`,
+          "Next retry": webhook.next_try_at && formatTimestamp(webhook.next_try_at),
+          Outcomes: webhook.outcomes.map(outcomeLabel).join(", ") || "All",
+          "Only for": webhook.campaigns.length > 0 && formatList(webhook.campaigns),
+          Backlog: webhook.behind === 0 ? "None" : plural(webhook.behind, "outcome"),
+          Sent: plural(webhook.sent, "outcome"),
+          "Last sent": webhook.last_sent_at && formatTimestamp(webhook.last_sent_at),
+        }}
+      />
+      {test.isPending && <Notice>Sending a test…</Notice>}
+      {test.data && <Notice tone={test.data.delivered ? "good" : "danger"}>{describeTest(test.data)}</Notice>}
+      <ErrorNotice error={test.error} />
+    </Card>
+  );
+}
+
+function describeTest({ delivered, status, error, took_ms }: Schemas["TestAnswer"]): string {
+  const response = `the receiver returned ${status} in ${formatNumber(took_ms)} ms`;
+  return delivered ? `The test succeeded: ${response}.` : `The test failed: ${error ?? response}.`;
+}
