@@ -1,5 +1,46 @@
-// STUB
-import type { Definition } from "@/api/types";
-export function AudienceEstimate(_: { definition: Definition }) {
-  return null;
+import { keepPreviousData, useQuery } from "@tanstack/react-query";
+import { Users } from "lucide-react";
+import type { ReactNode } from "react";
+import { api, bodyOf } from "@/api/client";
+import type { Definition, Schemas } from "@/api/types";
+import { formatNumber, plural } from "@/lib/format";
+import { isSameJson, parseExactJson } from "@/lib/json";
+import { useDebounced } from "@/lib/useDebounced";
+import { ErrorNotice, Notice, Warnings } from "@/ui/Notice";
+import { MATCH_NOTHING } from "./rules/condition";
+
+/** Shows how many known users the audience and the percentage select. A list has no estimate. */
+export function AudienceEstimate({ definition: { audience, percent } }: { definition: Definition }): ReactNode {
+  if (audience === "listed") return null;
+  if (isSameJson(audience, { match: MATCH_NOTHING })) {
+    return <Notice tone="neutral">Complete the rules to see the size of the audience.</Notice>;
+  }
+  return <Estimate request={JSON.stringify({ audience, percent })} />;
+}
+
+function Estimate({ request }: { request: string }): ReactNode {
+  const debounced = useDebounced(request);
+  const { data, error, isPlaceholderData } = useQuery({
+    queryKey: ["estimate", debounced],
+    queryFn: ({ signal }) => {
+      const body = parseExactJson(debounced) as Schemas["EstimateRequest"];
+      return bodyOf(api.POST("/v1/audiences/estimate", { body, signal }));
+    },
+    placeholderData: keepPreviousData,
+  });
+  if (error) return <ErrorNotice error={error} />;
+  const isCurrent = data && debounced === request && !isPlaceholderData;
+  const size =
+    isCurrent && `${data.exact ? "" : "About "}${formatNumber(data.users)} of ${plural(data.known, "known user")}`;
+  return (
+    <>
+      <Notice>
+        <Users /> <strong>{size || "Estimating…"}</strong>
+        <p className="muted small">
+          New users who match also get it. Devices and events are not part of this estimate.
+        </p>
+      </Notice>
+      <Warnings warnings={data?.warnings} />
+    </>
+  );
 }

@@ -1,5 +1,140 @@
-// STUB
-import type { TargetingStepProps } from "./form";
-export function TimingStep(_: TargetingStepProps) {
-  return null;
+import { type ReactNode, useState } from "react";
+import { humanize } from "@/lib/format";
+import { type Problem, Segmented, Select, TextField } from "@/ui/Field";
+import { Card } from "@/ui/Page";
+import { describeTrigger, QUOTAS } from "./describe";
+import { buildTrigger, REPEAT_PRESETS, type TargetingStepProps } from "./form";
+import { bindFields, CheckedField, DurationField } from "./inputs";
+import { RuleBuilder } from "./rules/RuleBuilder";
+
+export function TimingStep(step: TargetingStepProps): ReactNode {
+  const { form, onChange } = step;
+  const bind = bindFields(form, onChange);
+  const bindQuota = bindFields(form.stop_after, bind("stop_after").onChange, "stop_after.");
+  const zone = new Intl.DateTimeFormat().resolvedOptions().timeZone.replaceAll("_", " ");
+  return (
+    <div className="stack">
+      <TriggerCard {...step} />
+      <Card title="Schedule" description={`Times are in your time zone, ${zone}.`}>
+        <div className="fields">
+          <CheckedField
+            type="datetime-local"
+            label="Start"
+            hint="Leave empty to start at launch."
+            {...bind("starts_at")}
+          />
+          <CheckedField type="datetime-local" label="End" hint="Leave empty to keep it running." {...bind("ends_at")} />
+        </div>
+      </Card>
+      <FrequencyCard {...step} />
+      <Card title="Quota" description="Stop at any of these numbers of users. Users who already have it can finish.">
+        <div className="fields">
+          {QUOTAS.map((key) => (
+            <CheckedField key={key} type="number" label={humanize(key)} placeholder="No limit" {...bindQuota(key)} />
+          ))}
+        </div>
+      </Card>
+      <AdvancedSettings {...step} />
+    </div>
+  );
+}
+
+function TriggerCard({ form, onChange }: TargetingStepProps): ReactNode {
+  const bind = bindFields(form.trigger, (trigger) => onChange({ ...form, trigger }), "trigger.");
+  const problems: Problem[] = [];
+  const trigger = buildTrigger(form.trigger, null, problems);
+  return (
+    <Card title="Trigger">
+      <Segmented label="Show it" options={{ none: "Immediately", event: "After an event" }} {...bind("kind")} />
+      {trigger ? (
+        <>
+          <div className="fields">
+            <TextField label="Event" hint="The name that your app tracks, such as checkout." {...bind("event")} />
+            <CheckedField
+              type="number"
+              label="Number of events"
+              placeholder="1"
+              hint="Counted per user while the campaign runs."
+              {...bind("count")}
+            />
+          </div>
+          <div className="fields">
+            <DurationField label="Delay" placeholder="None" hint="The wait after the last event." {...bind("delay")} />
+            <DurationField
+              label="Expires after"
+              placeholder="1 hour"
+              hint="If not shown by then, it waits for the next event."
+              {...bind("expires")}
+            />
+          </div>
+          <RuleBuilder
+            label="Event rules"
+            hint="Add rules to count only the events that have certain properties."
+            subject="Property"
+            {...bind("match")}
+          />
+          {problems.length === 0 && <p className="targeting-sentence">Shown {describeTrigger(trigger)}.</p>}
+        </>
+      ) : (
+        <p className="muted">Shown as soon as the user is in the app.</p>
+      )}
+    </Card>
+  );
+}
+
+function FrequencyCard({ form, onChange }: TargetingStepProps): ReactNode {
+  const bind = bindFields(form, onChange, "engagement.");
+  const { path, onChange: setWindow } = bind("window");
+  const bindWindow = bindFields(form.window, setWindow);
+  const isCustom = form.window.preset === "custom";
+  return (
+    <Card title="Frequency">
+      <div className="fields">
+        <Select
+          label="Repeat"
+          hint={form.window.preset !== "forever" && "Counted from when each user completes or dismisses it."}
+          options={REPEAT_PRESETS}
+          {...bindWindow("preset")}
+          path={isCustom ? undefined : path}
+        />
+        {isCustom && <DurationField label="Repeat every" {...bindWindow("custom")} path={path} />}
+        <DurationField
+          label="Snooze for"
+          placeholder="No snooze"
+          hint="Show it again this long after a user dismisses it."
+          {...bind("snooze")}
+        />
+      </div>
+    </Card>
+  );
+}
+
+function AdvancedSettings({ form, onChange, definition: { engagement } }: TargetingStepProps): ReactNode {
+  const bind = bindFields(form, onChange, "engagement.");
+  const [startsOpen] = useState(Boolean(engagement.priority || engagement.group || engagement.unseen_after));
+  return (
+    <details className="card" open={startsOpen}>
+      <summary>Advanced settings</summary>
+      <div className="stack">
+        <div className="fields">
+          <TextField label="Group" hint="A user sees one campaign of a group at a time." {...bind("group")} />
+          <DurationField label="Spacing" hint="The minimum gap within the group." {...bind("spacing")} />
+        </div>
+        <div className="fields">
+          <CheckedField
+            type="number"
+            label="Priority"
+            placeholder="0"
+            hint="Higher is shown first."
+            {...bind("priority")}
+          />
+          <DurationField
+            label="Report as unseen after"
+            hint="Records an outcome that can trigger an email or push."
+            {...bind("unseen_after")}
+          />
+        </div>
+      </div>
+    </details>
+  );
 }

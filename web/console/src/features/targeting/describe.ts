@@ -1,6 +1,101 @@
-// STUB
-import type { Definition } from "@/api/types";
-/** Describes every setting except name, draft and payload, by label, for `Facts` and diffs. Lists are never shortened. */
-export function describeSettings(_definition: Definition): Record<string, string> {
-  return {};
+import type { Definition, Engagement, Schemas } from "@/api/types";
+import { asBuiltIn } from "@/features/content/payload";
+import { formatList, formatNumber, humanize, plural } from "@/lib/format";
+import { defaultDevices, findDevicePreset } from "./devices";
+import { describeCondition, describeValue } from "./rules/sentences";
+import { describeDuration, toMs } from "./values";
+
+/** Sentences by label. A setting that is not in use has a falsy value. */
+type Sentences = Record<string, string | false | 0 | null | undefined>;
+
+export const QUOTAS = ["completed", "dismissed", "shown", "offered"] as const;
+const QUOTA_VERBS = { completed: "completed by", dismissed: "dismissed by", shown: "shown to", offered: "offered to" };
+const ORDINAL_SUFFIXES: Record<string, string> = { one: "st", two: "nd", few: "rd", other: "th" };
+
+/** Describes every setting except name, draft and payload, by label. Lists are never shortened. */
+export function describeSettings(definition: Definition): Record<string, string> {
+  const { name, draft, engagement, audience, percent, trigger, ...rest } = definition;
+  const { starts_at, ends_at, stop_after, record, again, ...unknown } = rest;
+  const devices = engagement.show_on ?? defaultDevices(engagement);
+  const quotas = QUOTAS.flatMap((key) =>
+    stop_after?.[key] ? [`${QUOTA_VERBS[key]} ${plural(stop_after[key], "user")}`] : [],
+  );
+  const sentences: Sentences = {
+    Audience: describeAudience(audience),
+    Percentage: (percent ?? 100) !== 100 && `${percent}% of the audience`,
+    Devices: findDevicePreset(devices) ?? `Devices where ${describeCondition(devices)}`,
+    "Recorded attributes": record && formatList(record.map(describeValue), "and", Infinity),
+    Trigger: trigger ? `Shown ${describeTrigger(trigger)}` : "Shown as soon as the user is in the app",
+    "Trigger expiry":
+      trigger && `Waits for the next event if not shown within ${describeDuration(trigger.expires ?? "1h")}`,
+    Start: starts_at ? describeTime(starts_at) : "At launch",
+    End: ends_at ? describeTime(ends_at) : "No end date",
+    Quota: quotas.length > 0 && `Stops once ${formatList(quotas, "or")}`,
+    "Ask again": again && "Users who completed or dismissed it get it again",
+    ...describeDelivery(engagement),
+    ...describeUnknown(unknown),
+  };
+  return Object.fromEntries(Object.entries(sentences).flatMap(([label, text]) => (text ? [[label, text]] : [])));
+}
+
+export function describeAudience(audience: Definition["audience"]): string {
+  if (typeof audience === "string") return audience === "listed" ? "A list of users" : humanize(audience);
+  if ("match" in audience) return `Users where ${describeCondition(audience.match)}`;
+  const tests = Object.entries(audience.tags).map(([name, values]) => [name, { $in: [values].flat() }]);
+  return `Users with token tags where ${describeCondition(Object.fromEntries(tests))}`;
+}
+
+/** `10 seconds after the 3rd checkout event where total is more than 50` */
+export function describeTrigger({ event, match, count, delay }: Schemas["Trigger"]): string {
+  const wait = delay && toMs(delay) !== 0 ? describeDuration(delay) : "right";
+  const suffix = ORDINAL_SUFFIXES[new Intl.PluralRules("en", { type: "ordinal" }).select(count ?? 1)];
+  const ordinal = (count ?? 1) === 1 ? "first" : `${formatNumber(count)}${suffix}`;
+  const where = match && Object.keys(match).length > 0 ? ` where ${describeCondition(match)}` : "";
+  return `${wait} after the ${ordinal} ${describeValue(event)} event${where}`;
+}
+
+function describeDelivery(engagement: Engagement): Sentences {
+  const { payload, show_on, steps, settle_on, window, snooze, priority, group, ...rest } = engagement;
+  const { spacing, unseen_after, not_before, ttl, max_offers, targets, ...unknown } = rest;
+  const view = asBuiltIn(payload);
+  const isInteractive = view
+    ? view.kind === "survey" || view.kind === "tour" || view.buttons?.length
+    : (steps ?? 1) > 1;
+  return {
+    Repeat: window && window !== "forever" ? `Every ${describeDuration(window)}` : "Once per user",
+    Snooze: snooze && `Shown again ${describeDuration(snooze)} after it is dismissed`,
+    Priority: priority && String(priority),
+    Group: group && describeValue(group),
+    Spacing: spacing && `At least ${describeDuration(spacing)} after another campaign of its group`,
+    Unseen: unseen_after && `Reported if not shown within ${describeDuration(unseen_after)}`,
+    "Not before": not_before && describeTime(not_before),
+    "Time to live": ttl && `Each delivery expires after ${describeDuration(ttl)}`,
+    "Offer limit": max_offers && `At most ${plural(max_offers, "offer")} per delivery`,
+    "Several devices": targets === "all" && "Shown on all of a user's devices at the same time",
+    // The steps of a built-in view follow from its payload.
+    Steps: !view && (steps ?? 1) > 1 && String(steps),
+    "Counts as done": settle_on && settle_on !== (isInteractive ? "completed" : "shown") && `When it is ${settle_on}`,
+    ...describeUnknown(unknown),
+  };
+}
+
+/** Lists the settings of a newer node as JSON. */
+function describeUnknown(settings: object): Sentences {
+  return Object.fromEntries(
+    Object.entries(settings).map(([key, value]) => [key, value !== null && JSON.stringify(value)]),
+  );
+}
+
+/** Names the time zone, and includes seconds only if the time has them. */
+function describeTime(ms: number): string {
+  return new Date(ms).toLocaleString("en-GB", {
+    day: "numeric",
+    month: "short",
+    year: "numeric",
+    hour: "2-digit",
+    minute: "2-digit",
+    second: ms % 60_000 ? "2-digit" : undefined,
+    fractionalSecondDigits: ms % 1000 ? 3 : undefined,
+    timeZoneName: "short",
+  });
 }

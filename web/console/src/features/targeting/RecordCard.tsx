@@ -1,0 +1,63 @@
+import { type KeyboardEvent, type ReactNode, useState } from "react";
+import { Button } from "@/ui/Button";
+import { Checkbox, TextField } from "@/ui/Field";
+import { Card } from "@/ui/Page";
+import { RECORD_MAX, recordedNames, ruleAttributes, type TargetingStepProps } from "./form";
+
+export function RecordCard({ form, onChange, known }: TargetingStepProps & { known: string[] }): ReactNode {
+  const [typed, setTyped] = useState("");
+  const recorded = recordedNames(form);
+  const names = [...new Set([...recorded, ...form.record.excluded, ...ruleAttributes(form)])].sort();
+  const isFull = recorded.length >= RECORD_MAX;
+  const canAdd = !isFull && typed.trim() !== "";
+  function setRecorded(name: string, isRecorded: boolean): void {
+    const included = form.record.included.filter((other) => other !== name);
+    const excluded = form.record.excluded.filter((other) => other !== name);
+    (isRecorded ? included : excluded).push(name);
+    onChange({ ...form, record: { included, excluded } });
+  }
+  function add(): void {
+    if (!canAdd) return;
+    setRecorded(typed.trim(), true);
+    setTyped("");
+  }
+  function addOnEnter(event: KeyboardEvent): void {
+    if (event.key !== "Enter" || event.nativeEvent.isComposing) return;
+    event.preventDefault();
+    add();
+  }
+  return (
+    <Card
+      title="Attributes to record"
+      description="Saved with each response, so that you can filter and split the results. Token tags are always saved."
+    >
+      {names.length > 0 && (
+        <div className="row targeting-recorded">
+          {names.map((name) => (
+            <Checkbox
+              key={name}
+              label={name}
+              value={recorded.includes(name)}
+              disabled={isFull && !recorded.includes(name)}
+              onChange={(isRecorded) => setRecorded(name, isRecorded)}
+            />
+          ))}
+        </div>
+      )}
+      <div className="row bottom">
+        <TextField
+          label="Attribute to record"
+          path="record"
+          suggestions={known.filter((name) => !recorded.includes(name))}
+          value={typed}
+          onChange={setTyped}
+          onKeyDown={addOnEnter}
+        />
+        <Button disabled={!canAdd} onClick={add}>
+          Add attribute
+        </Button>
+      </div>
+      {isFull && <p className="text-warning">A campaign can record at most {RECORD_MAX} attributes.</p>}
+    </Card>
+  );
+}

@@ -1,0 +1,74 @@
+// Describes conditions in plain English.
+
+import { formatList } from "@/lib/format";
+import { isObject, isSameJson } from "@/lib/json";
+import { describeDuration } from "../values";
+import { type Condition, isConditionList, MATCH_NOTHING } from "./condition";
+import { OPERATORS } from "./operators";
+
+interface Phrase {
+  text: string;
+  /** Set if the text joins several phrases. */
+  conjunction?: string;
+}
+
+const DATE_VERBS = new Map(
+  Object.entries({ $gt: "is after", $gte: "is on or after", $lt: "is before", $lte: "is not after" }),
+);
+
+/** `plan is pro and seats is more than 5` */
+export const describeCondition = (condition: Condition): string => conditionPhrase(condition).text;
+
+/** Quotes text that could be mistaken for a number, a boolean or a part of the sentence. */
+export function describeValue(value: unknown): string {
+  if (typeof value === "boolean") return value ? "yes" : "no";
+  if (typeof value !== "string") return JSON.stringify(value);
+  return /[\s,()[“]|^(yes|no|null|set)$/.test(value) || !Number.isNaN(Number(value)) ? `“${value}”` : value;
+}
+
+function conditionPhrase(condition: Condition): Phrase {
+  if (isSameJson(condition, MATCH_NOTHING)) return { text: "nothing matches" };
+  const phrases = Object.entries(condition).map(([name, test]) => {
+    if (name === "$not" && isObject(test)) return { text: `not (${describeCondition(test)})` };
+    if ((name === "$and" || name === "$or") && isConditionList(test))
+      return join(test.map(conditionPhrase), name.slice(1));
+    return testPhrase(describeValue(name), test);
+  });
+  return join(phrases, "and");
+}
+
+function testPhrase(name: string, test: unknown): Phrase {
+  if (!isObject(test)) return { text: `${name} is ${test === null ? "not set" : describeValue(test)}` };
+  const phrases = Object.entries(test).map(([key, operand]) => {
+    if (key !== "$not") return { text: `${name} ${predicate(key, operand)}` };
+    if (isObject(operand) && Object.keys(operand).join() === "$contains") {
+      return { text: `${name} does not contain ${describeValue(operand.$contains)}` };
+    }
+    return { text: `not (${testPhrase(name, operand).text})` };
+  });
+  return join(phrases, "and");
+}
+
+function predicate(key: string, operand: unknown): string {
+  if (key === "$exists") return operand ? "is set" : "is not set";
+  if ((key === "$in" || key === "$nin") && Array.isArray(operand)) {
+    const values = formatList(operand.map(describeValue), "or", Infinity);
+    return `${key === "$in" ? "is" : "is not"} ${values || "in an empty list"}`;
+  }
+  const verb = OPERATORS.find(({ keys }) => keys[0] === key)?.label ?? key;
+  if (typeof operand === "string") {
+    if (key === "$olderThan") return `is more than ${describeDuration(operand)} ago`;
+    if (key === "$newerThan") return `is less than ${describeDuration(operand)} ago`;
+    if (key.startsWith("$v")) return `${verb} ${operand}`;
+    if (DATE_VERBS.has(key) && /^\d{4}-\d\d-\d\d/.test(operand)) return `${DATE_VERBS.get(key)} ${operand}`;
+  }
+  return `${verb} ${describeValue(operand)}`;
+}
+
+function join(phrases: Phrase[], conjunction: string): Phrase {
+  if (phrases.length <= 1) return phrases[0] ?? { text: "anything matches" };
+  const texts = phrases.map((part) =>
+    part.conjunction && part.conjunction !== conjunction ? `(${part.text})` : part.text,
+  );
+  return { text: texts.join(` ${conjunction} `), conjunction };
+}
