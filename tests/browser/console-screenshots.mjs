@@ -1,0 +1,50 @@
+// Takes the manual's screenshots of the console: node --experimental-websocket tests/browser/console-screenshots.mjs
+// They look best with the font Inter installed.
+
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { openBrowser } from "./lib/browser.mjs";
+import { openConsole, putCampaign } from "./lib/console.mjs";
+import { NPS_ID, startNodeWithNpsQuarter } from "./lib/nps-quarter.mjs";
+
+const CSAT = {
+  kind: "survey",
+  lang: "en",
+  questions: [{ id: "csat", type: "rating", score: "csat", look: "stars", title: "How was checkout?" }],
+};
+const TARGETING = {
+  name: "Checkout CSAT",
+  audience: { match: { plan: "pro", seats: { $gt: 5 }, signed_up: { $olderThan: "30d" } } },
+  percent: 10,
+  record: ["plan", "seats", "signed_up"],
+  trigger: { event: "checkout", match: { total: { $gt: 50 } }, count: 3, delay: "10s" },
+};
+
+test("screenshots", async (t) => {
+  const [browser, { node, responses }] = await Promise.all([openBrowser(), startNodeWithNpsQuarter()]);
+  const page = await openConsole(t, browser, node, { reducedMotion: "reduce" });
+  t.after(() => Promise.all([browser.close(), node.remove()]));
+  async function take(name, path, height, ...texts) {
+    await page.setViewportSize({ width: 1280, height });
+    await page.goto(`${node.url}/console#${path}`);
+    for (const text of texts) await page.getByText(text).first().waitFor();
+    await page.screenshot({ path: fileURLToPath(new URL(`../../docs/images/console-${name}.png`, import.meta.url)) });
+  }
+
+  const { user } = responses.find(({ tags }) => tags.plan === "pro");
+  const batch = Array.from({ length: 4000 }, (_, index) => ({
+    type: "identify",
+    userId: index === 0 ? user : `visitor-${index}`,
+    traits: { plan: index % 3 ? "free" : "pro", seats: 3 + (index % 20), signed_up: "2024-03-01" },
+  }));
+  await node.api.call("POST", "/v1/batch", { body: { batch } });
+  await putCampaign(node.api, "csat", CSAT, { ...TARGETING, draft: true });
+
+  const results = `/campaigns/${NPS_ID}?range=last-quarter&interval=month&split=plan`;
+  await take("results", results, 1010, "+100", "Detractors", "newest first");
+  await take("editor", "/new?template=nps", 860, "Very likely");
+  await take("audience", "/campaigns/csat/edit?step=audience", 860, "known users", "How was checkout?");
+  await take("review", "/campaigns/csat/edit?step=review", 920, "Ready to launch?", "known users");
+  await putCampaign(node.api, "csat", CSAT, TARGETING);
+  await take("user", `/users/${encodeURIComponent(user)}`, 660, "Not in audience", "signed_up", "How likely");
+});
