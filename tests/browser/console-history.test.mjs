@@ -60,7 +60,7 @@ test("job: undo a colleague's mistake", async (t) => {
   await checkPage(page, "history");
   await press(button(region(page, "Revision 1"), "Restore"));
   const dialog = page.getByRole("dialog");
-  await expectText(dialog, /stays running.*TODO Würden.*changes the scale/i);
+  await expectText(dialog, /stays running.*TODO Würden.*Question 1 changes the scale/);
   await checkPage(page, "history-restore");
   await press(button(dialog, "Restore"));
   await expectText(region(page, "Revision 3"), "Saved by editor");

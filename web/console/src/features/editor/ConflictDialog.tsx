@@ -26,11 +26,12 @@ export function ConflictDialog({ editor, base, theirs, onDiscard }: ConflictDial
     .filter(({ revision }) => revision > baseRevision && revision <= theirs.campaign.revision)
     .map(({ by, at }) => (by ? `${by} on ${formatDateTime(at)}` : "an unknown author"));
   const normalizedBase = revisions.find(({ revision }) => revision === baseRevision) ?? base;
-  const needsReview = theirs.campaign.draft !== base.campaign.draft;
+  const request = editor.saving.variables;
+  // Only a draft is saved immediately, because the review has not shown the effect of replacing their version.
+  const needsReview = !request?.isDraft || !theirs.campaign.draft;
 
   function keepMine(): void {
     const work = editor.update((newest) => ({ ...newest, saved: theirs }));
-    const request = editor.saving.variables;
     editor.saving.reset();
     if (request && !needsReview) editor.save({ ...request, work });
     else editor.steps.open("review");
@@ -47,12 +48,8 @@ export function ConflictDialog({ editor, base, theirs, onDiscard }: ConflictDial
         Choose one version. “Keep mine” undoes their changes, which stay in the history. “Take theirs” discards yours.
       </p>
       {isRecreated && <Notice tone="warning">They deleted the campaign and created another with the same ID.</Notice>}
-      {needsReview && (
-        <Notice tone="warning">
-          {theirs.campaign.draft ? "The campaign is a draft again." : "The campaign has been launched."} If you keep
-          your version, you review it before users see it.
-        </Notice>
-      )}
+      {base.campaign.draft && !theirs.campaign.draft && <Notice tone="warning">The campaign has been launched.</Notice>}
+      {needsReview && <p>If you keep your version, you review it before users see it.</p>}
       <ErrorNotice error={error} />
       <div className="columns">
         <Card title="Their changes" description={authors.length > 0 && `Saved by ${formatList([...new Set(authors)])}`}>

@@ -51,7 +51,7 @@ export function Editor({ initial, urlKey, onCreated, onDiscard }: EditorProps): 
           : "No one sees this draft until you launch it."
       }
       actions={
-        <Link className="button ghost" to={work.saved ? campaignPath(id) : "/campaigns"}>
+        <Link className="button" to={work.saved ? campaignPath(id) : "/campaigns"}>
           Close editor
         </Link>
       }

@@ -26,7 +26,7 @@ export function StepPanel({ editor, onAddUsers }: { editor: EditorState; onAddUs
               <TextField
                 label="Name"
                 path="name"
-                hint="Only your team sees it."
+                hint="It is not shown to users."
                 value={form.name}
                 onChange={(name) => edit({ name })}
               />

@@ -59,7 +59,7 @@ export function useEditor(initial: Work): EditorState {
     ...SNAPSHOT,
     queryKey: ["dry-run", id, saved?.etag, JSON.stringify(published)],
     queryFn: () => putCampaign(id, published, { etag: saved?.etag ?? null, dryRun: true }),
-    enabled: steps.current === "review" && !formError && !attempt,
+    enabled: steps.current === "review" && !formError,
   });
   const saving = useMutation({
     mutationFn: async ({ work, isDraft }: SaveRequest) => {

@@ -8,6 +8,7 @@ import { Dialog } from "@/ui/Dialog";
 import { Notice, Warnings } from "@/ui/Notice";
 import { Facts, Loaded } from "@/ui/Page";
 import { DefinitionDiff } from "./DefinitionDiff";
+import { withLabels } from "./labels";
 import { findCampaign, findEditable, SNAPSHOT, type StoredCampaign, validateId, withDraft } from "./stored";
 
 interface Plan {
@@ -89,7 +90,7 @@ function PlanSummary({ plan }: { plan: Plan }): ReactNode {
       ) : (
         <Facts items={{ Name: definition.name, ...describeSettings(definition) }} />
       )}
-      <Warnings warnings={result.warnings} />
+      <Warnings warnings={result.warnings?.map(withLabels)} />
     </>
   );
 }

@@ -4,7 +4,7 @@ import type { Definition } from "@/api/types";
 import { asBuiltIn, languageName } from "@/features/content/payload";
 import { describeSettings } from "@/features/targeting/describe";
 import { isObject, isSameJson } from "@/lib/json";
-import { fieldLabel, joinLabels } from "./labels";
+import { fieldLabel, joinLabels, TEXT_FIELDS, valueLabel } from "./labels";
 
 /** An addition has no `before`, and a removal has no `after`. */
 export interface Change {
@@ -17,7 +17,6 @@ type Fields = Record<string, unknown>;
 /** The default languages before and after the change. */
 type Languages = [string, string];
 
-const TEXT_FIELDS = new Set(["title", "text", "thanks", "low", "high", "button"]);
 const LIST_FIELDS = new Set(["questions", "choices", "buttons", "stops"]);
 
 const isList = (value: unknown): value is Fields[] => Array.isArray(value) && value.every(isObject);
@@ -43,7 +42,7 @@ function changedFields(before: object, after: object): [string, unknown, unknown
 
 function display(value: unknown, field = ""): string | undefined {
   if (typeof value === "boolean") return value ? "Yes" : "No";
-  if (typeof value === "string" && value !== "") return field === "lang" ? languageName(value) : value;
+  if (typeof value === "string" && value !== "") return valueLabel(field, value);
   if (Array.isArray(value) && value.length > 0) return value.map((item) => `(${display(item)})`).join(", ");
   if (!isObject(value)) return toJson(value);
   const labelOf = TEXT_FIELDS.has(field) ? languageName : fieldLabel;

@@ -1,4 +1,8 @@
+import { languageName } from "@/features/content/payload";
 import { humanize } from "@/lib/format";
+
+/** The payload fields that can have translations. */
+export const TEXT_FIELDS = new Set(["title", "text", "thanks", "low", "high", "button"]);
 
 const LABELS = new Map(
   Object.entries({
@@ -12,13 +16,17 @@ const LABELS = new Map(
     does: "Action",
     where: "Pages",
     slot: "Position",
-    lang: "Default language",
+    lang: "Original language",
+    score: "Scale",
+    look: "Style",
+    starts_at: "Start",
+    ends_at: "End",
     low: "Low label",
     high: "High label",
     thanks: "Thank-you message",
     target: "Element",
     match: "Rules",
-    percent: "Rollout",
+    percent: "Percentage",
   }),
 );
 
@@ -33,5 +41,20 @@ export function pathLabel(path: string): string {
     .replace(/^engagement\.(payload\.)?/, "")
     .replace(/[[.](\d+)\]?(?=\.|$)/g, (_, index: string) => ` ${Number(index) + 1}`)
     .split(".");
-  return joinLabels(...names.map((name) => name.replace(/^\w+/, fieldLabel)));
+  const language = TEXT_FIELDS.has(names.at(-2) ?? "") ? languageName(names.pop() ?? "") : "";
+  return joinLabels(...names.map((name) => name.replace(/^\w+/, fieldLabel)), language);
+}
+
+export function valueLabel(field: string, value: string): string {
+  if (field === "lang") return languageName(value);
+  if (field === "type" && value === "one") return "single choice";
+  if (field === "type" && value === "some") return "multiple choice";
+  return field === "score" ? value.toUpperCase() : value;
+}
+
+/** Replaces the API paths in a message from the node with labels, and other backticks with quotation marks. */
+export function withLabels(message: string): string {
+  return message.replace(/`([^`]+)`/g, (_, code: string) =>
+    /^(engagement\.|starts_at$|ends_at$)/.test(code) ? pathLabel(code) : `“${code}”`,
+  );
 }
