@@ -21,6 +21,8 @@ export class Node {
   #home = home();
   #settings;
   #process = null;
+  /** Further environment variables for the next start. */
+  variables = {};
 
   /** A node that was never started. `settings`: keys of the configuration, as `section.key`. */
   constructor({ port, clusterPort, settings }) {
@@ -54,7 +56,7 @@ export class Node {
 
   /** Starts it without waiting. */
   launch(args = ["serve"]) {
-    this.#process = new Process({ args, environment: environment(this.#settings), home: this.#home });
+    this.#process = new Process({ args, environment: { ...environment(this.#settings), ...this.variables }, home: this.#home });
   }
 
   /** Waits until it says that it is ready. */

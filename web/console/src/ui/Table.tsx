@@ -1,5 +1,6 @@
 import { ArrowDown, ArrowUp } from "lucide-react";
 import { type ReactNode, useState } from "react";
+import { formatNumber } from "@/lib/format";
 
 type SortValue = string | number | null | undefined;
 
@@ -9,6 +10,14 @@ export interface Column<Row> {
   /** Makes the column sortable. Rows without a value come last. */
   sortBy?: (row: Row) => SortValue;
   isNumeric?: boolean;
+}
+
+export function numberColumn<Row>(
+  header: string,
+  read: (row: Row) => number | null | undefined,
+  format = formatNumber,
+): Column<Row> {
+  return { header, isNumeric: true, sortBy: read, cell: (row) => format(read(row)) };
 }
 
 interface TableProps<Row> {

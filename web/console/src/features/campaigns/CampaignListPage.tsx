@@ -1,3 +1,60 @@
-export default function CampaignListPage() {
-  return null;
-} // STUB
+import { useQuery } from "@tanstack/react-query";
+import { Plus, Upload } from "lucide-react";
+import { lazy, type ReactNode, Suspense, useState } from "react";
+import { Link } from "react-router";
+import { useCaller } from "@/api/caller";
+import { campaignsQuery } from "@/api/campaigns";
+import { REFRESH_MS } from "@/api/queryClient";
+import { Button } from "@/ui/Button";
+import { Card, Loaded, Page } from "@/ui/Page";
+import { CampaignList } from "./CampaignList";
+import { StorageWarning } from "./CampaignStatus";
+import { InstallCheck } from "./InstallCheck";
+
+// This is the first page, so everything that it rarely shows loads on demand.
+const Dialog = lazy(async () => ({ default: (await import("@/ui/Dialog")).Dialog }));
+const UploadDialog = lazy(async () => ({ default: (await import("@/features/history/UploadDialog")).UploadDialog }));
+const Gallery = lazy(async () => ({ default: (await import("@/features/content/TemplateGallery")).TemplateGallery }));
+
+export default function CampaignListPage(): ReactNode {
+  const { canEdit } = useCaller();
+  const query = useQuery({ ...campaignsQuery, refetchInterval: REFRESH_MS });
+  const [dialog, setDialog] = useState<"install" | "upload" | null>(null);
+  const isEmpty = query.data?.campaigns.length === 0;
+  const actions = (
+    <>
+      {!isEmpty && <Button onClick={() => setDialog("install")}>Install</Button>}
+      {canEdit && (
+        <>
+          <Button onClick={() => setDialog("upload")}>
+            <Upload /> Upload
+          </Button>
+          <Link className="button primary" to="/templates">
+            <Plus /> New campaign
+          </Link>
+        </>
+      )}
+    </>
+  );
+  const nextStep = canEdit ? "Start with a template below." : "Creating one requires an editor key.";
+  return (
+    <Page title="Campaigns" description={isEmpty && `No campaigns yet. ${nextStep}`} actions={actions}>
+      {query.data && <StorageWarning storage={query.data.storage} />}
+      <Loaded query={query}>{({ campaigns }) => !isEmpty && <CampaignList campaigns={campaigns} />}</Loaded>
+      {isEmpty && (
+        <Card title="Install Engage">
+          <InstallCheck />
+        </Card>
+      )}
+      <Suspense>{isEmpty && canEdit && <Gallery />}</Suspense>
+      <Suspense>
+        {dialog === "upload" && <UploadDialog onClose={() => setDialog(null)} />}
+        {dialog === "install" && (
+          <Dialog title="Install Engage" isWide onClose={() => setDialog(null)}>
+            <InstallCheck />
+          </Dialog>
+        )}
+      </Suspense>
+    </Page>
+  );
+}

@@ -1,3 +1,70 @@
-export default function CampaignPage() {
-  return null;
-} // STUB
+import { useQuery } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { Link, useParams } from "react-router";
+import { campaignQuery, campaignsQuery } from "@/api/campaigns";
+import { hasStatus } from "@/api/errors";
+import { REFRESH_MS } from "@/api/queryClient";
+import type { Campaign } from "@/api/types";
+import { kindLabel } from "@/features/content/payload";
+import { History } from "@/features/history/History";
+import { Results } from "@/features/results/Results";
+import { formatDate, humanize } from "@/lib/format";
+import { campaignPath, usePathId } from "@/lib/paths";
+import { Notice } from "@/ui/Notice";
+import { Loaded, Page } from "@/ui/Page";
+import { CampaignActions } from "./CampaignActions";
+import { CampaignSettings } from "./CampaignSettings";
+import { describeSchedule, nameOf, RETENTION, StatusBadge, StatusNotice, StorageWarning } from "./CampaignStatus";
+
+/** The storage usage comes with the list of all campaigns, which can be large. */
+const STORAGE_REFRESH_MS = 30_000;
+
+export default function CampaignPage(): ReactNode {
+  const id = usePathId();
+  const query = useQuery({ ...campaignQuery(id), refetchInterval: REFRESH_MS });
+  if (hasStatus(query.error, 404)) {
+    return (
+      <Page title="Campaign not found">
+        <p>
+          No campaign has the ID {id}. Deleted campaigns are removed after {RETENTION}.
+        </p>
+        <Link to="/campaigns">Go to campaigns</Link>
+      </Page>
+    );
+  }
+  return <Loaded query={query}>{(campaign) => <CampaignTabs key={id} campaign={campaign} />}</Loaded>;
+}
+
+function CampaignTabs({ campaign }: { campaign: Campaign }): ReactNode {
+  const list = useQuery({ ...campaignsQuery, refetchInterval: campaign.blocked_by ? REFRESH_MS : STORAGE_REFRESH_MS });
+  const tabs = campaign.draft ? ["settings", "history"] : ["results", "settings", "history"];
+  const requested = useParams()["*"];
+  const current = tabs.find((tab) => tab === requested) ?? tabs[0];
+  const description = (
+    <div className="row" role="status">
+      <StatusBadge campaign={campaign} />
+      {kindLabel(campaign.kind)} · {describeSchedule(campaign) ?? `Created ${formatDate(campaign.created_at)}`}
+    </div>
+  );
+  return (
+    <Page title={nameOf(campaign)} description={description} actions={<CampaignActions campaign={campaign} />}>
+      <StatusNotice campaign={campaign} />
+      {list.data && <StorageWarning storage={list.data.storage} />}
+      {list.error && <Notice tone="warning">Could not check the response store: {list.error.message}.</Notice>}
+      <nav className="tabs" aria-label="Campaign">
+        {tabs.map((tab) => (
+          <Link
+            key={tab}
+            to={campaignPath(campaign.id) + (tab === "results" ? "" : `/${tab}`)}
+            aria-current={tab === current}
+          >
+            {humanize(tab)}
+          </Link>
+        ))}
+      </nav>
+      {current === "results" && <Results campaign={campaign} />}
+      {current === "settings" && <CampaignSettings campaign={campaign} />}
+      {current === "history" && <History campaign={campaign} />}
+    </Page>
+  );
+}

@@ -2,10 +2,9 @@ import type { ReactNode } from "react";
 import { formatBytes, formatElapsed, formatPercent, formatTime, humanize, NONE } from "@/lib/format";
 import { Button } from "@/ui/Button";
 import { Badge, type Tone } from "@/ui/Notice";
-import { Table } from "@/ui/Table";
+import { numberColumn, Table } from "@/ui/Table";
 import { ackCount, diskUsage, formatLatency, offerCount, ratePerSecond } from "./metrics";
 import type { NodeAction } from "./NodeActionDialog";
-import { numberColumn } from "./numberColumn";
 import { type ClusterStatus, isDrained, type NodeStatus } from "./status";
 
 const STATES: Record<NodeStatus["state"], { tone: Tone; verb?: NodeAction["verb"] }> = {

@@ -3,9 +3,8 @@ import { formatBytes, formatNumber, NONE } from "@/lib/format";
 import { Checkbox, Select } from "@/ui/Field";
 import { Badge } from "@/ui/Notice";
 import { Card, Facts } from "@/ui/Page";
-import { type Column, Table } from "@/ui/Table";
+import { type Column, numberColumn, Table } from "@/ui/Table";
 import { formatLatency } from "./metrics";
-import { numberColumn } from "./numberColumn";
 import { PlacementCard } from "./PlacementCard";
 import type { ClusterStatus, ShardStatus } from "./status";
 

@@ -1,5 +1,6 @@
 import type { Definition, Engagement, Schemas } from "@/api/types";
 import { asBuiltIn } from "@/features/content/payload";
+import { defaultSettleOn } from "@/features/content/settling";
 import { formatList, formatNumber, humanize, plural } from "@/lib/format";
 import { defaultDevices, findDevicePreset } from "./devices";
 import { describeCondition, describeValue } from "./rules/sentences";
@@ -58,9 +59,6 @@ function describeDelivery(engagement: Engagement): Sentences {
   const { payload, show_on, steps, settle_on, window, snooze, priority, group, ...rest } = engagement;
   const { spacing, unseen_after, not_before, ttl, max_offers, targets, ...unknown } = rest;
   const view = asBuiltIn(payload);
-  const isInteractive = view
-    ? view.kind === "survey" || view.kind === "tour" || view.buttons?.length
-    : (steps ?? 1) > 1;
   return {
     Repeat: window && window !== "forever" ? `Every ${describeDuration(window)}` : "Once per user",
     Snooze: snooze && `Shown again ${describeDuration(snooze)} after it is dismissed`,
@@ -74,7 +72,7 @@ function describeDelivery(engagement: Engagement): Sentences {
     "Several devices": targets === "all" && "Shown on all of a user's devices at the same time",
     // The steps of a built-in view follow from its payload.
     Steps: !view && (steps ?? 1) > 1 && String(steps),
-    "Counts as done": settle_on && settle_on !== (isInteractive ? "completed" : "shown") && `When it is ${settle_on}`,
+    "Counts as done": settle_on && settle_on !== defaultSettleOn(view, steps ?? 1) && `When it is ${settle_on}`,
     ...describeUnknown(unknown),
   };
 }

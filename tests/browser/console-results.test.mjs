@@ -1,0 +1,256 @@
+// A campaign's Results tab: scores, trend, funnel, filters, responses and export.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { openBrowser } from "./lib/browser.mjs";
+import {
+  button,
+  checkPage,
+  download,
+  expectText,
+  field,
+  link,
+  MARKUP,
+  openConsole,
+  putCampaign,
+  region,
+} from "./lib/console.mjs";
+import { People } from "./lib/console-people.mjs";
+import { choose, press } from "./lib/keyboard.mjs";
+import { startNode } from "./lib/node.mjs";
+import { startNodeWithNpsQuarter } from "./lib/nps-quarter.mjs";
+import { READ_KEY } from "./lib/tokens.mjs";
+
+const choices = (...ids) => ids.map((id) => ({ id, text: `In the ${id}` }));
+const EASE = { id: "ease", type: "rating", score: "ces", title: "Was it easy?" };
+const VIA = { id: "constructor", type: "some", title: "Where?", choices: choices("web", "app"), other: true };
+const WHY = { id: "why", type: "text", title: "Why?", optional: true };
+const survey = (...questions) => ({ kind: "survey", questions });
+
+let browser;
+let node;
+let people;
+before(async () => {
+  [browser, node] = await Promise.all([openBrowser(), startNode()]);
+  people = new People(node);
+  await putCampaign(node.api, "effort", survey(EASE, VIA, WHY));
+  people.setTags("ann", { plan: "pro" });
+  people.setTags("bob", { plan: "pro" });
+  people.setTags("cy", { plan: MARKUP });
+  const answers = {
+    ann: { ease: 7, constructor: ["web", "app"], why: `${MARKUP}\n${"long ".repeat(300)}`, $lang: "en" },
+    bob: { ease: 6, constructor: ["other"], "constructor.other": "Kiosk", why: "=1+1", $lang: "de" },
+    cy: { ease: 2, constructor: ["web"], why: null, $lang: "de" },
+    odd: { ease: 9999, constructor: { toString: 1 }, why: [1], $lang: { toString: 1 } },
+  };
+  for (const [user, data] of Object.entries(answers)) await people.answer(user, "effort", 3, data);
+});
+after(() => {
+  people.close();
+  return Promise.all([browser.close(), node.remove()]);
+});
+
+const open = (t, path, options) => openConsole(t, browser, node, { path: `/campaigns/${path}`, ...options });
+const visit = (page, path) => page.goto(`${node.url}/console#/campaigns/${path}`);
+const stat = (page, name) => page.getByRole("figure", { name, exact: true });
+const rowOf = (page, user) => page.getByRole("row").filter({ has: link(page, user) });
+
+async function exportRows(page) {
+  const { name, text } = await download(page, () => press(button(page, "Export CSV")));
+  const [header, ...rows] = text.split("\r\n").slice(0, -1);
+  return { name, header, rows: rows.sort() };
+}
+
+async function addFilter(page, subject, condition, value) {
+  await press(button(page, "Add filter"));
+  await choose(field(page, "Filter by"), subject);
+  await choose(field(page, "Condition"), condition);
+  if (value) await field(page, "Value").fill(value);
+  await press(button(page, "Apply"));
+}
+
+test("job: quarterly NPS by month and plan, with the detractors' comments", async (t) => {
+  const now = new Date();
+  const quarter = await startNodeWithNpsQuarter(now);
+  t.after(() => quarter.node.remove());
+  const page = await openConsole(t, browser, quarter.node);
+  // The quarter may end during the test.
+  await page.clock.setFixedTime(now);
+  await press(link(page, "Quarterly NPS"));
+  await expectText(region(page, "Funnel"), /improve first\? 47 53% 26 not asked · 5 left here .* Completed 47 /);
+
+  await choose(field(page, "Date range"), "Last quarter");
+  await choose(field(page, "Interval"), "Month");
+  await choose(field(page, "Split by"), "plan");
+  await expectText(stat(page, "NPS"), "+25.5 51 answers");
+  await expectText(region(page, "Comparison"), /free 0 .* pro \+40 .* team \+58.3 /);
+  await expectText(
+    region(page, "Funnel"),
+    /Responded 51 .* first\? 46 90% 26 not asked · 5 left here .* Completed 46 /,
+  );
+  await expectText(region(page, "Trend"), "free pro team");
+  await checkPage(page, "results");
+  for (const name of ["Trend", "Funnel"]) {
+    const bottom = await region(page, name).evaluate((card) => card.getBoundingClientRect().bottom + scrollY);
+    assert.ok(bottom <= 800, `${name} ends at ${bottom} px`);
+  }
+  await press(page.getByRole("radio", { name: "Table" }));
+  const scores = [
+    ["−25", "+20", "+50"],
+    ["0", "+40", "+50"],
+    ["+25", "+60", "+75"],
+  ];
+  for (const [index, [free, pro, team]] of scores.entries()) {
+    const month = new Date(quarter.dates[index]).toUTCString().split(" ")[2];
+    const row = region(page, "Trend").getByRole("row", { name: month });
+    await expectText(row, ` ${free} (n = 8) ${pro} (n = 5) ${team} (n = 4)`);
+  }
+
+  await addFilter(page, "How likely are you to recommend Acme?", "Detractors");
+  await addFilter(page, "What is the main reason for your score?", "Has a comment");
+  await page.reload();
+  const detractors = quarter.responses.filter(({ data }) => data.nps <= 6 && data.why);
+  await expectText(region(page, "Responses"), `1–${detractors.length} of ${detractors.length},`);
+  for (const { user, data, tags } of detractors) {
+    await expectText(rowOf(page, user), new RegExp(` ${data.nps} \\w+ ${data.why} .*plan: ${tags.plan}`));
+  }
+  await expectText(region(page, "Trend"), /Month free pro team \w+ \d+ −100/);
+  await expectText(stat(page, "Response rate"), "not filtered");
+  const { rows } = await exportRows(page);
+  assert.deepEqual(
+    rows.map((row) => row.split(",")[0]),
+    detractors.map(({ user }) => user).sort(),
+  );
+  await checkPage(page, "results-filtered");
+});
+
+test("filters select by answer, attribute and language, and survive a refresh", async (t) => {
+  const page = await open(t, "effort", { key: READ_KEY });
+  await expectText(region(page, "1. Was it easy?"), /3 answers CES 5 .* 1 invalid answer/);
+  await expectText(region(page, "2. Where?"), "In the web 2 67% In the app 1 33% Other 1 33%");
+  await expectText(region(page, "3. Why?"), `2 answers · 1 skipped =1+1 ${MARKUP}`);
+  await expectText(rowOf(page, "odd"), '9999 (invalid) {"toString":1}');
+  await expectText(rowOf(page, "bob"), "6 Other: Kiosk =1+1 plan: pro Language: German");
+  for (const [filter, score] of [
+    [["Where?", "In the web"], "4.5 2 answers"],
+    [["Where? (Other)", "Contains", "kiosk"], "6 1 answer"],
+    [["Was it easy?", "2"], "2 1 answer"],
+    [["Language", "German"], "4 2 answers"],
+    [["plan", "Is", MARKUP], "2 1 answer"],
+    [["Why?", "Contains", "bold"], "7 1 answer"],
+  ]) {
+    await addFilter(page, ...filter);
+    await expectText(stat(page, "CES"), `CES ${score}`);
+    await page.getByRole("button", { name: `Remove filter: ${filter[0]}` }).click();
+  }
+
+  await addFilter(page, "Was it easy?", "At most", "6");
+  await field(page, "Metric").selectOption("In the web · Where?");
+  await choose(field(page, "Split by"), "Language");
+  await expectText(region(page, "Comparison"), "German 50% 0% 50% 2 2");
+  await people.answer("dee", "effort", 3, { ease: 1, constructor: ["app"] });
+  await expectText(region(page, "Comparison"), "(not set) 0% 100% 0% 1 1");
+  await expectText(stat(page, "CES"), "CES 3 3 answers");
+  assert.ok(await field(page, "Split by").evaluate((select) => select.matches(":focus")));
+  await button(page, "Add filter").click();
+  await checkPage(page, "results-add-filter");
+});
+
+test("dates are UTC days, and an invalid link shows no results", async (t) => {
+  const page = await open(t, "effort?interval=constructor&metric=gone", { timezoneId: "Pacific/Kiritimati" });
+  await field(page, "Date range").selectOption("Custom");
+  await field(page, "From").fill("2020-01-01");
+  await field(page, "To").fill("2020-01-31");
+  await expectText(stat(page, "Responses"), "Responses 0");
+  const request = page.waitForRequest((request) => request.headers().accept === "text/csv");
+  const { name, rows } = await exportRows(page);
+  assert.deepEqual([name, rows], ["responses-effort-from-2020-01-01-to-2020-01-31.csv", []]);
+  assert.equal(new URL((await request).url()).search, `?from=${Date.UTC(2020, 0)}&to=${Date.UTC(2020, 1)}`);
+  for (const [query, message] of [
+    ["from=2020-02-01&to=2020-01-31", "The start date is after the end date."],
+    ['filter=["plan","is"', "invalid filter"],
+    ['filter=["$bad","is","x"]', "$bad"],
+  ]) {
+    await visit(page, `effort?${query}`);
+    await expectText(page.getByRole("alert"), message);
+    assert.equal(await page.getByRole("figure").count(), 0);
+  }
+  await button(page, "Clear filters").click();
+  await rowOf(page, "ann").waitFor();
+});
+
+test("the export suits the locale, and can fail or be cancelled", async (t) => {
+  const page = await open(t, "effort", { locale: "de-DE" });
+  const files = [];
+  page.on("download", (file) => files.push(file));
+  await page.route(/responses$/, (route) => route.fulfill({ contentType: "text/csv", body: "user,at\r\nan" }));
+  await button(page, "Export CSV").click();
+  await expectText(page.getByRole("alert"), "no file was saved");
+  await page.route(/responses$/, () => {});
+  await button(page, "Export CSV").click();
+  await button(page, "Cancel export").click();
+  await page.unroute(/responses$/);
+  const { header, rows } = await exportRows(page);
+  assert.match(header, /^\ufeffuser;.*;attributes\.plan;.*;time \(UTC\);constructor in words$/);
+  assert.match(rows[0], /;\d{4}-\d\d-\d\d \d\d:\d\d:\d\d;"In the web, In the app"$/);
+  assert.match(rows[1], /;'=1\+1;.*;Other: Kiosk$/);
+  assert.equal(files.length, 1);
+  assert.equal(await page.getByRole("alert").count(), 0);
+});
+
+test("answers keep their meaning after an edit", async (t) => {
+  await putCampaign(node.api, "edited", survey(EASE, VIA, WHY));
+  await people.answer("ann", "edited", 3, { ease: 7, constructor: ["app"], why: "Quick" });
+  const info = { id: "more", type: "info", title: "Read more" };
+  await putCampaign(
+    node.api,
+    "edited",
+    survey({ ...EASE, score: "csat" }, { ...VIA, choices: choices("web", "shop") }, info),
+  );
+  const page = await open(t, "edited");
+  await expectText(region(page, "Was it easy? (revision 1)"), "CES 7");
+  await expectText(region(page, "2. Where?"), "In the app (removed) 1 100%");
+  await expectText(region(page, "Why? (removed)"), "Quick");
+  await addFilter(page, "Was it easy? (revision 1)", "7");
+  await expectText(rowOf(page, "ann"), "– In the app – 7 Quick");
+
+  const buttons = [{ text: "Try it" }, { text: "Read on" }];
+  await putCampaign(node.api, "news", { kind: "banner", text: "News", buttons });
+  await people.answer("ann", "news", 1, { button: 1 });
+  await putCampaign(node.api, "news", { kind: "banner", text: "News", buttons: buttons.toReversed() });
+  await visit(page, "news");
+  await addFilter(page, "Button clicked", "Try it");
+  await expectText(region(page, "Button clicked"), "Read on 0 0% Try it 1 100%");
+  await expectText(rowOf(page, "ann"), "Try it");
+  assert.match((await exportRows(page)).rows[0], /,Try it$/);
+});
+
+test("a tour has named steps, and exports its users", async (t) => {
+  await putCampaign(node.api, "tour", { kind: "tour", stops: [{ title: "Search" }, { title: "Share" }] });
+  await people.answer("ann", "tour", 2);
+  await people.answer("bob", "tour", 1);
+  await people.dismiss("bob", "tour");
+  const page = await open(t, "tour");
+  await page.getByText("Delivery totals").click();
+  await expectText(region(page, "Funnel"), /1\. Search 2 .* 2\. Share 1 .* Dismissed 1/);
+  assert.match((await exportRows(page)).rows.join(" "), /^ann,2,completed,.*,Share bob,1,dismissed,.*,Search$/);
+  await checkPage(page, "results-tour");
+});
+
+test("responses are paged, and a split with too many values is explained", async (t) => {
+  await putCampaign(node.api, "custom", { widget: "poll" }, { engagement: { steps: 1, settle_on: "completed" } });
+  await people.answer("ann", "custom", 1, { vote: "first" });
+  const answers = Array.from({ length: 50 }, (_, user) => {
+    people.setTags(`u${user}`, { org: Array.from({ length: 11 }, (_, index) => `${user}-${index}`) });
+    return people.answer(`u${user}`, "custom", 1, { vote: user });
+  });
+  await Promise.all(answers);
+  const page = await open(t, "custom?split=org");
+  await expectText(region(page, "Trend").getByRole("alert"), "500");
+  await expectText(region(page, "Responses"), "1–50 of 51");
+  await button(page, "Older").click();
+  await expectText(region(page, "Responses"), /51–51 of 51.* vote: first/);
+  await button(page, "Newer").click();
+  await link(page, "u7").click();
+  await page.waitForURL(/#\/users\/u7$/);
+});

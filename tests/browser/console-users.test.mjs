@@ -1,0 +1,124 @@
+// A user's page: search, attributes, answers, explanations, deliveries, export and erasure.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { openBrowser } from "./lib/browser.mjs";
+import {
+  button,
+  checkPage,
+  download,
+  expectText,
+  field,
+  link,
+  MARKUP,
+  openConsole,
+  putCampaign,
+  region,
+} from "./lib/console.mjs";
+import { People } from "./lib/console-people.mjs";
+import { press, type } from "./lib/keyboard.mjs";
+import { startNode } from "./lib/node.mjs";
+import { ADMIN_KEY, READ_KEY } from "./lib/tokens.mjs";
+
+const SURVEY = {
+  kind: "survey",
+  questions: [
+    { id: "nps", type: "rating", score: "nps", title: "Would you recommend us?" },
+    { id: "why", type: "text", title: "Why?" },
+  ],
+};
+
+let browser;
+let node;
+let people;
+before(async () => {
+  [browser, node] = await Promise.all([openBrowser(), startNode()]);
+  people = new People(node);
+  await putCampaign(node.api, "nps", SURVEY, { name: "Quarterly NPS" });
+  await putCampaign(node.api, "upgrade", SURVEY, { name: "Upgrade survey", audience: { match: { plan: "free" } } });
+});
+after(() => {
+  people.close();
+  return Promise.all([browser.close(), node.remove()]);
+});
+
+const openAsAdmin = (t, user) =>
+  openConsole(t, browser, node, { key: ADMIN_KEY, path: `users/${encodeURIComponent(user)}` });
+
+async function erase(page, user) {
+  await press(button(page, "Erase"));
+  assert.ok(await button(page, "Erase user").isDisabled());
+  await type(field(page, `Type ${user} to confirm`), user);
+  await press(button(page, "Erase user"));
+  await expectText(page.getByRole("dialog"), `Erased ${user}.`);
+}
+
+test("a read key finds a user's attributes, answers and explanations", async (t) => {
+  await node.api.call("PATCH", "/v1/users/joanna/attributes", { body: { constructor: MARKUP, plan: "pro", seats: 5 } });
+  await people.answer("joanna", "nps", 2, { nps: 9, why: MARKUP });
+  await node.api.publish("joanna", { id: "welcome", payload: {} });
+  const page = await openConsole(t, browser, node, { key: READ_KEY, path: "/users" });
+  await type(field(page, "User ID"), "ANN");
+  await page.keyboard.press("Enter");
+  await press(link(region(page, "Matching users"), "joanna"));
+  await expectText(region(page, "Attributes"), `constructor ${MARKUP} Text plan pro Text seats 5 Number`);
+  await expectText(region(page, "Campaigns"), "Upgrade survey Not in audience");
+  await press(page.getByText("Devices and technical details"));
+  await expectText(page.getByRole("table", { name: "Devices" }), "phone n1 Yes");
+  await expectText(region(page, "Deliveries"), "welcome Offered On phone");
+  assert.equal(await page.getByRole("button", { name: /Export|Erase|Withdraw/ }).count(), 0);
+  await expectText(region(page, "Answers"), /Quarterly NPS.*Would you recommend us\? 9/);
+  await expectText(region(page, "Answers"), MARKUP);
+  await checkPage(page, "user");
+});
+
+test("an admin pages through deliveries, withdraws one and reads its timeline", async (t) => {
+  const user = `a/b%2F,${"x".repeat(120)}`;
+  for (let index = 0; index < 100; index += 1) {
+    await node.api.publish(user, { id: `old-${index}`, payload: {} });
+    await node.api.withdraw(user, `old-${index}`);
+  }
+  await node.api.publish(user, { id: "tip/1", payload: {} });
+  const page = await openAsAdmin(t, user);
+  await press(button(region(page, "Deliveries"), "Newer"));
+  await press(button(page, "Withdraw tip/1"));
+  await press(button(page, "Withdraw delivery"));
+  await expectText(region(page, "Deliveries"), "tip/1 Withdrawn");
+  await expectText(page.locator(":focus"), /^Withdraw$/);
+  await press(button(page, "Timeline of tip/1"));
+  await expectText(page.getByRole("dialog"), /Published.*Withdrawn/);
+  await checkPage(page, "user-timeline");
+});
+
+test("an admin exports and erases a user", async (t) => {
+  await people.answer("bob", "nps", 2, { nps: 3, why: "Too slow" });
+  const page = await openAsAdmin(t, "bob");
+  const file = await download(page, () => button(page, "Export").click());
+  assert.deepEqual([file.name, JSON.parse(file.text).responses[0].data.why], ["user-bob.json", "Too slow"]);
+  await erase(page, "bob");
+  await press(button(page, "Close"));
+  await expectText(region(page, "Answers"), "No answers.");
+  await expectText(page.getByRole("status"), "No user with this exact ID");
+  await button(page, "Export").click();
+  await expectText(page.getByRole("alert"), "No data is held");
+});
+
+test("a merged ID links to its user, and erasing it shows the node's warning", async (t) => {
+  await node.api.publish("anon-17", { id: "welcome", payload: {} });
+  await node.api.call("POST", `/v1/users/${encodeURIComponent("zoë%")}/merge`, { body: { from: "anon-17" } });
+  const page = await openAsAdmin(t, "anon-17");
+  await link(page, "zoë%").click();
+  await expectText(region(page, "Answers"), "merged IDs: anon-17");
+  await page.goBack();
+  await link(page, "zoë%").waitFor();
+  await erase(page, "anon-17");
+  await expectText(page.getByRole("dialog"), "zoë%");
+});
+
+test("a user's answer keeps its meaning after an edit", async (t) => {
+  const modal = (...texts) => ({ kind: "modal", title: "Upgrade?", buttons: texts.map((text) => ({ text })) });
+  await putCampaign(node.api, "offer", modal("Yes", "No thanks"));
+  await people.answer("cy", "offer", 1, { button: 1 });
+  await putCampaign(node.api, "offer", modal("No thanks"));
+  await expectText(region(await openAsAdmin(t, "cy"), "Answers"), "Button clicked: Yes");
+});

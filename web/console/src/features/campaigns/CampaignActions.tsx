@@ -1,0 +1,81 @@
+import { useMutation } from "@tanstack/react-query";
+import { type ReactNode, useEffect, useState } from "react";
+import { Link, useNavigate } from "react-router";
+import { useCaller } from "@/api/caller";
+import { refreshCampaigns } from "@/api/campaigns";
+import { api } from "@/api/client";
+import type { Campaign } from "@/api/types";
+import { TestDialog } from "@/features/editor/TestDialog";
+import { downloadCampaign } from "@/features/history/campaignFile";
+import { isEditable } from "@/features/history/stored";
+import { UploadDialog } from "@/features/history/UploadDialog";
+import { isFilterable, pastOutcomesPath } from "@/features/outcomes/filter";
+import { AddUsersDialog } from "@/features/targeting/AddUsersDialog";
+import { campaignPath } from "@/lib/paths";
+import { Button } from "@/ui/Button";
+import { Menu } from "@/ui/Menu";
+import { ErrorNotice } from "@/ui/Notice";
+import { DeleteDialog, EndDialog } from "./RemovalDialogs";
+
+export function CampaignActions({ campaign }: { campaign: Campaign }): ReactNode {
+  const { id, state, audience, deleted_at } = campaign;
+  const navigate = useNavigate();
+  const [dialog, setDialog] = useState<"test" | "users" | "upload" | "end" | "delete" | null>(null);
+  const close = (): void => setDialog(null);
+  const download = useMutation({ mutationFn: () => downloadCampaign(id) });
+  const caller = useCaller();
+  const canManage = caller.canEdit && !deleted_at;
+  const canEdit = canManage && isEditable(campaign);
+  const isDraft = state === "draft";
+  const items = [
+    canManage && { label: "Send a test", run: () => setDialog("test") },
+    canManage && audience === "listed" && state !== "ended" && { label: "Add users", run: () => setDialog("users") },
+    caller.canEdit && { label: "Duplicate", run: () => navigate(`/new?copy=${encodeURIComponent(id)}`) },
+    !deleted_at && { label: "Download as file", run: () => download.mutate() },
+    canEdit && { label: "Replace from file", run: () => setDialog("upload") },
+    isFilterable(id) && { label: "View outcomes", run: () => navigate(pastOutcomesPath({ id })) },
+    canEdit && !isDraft && { label: "End", run: () => setDialog("end"), isDangerous: true },
+    canManage && { label: "Delete", run: () => setDialog("delete"), isDangerous: true },
+  ];
+  return (
+    <>
+      <ErrorNotice error={download.error} />
+      {canManage && !isDraft && state !== "ended" && <PauseButton id={id} isPaused={state === "paused"} />}
+      {canEdit && (
+        <Link className="button" to={`${campaignPath(id)}/edit`}>
+          Edit
+        </Link>
+      )}
+      {canEdit && isDraft && (
+        <Link className="button primary" to={`${campaignPath(id)}/edit?step=review`}>
+          Review and launch
+        </Link>
+      )}
+      {items.some(Boolean) && <Menu label="More" items={items} />}
+      {dialog === "test" && <TestDialog campaignId={id} onClose={close} />}
+      {dialog === "users" && <AddUsersDialog campaignId={id} onClose={close} />}
+      {dialog === "upload" && <UploadDialog campaignId={id} onClose={close} />}
+      {dialog === "end" && <EndDialog campaign={campaign} onClose={close} />}
+      {dialog === "delete" && <DeleteDialog campaign={campaign} onClose={close} />}
+    </>
+  );
+}
+
+function PauseButton({ id, isPaused }: { id: string; isPaused: boolean }): ReactNode {
+  const { mutate, reset, error, variables, isPending } = useMutation({
+    mutationFn: (paused: boolean) => api.PATCH("/v1/campaigns/{id}", { params: { path: { id } }, body: { paused } }),
+    onSuccess: refreshCampaigns,
+  });
+  // A failed request may have been applied anyway.
+  useEffect(() => {
+    if (variables === isPaused) reset();
+  }, [variables, isPaused, reset]);
+  return (
+    <>
+      <ErrorNotice error={error} isWrite />
+      <Button disabled={isPending} onClick={() => mutate(!isPaused)}>
+        {isPaused ? "Resume" : "Pause"}
+      </Button>
+    </>
+  );
+}

@@ -1,0 +1,97 @@
+import "./campaigns.css";
+import type { ReactNode } from "react";
+import { Link, useSearchParams } from "react-router";
+import type { Campaign } from "@/api/types";
+import { kindLabel } from "@/features/content/payload";
+import { responseRate } from "@/features/results/headline";
+import { describeAudience } from "@/features/targeting/describe";
+import { formatDate, formatPercent, humanize, NONE } from "@/lib/format";
+import { campaignPath } from "@/lib/paths";
+import { TextField } from "@/ui/Field";
+import { type Column, numberColumn, Table } from "@/ui/Table";
+import { CampaignScore } from "./CampaignScore";
+import { describeSchedule, nameOf, StatusBadge, statusOf } from "./CampaignStatus";
+
+const TABS = ["all", "running", "scheduled", "paused", "draft", "ended", "deleted"] as const;
+
+function summarize(campaign: Campaign): string {
+  const { kind, audience, percent, trigger } = campaign;
+  const details = [percent != null && `${percent}% rollout`, trigger && `After ${trigger.event}`];
+  return [kindLabel(kind), describeAudience(audience), ...details, describeSchedule(campaign)]
+    .filter(Boolean)
+    .join(" · ");
+}
+
+function matchesSearch(campaign: Campaign, search: string): boolean {
+  const texts = [campaign.id, campaign.name, statusOf(campaign), campaign.blocked_by && "blocked", summarize(campaign)];
+  return texts.some((text) => text?.toLowerCase().includes(search.trim().toLowerCase()));
+}
+
+function isInTab(campaign: Campaign, tab: (typeof TABS)[number]): boolean {
+  return tab === "all" ? !campaign.deleted_at : statusOf(campaign) === tab;
+}
+
+const COLUMNS: Column<Campaign>[] = [
+  {
+    header: "Campaign",
+    sortBy: nameOf,
+    cell: (row) => (
+      <div className="campaign-name">
+        <Link to={campaignPath(row.id)}>{nameOf(row)}</Link>
+        <p className="muted small">{summarize(row)}</p>
+      </div>
+    ),
+  },
+  { header: "Status", sortBy: statusOf, cell: (row) => <StatusBadge campaign={row} /> },
+  numberColumn("Shown", (row) => (row.draft ? null : row.totals.shown)),
+  numberColumn("Completed", (row) => (row.draft ? null : row.totals.completed)),
+  numberColumn("Responses", (row) => (row.draft ? null : row.responses)),
+  numberColumn("Response rate", responseRate, formatPercent),
+  {
+    header: "Score",
+    isNumeric: true,
+    cell: (row) => (row.kind === "survey" && row.responses ? <CampaignScore campaign={row} /> : NONE),
+  },
+  numberColumn("Created", (row) => row.created_at, formatDate),
+];
+
+export function CampaignList({ campaigns }: { campaigns: Campaign[] }): ReactNode {
+  const [params, setParams] = useSearchParams();
+  const status = TABS.find((tab) => tab === params.get("status")) ?? "all";
+  const search = params.get("search") ?? "";
+  const found = search ? campaigns.filter((campaign) => matchesSearch(campaign, search)) : campaigns;
+  return (
+    <>
+      <div className="heading">
+        <nav className="tabs" aria-label="Status">
+          {TABS.map((tab) => (
+            <Link
+              key={tab}
+              to={`?${new URLSearchParams({ status: tab, ...(search && { search }) })}`}
+              aria-current={tab === status}
+            >
+              {humanize(tab)} <span className="muted small">{found.filter((row) => isInTab(row, tab)).length}</span>
+            </Link>
+          ))}
+        </nav>
+        <TextField
+          type="search"
+          label="Search campaigns"
+          hideLabel
+          placeholder="Search campaigns"
+          value={search}
+          onChange={(text) => setParams({ status, search: text }, { replace: true })}
+        />
+      </div>
+      <div className="card">
+        <Table
+          label="Campaigns"
+          columns={COLUMNS}
+          rows={found.filter((row) => isInTab(row, status))}
+          rowKey={(row) => row.id}
+          empty={search ? "No campaigns in this tab match the search." : "No campaigns in this tab."}
+        />
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,35 @@
+import { useQuery } from "@tanstack/react-query";
+import { type ReactNode, useCallback, useState } from "react";
+import type { Campaign } from "@/api/types";
+import { fetchScore } from "@/features/results/headline";
+import { NONE } from "@/lib/format";
+import { createLimiter } from "./limiter";
+
+const SCORE_REFRESH_MS = 30_000;
+const limit = createLimiter(3);
+
+/** A score reads every response, so it loads only while it is on screen, and reloads only after new activity. */
+export function CampaignScore({ campaign }: { campaign: Campaign }): ReactNode {
+  const [isOnScreen, setOnScreen] = useState(false);
+  const observe = useCallback((element: HTMLDivElement) => {
+    const observer = new IntersectionObserver((entries) => setOnScreen(entries.at(-1)?.isIntersecting ?? false));
+    observer.observe(element);
+    return () => observer.disconnect();
+  }, []);
+  const activity = [campaign.responses, ...campaign.totals.steps].join();
+  const { data, error } = useQuery({
+    queryKey: ["scores", campaign.id, campaign.created_at, campaign.revision],
+    queryFn: async ({ signal }) => ({ activity, score: await limit(signal, () => fetchScore(campaign, signal)) }),
+    subscribed: isOnScreen,
+    staleTime: ({ state }) => (state.data?.activity === activity ? Infinity : SCORE_REFRESH_MS),
+    refetchInterval: ({ state }) => state.data?.activity !== activity && SCORE_REFRESH_MS,
+  });
+  return (
+    <div ref={observe}>
+      <span className="muted">{data?.score?.label}</span> <strong>{data?.score?.text}</strong>
+      {data?.score === null && NONE}
+      {!data && !error && "…"}
+      {error && <p className="small text-danger user-text">Could not load the score: {error.message}</p>}
+    </div>
+  );
+}

@@ -1,0 +1,48 @@
+import { keepPreviousData, useQuery } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { fetchDefinition } from "@/api/campaigns";
+import type { Campaign, Definition } from "@/api/types";
+import { Preview } from "@/features/content/Preview";
+import { describeSettings } from "@/features/targeting/describe";
+import { formatDateTime, formatNumber } from "@/lib/format";
+import { Card, Facts, Loaded } from "@/ui/Page";
+import { InstallCheck } from "./InstallCheck";
+
+async function loadSettings(campaign: Campaign): Promise<Definition> {
+  // A deleted campaign has no definition, but its own fields include every setting.
+  return campaign.deleted_at ? (campaign as Definition) : (await fetchDefinition(campaign.id)).definition;
+}
+
+export function CampaignSettings({ campaign }: { campaign: Campaign }): ReactNode {
+  const { id, created_at, revision, audience, totals } = campaign;
+  const query = useQuery({
+    queryKey: ["settings", id, created_at, revision],
+    queryFn: () => loadSettings(campaign),
+    placeholderData: keepPreviousData,
+    // Structural sharing would copy exact large numbers into plain objects.
+    structuralSharing: false,
+  });
+  const listed = audience === "listed" && formatNumber(totals.listed);
+  return (
+    <Loaded query={query}>
+      {(definition) => (
+        <>
+          <div className="columns">
+            <Card title="Settings">
+              <Facts items={{ ...describeSettings(definition), "Users on the list": listed }} />
+            </Card>
+            <Preview payload={definition.engagement.payload} />
+          </div>
+          <details className="card">
+            <summary>Details for developers</summary>
+            <div className="stack">
+              <Facts items={{ ID: <code>{id}</code>, Revision: revision, Created: formatDateTime(created_at) }} />
+              <InstallCheck />
+              <pre>{JSON.stringify(definition, null, 2)}</pre>
+            </div>
+          </details>
+        </>
+      )}
+    </Loaded>
+  );
+}

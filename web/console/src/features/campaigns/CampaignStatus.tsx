@@ -1,0 +1,74 @@
+import type { ReactNode } from "react";
+import type { Campaign, Schemas } from "@/api/types";
+import { formatBytes, formatDate, formatDateTime, formatPercent, humanize } from "@/lib/format";
+import { Badge, Notice, type Tone } from "@/ui/Notice";
+
+type Status = Campaign["state"] | "deleted";
+
+/** The API does not report the node's setting. */
+export const RETENTION = "the retention period (7 days by default)";
+const STORAGE_WARNING_RATIO = 0.8;
+const TONES: Partial<Record<Status, Tone>> = { running: "good", scheduled: "info", paused: "warning" };
+const ENDED_BY: Record<string, string> = {
+  publisher: "was ended manually",
+  ends_at: "reached its end time",
+  stop_after: "reached its user limit",
+};
+const BLOCKED_BY: Record<string, string> = {
+  storage: "is not being offered to more users, because the response store is full",
+  ledger: "cannot reach some users, because a shard is at or near its memory limit",
+};
+
+/** The API reports a deleted campaign as `ended`. */
+export const statusOf = (campaign: Campaign): Status => (campaign.deleted_at ? "deleted" : campaign.state);
+export const nameOf = ({ id, name }: Pick<Campaign, "id" | "name">): string => name ?? id;
+
+/** Returns the next scheduled change, or null. */
+export function describeSchedule({ state, starts_at, ends_at }: Campaign): string | null {
+  if (state === "scheduled" && starts_at) return `Starts ${formatDateTime(starts_at)}`;
+  return state !== "ended" && ends_at ? `Ends ${formatDateTime(ends_at)}` : null;
+}
+
+export function StatusBadge({ campaign }: { campaign: Campaign }): ReactNode {
+  const status = statusOf(campaign);
+  return (
+    <>
+      <Badge tone={TONES[status]}>{humanize(status)}</Badge>{" "}
+      {campaign.blocked_by && <Badge tone="danger">Blocked</Badge>}
+    </>
+  );
+}
+
+/** Explains why users do not get the campaign. */
+export function StatusNotice({ campaign }: { campaign: Campaign }): ReactNode {
+  const { deleted_at, ended_by, blocked_by, state } = campaign;
+  if (deleted_at) {
+    return (
+      <Notice tone="warning">
+        This campaign was deleted on {formatDate(deleted_at)}. Its results are removed after {RETENTION}. Export them if
+        you need them longer.
+      </Notice>
+    );
+  }
+  if (ended_by) {
+    return <Notice>This campaign {ENDED_BY[ended_by] ?? "ended"}. Its results are kept until you delete it.</Notice>;
+  }
+  if (blocked_by) {
+    const problem = BLOCKED_BY[blocked_by] ?? `is blocked by ${blocked_by}`;
+    return <Notice tone="danger">This campaign {problem}. Users who have it open can finish.</Notice>;
+  }
+  return state === "draft" && <Notice>This campaign is a draft. Users do not get it until it is launched.</Notice>;
+}
+
+export function StorageWarning({ storage }: { storage: Schemas["StorageAnswer"] }): ReactNode {
+  const { bytes, max_bytes, full } = storage;
+  if (!full && bytes < max_bytes * STORAGE_WARNING_RATIO) return null;
+  const level = full ? "full" : `${formatPercent(bytes / max_bytes)} full`;
+  return (
+    <Notice tone={full ? "danger" : "warning"}>
+      <strong>{`The response store is ${level} (${formatBytes(bytes)} of ${formatBytes(max_bytes)}).`}</strong> While it
+      is full, campaigns that collect responses are not offered to more users. Stored responses are kept. Delete
+      campaigns that you no longer need, or ask an operator to raise <code>responses.max_bytes</code>.
+    </Notice>
+  );
+}

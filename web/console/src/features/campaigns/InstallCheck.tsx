@@ -1,0 +1,41 @@
+import { useQuery } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { api, bodyOf, NODE_URL } from "@/api/client";
+import { REFRESH_MS } from "@/api/queryClient";
+import { plural } from "@/lib/format";
+import { CopyableText } from "@/ui/Button";
+import { Notice } from "@/ui/Notice";
+import { Loaded } from "@/ui/Page";
+
+const URL_ATTRIBUTE = NODE_URL.pathname === "/" ? "" : ` data-url="${NODE_URL.href.slice(0, -1)}"`;
+const SCRIPT_TAG = `<script type="module" src="${NODE_URL.href}engage-ui.js"${URL_ATTRIBUTE} data-token-url="/engage-token"></script>`;
+
+/** Shows the script tag, and whether any device is connected. */
+export function InstallCheck(): ReactNode {
+  const query = useQuery({
+    queryKey: ["connections"],
+    queryFn: ({ signal }) => bodyOf(api.GET("/v1/connections", { signal })),
+    refetchInterval: REFRESH_MS,
+  });
+  return (
+    <div className="stack">
+      <Loaded query={query}>
+        {({ connections }) =>
+          connections > 0 ? (
+            <Notice tone="good">
+              Engage is installed. {plural(connections, "device is", "devices are")} connected.
+            </Notice>
+          ) : (
+            <Notice tone="neutral">Waiting for a device to connect. Add the script tag, then open your app.</Notice>
+          )
+        }
+      </Loaded>
+      <p className="muted">
+        Add this tag to your pages once, for all campaigns. Serve <code>/engage-token</code> from your own server, and
+        add your site's origin to <code>http.allowed_origins</code>. If users reach Engage at another URL, change it in
+        the tag.
+      </p>
+      <CopyableText text={SCRIPT_TAG} label="Copy script tag" />
+    </div>
+  );
+}

@@ -1,0 +1,54 @@
+import type { UseQueryResult } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import type { Campaign } from "@/api/types";
+import { formatNumber } from "@/lib/format";
+import { Badge } from "@/ui/Notice";
+import { Card, Facts, Loaded } from "@/ui/Page";
+import { type Bar, Bars } from "./Bars";
+import { deliveryFunnel, responseFunnel } from "./funnelSteps";
+import type { Summary } from "./queries";
+import type { ResultQuestion } from "./questions/model";
+
+interface FunnelProps {
+  campaign: Campaign;
+  questions?: ResultQuestion[];
+  summary?: UseQueryResult<Summary>;
+  isFiltered: boolean;
+}
+
+const renderSteps = (steps: Bar[]): ReactNode => <Bars bars={steps} total={steps[0]?.count ?? 0} />;
+
+export function Funnel({ campaign, questions = [], summary, isFiltered }: FunnelProps): ReactNode {
+  const { kind, totals } = campaign;
+  const usesSummary = isFiltered && kind === "survey" && summary;
+  const states = {
+    "Not reached yet": totals.waiting,
+    "Not finished yet": totals.open,
+    Completed: totals.completed,
+    Dismissed: totals.dismissed,
+    Expired: totals.expired,
+    Withdrawn: totals.withdrawn,
+    Dropped: totals.dropped,
+  };
+  return (
+    <Card title="Funnel" actions={isFiltered && <Badge>{usesSummary ? "Matching responses" : "Not filtered"}</Badge>}>
+      {usesSummary ? (
+        <Loaded query={summary}>{(data) => renderSteps(responseFunnel(questions, data))}</Loaded>
+      ) : (
+        renderSteps(deliveryFunnel(campaign, questions, summary?.data))
+      )}
+      <details>
+        <summary>Delivery totals{isFiltered && " (not filtered)"}</summary>
+        <div className="stack">
+          <Facts
+            items={Object.fromEntries(Object.entries(states).map(([name, count]) => [name, formatNumber(count)]))}
+          />
+          <p className="muted small">
+            Users who get the campaign again count each time. A delivery is dropped if a limit is reached or its user is
+            erased.
+          </p>
+        </div>
+      </details>
+    </Card>
+  );
+}

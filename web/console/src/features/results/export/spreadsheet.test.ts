@@ -1,0 +1,22 @@
+import { expect, test } from "vitest";
+import { questionsOf } from "../questions/model";
+import { toSpreadsheet } from "./spreadsheet";
+
+const pick = { id: "pick", type: "one", choices: [{ id: "a", text: "=A1,+B1" }] };
+const questions = questionsOf({ kind: "survey", questions: [{ id: "size", type: "text", input: "number" }, pick] });
+
+async function convert(error?: Error): Promise<string> {
+  async function* bytes() {
+    for (const byte of Buffer.from('user,at,size,pick,attributes\r\n"é\r\n""",0,3.5,a,{}\r\n'))
+      yield Uint8Array.of(byte);
+    if (error) throw error;
+  }
+  const response = new Response(ReadableStream.from(bytes()), { headers: { "content-type": "text/csv" } });
+  return (await toSpreadsheet(response, { questions, stops: [], locale: "de" }, () => {})).text();
+}
+
+test("rows can be split anywhere, and get decimal commas and no formulas", async () => {
+  expect(await convert()).toContain(`words\r\n"é\r\n""";0;"3,5";a;{};1970-01-01 00:00:00;"'=A1,'+B1"\r\n`);
+});
+
+test("an aborted stream gives no file", () => expect(convert(new Error("aborted"))).rejects.toThrow("aborted"));

@@ -1,0 +1,53 @@
+import { languageName } from "@/features/content/payload";
+import { LANGUAGE, OTHER, type ResultQuestion } from "../questions/model";
+import { TEXT_CONDITIONS } from "../questions/text";
+import { viewOf } from "../questions/viewOf";
+import type { Condition, Filter } from "./filter";
+
+/** A question, an attribute or the language, with the conditions that a filter can test. */
+export interface Subject {
+  name: string;
+  label: string;
+  conditions: Condition[];
+  /** The summary's `by` parameter that lists the values in use. */
+  by?: string;
+}
+
+const ATTRIBUTE_CONDITIONS: Condition[] = [
+  { label: "Is", operator: "is" },
+  { label: "Is not", operator: "not" },
+  { label: "Contains", operator: "contains" },
+  { label: "At least", operator: "min" },
+  { label: "At most", operator: "max" },
+  { label: "Is set", operator: "set", value: "" },
+  { label: "Is not set", operator: "unset", value: "" },
+];
+
+export const LANGUAGE_SUBJECT: Subject = {
+  name: `answer.${LANGUAGE}`,
+  label: "Language",
+  conditions: [{ label: "Not set", operator: "unset", value: "" }],
+  by: LANGUAGE,
+};
+
+const attributeSubject = (name: string): Subject => ({ name, label: name, conditions: ATTRIBUTE_CONDITIONS, by: name });
+
+function questionSubjects(question: ResultQuestion): Subject[] {
+  const answer = { name: `answer.${question.key}`, label: question.title, conditions: viewOf(question).conditions };
+  const writeIn = { name: `${answer.name}.${OTHER}`, label: `${question.title} (Other)`, conditions: TEXT_CONDITIONS };
+  const hasWriteIn =
+    "choices" in question && question.key === question.id && question.choices.some(({ key }) => key === OTHER);
+  return hasWriteIn ? [answer, writeIn] : [answer];
+}
+
+export function subjectsOf(questions: ResultQuestion[], attributes: string[]): Subject[] {
+  return [...questions.flatMap(questionSubjects), LANGUAGE_SUBJECT, ...attributes.map(attributeSubject)];
+}
+
+/** Returns the subject and the condition of a filter as text, such as `plan` and `is pro`. */
+export function describeFilter([name, operator, value]: Filter, subjects: Subject[]): [string, string] {
+  const { label, conditions, by } = subjects.find((subject) => subject.name === name) ?? attributeSubject(name);
+  const fixed = conditions.find((condition) => condition.operator === operator && condition.value === value);
+  const verb = ATTRIBUTE_CONDITIONS.find((condition) => condition.operator === operator)?.label ?? operator;
+  return [label, fixed?.label ?? `${verb.toLowerCase()} ${by === LANGUAGE ? languageName(value) : value}`];
+}

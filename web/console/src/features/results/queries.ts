@@ -1,0 +1,104 @@
+// Requests for results. Each one may scan all responses of the campaign, so they are repeated sparingly.
+
+import { keepPreviousData, type UseQueryResult, useQuery } from "@tanstack/react-query";
+import { revisionsQuery } from "@/api/campaigns";
+import { api, bodyOf } from "@/api/client";
+import { hasStatus } from "@/api/errors";
+import type { Campaign, Schemas } from "@/api/types";
+import type { Interval } from "./filters/dates";
+import type { Selection } from "./filters/filter";
+import type { History } from "./questions/history";
+import { questionsOf } from "./questions/model";
+
+export type Summary = Schemas["SummaryAnswer"];
+export type ResponseLine = Schemas["ResponseLine"];
+type ResponsePage = { lines: ResponseLine[]; next: string | null };
+type Scan<T> = { value: T; version: string; durationMs: number };
+
+export const PAGE_SIZE = 50;
+/** A reload waits at least this long, and `PAUSE_FACTOR` times as long as the previous request took. */
+const PAUSE_MIN_MS = 1000;
+const PAUSE_FACTOR = 10;
+const RETRY_MS = 10_000;
+/** An answer can change without changing the campaign's totals, so results also expire. */
+const MAX_AGE_MS = 60_000;
+
+/** Loads a result, and reloads it after the campaign has changed. A null `key` disables the request. */
+function useScan<T>(
+  campaign: Campaign,
+  key: unknown[] | null,
+  load: (signal: AbortSignal) => Promise<T>,
+  { keepsPrevious = false } = {},
+): UseQueryResult<T> {
+  const version = JSON.stringify([campaign.revision, campaign.responses, campaign.totals]);
+  function pauseMs({ state: { data, error } }: { state: { data?: Scan<T>; error: Error | null } }): number {
+    if (error) return hasStatus(error, 400) ? MAX_AGE_MS : RETRY_MS;
+    return Math.max(data?.version === version ? MAX_AGE_MS : PAUSE_MIN_MS, PAUSE_FACTOR * (data?.durationMs ?? 0));
+  }
+  return useQuery<Scan<T>, Error, T>({
+    queryKey: ["results", campaign.id, campaign.created_at, key],
+    enabled: key !== null,
+    queryFn: async ({ signal }) => {
+      const start = performance.now();
+      return { value: await load(signal), version, durationMs: performance.now() - start };
+    },
+    select: ({ value }) => value,
+    staleTime: pauseMs,
+    refetchInterval: pauseMs,
+    // Structural sharing would lose a key named `__proto__`.
+    structuralSharing: false,
+    placeholderData: keepsPrevious ? keepPreviousData : undefined,
+  });
+}
+
+export function useSummary(
+  campaign: Campaign,
+  query: (Selection & { interval?: Interval; by?: string }) | null,
+): UseQueryResult<Summary> {
+  const params = { path: { id: campaign.id }, query: query ?? {} };
+  return useScan(campaign, query && ["summary", query], (signal) =>
+    bodyOf(api.GET("/v1/campaigns/{id}/summary", { params, signal })),
+  );
+}
+
+export function useResponses(
+  campaign: Campaign,
+  selection: Selection | null,
+  after?: string,
+): UseQueryResult<ResponsePage> {
+  const params = { path: { id: campaign.id }, query: { ...selection, limit: PAGE_SIZE, after } };
+  async function load(signal: AbortSignal): Promise<ResponsePage> {
+    const { data = "", response } = await api.GET("/v1/campaigns/{id}/responses", { params, parseAs: "text", signal });
+    const lines = data.split("\n").filter(Boolean);
+    return { lines: lines.map((line) => JSON.parse(line)), next: response.headers.get("engage-cursor") };
+  }
+  return useScan(campaign, selection && ["responses", params.query], load, { keepsPrevious: after !== undefined });
+}
+
+/** Returns the questions of the current revision and, once they are loaded, of the earlier ones. */
+export function useHistory({ id, revision, created_at, engagement }: Campaign): {
+  history: History;
+  error: Error | null;
+} {
+  const { queryKey, queryFn } = revisionsQuery(id);
+  const { data = [], error } = useQuery({
+    queryKey: [...queryKey, `${created_at} ${revision}`],
+    queryFn,
+    enabled: revision > 1,
+    staleTime: Number.POSITIVE_INFINITY,
+  });
+  const stored = data.map((entry) => ({
+    revision: entry.revision,
+    questions: questionsOf(entry.definition.engagement.payload),
+  }));
+  return { history: stored.length > 0 ? stored : [{ revision, questions: questionsOf(engagement?.payload) }], error };
+}
+
+/** Requests the selected responses as CSV. Without a selection, it requests one row per user with the last step. */
+export async function requestCsv(id: string, selection: Selection | null, signal: AbortSignal): Promise<Response> {
+  const options = { headers: { accept: "text/csv" }, parseAs: "stream", signal } as const;
+  const call = selection
+    ? api.GET("/v1/campaigns/{id}/responses", { params: { path: { id }, query: selection }, ...options })
+    : api.GET("/v1/campaigns/{id}/answers", { params: { path: { id } }, ...options });
+  return (await call).response;
+}

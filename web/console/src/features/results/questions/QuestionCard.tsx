@@ -1,0 +1,29 @@
+import type { ReactNode } from "react";
+import { formatNumber, plural } from "@/lib/format";
+import { Card } from "@/ui/Page";
+import type { ResponseLine, Summary } from "../queries";
+import { fieldsOf, own, type ResultQuestion } from "./model";
+import { countsOf } from "./view";
+import { viewOf } from "./viewOf";
+
+export function QuestionCard(props: { question: ResultQuestion; summary: Summary; latest: ResponseLine[] }): ReactNode {
+  const { question, summary, latest } = props;
+  const counts = countsOf(summary.groups[0], question);
+  const skipped = own(summary.progress, question.key)?.skipped;
+  const isNumbered = question.type !== "buttons" && !question.isRemoved;
+  const answers = latest.map(({ data }) => fieldsOf(data));
+  return (
+    <Card
+      title={isNumbered ? `${question.position + 1}. ${question.title}` : question.title}
+      description={plural(counts.count, "answer") + (skipped ? ` · ${formatNumber(skipped)} skipped` : "")}
+    >
+      {counts.count > 0 && viewOf(question).render(counts, answers)}
+      {counts.invalid > 0 && (
+        <p className="text-warning small">
+          Not counted: {plural(counts.invalid, "invalid answer")}. The export includes answers that do not fit the
+          question.
+        </p>
+      )}
+    </Card>
+  );
+}

@@ -1,0 +1,106 @@
+// The questions of a payload as the results show them, with texts in the payload's own language.
+
+import { asBuiltIn, type Question, type Score, scaleOf, type Texts, textOf } from "@/features/content/payload";
+import { isObject } from "@/lib/json";
+
+interface Base {
+  /** The key of the answer in a response's data. */
+  id: string;
+  /** The key in summaries, filters and CSV. It is `id@revision` if a later question has the same ID. */
+  key: string;
+  title: string;
+  position: number;
+  isRemoved?: boolean;
+}
+
+export interface Choice {
+  /** A choice's ID, or a button's position. */
+  key: string;
+  id: string | undefined;
+  text: string;
+}
+
+export type Rating = Base & { type: "rating"; score?: Score; scale: [number, number]; ends: [string, string] };
+export type Choices = Base & { type: "one" | "some" | "buttons"; choices: Choice[] };
+export type FreeText = Base & { type: "text"; isNumber: boolean };
+export type Info = Base & { type: "info" };
+export type ResultQuestion = Rating | Choices | FreeText | Info;
+
+export const LANGUAGE = "$lang";
+export const OTHER = "other";
+
+/** Reads an own property, because a question or choice may have an ID such as `constructor`. */
+export function own<T>(record: Record<string, T> | undefined, key: string): T | undefined {
+  return record && Object.hasOwn(record, key) ? record[key] : undefined;
+}
+
+/** A response's data can be any JSON value. Only an object has fields. */
+export const fieldsOf = (data: unknown): Record<string, unknown> => (isObject(data) ? data : {});
+
+function fromSurvey(question: Question, position: number, text: (texts?: Texts) => string): ResultQuestion {
+  const base = { id: question.id, key: question.id, title: text(question.title), position };
+  switch (question.type) {
+    case "rating": {
+      const { score, low, high } = question;
+      return { ...base, type: "rating", score, scale: scaleOf(question), ends: [text(low), text(high)] };
+    }
+    case "one":
+    case "some": {
+      const all = [...question.choices, ...(question.other ? [{ id: OTHER, text: "Other" }] : [])];
+      const choices = all.map((choice) => ({ key: choice.id, id: choice.id, text: text(choice.text) }));
+      return { ...base, type: question.type, choices };
+    }
+    case "text":
+      return { ...base, type: "text", isNumber: question.input === "number" };
+    default:
+      question.type satisfies "info";
+      return { ...base, type: "info" };
+  }
+}
+
+/** Returns a survey's questions, or the single question `button` for a message with buttons. */
+export function questionsOf(payload: unknown): ResultQuestion[] {
+  const view = asBuiltIn(payload);
+  if (!view || view.kind === "tour") return [];
+  const text = (texts?: Texts): string => formatValue(textOf(texts ?? "", view.lang));
+  if (view.kind === "survey") return view.questions.map((item, index) => fromSurvey(item, index, text));
+  const choices = (view.buttons ?? []).map((item, index) => ({
+    key: String(index + 1),
+    id: item.id,
+    text: text(item.text),
+  }));
+  if (choices.length === 0) return [];
+  return [{ id: "button", key: "button", title: "Button clicked", position: 0, type: "buttons", choices }];
+}
+
+export function stopTitlesOf(payload: unknown): string[] {
+  const view = asBuiltIn(payload);
+  return view?.kind === "tour" ? view.stops.map(({ title }) => textOf(title, view.lang)) : [];
+}
+
+/** Formats any JSON value. The items of a list are joined with commas. */
+export function formatValue(value: unknown): string {
+  return [value ?? []]
+    .flat()
+    .map((item) => (typeof item === "string" ? item : JSON.stringify(item)))
+    .join(", ");
+}
+
+/** Formats the answer in a response's data, with the texts of its choices and any write-in. */
+export function formatAnswer(question: ResultQuestion, data: Record<string, unknown>): string {
+  const answer = own(data, question.id);
+  if (question.type === "info" && answer != null) return "Clicked";
+  if (!("choices" in question)) return formatValue(answer);
+  const writeIn = formatValue(own(data, `${question.id}.${OTHER}`));
+  const choiceText = (key: string): string =>
+    key === OTHER && writeIn
+      ? `Other: ${writeIn}`
+      : (question.choices.find((choice) => choice.key === key)?.text ?? key);
+  return [answer ?? []].flat().map(formatValue).map(choiceText).join(", ");
+}
+
+/** Returns the fields of a response's data that answer none of the questions. */
+export function extraFields(questions: ResultQuestion[], data: Record<string, unknown>): [string, unknown][] {
+  const known = [LANGUAGE, ...questions.flatMap(({ id }) => [id, `${id}.${OTHER}`])];
+  return Object.entries(data).filter(([name]) => !known.includes(name));
+}

@@ -1,0 +1,38 @@
+import type { ReactNode } from "react";
+import { formatNumber } from "@/lib/format";
+import type { Condition } from "../filters/filter";
+import { type FreeText, own } from "./model";
+import type { QuestionView } from "./view";
+
+const QUOTES_MAX = 4;
+
+export const TEXT_CONDITIONS: Condition[] = [
+  { label: "Has a comment", operator: "set", value: "" },
+  { label: "Has no comment", operator: "unset", value: "" },
+  { label: "Contains", operator: "contains" },
+];
+
+export function textView({ key, isNumber }: FreeText): QuestionView {
+  return {
+    conditions: TEXT_CONDITIONS,
+    measures: [{ id: "count", label: "Comments", read: ({ count }) => count, format: formatNumber }],
+    render: (_, latest) => {
+      const answers = latest.map((data) => own(data, key));
+      const valid = answers.filter((answer) => typeof answer === "string" || (isNumber && typeof answer === "number"));
+      return <Quotes texts={[...new Set(valid.map(String))].slice(0, QUOTES_MAX)} />;
+    },
+  };
+}
+
+function Quotes({ texts }: { texts: string[] }): ReactNode {
+  return (
+    <>
+      {texts.map((text) => (
+        <blockquote key={text} className="result-quote user-text">
+          {text}
+        </blockquote>
+      ))}
+      <p className="muted small">All answers are under Responses. Add a filter to search them.</p>
+    </>
+  );
+}

@@ -1,0 +1,39 @@
+// The interface between the question types and the results page.
+
+import type { ReactNode } from "react";
+import type { Schemas } from "@/api/types";
+import { formatPercent } from "@/lib/format";
+import type { Condition } from "../filters/filter";
+import { own, type ResultQuestion } from "./model";
+
+export type Counts = Schemas["QuestionSummary"];
+export type Group = Schemas["SummaryGroup"];
+
+/** A number that the trend plots and the split compares. */
+export interface Measure {
+  id: string;
+  label: string;
+  read: (counts: Counts) => number | null;
+  format: (value: number) => string;
+  domain?: [number, number];
+}
+
+export interface QuestionView {
+  conditions: Condition[];
+  measures: Measure[];
+  /** Renders the body of the question's card. `latest` has the data of the newest responses. */
+  render: (counts: Counts, latest: Record<string, unknown>[]) => ReactNode;
+}
+
+export function countsOf(group: Group | undefined, { key }: ResultQuestion): Counts {
+  return own(group?.questions, key) ?? { count: 0, invalid: 0, counts: {} };
+}
+
+export const sum = (numbers: number[]): number => numbers.reduce((total, number) => total + number, 0);
+export const countOf = ({ counts }: Counts, keys: string[]): number => sum(keys.map((key) => own(counts, key) ?? 0));
+
+/** Measures the share of valid answers that are one of `keys`. */
+export function shareMeasure(label: string, keys: string[]): Measure {
+  const read = (counts: Counts): number | null => (counts.count > 0 ? countOf(counts, keys) / counts.count : null);
+  return { id: keys.join("-"), label, read, format: formatPercent, domain: [0, 1] };
+}

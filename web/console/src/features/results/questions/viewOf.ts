@@ -1,0 +1,21 @@
+import { choicesView } from "./choices";
+import { infoView } from "./info";
+import type { ResultQuestion } from "./model";
+import { ratingView } from "./rating";
+import { textView } from "./text";
+import type { QuestionView } from "./view";
+
+export function viewOf(question: ResultQuestion): QuestionView {
+  switch (question.type) {
+    case "rating":
+      return ratingView(question);
+    case "one":
+    case "some":
+    case "buttons":
+      return choicesView(question);
+    case "text":
+      return textView(question);
+    case "info":
+      return infoView;
+  }
+}

@@ -1,0 +1,70 @@
+import type { ReactNode } from "react";
+import { Link } from "react-router";
+import { formatDateTime, humanize, NONE } from "@/lib/format";
+import { isObject } from "@/lib/json";
+import { userPath } from "@/lib/paths";
+import { Badge } from "@/ui/Notice";
+import type { Column } from "@/ui/Table";
+import { AnswerList } from "./AnswerList";
+import type { ResponseLine } from "./queries";
+import { counterpartOf, type History } from "./questions/history";
+import { extraFields, fieldsOf, formatAnswer, LANGUAGE, own, type ResultQuestion } from "./questions/model";
+import { RatingBadge } from "./questions/rating";
+
+/** Returns the columns of the responses table. Each response is read against the revision that its user answered. */
+export function responseColumns(
+  lines: ResponseLine[],
+  questions: ResultQuestion[],
+  history: History,
+): (Column<ResponseLine> | false)[] {
+  const askedIn = ({ revision }: ResponseLine): ResultQuestion[] =>
+    (revision ? history.find((entry) => entry.revision === revision) : history.at(-1))?.questions ?? [];
+  function otherData(line: ResponseLine): unknown {
+    if (!isObject(line.data)) return line.data;
+    const shown = askedIn(line).filter((asked) => counterpartOf(asked, questions));
+    const fields = extraFields(shown, line.data);
+    return fields.length > 0 ? Object.fromEntries(fields) : null;
+  }
+  return [
+    { header: "User", cell: (line) => <Respondent line={line} /> },
+    ...questions.map((question) => ({
+      header: question.title,
+      cell: (line: ResponseLine) => {
+        const asked = askedIn(line).find((candidate) => counterpartOf(candidate, questions) === question);
+        return <Answer question={asked} data={fieldsOf(line.data)} />;
+      },
+    })),
+    lines.some((line) => otherData(line) !== null) && {
+      header: "Data",
+      cell: (line) => <AnswerList data={otherData(line)} />,
+    },
+    {
+      header: "Attributes",
+      cell: ({ attributes, data }) => (
+        <div className="row small result-attributes">
+          <AnswerList data={{ ...attributes, [LANGUAGE]: fieldsOf(data)[LANGUAGE] }} />
+        </div>
+      ),
+    },
+  ];
+}
+
+function Respondent({ line: { user, at, state, step, late } }: { line: ResponseLine }): ReactNode {
+  return (
+    <>
+      <Link className="user-text" to={userPath(user)}>
+        {user}
+      </Link>
+      <div className="muted small nowrap">{formatDateTime(at)}</div>
+      {state !== "completed" && <Badge>{`${humanize(state)} after step ${step}`}</Badge>} {late && <Badge>Late</Badge>}
+    </>
+  );
+}
+
+function Answer({ question, data }: { question?: ResultQuestion; data: Record<string, unknown> }): ReactNode {
+  const value = question && own(data, question.id);
+  if (!question || value == null) return <span className="muted">{value === null ? "Skipped" : NONE}</span>;
+  if (question.type === "rating" && typeof value === "number")
+    return <RatingBadge question={question} rating={value} />;
+  return <div className={`user-text result-answer ${question.type}`}>{formatAnswer(question, data)}</div>;
+}
