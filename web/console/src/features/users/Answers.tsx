@@ -46,7 +46,7 @@ function UserResponse({ campaign: id, at, state, data, revision }: Schemas["Expo
   // An edit can move buttons and remove choices. Without the answered revision, the data is shown as it was sent.
   const answered = revisions.find((entry) => entry.revision === revision);
   return (
-    <>
+    <div>
       <div className="heading">
         <h3>
           <Link to={campaignPath(id)}>{revisions[0]?.definition.name ?? id}</Link>
@@ -55,8 +55,10 @@ function UserResponse({ campaign: id, at, state, data, revision }: Schemas["Expo
           {humanize(state)} · {formatDateTime(at)}
         </span>
       </div>
-      <ErrorNotice error={error} />
-      {!isPending && <AnswerList data={data} payload={answered?.definition.engagement.payload} />}
-    </>
+      <ErrorNotice error={error ?? revisions.error} />
+      {!isPending && !revisions.isLoading && (
+        <AnswerList data={data} payload={answered?.definition.engagement.payload} />
+      )}
+    </div>
   );
 }

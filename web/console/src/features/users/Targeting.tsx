@@ -1,7 +1,6 @@
 import type { ReactNode } from "react";
 import { Link } from "react-router";
 import { api } from "@/api/client";
-import { toSentences } from "@/api/errors";
 import type { Schemas } from "@/api/types";
 import { campaignPath } from "@/lib/paths";
 import { Badge, type Tone } from "@/ui/Notice";
@@ -30,7 +29,7 @@ const REASONS: Record<Schemas["ExplainReason"], { label: string; tone?: Tone }> 
 const CAMPAIGN_COLUMNS: Column<Schemas["ExplainedCampaign"]>[] = [
   { header: "Campaign", cell: ({ id, name }) => <Link to={campaignPath(id)}>{name ?? id}</Link> },
   { header: "Status", cell: ({ reason }) => <Badge tone={REASONS[reason].tone}>{REASONS[reason].label}</Badge> },
-  { header: "Reason", cell: ({ detail }) => toSentences(detail) },
+  { header: "Reason", cell: ({ detail }) => detail },
 ];
 
 const TYPE_LABELS: Record<string, string> = { string: "Text", number: "Number", boolean: "Boolean", object: "List" };
