@@ -114,7 +114,7 @@ test("job: quarterly NPS by month and plan, with the detractors' comments", asyn
   for (const { user, data, tags } of detractors) {
     await expectText(rowOf(page, user), new RegExp(` ${data.nps} \\w+ ${data.why} .*plan: ${tags.plan}`));
   }
-  await expectText(region(page, "Trend"), /Month free pro team \w+ \d+ −100/);
+  await expectText(region(page, "Trend"), /Month free pro \w+ \d+ −100/);
   await expectText(stat(page, "Response rate"), "not filtered");
   const { rows } = await exportRows(page);
   assert.deepEqual(

@@ -27,7 +27,7 @@ test("screenshots", async (t) => {
   async function take(name, path, height, ...texts) {
     await page.setViewportSize({ width: 1280, height });
     await page.goto(`${node.url}/console#${path}`);
-    for (const text of texts) await page.getByText(text).first().waitFor();
+    for (const text of texts) await page.getByText(text).filter({ visible: true }).first().waitFor();
     await page.screenshot({ path: fileURLToPath(new URL(`../../docs/images/console-${name}.png`, import.meta.url)) });
   }
 
@@ -41,9 +41,9 @@ test("screenshots", async (t) => {
   await putCampaign(node.api, "csat", CSAT, { ...TARGETING, draft: true });
 
   const results = `/campaigns/${NPS_ID}?range=last-quarter&interval=month&split=plan`;
-  await take("results", results, 1010, "+100", "Detractors", "newest first");
+  await take("results", results, 776, "+100", "Detractors", "newest first");
   await take("editor", "/new?template=nps", 860, "Very likely");
-  await take("audience", "/campaigns/csat/edit?step=audience", 860, "known users", "How was checkout?");
+  await take("audience", "/campaigns/csat/edit?step=audience", 890, "known users", "How was checkout?");
   await take("review", "/campaigns/csat/edit?step=review", 920, "Ready to launch?", "known users");
   await putCampaign(node.api, "csat", CSAT, TARGETING);
   await take("user", `/users/${encodeURIComponent(user)}`, 660, "Not in audience", "signed_up", "How likely");

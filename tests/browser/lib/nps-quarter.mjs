@@ -55,8 +55,6 @@ const PRAISE = [
   "The new search is excellent.",
   "Our whole team uses it daily.",
 ];
-const NAMES = "amara ben chloe diego elif farid greta hiro ines jonas kavya liam mei noah olga priya rafael".split(" ");
-const COMPANIES = ["northwind", "brightlabs", "fernway"];
 const COUNTRIES = ["US", "DE", "GB", "US", "BR"];
 
 function clockAt(ms) {
@@ -74,7 +72,7 @@ function responsesOf(month) {
     const details = nps >= 9 ? { why: PRAISE[(index + month) % PRAISE.length] } : { area, why };
     const leavesEarly = nps === 7;
     return {
-      user: `${NAMES[index]}@${COMPANIES[month]}.example`,
+      user: `user-${100 * (month + 1) + index}`,
       tags: { plan, country: COUNTRIES[index % COUNTRIES.length] },
       step: leavesEarly ? 1 : 3,
       data: { nps, ...(!leavesEarly && details), $lang: "en" },
@@ -105,14 +103,14 @@ export async function startNodeWithNpsQuarter(now = new Date()) {
       node.variables = clockAt(date);
       await node.start();
       if (month === 0) await putCampaign(node.api, NPS_ID, SURVEY, { name: "Quarterly NPS" });
-      const silent = NAMES.slice(0, 12).map((name) => ({ user: `${name}-${month}`, step: 0 }));
+      const silent = Array.from({ length: 12 }, (_, index) => ({ user: `silent-${month}-${index}`, step: 0 }));
       await respond(node, [...responsesOf(month), ...silent]);
       await node.stop();
     }
     node.variables = {};
     await node.start();
     const data = { nps: 6, area: "price", why: "The renewal cost more than I expected.", $lang: "en" };
-    await respond(node, [{ user: "sam@fernway.example", tags: { plan: "pro", country: "US" }, step: 3, data }]);
+    await respond(node, [{ user: "user-400", tags: { plan: "pro", country: "US" }, step: 3, data }]);
   } catch (error) {
     await node.remove();
     throw error;
