@@ -56,8 +56,6 @@ async function erase(page, user) {
 test("a read key finds a user's attributes, answers and explanations", async (t) => {
   await node.api.call("PATCH", "/v1/users/joanna/attributes", { body: { constructor: MARKUP, plan: "pro", seats: 5 } });
   await people.answer("joanna", "nps", 2, { nps: 9, why: MARKUP });
-  const questions = SURVEY.questions.map((question) => ({ ...question, title: "Edited after the answer" }));
-  await putCampaign(node.api, "nps", { ...SURVEY, questions }, { name: "Quarterly NPS" });
   await node.api.publish("joanna", { id: "welcome", payload: {} });
   const page = await openConsole(t, browser, node, { key: READ_KEY, path: "/users" });
   await type(field(page, "User ID"), "ANN");

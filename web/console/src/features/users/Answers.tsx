@@ -55,10 +55,8 @@ function UserResponse({ campaign: id, at, state, data, revision }: Schemas["Expo
           {humanize(state)} · {formatDateTime(at)}
         </span>
       </div>
-      <ErrorNotice error={error ?? revisions.error} />
-      {!isPending && !revisions.isLoading && (
-        <AnswerList data={data} payload={answered?.definition.engagement.payload} />
-      )}
+      <ErrorNotice error={error} />
+      {!isPending && <AnswerList data={data} payload={answered?.definition.engagement.payload} />}
     </div>
   );
 }
