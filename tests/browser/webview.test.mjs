@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, afterEach, before, test } from "node:test";
 import { complaints, openBrowser, shot } from "./lib/browser.mjs";
+import { CHART, LOGO, loadedImages, serveImages } from "./lib/images.mjs";
 import { until } from "./lib/wait.mjs";
 
 const HTML = await readFile(new URL("../../clients/webview/engage-webview.html", import.meta.url), "utf8");
@@ -31,12 +32,12 @@ afterEach(async () => {
 });
 
 /** Loads the renderer. Like a real host, it makes the viewport as tall as the view, unless that is a modal. */
-async function load({ width = 360, height = 740, channel = "EngageHost" } = {}) {
+async function load({ width = 360, height = 740, channel = "EngageHost", images = [] } = {}) {
   const context = await browser.newContext({ viewport: { width, height }, isMobile: true, hasTouch: true, reducedMotion: "reduce" });
   const page = await context.newPage();
   const [messages, requests] = [[], []];
   problems.push(complaints(page), requests);
-  page.on("request", (request) => requests.push(`request to ${request.url()}`));
+  page.on("request", (request) => images.includes(request.url()) || requests.push(`request to ${request.url()}`));
   await page.exposeFunction("toHost", (text) => messages.push(JSON.parse(text)));
   await page.evaluate((path) => {
     const parent = path.slice(0, -1).reduce((object, name) => Object.assign(object, { [name]: {} })[name], window);
@@ -166,6 +167,22 @@ test("a link goes to the host only if its scheme is allowed, and never navigates
     assert.deepEqual(host.actions().slice(1), expected);
     assert.deepEqual([host.page.url(), host.page.context().pages().length], ["about:blank", 1]);
   }
+});
+
+test("a branded view loads its images, yields to the host's style, and passes Markdown links to the host", async () => {
+  const host = await load({ images: [LOGO, CHART] });
+  const { page } = host;
+  await serveImages(page);
+  await host.send({ type: "configure", link_schemes: ["acme"], style: { "--engage-accent": "rgb(0, 120, 80)" } });
+  const theme = { accent: "#ff0", background: "#fff9db", logo: LOGO };
+  await host.offer({ ...BANNER, theme, image: { url: CHART }, format: "markdown", text: "Open the [**settings**](acme://settings)." });
+  assert.deepEqual(await loadedImages(page), [true, true]);
+  await shot(page, "webview-branded");
+  const background = (selector) => page.locator(selector).evaluate((element) => getComputedStyle(element).backgroundColor);
+  assert.deepEqual([await background(".panel"), await background("[name=button0]")], ["rgb(255, 249, 219)", "rgb(0, 120, 80)"]);
+  await host.tap("settings");
+  await host.last("open_url");
+  assert.deepEqual([host.actions().slice(1), page.url()], [[{ type: "open_url", url: "acme://settings" }], "about:blank"]);
 });
 
 test("bad input gets an error, and a view that is not closable ignores the back button", async () => {

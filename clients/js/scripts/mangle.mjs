@@ -11,7 +11,7 @@ const SHARED = ["types.ts", "wire.ts", "hub.ts", "token.ts"];
 
 /** Returns the name and the declarations of the property that a node reads or writes, if it is such a node. */
 function propertyUsedBy(node, checker) {
-  const on = (type, { text: name }) => {
+  const on = (type, { text: name = "" }) => {
     const types = type?.isUnion() ? type.types : [type];
     return { name, declarations: types.flatMap((one) => one?.getProperty(name)?.declarations ?? []) };
   };
@@ -21,14 +21,17 @@ function propertyUsedBy(node, checker) {
   return undefined;
 }
 
-/** Returns the names that an internal interface declares, and whose every use resolves to such an interface. */
-export function internalNames(source) {
-  const { config } = ts.readConfigFile(`${source}/../tsconfig.json`, ts.sys.readFile);
+/**
+ * Returns the names that an internal interface in the folder `source` declares, and whose every use there resolves to
+ * such an interface. Interfaces in the `shared` files are not internal.
+ */
+export function internalNames(source, shared = SHARED) {
+  const { config } = ts.readConfigFile(ts.findConfigFile(source, ts.sys.fileExists), ts.sys.readFile);
   const { options } = ts.convertCompilerOptionsFromJson(config.compilerOptions, source);
   const program = ts.createProgram([`${source}/index.ts`], options);
   const checker = program.getTypeChecker();
   const isOurs = ({ fileName }) => resolve(dirname(fileName)) === resolve(source);
-  const isShared = ({ fileName }) => SHARED.includes(basename(fileName));
+  const isShared = ({ fileName }) => shared.includes(basename(fileName));
   const isInternal = (member) => ts.isInterfaceDeclaration(member.parent) && isOurs(member.getSourceFile()) && !isShared(member.getSourceFile());
   const declared = new Set();
   const kept = new Set();

@@ -25,7 +25,7 @@ export interface RendererOptions {
   readonly colorScheme?: "light" | "dark" | undefined;
   /** The views' CSS custom properties, such as `{ "--engage-accent": "#0a7" }`. */
   readonly cssProperties?: Readonly<Record<`--engage-${string}`, string>> | undefined;
-  /** Opens the link of a button. Defaults to `Linking.openURL`, which cannot open relative links such as `/settings`. */
+  /** Opens a link. Defaults to `Linking.openURL`, which cannot open relative links such as `/settings`. */
   readonly onOpenUrl?: ((url: string) => unknown) | undefined;
 }
 

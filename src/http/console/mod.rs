@@ -1,7 +1,7 @@
 //! Serves the console at `/console`. The binary embeds its bundle, which is built from `web/console`.
 //!
 //! The files are static and contain no data. The page calls the API with the user's key. It runs under a strict
-//! content security policy, so it must not use inline scripts, inline styles or external resources.
+//! content security policy, so it must not use inline scripts, inline styles or external resources other than images.
 
 use actix_web::http::header::LOCATION;
 use actix_web::middleware::Compress;
@@ -23,8 +23,8 @@ static FILES: &[Asset] = &include!(concat!(env!("OUT_DIR"), "/console_files.rs")
 const PAGE: &str = "index.html";
 
 /// Content security policy. It allows only the console's own files and requests to the same node, and it forbids inline
-/// code, form submission and framing.
-const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'; \
+/// code, form submission and framing. The exception is HTTPS images, which previews of campaigns need.
+const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data: https:; base-uri 'none'; form-action 'none'; \
     frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
 
 /// Headers sent with every file.

@@ -28,7 +28,7 @@ async fn assets_have_content_type_and_strict_policy() {
             "script-src 'self';",
             "style-src 'self';",
             "connect-src 'self';",
-            "img-src 'self' data:;",
+            "img-src 'self' data: https:;",
             "base-uri 'none';",
             "form-action 'none';",
             "frame-ancestors 'none';",

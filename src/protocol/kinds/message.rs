@@ -1,13 +1,16 @@
 //! Validates banners, toasts and modals: text and up to two buttons.
 
 use super::BuiltInView;
+use super::appearance::check_image;
 use super::object::{Faults, Flag, Length, PayloadObject};
 use crate::ledger::model::engagement::SettleOn;
 
-pub(super) const FIELDS: &[&str] = &["kind", "title", "text", "lang", "slot", "where", "closable", "buttons", "push"];
+pub(super) const FIELDS: &[&str] =
+    &["kind", "title", "text", "lang", "slot", "where", "closable", "buttons", "push", "image", "theme", "format"];
 
 pub(super) fn read(message: &PayloadObject<'_>, link_schemes: &[String], faults: &mut Faults) -> BuiltInView {
-    message.check_appearance(faults);
+    message.check_common(faults);
+    check_image(message, faults);
     message.is("closable", Flag::On, faults);
     if message.is("push", Flag::Off, faults) && !is_at_top(message) {
         message.reject("push", "applies only to the top slot; hint: omit it, or set \"slot\": \"top\"", faults);

@@ -4,9 +4,10 @@
 //! targets a later question or an existing choice. All problems are reported together, each with its field path.
 //!
 //! Start with [`read`]. `message` validates banners, toasts and modals, and `survey` and `tour` validate their kinds.
-//! All three use the helpers in `object`.
+//! All three use the helpers in `object`. `appearance` validates themes, images and formatted text.
 
 mod object;
+mod appearance;
 mod message;
 mod pages;
 mod survey;
@@ -151,7 +152,10 @@ pub(crate) fn read_with_schemes(payload: &Value, link_schemes: &[String]) -> Opt
         _ => return None,
     };
     let mut faults = Faults::default();
-    let view = PayloadObject::read(payload, "payload", known, &mut faults).map(|object| read(&object, link_schemes, &mut faults));
+    let view = PayloadObject::read(payload, "payload", known, &mut faults).map(|object| {
+        appearance::check(&object, link_schemes, &mut faults);
+        read(&object, link_schemes, &mut faults)
+    });
     let faults: Vec<Fault> = faults.into();
     Some(view.filter(|_| faults.is_empty()).ok_or(faults))
 }

@@ -13,6 +13,7 @@ const FAULTS_MAX: usize = 10;
 const NAME_SHOWN_MAX: usize = 64;
 const LANGUAGES_MAX: usize = 50;
 const TARGET_MAX: usize = 500;
+pub(super) const HREF_RULE: &str = "must be a relative link or start with https:, http:, mailto: or tel:, without spaces; hint: an operator can allow an app's own scheme in `views.link_schemes`";
 
 /// The problems found so far.
 #[derive(Debug, Default)]
@@ -70,6 +71,15 @@ impl<'a> PayloadObject<'a> {
 
     pub(super) fn has(&self, name: &str) -> bool {
         self.fields.contains_key(name)
+    }
+
+    pub(super) fn get(&self, name: &str) -> Option<&'a Value> {
+        self.fields.get(name)
+    }
+
+    /// Reads an optional object whose fields must be in `known`.
+    pub(super) fn object(&self, name: &str, known: &[&str], faults: &mut Faults) -> Option<PayloadObject<'a>> {
+        PayloadObject::read(self.get(name)?, &self.path_of(name), known, faults)
     }
 
     /// Records a problem with a field.
@@ -169,7 +179,7 @@ impl<'a> PayloadObject<'a> {
     }
 
     /// Validates the fields common to all kinds.
-    pub(super) fn check_appearance(&self, faults: &mut Faults) {
+    pub(super) fn check_common(&self, faults: &mut Faults) {
         self.texts("title", Length::Title, faults);
         self.texts("text", Length::Text, faults);
         if self.string("lang", faults).is_some_and(|lang| !is_language(lang)) {
@@ -202,8 +212,7 @@ impl<'a> PayloadObject<'a> {
     /// Validates `href`.
     pub(super) fn href(&self, link_schemes: &[String], faults: &mut Faults) {
         if self.string("href", faults).is_some_and(|href| !links::is_allowed(href, link_schemes)) {
-            let must = "must be a relative link or start with https:, http:, mailto: or tel:, without spaces; hint: an operator can allow an app's own scheme in `views.link_schemes`";
-            self.reject("href", must, faults);
+            self.reject("href", HREF_RULE, faults);
         }
     }
 }

@@ -5,9 +5,11 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::BuiltInView;
+use super::appearance::check_image;
 use super::object::{Faults, Flag, Length, PayloadObject, is_name};
 
-pub(super) const FIELDS: &[&str] = &["kind", "title", "text", "lang", "slot", "where", "closable", "questions", "thanks"];
+pub(super) const FIELDS: &[&str] =
+    &["kind", "title", "text", "lang", "slot", "where", "closable", "questions", "thanks", "theme", "format"];
 
 /// The branch target that ends the survey.
 const END: &str = "end";
@@ -15,7 +17,7 @@ const END: &str = "end";
 const LANG: &str = "$lang";
 /// The ID of the free-text choice.
 const OTHER: &str = "other";
-const COMMON: [&str; 6] = ["id", "type", "title", "text", "optional", "next"];
+const COMMON: [&str; 7] = ["id", "type", "title", "text", "optional", "next", "image"];
 const TYPES: [(&str, &[&str]); 5] = [
     ("rating", &["look", "score", "from", "to", "low", "high"]),
     ("one", &["choices", "other", "shuffle"]),
@@ -25,7 +27,7 @@ const TYPES: [(&str, &[&str]); 5] = [
 ];
 
 pub(super) fn read(survey: &PayloadObject<'_>, link_schemes: &[String], faults: &mut Faults) -> BuiltInView {
-    survey.check_appearance(faults);
+    survey.check_common(faults);
     survey.is("closable", Flag::On, faults);
     survey.texts("thanks", Length::Text, faults);
     survey.require(&["questions"], faults);
@@ -81,6 +83,7 @@ fn read_question<'a>(question: &'a Value, path: &str, later: &[Option<&str>], li
     }
     question.texts("title", Length::Title, faults);
     question.texts("text", Length::Text, faults);
+    check_image(&question, faults);
     question.is("optional", Flag::Off, faults);
     let answers: Answers<'a> = match *type_ {
         "rating" => read_rating(&question, faults),

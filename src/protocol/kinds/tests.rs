@@ -176,3 +176,30 @@ fn fault_count_is_limited() {
     let stops: Vec<Value> = (0..20).map(|_| json!({})).collect();
     assert_eq!(fields(&json!({"kind": "tour", "stops": stops})).len(), 10);
 }
+
+#[test]
+fn theme_values_cannot_inject_css() {
+    for (name, valid, invalid) in [
+        ("accent", json!(["#0A7", "#00aa77"]), json!(["red", "#0a7f", "#0a7;top:0", 7])),
+        ("radius", json!([0, 48, "12", "12px"]), json!([-1, 49, "+1", "1em", "1px;top:0"])),
+        ("font", json!(["Source Sans 3", "'Open Sans', \"メイリオ\", serif"]), json!(["", "a,", "'a", "a;top:0", "var(--a)", "a\\"])),
+        ("logo", json!(["https://engage.example/a.png"]), json!(["http://engage.example/a.png", "/a.png", "https://", "https://a b"])),
+    ] {
+        let toast = |value: &Value| json!({"kind": "toast", "title": "A", "theme": {name: value}});
+        for value in valid.as_array().expect("a list") {
+            view_of(&toast(value));
+        }
+        for value in invalid.as_array().expect("a list") {
+            assert_eq!(fields(&toast(value)), [format!("payload.theme.{name}")], "{value}");
+        }
+    }
+}
+
+#[test]
+fn images_and_markdown_links_obey_url_rules() {
+    let tour = |text: &str, image: Value| json!({"kind": "tour", "format": "markdown", "stops": [{"title": "A", "text": {"en": text}, "image": image}]});
+    view_of(&tour(r"[a](/b) \[c](data:d) [e] (f:g)", json!({"url": "https://engage.example/a.png", "alt": ""})));
+    let invalid = tour("[a](/b) [c](javascript:alert(1))", json!({"url": "data:a", "alt": {"de": "B"}}));
+    assert_eq!(fields(&invalid), ["payload.stops[0].text", "payload.stops[0].image.url"]);
+    view_of(&json!({"kind": "toast", "text": "[literal](data:a)"}));
+}

@@ -1,20 +1,24 @@
 //! Validates tours: a sequence of stops, each pointing at an element on the page.
 
 use super::BuiltInView;
+use super::appearance::check_image;
 use super::object::{Faults, Flag, Length, PayloadObject};
 
-pub(super) const FIELDS: &[&str] = &["kind", "title", "lang", "where", "closable", "stops"];
+pub(super) const FIELDS: &[&str] = &["kind", "title", "lang", "where", "closable", "stops", "theme", "format"];
 
 pub(super) fn read(tour: &PayloadObject<'_>, faults: &mut Faults) -> BuiltInView {
-    tour.check_appearance(faults);
+    tour.check_common(faults);
     tour.is("closable", Flag::On, faults);
     tour.require(&["stops"], faults);
     let stops = tour.list("stops", 1..=20, faults);
     for (path, stop) in &stops {
-        let Some(stop) = PayloadObject::read(stop, path, &["title", "text", "target", "where", "advance"], faults) else { continue };
+        let Some(stop) = PayloadObject::read(stop, path, &["title", "text", "target", "where", "advance", "image"], faults) else {
+            continue;
+        };
         stop.require(&["title"], faults);
         stop.texts("title", Length::Title, faults);
         stop.texts("text", Length::Text, faults);
+        check_image(&stop, faults);
         stop.target(faults);
         stop.page(faults);
         if stop.word("advance", &["button", "click"], faults) == Some("click") && !stop.has("target") {

@@ -54,6 +54,14 @@ export function safe(href: unknown): string | undefined {
   }
 }
 
+/** Returns a link, if `href` is safe. A page on another origin opens in a new tab, and with `isApart` any page does. */
+export function link(href: string | undefined, attributes: Readonly<Record<string, Attribute>>, content: Node | string, isApart?: boolean): HTMLElement | undefined {
+  if (!safe(href)) return undefined;
+  const { origin, protocol } = new URL(href as string, document.baseURI);
+  const isNewTab = (isApart || origin !== location.origin) && /^https?:/.test(protocol);
+  return make("a", { href, ...attributes, target: isNewTab && "_blank", rel: isNewTab && "noopener" }, content);
+}
+
 type Field = HTMLInputElement;
 
 /**

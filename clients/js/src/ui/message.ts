@@ -3,9 +3,9 @@
  */
 import { make, redraw } from "./dom.ts";
 import type { Message } from "./payload.ts";
-import { button, cross, headline, onPages, paragraph, type Stage, type View } from "./view.ts";
+import { button, cross, headline, logo, onPages, paragraph, picture, type Stage, type View } from "./view.ts";
 
-export function createMessage({ subject, panel, speech: speechOf, isPreview, over }: Stage): View {
+export function createMessage({ subject, panel, speech: speechOf, over }: Stage): View {
   const payload = (): Message => subject.payload as Message;
   const buttons = () => (Array.isArray(payload().buttons) ? (payload().buttons ?? []).slice(0, 2) : []);
   // What has no other button can always be closed.
@@ -21,17 +21,16 @@ export function createMessage({ subject, panel, speech: speechOf, isPreview, ove
     close,
     spot: onPages(subject),
     draw() {
-      const { title, text } = payload();
+      const { title, text, image } = payload();
       const speech = speechOf(payload());
       const name = speech.text(title);
-      const click = (at: number, does?: string) => (event: Event) => {
-        if (isPreview) event.preventDefault();
+      const click = (at: number, does?: string) => () => {
         void subject[does === "dismiss" ? "dismiss" : "complete"]({ button: at + 1 });
         over();
       };
       const all = buttons().map((one, at) => button(speech.text(one.text), at ? "quiet" : "", `button${at}`, click(at, one.does), one.href));
       // Without a title its text is what names it.
-      const body = make("div", { class: name ? "body" : "body plain" }, headline(speech, name || text), !!name && paragraph(speech, text));
+      const body = make("div", { class: name ? "body" : "body plain" }, logo(payload()), headline(speech, name || text, !name), !!name && paragraph(speech, text), picture(speech, image));
       redraw(panel.element, false, make("div", { class: "line" }, body, make("div", { class: "foot" }, ...all), isClosable() && cross(speech, close)));
     },
   };

@@ -3,11 +3,12 @@
  */
 import { heading, listen, make, STEP_EVENT } from "./dom.ts";
 import { isOpenPopover } from "./overlays.ts";
-import type { Slot } from "./payload.ts";
+import type { Slot, Theme } from "./payload.ts";
 import { createPush, type Push } from "./push.ts";
 import { createGuard, isComposing } from "./slips.ts";
 import type { Speech } from "./speech.ts";
 import { sheet } from "./styles.ts";
+import { applyTheme } from "./theme.ts";
 
 export interface Panel {
   /** The views draw into it. */
@@ -16,6 +17,7 @@ export interface Panel {
   /** Puts it on the screen, or back on it, in `parent`; does nothing where it stands there. */
   open(parent: Element): void;
   close(): void;
+  setTheme(theme: Theme | undefined): void;
   /** Hides an open panel while the app needs the screen. Its content and the room made for it are kept. */
   setHidden(isHidden: boolean): void;
   /** Sets whether an open panel pushes the page down. Call it regularly, because the page's headers change. */
@@ -51,6 +53,7 @@ export function createPanel(slot: Slot | "tour", { lang, dir }: Speech, isInline
   let isOpen = false;
   /** Where the focus was before it came in here. */
   let outside: HTMLElement | null = null;
+  let theme: Theme | undefined;
   let push: Push | undefined;
   /** The visible part: a tour's card, or else the element itself. */
   const surface = (): Element => element.querySelector(".card") ?? element;
@@ -100,6 +103,8 @@ export function createPanel(slot: Slot | "tour", { lang, dir }: Speech, isInline
       // What is moved has left the top of the page by that.
       if (host.parentNode !== parent) parent.append(host);
       isOpen = true;
+      // The page's properties can be read only now.
+      applyTheme(element, theme);
       fit();
       sight?.addEventListener("resize", fit);
       if (isModal) {
@@ -116,6 +121,7 @@ export function createPanel(slot: Slot | "tour", { lang, dir }: Speech, isInline
       if (!isHidden) guard?.arrive();
     },
     setPushing,
+    setTheme: (next) => applyTheme(element, (theme = next)),
     isOperable() {
       const { left, right, top, bottom } = surface().getBoundingClientRect();
       const middle = (from: number, to: number, most: number): number => (Math.max(from, 0) + Math.min(to, most)) / 2;

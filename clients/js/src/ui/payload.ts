@@ -8,7 +8,23 @@ export type Texts = string | Readonly<Record<string, string>>;
 
 export type Slot = "top" | "bottom" | "corner" | "center";
 
+export interface Theme {
+  readonly accent?: string;
+  readonly background?: string;
+  readonly text?: string;
+  readonly radius?: number | string;
+  readonly font?: string;
+  readonly logo?: string;
+}
+
+export interface Image {
+  readonly url: string;
+  readonly alt?: Texts;
+}
+
 interface Common {
+  readonly theme?: Theme;
+  readonly format?: "markdown";
   readonly title?: Texts;
   readonly text?: Texts;
   readonly lang?: string;
@@ -27,6 +43,7 @@ export interface Button {
 
 export interface Message extends Common {
   readonly kind: "banner" | "toast" | "modal";
+  readonly image?: Image;
   readonly buttons?: readonly Button[];
   /** In the `top` slot, moves the page down instead of covering it. */
   readonly push?: boolean;
@@ -46,6 +63,7 @@ export interface Question {
   readonly type: "rating" | "one" | "some" | "text" | "info";
   readonly title: Texts;
   readonly text?: Texts;
+  readonly image?: Image;
   readonly optional?: boolean;
   readonly next?: readonly Next[];
   readonly look?: "numbers" | "stars" | "faces";
@@ -73,6 +91,7 @@ export interface Survey extends Common {
 export interface Stop {
   readonly title: Texts;
   readonly text?: Texts;
+  readonly image?: Image;
   readonly target?: string;
   readonly where?: string;
   readonly advance?: "button" | "click";

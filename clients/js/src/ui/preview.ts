@@ -28,6 +28,8 @@ export function preview(element: Element, payload: unknown, options: PreviewOpti
     const subject: Subject = { payload, data: null, nextStep: 1, steps: 100, settleOn: "completed", step: (_, data) => said(data), complete: said, dismiss: said };
     const speech = createSpeech(payload, languages(options.lang));
     const panel = createPanel(payload.kind === "tour" ? "tour" : slotOf(payload), speech, true, () => {});
+    // A link must not take the author away from their work.
+    panel.element.addEventListener("click", (event) => (event.target as Element).closest("a") && event.preventDefault());
     const over = (): void => {
       panel.close();
       begin();

@@ -6,6 +6,7 @@ import type { Payload, Survey, Texts, Tour } from "./payload.ts";
 export interface Speech {
   readonly lang: string;
   readonly dir: "ltr" | "rtl";
+  readonly isMarkdown: boolean;
   /** A text of the payload; empty where there is none. */
   text(texts: Texts | undefined): string;
   word(word: Word, count?: number): string;
@@ -62,6 +63,7 @@ export function createSpeech(payload: Payload, wanted: readonly string[]): Speec
   return {
     lang,
     dir: isRightToLeft(lang) ? "rtl" : "ltr",
+    isMarkdown: payload.format === "markdown",
     text(texts) {
       const text = texts && typeof texts === "object" ? texts[langOf(texts)] : texts;
       return typeof text === "string" ? text : "";

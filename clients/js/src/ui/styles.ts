@@ -3,24 +3,25 @@
  * be light where the system is dark: what has to fit these colours is translucent, or mixed from them.
  */
 
-const CSS = `
+const STYLES = `
 :host { all: initial !important; display: contents !important; }
 :host([inline]) { display: block !important; container-type: inline-size !important; contain-intrinsic-inline-size: 400px !important; }
 *, ::before, ::after { box-sizing: border-box; }
 
 .panel, .layer {
-  --accent: var(--engage-accent, #4658d9);
-  --on-accent: var(--engage-on-accent, #fff);
-  --back: var(--engage-background, #fff);
-  --text: var(--engage-text, #1a1c22);
-  --muted: var(--engage-muted, #5a6070);
-  --line: var(--engage-border, #dfe2e9);
-  --field: #868c9c;
+  --accent: var(--engage-accent, var(--theme-accent, #4658d9));
+  --on-accent: var(--engage-on-accent, var(--theme-on-accent, #fff));
+  --back: var(--engage-background, var(--theme-background, #fff));
+  --text: var(--engage-text, var(--theme-text, #1a1c22));
+  --muted: var(--engage-muted, var(--theme-text, #5a6070));
+  --line: var(--engage-border, var(--theme-border, #dfe2e9));
+  --field: var(--theme-field, #868c9c);
   --soft: rgb(128 134 150 / .12);
   --shade: rgb(16 20 40 / .14);
-  --round: var(--engage-radius, 14px);
+  --round: var(--engage-radius, var(--theme-radius, 14px));
   --small: min(var(--round), 9px);
   --gap: 20px;
+  color-scheme: var(--theme-scheme);
 }
 .panel {
   position: fixed; z-index: 2147483000; inset: auto; margin: 0; padding: 0; overflow: hidden;
@@ -28,7 +29,7 @@ const CSS = `
   display: flex; flex-direction: column;
   border: 1px solid var(--line); border-radius: var(--round); background: var(--back); color: var(--text);
   box-shadow: 0 1px 2px rgb(16 20 40 / .06), 0 12px 40px rgb(16 20 40 / .16);
-  font: 400 15px/1.5 var(--engage-font, system-ui, -apple-system, "Segoe UI", Roboto, "Helvetica Neue", Arial, sans-serif);
+  font: 400 15px/1.5 var(--engage-font, var(--theme-font, system-ui), system-ui, -apple-system, "Segoe UI", Roboto, "Helvetica Neue", Arial, sans-serif);
   text-align: start; pointer-events: auto; -webkit-font-smoothing: antialiased; -webkit-text-size-adjust: 100%;
 }
 .corner { bottom: calc(var(--gap) + var(--keyboard, 0px) + env(safe-area-inset-bottom)); inset-inline-end: var(--gap); width: 384px; }
@@ -40,7 +41,7 @@ dialog::backdrop { background: rgb(14 17 30 / .5); }
 :host([inline]) .panel { position: relative; inset: auto; z-index: auto; margin: 0 auto; max-width: 100%; max-height: none; }
 
 /* Guards against slips. A blocked click lands on the panel and has no effect. */
-.arriving :is(.button, .close, label) { pointer-events: none; }
+.arriving :is(.button, .close, label, a) { pointer-events: none; }
 .shielded::after { content: ""; position: fixed; z-index: 2147483001; left: var(--click-x); top: var(--click-y); width: 48px; height: 48px; margin: -24px; pointer-events: auto; }
 .yielding, .yielding *, :host([inert]) section { visibility: hidden !important; }
 @media print { :host(:not([inline])) { display: none !important; } }
@@ -72,6 +73,12 @@ h2 + p { margin-top: 6px; }
 .lead + h2 { margin-top: 12px; }
 p { color: var(--muted); }
 .lead { font-size: 13px; padding-inline-end: 28px; }
+a { color: inherit; }
+ul, ol { margin: 4px 0; padding-inline-start: 24px; }
+img { display: block; width: 100%; height: 100%; object-fit: contain; overflow: hidden; }
+.image { height: 180px; margin-top: 12px; border-radius: var(--small); background: var(--soft); overflow: hidden; }
+.logo { width: 120px; height: 28px; margin-bottom: 12px; }
+.logo img { width: auto; max-width: 100%; }
 .center h2 { font-size: 20px; }
 .center .body { padding: 28px 28px 4px; }
 .center .foot { padding: 20px 28px 28px; }
@@ -100,6 +107,7 @@ h2:focus-visible { outline: 0; }
 .top > .line .foot, .bottom > .line .foot { flex: none; }
 .top > .line h2, .top > .line p, .bottom > .line h2, .bottom > .line p { display: inline; margin: 0; padding: 0; font-size: 15px; }
 .top > .line h2, .bottom > .line h2 { margin-inline-end: 8px; }
+.top > .line .body > div, .bottom > .line .body > div { display: inline-flex; justify-content: center; width: 72px; height: 34px; margin: 0 8px; vertical-align: middle; }
 .top > .line .button, .bottom > .line .button { min-height: 34px; padding: 5px 14px; font-size: 14px; }
 .top > .line .close, .bottom > .line .close { top: 50%; transform: translateY(-50%); }
 
@@ -168,8 +176,10 @@ h2:focus-visible { outline: 0; }
 @media (pointer: coarse) { .panel .line .button, .button { min-height: 44px; } }
 @media (prefers-color-scheme: dark) {
   .panel, .layer {
-    --accent: var(--engage-accent, #5767e4); --back: var(--engage-background, #1c1e26); --text: var(--engage-text, #f0f1f5); --muted: var(--engage-muted, #abb1c0); --line: var(--engage-border, #363a47);
-    --field: #7d8496; --shade: rgb(0 0 0 / .5); color-scheme: dark;
+    --accent: var(--engage-accent, var(--theme-accent, #5767e4)); --back: var(--engage-background, var(--theme-background, #1c1e26));
+    --text: var(--engage-text, var(--theme-text, #f0f1f5)); --muted: var(--engage-muted, var(--theme-text, #abb1c0));
+    --line: var(--engage-border, var(--theme-border, #363a47));
+    --field: var(--theme-field, #7d8496); --shade: rgb(0 0 0 / .5); color-scheme: var(--theme-scheme, dark);
   }
 }
 @media (prefers-reduced-motion: no-preference) {
@@ -195,6 +205,6 @@ let made: CSSStyleSheet | undefined;
 
 /** One sheet for all views. Not a `<style>`: a strict policy forbids those. */
 export function sheet(): CSSStyleSheet {
-  if (!made) (made = new CSSStyleSheet()).replaceSync(CSS);
+  if (!made) (made = new CSSStyleSheet()).replaceSync(STYLES);
   return made;
 }

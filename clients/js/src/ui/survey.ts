@@ -7,7 +7,7 @@ import { formatNumber } from "./numbers.ts";
 import type { Question, Survey } from "./payload.ts";
 import { asksNumber, controls, fault, numberLangs, read, stored } from "./questions.ts";
 import type { Speech } from "./speech.ts";
-import { button, cross, headline, onPages, paragraph, type Stage, type View } from "./view.ts";
+import { button, cross, headline, logo, onPages, overline, paragraph, picture, type Stage, type View } from "./view.ts";
 
 /** So many bytes each question that is still to come can count on. */
 const SPARE_BYTES = 48;
@@ -106,7 +106,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   };
 
   const drawThanks = (speech: Speech): Node[] => [
-    make("div", { class: "body" }, headline(speech, payload().thanks)),
+    make("div", { class: "body" }, logo(payload()), headline(speech, payload().thanks, true)),
     make("div", { class: "foot" }, button(speech.word("close"), "quiet", "close", close)),
   ];
 
@@ -126,10 +126,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     const error = make("p", { class: "fault", id: "fault", role: "alert" });
     const isLink = type === "info" && !!href;
     const skip = (): void => goOn(speech, { [id]: null });
-    const clicked = (event: Event): void => {
-      if (isPreview) event.preventDefault();
-      goOn(speech, { [id]: "clicked" });
-    };
+    const clicked = (): void => goOn(speech, { [id]: "clicked" });
     const label = speech.text(question.button);
     const forward = speech.word(isLast ? "send" : "next");
     const submit = (event: Event): void => {
@@ -171,10 +168,12 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
       make(
         "div",
         { class: "body" },
-        !trail.length && paragraph(speech, payload().title, { class: "lead" }),
+        logo(payload()),
+        !trail.length && overline(speech, payload().title),
         !trail.length && paragraph(speech, payload().text, { class: "lead" }),
         headline(speech, question.title),
         paragraph(speech, question.text),
+        picture(speech, question.image),
         controls(shuffled(question), speech, values),
       ),
       make(

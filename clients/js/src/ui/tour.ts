@@ -9,7 +9,7 @@ import { place } from "./place.ts";
 import { watchPresses } from "./press.ts";
 import { scrollToward, uncover, viewport, visibleBox } from "./sight.ts";
 import { closest, focused, openModal } from "./target.ts";
-import { button, cross, headline, paragraph, type Stage, type View } from "./view.ts";
+import { button, cross, headline, logo, overline, paragraph, picture, type Stage, type View } from "./view.ts";
 import { belongs } from "./where.ts";
 
 /** The card comes when its place has rested for so long, or after so much time in any case. */
@@ -17,6 +17,9 @@ const [REST_MS, PATIENCE_MS] = [90, 1500];
 
 /** The card stays in place this long after its target is gone, because a re-render usually brings the target back. */
 const GRACE_MS = 1000;
+
+/** A target that is absent from its page for this long is reported as missing. */
+const MISSING_AFTER_MS = 5000;
 
 /** An overlay can appear without moving the target, so its visible part is also measured at this interval. */
 const MEASURE_EVERY_MS = 200;
@@ -46,6 +49,8 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
   let failed: Element[] = [];
   /** When the target of the open stop disappeared, or 0. */
   let lostAt = 0;
+  /** Since when the stop has waited for its target on a visible page, or 0. */
+  let absentAt = 0;
   /** Whether the target was in sight when it was last measured. */
   let wasVisible = false;
   /** Which part of the stop had the focus in the last frame. A re-render that removes that part drops the focus. */
@@ -111,7 +116,7 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
 
   /** Forgets the previous stop. */
   const restart = (): void => {
-    [target, wasFocused, failed] = [undefined, false, []];
+    [target, wasFocused, failed, absentAt] = [undefined, false, [], 0];
     begin();
   };
 
@@ -190,13 +195,13 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
     const speech = speechOf(payload());
     const { stops, title, closable } = payload();
     at = Math.min(at, stops.length - 1);
-    const { title: name, text, advance } = stop();
+    const { title: name, text, image, advance } = stop();
     const isByClick = advance === "click" && !isPreview && !!stop().target;
     const next = button(speech.word(at === stops.length - 1 ? "done" : "next"), "", "next", () => go(at + 1));
     redraw(
       card,
       isNew,
-      make("div", { class: "body" }, paragraph(speech, title, { class: "lead" }), headline(speech, name), paragraph(speech, text)),
+      make("div", { class: "body" }, logo(payload()), overline(speech, title), headline(speech, name), paragraph(speech, text), picture(speech, image)),
       make(
         "div",
         { class: "foot end" },
@@ -231,6 +236,13 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
       return spot;
     },
     about: () => found,
+    missingStep(path) {
+      const { target: selector } = stop();
+      // A stop that has appeared, or that only waits for a modal dialog to close, is not missing.
+      const isAbsent = path !== false && !wasFocused && selector && typeof selector === "string" && isOn(path, at) && !chooseTarget(selector, undefined, failed);
+      absentAt = isAbsent ? absentAt || performance.now() : 0;
+      return absentAt && performance.now() - absentAt > MISSING_AFTER_MS ? at + 1 : undefined;
+    },
     stand() {
       if (frame && found === target) return;
       // A replacement takes over without a blink, and without scrolling back if the user has scrolled away.

@@ -3,9 +3,10 @@
  */
 import type { Delivery } from "../types.ts";
 import type { Answers } from "./answers.ts";
-import { icon, make, safe } from "./dom.ts";
+import { icon, link, make } from "./dom.ts";
+import { markdown } from "./markdown.ts";
 import type { Panel } from "./panel.ts";
-import type { Payload, Texts } from "./payload.ts";
+import type { Image, Payload, Texts } from "./payload.ts";
 import { belongs } from "./where.ts";
 import type { Speech } from "./speech.ts";
 
@@ -35,6 +36,8 @@ export interface View {
   spot(path: string): Element | undefined;
   /** What it stands beside, as it was found last. */
   about?(): Element | undefined;
+  /** Returns the current step once its target has been absent for too long. `path` is false while that time does not count. */
+  missingStep?(path: string | false): number | undefined;
   /** It stands there, and goes where it belongs. */
   stand?(): void;
   /** Another device went on with it. */
@@ -57,16 +60,28 @@ export const onPages =
 
 export const cross = (speech: Speech, close: () => void): HTMLElement => make("button", { type: "button", class: "close", part: "close", name: "close", "aria-label": speech.word("close"), click: close }, icon(CROSS));
 
-/** The heading, which takes the focus when something new is shown. */
-export const headline = (speech: Speech, texts: Texts | undefined): HTMLElement => make("h2", { id: "title", part: "title", tabindex: -1 }, speech.text(texts));
+/** Only body text can be formatted. */
+const content = (speech: Speech, texts: Texts | undefined, isBody: boolean): Node | string => (isBody && speech.isMarkdown ? markdown(speech.text(texts)) : speech.text(texts));
 
-export const paragraph = (speech: Speech, texts: Texts | undefined, attributes = {}): HTMLElement | false => !!speech.text(texts) && make("p", { part: "text", ...attributes }, speech.text(texts));
+/** The heading, which takes the focus when something new is shown. */
+export const headline = (speech: Speech, texts: Texts | undefined, isBody = false): HTMLElement => make("h2", { id: "title", part: "title", tabindex: -1 }, content(speech, texts, isBody));
+
+export const paragraph = (speech: Speech, texts: Texts | undefined, attributes = {}, isBody = true): HTMLElement | false =>
+  !!speech.text(texts) && make("p", { part: "text", ...attributes }, content(speech, texts, isBody));
+
+/** The title of a survey or tour, above the heading of a step. */
+export const overline = (speech: Speech, texts: Texts | undefined): HTMLElement | false => paragraph(speech, texts, { class: "lead" }, false);
+
+/** The wrapper keeps its size while the image is loading or broken. */
+const imageBox = (part: string, src: unknown, alt: string): HTMLElement | false =>
+  typeof src === "string" && /^https:\/\//i.test(src) && make("div", { class: part, part }, make("img", { referrerpolicy: "no-referrer", alt, src }));
+
+export const logo = ({ theme }: Payload): HTMLElement | false => imageBox("logo", theme?.logo, "");
+
+export const picture = (speech: Speech, image: Image | undefined): HTMLElement | false => imageBox("image", image?.url, speech.text(image?.alt));
 
 /** A button, or a link that looks like one, if `href` is one that is safe to follow. `look`: primary unless it says `quiet` or `bare`. */
 export function button(text: string, look: string, name: string, click: ((event: Event) => void) | undefined, href?: string, isApart?: boolean): HTMLElement {
   const attributes = { class: `button ${look}`, part: `button ${look}`, name, click };
-  const address = safe(href);
-  if (!address) return make("button", { type: click ? "button" : "submit", ...attributes }, text);
-  const isElsewhere = isApart || new URL(address, document.baseURI).origin !== location.origin;
-  return make("a", { href: address, ...attributes, ...(isElsewhere && /^https?:/.test(new URL(address, document.baseURI).protocol) ? { target: "_blank", rel: "noopener" } : {}) }, text);
+  return link(href, attributes, text, isApart) ?? make("button", { type: click ? "button" : "submit", ...attributes }, text);
 }

@@ -14,6 +14,7 @@ export function createView(stage: Stage): View {
   const speech: Stage["speech"] = (payload) => {
     const found = stage.speech(payload);
     [panel.element.lang, panel.element.dir] = [found.lang, found.dir];
+    panel.setTheme(payload.theme);
     return found;
   };
   return (KINDS[(subject.payload as { kind: string }).kind] ?? createMessage)({ ...stage, speech });

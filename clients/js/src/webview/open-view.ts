@@ -95,6 +95,7 @@ export function openView(
   const speech = (of: Payload): Speech => {
     const found = createSpeech(of, languages(language()));
     Object.assign(element, { lang: found.lang, dir: found.dir });
+    panel.setTheme(of.theme);
     return found;
   };
   const stage = { subject, panel, isPreview: false, draft: saved?.input, speech, over: () => remove(true), look() {}, announce() {} };

@@ -2,6 +2,7 @@ import "./content.css";
 import { Braces } from "lucide-react";
 import type { ReactNode } from "react";
 import { Button } from "@/ui/Button";
+import { AppearanceCard } from "./appearance/AppearanceCard";
 import { bindPayload } from "./binding";
 import { ContentContext } from "./fields/context";
 import { type ContentForm, parseContent, resolveSettling } from "./form";
@@ -39,6 +40,7 @@ export function ContentStep({ form, onChange, isLocked }: ContentProps): ReactNo
             {...bindPayload(content, (next) => update({ content: next, lang: undefined }))}
             settleOn={{ value: form.settleOn, path: "engagement.settle_on", set: (settleOn) => update({ settleOn }) }}
           />
+          <AppearanceCard {...bindPayload(content, (next) => update({ content: next }))} />
           <LanguagesCard payload={content} added={form.translations} update={update} />
         </ContentContext>
       )}

@@ -32,3 +32,8 @@ export function itemsOf<T>({ value: list, path, set }: Binding<T[]>): Binding<T>
 export function optionalList<T>({ value = [], path, set }: Binding<T[] | undefined>): Binding<T[]> {
   return { value, path, set: (list) => set(list.length > 0 ? list : undefined) };
 }
+
+/** Binds an object that is left out of the payload while it has no fields. */
+export function optionalObject<T extends object>({ value, path, set }: Binding<T | undefined>): Binding<T> {
+  return { value: value ?? ({} as T), path, set: (next) => set(Object.keys(next).length > 0 ? next : undefined) };
+}

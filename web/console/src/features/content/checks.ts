@@ -45,11 +45,20 @@ export function checkLink({ value = "", path }: Binding<string | undefined>): Pr
   ];
 }
 
+export const isImageUrl = (url: string): boolean => /^https:\/\/[^\s/?#]\S*$/i.test(url);
+
+export const checkImageUrl = ({ value, path }: Binding<string | undefined>): Problem[] =>
+  errorIf(value && !isImageUrl(value), path, "Enter a URL that starts with https:// and has no spaces.");
+
 /** Returns a warning and not an error, because users' browsers may support selectors that this one does not. */
 export function checkSelector({ value, path }: Binding<string | undefined>): Problem[] {
   try {
     if (value) globalThis.document?.createDocumentFragment().querySelector(value);
-    return [];
+    return warningIf(
+      /:(nth|first|last)-/.test(value ?? ""),
+      path,
+      "This depends on the element's position, which may change. Ask a developer to add a data-tour attribute.",
+    );
   } catch {
     return [{ path, message: `${value} is not a valid CSS selector, so the tour cannot find it.`, isWarning: true }];
   }

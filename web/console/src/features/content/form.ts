@@ -2,7 +2,8 @@ import type { Engagement } from "@/api/types";
 import { plural } from "@/lib/format";
 import { isObject, isSameJson, parseExactJson } from "@/lib/json";
 import type { Problem } from "@/ui/Field";
-import { at, bindPayload, PAYLOAD_PATH, patch } from "./binding";
+import { checkTheme } from "./appearance/theme";
+import { at, bindPayload, optionalObject, PAYLOAD_PATH, patch } from "./binding";
 import { checkPages, errorIf, warningIf } from "./checks";
 import { completeIds } from "./ids";
 import { inspectView } from "./kinds";
@@ -63,6 +64,7 @@ export function applyContent(
     ...checkTexts(inspection.texts, languagesOf(view, form.translations)),
     ...inspection.problems,
     ...checkPages(at(binding, "where")),
+    ...checkTheme(optionalObject(at(binding, "theme"))),
     ...errorIf(steps !== defaultSteps(view), PAYLOAD_PATH, stepsMessage),
     ...checkClickCounts(buttonsOf(view), isLocked ? buttonsOf(saved) : [], settleOn),
   ];

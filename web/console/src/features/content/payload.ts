@@ -8,7 +8,24 @@ export type Texts = string | Record<string, string>;
 export type Slot = "top" | "bottom" | "corner" | "center";
 export type Score = "nps" | "csat" | "ces";
 
+export interface Theme {
+  accent?: string;
+  background?: string;
+  text?: string;
+  radius?: number | string;
+  font?: string;
+  logo?: string;
+}
+
+export interface Image {
+  /** Missing only while the image is being edited. */
+  url?: string;
+  alt?: Texts;
+}
+
 interface View {
+  theme?: Theme;
+  format?: "markdown";
   title?: Texts;
   lang?: string;
   where?: string;
@@ -26,6 +43,7 @@ export interface Message extends View {
   kind: "banner" | "toast" | "modal";
   text?: Texts;
   slot?: Slot;
+  image?: Image;
   push?: boolean;
   buttons?: MessageButton[];
 }
@@ -43,6 +61,7 @@ interface QuestionBase {
   id: string;
   title: Texts;
   text?: Texts;
+  image?: Image;
   optional?: boolean;
   next?: Branch[];
 }
@@ -91,6 +110,7 @@ export interface Survey extends View {
 export interface Stop {
   title: Texts;
   text?: Texts;
+  image?: Image;
   target?: string;
   where?: string;
   advance?: "button" | "click";

@@ -25,10 +25,16 @@ const number: Check = (value) => typeof value === "number";
 const texts: Check = (value) => string(value) || (isObject(value) && Object.values(value).every(string));
 const flag = oneOf(true, false);
 
+const radius: Check = (value) => number(value) || string(value);
+const theme = object({}, { accent: string, background: string, text: string, radius, font: string, logo: string });
+const image = object({}, { url: string, alt: texts });
 const branch = object({ to: string }, { is: list(string), min: number, max: number, skipped: oneOf(true) });
 const choices = list(object({ id: string, text: texts }));
 const scale = { score: oneOf("nps", "csat", "ces"), from: oneOf(0, 1), to: oneOf(2, 3, 4, 5, 6, 7, 8, 9, 10) };
-const questionBase = object({ id: string, title: texts }, { text: texts, optional: flag, next: list(branch), choices });
+const questionBase = object(
+  { id: string, title: texts },
+  { text: texts, image, optional: flag, next: list(branch), choices },
+);
 const questionTypes = [
   object({ type: oneOf("rating") }, { ...scale, look: string, low: texts, high: texts }),
   object({ type: oneOf("one", "some"), choices }, { other: flag, shuffle: flag, min: number, max: number }),
@@ -36,12 +42,12 @@ const questionTypes = [
   object({ type: oneOf("info") }, { href: string, button: texts }),
 ];
 const question: Check = (value) => questionBase(value) && questionTypes.some((check) => check(value));
-const stop = object({ title: texts }, { text: texts, target: string, where: string, advance: string });
+const stop = object({ title: texts }, { text: texts, image, target: string, where: string, advance: string });
 const button = object({ text: texts }, { id: string, href: string, does: string });
 // The views read these lists whatever the kind is.
 const steps = { questions: list(question), stops: list(stop) };
-const view = { ...steps, title: texts, text: texts, lang: string, slot: string, where: string, closable: flag };
-const message = object({}, { ...view, push: flag, buttons: list(button) });
+const view = { ...steps, theme, title: texts, text: texts, lang: string, slot: string, where: string, closable: flag };
+const message = object({}, { ...view, image, push: flag, buttons: list(button) });
 
 export const SHAPES = {
   banner: message,

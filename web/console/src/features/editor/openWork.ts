@@ -1,5 +1,6 @@
-import { revisionsQuery } from "@/api/campaigns";
+import { campaignsQuery, revisionsQuery } from "@/api/campaigns";
 import { queryClient } from "@/api/queryClient";
+import { asBuiltIn, isKind, type Theme } from "@/features/content/payload";
 import { TEMPLATES } from "@/features/content/templates";
 import { findCampaign, findEditable } from "@/features/history/stored";
 import { readWork } from "./useWork";
@@ -35,8 +36,21 @@ async function openCopy(key: string, id: string): Promise<Work> {
   return { ...startWork(key, { ...settings, name: `${name} (copy)` }), note: notes.filter(Boolean).join(" ") };
 }
 
-function openTemplate(key: string, id: string): Work {
+/** Returns the theme of the newest campaign that uses a built-in view. */
+async function previousTheme(): Promise<Theme | undefined> {
+  const { campaigns } = await queryClient.fetchQuery({ ...campaignsQuery, staleTime: 0 });
+  const [newest] = campaigns
+    .filter(({ kind, deleted_at }) => isKind(kind) && !deleted_at)
+    .sort((a, b) => b.created_at - a.created_at);
+  return newest && asBuiltIn((await findCampaign(newest.id))?.engagement?.payload)?.theme;
+}
+
+async function openTemplate(key: string, id: string): Promise<Work> {
   const template = TEMPLATES.find((candidate) => candidate.id === id);
   if (!template) throw new Error(`The template ${id} does not exist.`);
-  return startWork(key, { name: template.label, ...template.definition });
+  const { engagement } = template.definition;
+  const view = asBuiltIn(engagement.payload);
+  const theme = view && (await previousTheme());
+  const payload = theme ? { ...view, theme } : engagement.payload;
+  return startWork(key, { name: template.label, ...template.definition, engagement: { ...engagement, payload } });
 }

@@ -91,6 +91,7 @@ function diffFields(parent: string, before: object, after: object, languages: La
     let changes: Change[] = [];
     if (LIST_FIELDS.has(name) && isList(oldItems) && isList(items))
       changes = diffList(label, oldItems, items, languages);
+    if (["theme", "image"].includes(name)) changes = diffFields(label, old ?? {}, value ?? {}, languages);
     if (TEXT_FIELDS.has(name) && (isObject(old) || isObject(value))) changes = diffTexts(label, old, value, languages);
     return changes.length > 0 ? changes : diffValue(label, old, value, name);
   });

@@ -2,7 +2,7 @@ import { languageName } from "@/features/content/payload";
 import { humanize } from "@/lib/format";
 
 /** The payload fields that can have translations. */
-export const TEXT_FIELDS = new Set(["title", "text", "thanks", "low", "high", "button"]);
+export const TEXT_FIELDS = new Set(["title", "text", "thanks", "low", "high", "button", "alt"]);
 
 const LABELS = new Map(
   Object.entries({
@@ -12,6 +12,9 @@ const LABELS = new Map(
     buttons: "Button",
     stops: "Stop",
     next: "Branching",
+    url: "URL",
+    alt: "Description",
+    radius: "Corner radius",
     href: "Link",
     does: "Action",
     where: "Pages",

@@ -3,6 +3,7 @@
 import { type ReactNode, useContext } from "react";
 import { Checkbox, Segmented } from "@/ui/Field";
 import { Card } from "@/ui/Page";
+import { checkImage, ImageFields, imageTexts } from "../appearance/image";
 import { at, type Binding, itemsOf, optionalList, patch } from "../binding";
 import { checkLink, errorIf, type Inspection } from "../checks";
 import { ContentContext, LOCKED_HINT } from "../fields/context";
@@ -30,9 +31,10 @@ export function inspectMessage(message: Binding<Message>): Inspection {
   const labels = buttons.flatMap((button, index) => withPrefix(`Button ${index + 1}`, [buttonText(button)]));
   const problems = [
     ...errorIf(!message.value.title && !message.value.text, `${message.path}.title`, "Enter a title or a text."),
+    ...checkImage(at(message, "image")),
     ...buttons.flatMap((button) => checkLink(at(button, "href"))),
   ];
-  return { texts: [...messageTexts(message), ...labels], problems };
+  return { texts: [...messageTexts(message), ...imageTexts(at(message, "image")), ...labels], problems };
 }
 
 export function MessageFields(props: Binding<Message> & { settleOn: Binding<SettleOn | undefined> }): ReactNode {
@@ -47,6 +49,7 @@ export function MessageFields(props: Binding<Message> & { settleOn: Binding<Sett
       <Card title="Message">
         <Segmented label="Type" options={KINDS} value={value.kind} onChange={at(message, "kind").set} />
         <TextInputs entries={messageTexts(message)} />
+        <ImageFields {...at(message, "image")} />
         <h3>Buttons</h3>
         <ItemList list={buttons} noun="button" max={2} add={{ Button: newButton }}>
           {(button) => <ButtonFields {...button} />}

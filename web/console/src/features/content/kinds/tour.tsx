@@ -1,11 +1,13 @@
 import type { ReactNode } from "react";
 import { Card } from "@/ui/Page";
+import { checkImage, ImageFields, imageTexts } from "../appearance/image";
 import { at, type Binding, itemsOf } from "../binding";
 import { checkPages, checkSelector, errorIf, type Inspection } from "../checks";
 import { DisplayCard } from "../fields/DisplayCard";
 import { OptionInput, StringInput, TextInput, TextInputs } from "../fields/inputs";
 import { StepList } from "../fields/StepList";
 import type { Stop, Tour } from "../payload";
+import { PickButton } from "../picker/PickButton";
 import { optionalText, requiredText, type TextEntry, withPrefix } from "../texts";
 
 const ADVANCES = { button: "The Next button", click: "A click on the target" };
@@ -21,9 +23,15 @@ const stopTexts = (stop: Binding<Stop>): TextEntry[] => [
 export function inspectTour(tour: Binding<Tour>): Inspection {
   const stops = itemsOf(at(tour, "stops"));
   return {
-    texts: [tourTitle(tour), ...stops.flatMap((stop, index) => withPrefix(`Stop ${index + 1}`, stopTexts(stop)))],
+    texts: [
+      tourTitle(tour),
+      ...stops.flatMap((stop, index) =>
+        withPrefix(`Stop ${index + 1}`, [...stopTexts(stop), ...imageTexts(at(stop, "image"))]),
+      ),
+    ],
     problems: stops.flatMap((stop) => [
       ...checkSelector(at(stop, "target")),
+      ...checkImage(at(stop, "image")),
       ...checkPages(at(stop, "where")),
       ...errorIf(
         stop.value.advance === "click" && !stop.value.target,
@@ -52,7 +60,9 @@ function StopFields(stop: Binding<Stop>): ReactNode {
   return (
     <>
       <TextInputs entries={stopTexts(stop)} />
+      <ImageFields {...at(stop, "image")} />
       <StringInput label="Target" {...at(stop, "target")} hint="A CSS selector such as #export" placeholder="None" />
+      <PickButton stop={stop} />
       <div className="fields">
         <OptionInput label="Advance with" {...at(stop, "advance")} fallback="button" options={ADVANCES} />
         <StringInput label="Pages of this stop" {...at(stop, "where")} placeholder="Same as before" />

@@ -2,6 +2,7 @@
 
 import { type ReactElement, type ReactNode, useContext, useRef } from "react";
 import { Select } from "@/ui/Field";
+import { checkImage, ImageFields, imageTexts } from "../appearance/image";
 import { at, type Binding, patch } from "../binding";
 import type { Inspection } from "../checks";
 import { ContentContext } from "../fields/context";
@@ -32,8 +33,8 @@ export function newQuestion(type: Question["type"]): Question {
 
 /** Returns `target` with the fields that `question` has in common with it. */
 function convert(question: Question, target: Question): Question {
-  const { id, title, text, optional, next } = question;
-  const converted = patch(target, { id, title, text, optional, next });
+  const { id, title, text, image, optional, next } = question;
+  const converted = patch(target, { id, title, text, image, optional, next });
   if (!("choices" in question && "choices" in converted)) return converted;
   return patch(converted, { choices: question.choices, other: question.other, shuffle: question.shuffle });
 }
@@ -59,7 +60,10 @@ function inspectType({ value, ...binding }: Binding<Question>): Inspection {
 
 export function inspectQuestion(question: Binding<Question>, later: Question[]): Inspection {
   const { texts, problems } = inspectType(question);
-  return { texts: [...commonTexts(question), ...texts], problems: [...problems, ...checkBranches(question, later)] };
+  return {
+    texts: [...commonTexts(question), ...imageTexts(at(question, "image")), ...texts],
+    problems: [...checkImage(at(question, "image")), ...problems, ...checkBranches(question, later)],
+  };
 }
 
 function TypeFields({ value, ...binding }: Binding<Question>): ReactElement {
@@ -89,6 +93,7 @@ export function QuestionFields({ question, all }: { question: Binding<Question>;
   return (
     <>
       <TextInputs entries={commonTexts(question)} />
+      <ImageFields {...at(question, "image")} />
       <Select label="Type" hint={hint} options={TYPE_LABELS} value={value.type} onChange={setType} />
       <TypeFields {...question} />
       <FlagInput label="Users can skip it" {...at(question, "optional")} />
