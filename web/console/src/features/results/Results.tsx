@@ -22,7 +22,6 @@ import { Trend } from "./Trend";
 export function Results({ campaign }: { campaign: Campaign }): ReactNode {
   const [params] = useSearchParams();
   const { payload, settle_on } = campaign.engagement ?? {};
-  if (campaign.state === "draft") return <Preview payload={payload} />;
   const collectsAnswers = questionsOf(payload).length > 0 && settle_on !== "shown";
   const Content = collectsAnswers || campaign.responses ? ResponseResults : DeliveryResults;
   return (

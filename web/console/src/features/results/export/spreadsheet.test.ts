@@ -2,8 +2,11 @@ import { expect, test } from "vitest";
 import { questionsOf } from "../questions/model";
 import { toSpreadsheet } from "./spreadsheet";
 
-const pick = { id: "pick", type: "one", choices: [{ id: "a", text: "=A1,+B1" }] };
-const questions = questionsOf({ kind: "survey", questions: [{ id: "size", type: "text", input: "number" }, pick] });
+const pick = { id: "pick", type: "one", title: "Pick", choices: [{ id: "a", text: "=A1,+B1" }] };
+const questions = questionsOf({
+  kind: "survey",
+  questions: [{ id: "size", type: "text", title: "Size", input: "number" }, pick],
+});
 
 async function convert(error?: Error): Promise<string> {
   async function* bytes() {
