@@ -1,5 +1,5 @@
-//! Serves the built-in views (`/engage-ui.js`) and the JSON Schema of their payloads. Both files are static, need no
-//! authentication and can be loaded from any origin.
+//! Serves the built-in views (`/engage-ui.js`), their element picker and the JSON Schema of their payloads. The files are
+//! static, need no authentication and can be loaded from any origin.
 
 use actix_web::middleware::Compress;
 use actix_web::{HttpRequest, HttpResponse, web};
@@ -16,12 +16,14 @@ const HEADERS: &[(&str, &str)] = &[
 ];
 
 static SCRIPT: Asset = Asset::new("engage-ui.js", include_str!("../../web/generated/engage-ui.js"));
+static PICKER: Asset = Asset::new("engage-picker.js", include_str!("../../web/generated/engage-picker.js"));
 static SCHEMA: Asset = Asset::new("engagement.json", include_str!("../../web/engagement.schema.json"));
 
-/// Registers both routes.
+/// Registers the routes.
 pub fn routes(app: &mut web::ServiceConfig) {
     let only_get = |path: &str| web::resource(path).wrap(Compress::default()).default_service(problem::other_methods("GET"));
     app.service(only_get("/engage-ui.js").route(web::get().to(async |request: HttpRequest| respond(&SCRIPT, &request))))
+        .service(only_get("/engage-picker.js").route(web::get().to(async |request: HttpRequest| respond(&PICKER, &request))))
         .service(only_get("/schemas/engagement.json").route(web::get().to(async |request: HttpRequest| respond(&SCHEMA, &request))));
 }
 

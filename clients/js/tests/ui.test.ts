@@ -146,6 +146,8 @@ test("the views, with the client inside, have less than 33 KB gzipped, and are c
   const bytes = gzipSync(built, { level: 9 }).length;
   assert.ok(bytes < 33 * 1024, `${bytes} bytes`);
   assert.equal(readFileSync(`${root}/../../web/generated/engage-ui.js`, "utf8") === built, true, "npm run build, and commit web/generated/engage-ui.js");
+  const picker = readFileSync(`${root}/../../web/generated/engage-picker.js`, "utf8");
+  assert.ok(picker === readFileSync(`${root}/dist/engage-picker.js`, "utf8"), "commit web/generated/engage-picker.js");
 });
 
 test("importing the views on a server touches nothing", () => {

@@ -32,6 +32,7 @@ pub(super) const ASSETS: &[Asset] = &[
     asset!("/devices.js", SCRIPT, "devices.js"),
     asset!("/dom.js", SCRIPT, "dom.js"),
     asset!("/engage.js", SCRIPT, "../generated/engage.js"),
+    asset!("/engage-picker.js", SCRIPT, "../generated/engage-picker.js"),
     asset!("/engage-ui.js", SCRIPT, "../generated/engage-ui.js"),
     asset!("/form.js", SCRIPT, "form.js"),
     asset!("/icon.svg", SVG, "icon.svg"),

@@ -7,6 +7,7 @@ import { complaints } from "./browser.mjs";
 import { token } from "./tokens.mjs";
 
 const KIT = fileURLToPath(new URL("../../../web/generated/engage-ui.js", import.meta.url));
+const PICKER = new URL("../../../web/generated/engage-picker.js", import.meta.url);
 const STAND_IN = fileURLToPath(new URL("ui-client.js", import.meta.url));
 
 /** What a strict page allows; `nodes`: where it may connect to beside. */
@@ -23,6 +24,7 @@ export async function startPages({ nodes = [] } = {}) {
     const own = sites.get(url.pathname.split("/")[1])?.policy;
     const send = (type, body, status = 200) => response.writeHead(status, { "content-type": `${type}; charset=utf-8`, "cache-control": "no-store", "content-security-policy": own ?? policy(nodes) }).end(body);
     if (url.pathname === "/engage-ui.js") return send("text/javascript", await readFile(KIT));
+    if (url.pathname === "/engage-picker.js") return send("text/javascript", await readFile(PICKER));
     if (url.pathname === "/stand-in.js") return send("text/javascript", await readFile(STAND_IN));
     if (url.pathname === "/engage-token") return send("text/plain", token(url.searchParams.get("user")));
     if (url.pathname === "/favicon.ico") return send("image/svg+xml", "<svg xmlns='http://www.w3.org/2000/svg'/>");

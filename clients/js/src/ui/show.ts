@@ -5,6 +5,7 @@ import type { Delivery, Engage, Notice } from "../types.ts";
 import type { Answers } from "./answers.ts";
 import { linkSchemes, make } from "./dom.ts";
 import { isolateViews } from "./events.ts";
+import { isPicker, loadPicker } from "./load-picker.ts";
 import { containerFor, mustYield } from "./overlays.ts";
 import { createHost, createPanel, type Panel } from "./panel.ts";
 import { canDraw, type Payload, pushesPage, type Slot, slotOf } from "./payload.ts";
@@ -112,10 +113,11 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
 
   /** Frees the group of a view whose page or target is missing. */
   const deferIfMissing = (item: Item, isMissing: boolean): void => {
+    const missing = item.view.missingStep?.(isMissing && engage.isVisible() && path());
     if (!isMissing) return void (item.missingAt = undefined);
     item.missingAt ??= Date.now();
     const isInProgress = item.wasSeen || item.delivery.resumed;
-    if (!isInProgress || Date.now() - item.missingAt >= DEFER_AFTER_MS) item.delivery.defer();
+    if (!isInProgress || Date.now() - item.missingAt >= DEFER_AFTER_MS) item.delivery.defer({ missing });
   };
 
   const look = (): void => {
@@ -184,6 +186,7 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
 
   const take = (delivery: Delivery): void => {
     if (items.has(delivery)) return;
+    if (isPicker(delivery)) return void loadPicker(delivery, path, signal);
     const { payload } = delivery;
     /** None where it is the app's to draw. */
     let item: Item | undefined;

@@ -76,6 +76,15 @@ pub fn console() {}
 )]
 pub fn views() {}
 
+/// Get the element picker's script
+///
+/// The built-in views load this module when a tour's author picks an element. Pages do not load it themselves.
+#[utoipa::path(
+    get, path = "/engage-picker.js", tag = "node", operation_id = "pickerScript",
+    responses((status = 200, description = "The module. Pages of any origin may load it.", body = String, content_type = "text/javascript")),
+)]
+pub fn picker_script() {}
+
 /// Get the payload schema of the built-in views
 #[utoipa::path(
     get, path = "/schemas/engagement.json", tag = "node", operation_id = "engagementSchema",

@@ -1,13 +1,10 @@
 import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { api, bodyOf } from "@/api/client";
-import { STORAGE_PREFIX } from "@/api/session";
-import { readStored, writeStored } from "@/lib/storage";
+import { readTestUser, rememberTestUser } from "@/lib/testUser";
 import { Dialog } from "@/ui/Dialog";
 import { TextField } from "@/ui/Field";
 import { Notice, Warnings } from "@/ui/Notice";
-
-const USER_KEY = `${STORAGE_PREFIX}test-user`;
 
 interface TestDialogProps {
   campaignId: string;
@@ -17,11 +14,11 @@ interface TestDialogProps {
 
 /** Sends the saved campaign to one user. */
 export function TestDialog({ campaignId: id, hasUnsavedChanges, onClose }: TestDialogProps): ReactNode {
-  const [user, setUser] = useState(() => readStored(USER_KEY) ?? "");
+  const [user, setUser] = useState(readTestUser);
   const send = useMutation({
     mutationFn: () =>
       bodyOf(api.POST("/v1/campaigns/{id}/test", { params: { path: { id } }, body: { user: user.trim() } })),
-    onSuccess: (test) => writeStored(USER_KEY, test.user),
+    onSuccess: (test) => rememberTestUser(test.user),
   });
   const test = send.data;
   const action = { label: "Send test", run: send.mutate, isDisabled: user.trim() === "" };

@@ -1,0 +1,133 @@
+/**
+ * The entry of `engage-picker.js`. A tour's author selects an element, and the delivery completes with
+ * `{selector, page}`.
+ */
+import type { Delivery } from "../types.ts";
+import { focused } from "../ui/target.ts";
+import { ARROW_KEYS, isPickable, parentOf, pointedAt } from "./elements.ts";
+import { describe } from "./selector.ts";
+import { createSheet, PAGE_CSS } from "./styles.ts";
+import { createToolbar, type PickerState } from "./toolbar.ts";
+
+/** While picking, these events neither reach the app nor have their default action. */
+const CANCELLED = ["pointerdown", "pointerup", "mousedown", "mouseup", "click", "dblclick", "auxclick"];
+
+/** These keep their default action. The app would open or close its menus on them. */
+const STOPPED = [
+  ...["move", "over", "out", "enter", "leave"].flatMap((name) => [`pointer${name}`, `mouse${name}`]),
+  ...["touchstart", "touchend", "contextmenu", "keydown", "keyup", "focusin", "focusout"],
+];
+
+const FINAL_MESSAGE_MS = 4000;
+
+/** Closes the latest picker, which may still show its final message. */
+let closeLatest: (() => void) | undefined;
+
+const isInView = (event: Event): boolean =>
+  event.composedPath().some((target) => (target as Element).localName === "engage-view");
+
+/** Adds the route of a hash router. Queries are left out, because they may hold private values. */
+const pageOf = (path: string): string => path.replace(/[?#].*/, "") + (/^#!?\/[^?]*/.exec(location.hash)?.[0] ?? "");
+
+/** Runs the picker until the delivery ends or `stopped` aborts. `path` returns the app's current path. */
+export function pick(delivery: Delivery, path: () => string, stopped: AbortSignal): void {
+  if (stopped.aborted || delivery.signal.aborted) return;
+  const lifetime = new AbortController();
+  const input = new AbortController();
+  const pageSheet = createSheet(PAGE_CSS);
+  const state: PickerState = { isBrowsing: !!(delivery.data as Partial<PickerState> | null)?.isBrowsing };
+
+  function releasePage(): void {
+    input.abort();
+    document.adoptedStyleSheets = document.adoptedStyleSheets.filter((sheet) => sheet !== pageSheet);
+  }
+
+  function close(): void {
+    releasePage();
+    lifetime.abort();
+  }
+
+  function update(): void {
+    pageSheet.disabled = state.isBrowsing;
+    toolbar.update();
+  }
+
+  function select(element: Element | null | undefined): void {
+    if (!element || !isPickable(element)) return;
+    state.selected = { element, page: pageOf(path()), ...describe(element) };
+    update();
+  }
+
+  function setBrowsing(isBrowsing: boolean): void {
+    Object.assign(state, { isBrowsing, hovered: undefined, selected: undefined });
+    // The draft keeps the mode across page loads.
+    void delivery.draft({ isBrowsing });
+    update();
+  }
+
+  function confirm(): void {
+    if (!state.selected?.selector) return;
+    const { selector, page } = state.selected;
+    releasePage();
+    toolbar.finish("Sending…");
+    void delivery
+      .complete({ selector, page })
+      .then(() => toolbar.finish("Element picked. Return to the Engage console."))
+      .catch((error: Error) => toolbar.finish(`The element was not sent: ${error.message}`))
+      .finally(() => setTimeout(close, FINAL_MESSAGE_MS));
+  }
+
+  function cancel(): void {
+    close();
+    void delivery.dismiss();
+  }
+
+  function keydown(event: KeyboardEvent): void {
+    const { key } = event;
+    const move = ARROW_KEYS[key];
+    const isForBrowser = event.ctrlKey || event.metaKey || /^(Tab|Page.+|F\d+)$/.test(key);
+    if (event.altKey && event.code === "KeyP") {
+      setBrowsing(!state.isBrowsing);
+      if (!state.isBrowsing) select(focused());
+    } else if (state.isBrowsing || isForBrowser) return;
+    else if (move) {
+      const next = move(state.selected?.element ?? document.body);
+      next?.scrollIntoView({ block: "nearest", behavior: "instant" });
+      select(next);
+    } else if (key === "Escape") cancel();
+    else if (isInView(event)) return;
+    else if (key === "Enter") confirm();
+    event.preventDefault();
+    event.stopImmediatePropagation();
+  }
+
+  function intercept(event: Event): void {
+    const { type } = event;
+    if (isInView(event)) {
+      state.hovered = undefined;
+      return;
+    }
+    if (type === "keydown") keydown(event as KeyboardEvent);
+    if (state.isBrowsing) return;
+    event.stopImmediatePropagation();
+    if (CANCELLED.includes(type)) event.preventDefault();
+    if (type === "pointermove") state.hovered = pointedAt(event as PointerEvent);
+    // A disabled control gets no click event.
+    if (type === "pointerup") select(pointedAt(event as PointerEvent));
+    if (type === "keyup" && (event as KeyboardEvent).key === "Tab") select(focused());
+  }
+
+  closeLatest?.();
+  closeLatest = close;
+  const selectParent = (): void => select(state.selected && parentOf(state.selected.element));
+  const toolbar = createToolbar(state, { setBrowsing, selectParent, confirm, cancel, keydown }, lifetime.signal);
+  document.adoptedStyleSheets = [...document.adoptedStyleSheets, pageSheet];
+  update();
+  for (const type of [...CANCELLED, ...STOPPED]) {
+    addEventListener(type, intercept, { capture: true, signal: input.signal });
+  }
+  for (const signal of [stopped, delivery.signal]) signal.addEventListener("abort", close, { signal: lifetime.signal });
+  // Lets the picker follow the author to another window.
+  delivery.setVisible(false);
+  void delivery.shown();
+}
