@@ -76,6 +76,9 @@ pub struct CampaignStatus {
     pub trigger: Option<CampaignTrigger>,
     /// The names of the attributes that are stored with each response.
     pub record: Vec<String>,
+    /// The API's `totals.missing`: the users who never found each step's target. Empty if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<i64>,
 }
 
 /// The event after which a campaign is offered.
@@ -121,12 +124,19 @@ impl<'de> Deserialize<'de> for CampaignStatus {
             trigger: Option<CampaignTrigger>,
             #[serde(default)]
             record: Vec<String>,
+            totals: RestOfTotals,
+        }
+        #[derive(Deserialize)]
+        struct RestOfTotals {
+            #[serde(default)]
+            missing: Vec<i64>,
         }
         let json = Box::<RawValue>::deserialize(deserializer)?;
         let campaign = serde_json::from_str(json.get()).map_err(de::Error::custom)?;
-        let Rest { responses, blocked_by, deleted_at, name, draft, kind, percent, trigger, record } =
+        let Rest { responses, blocked_by, deleted_at, name, draft, kind, percent, trigger, record, totals } =
             serde_json::from_str(json.get()).map_err(de::Error::custom)?;
-        Ok(CampaignStatus { campaign, responses, blocked_by, deleted_at, name, draft, kind, percent, trigger, record })
+        let missing = if totals.missing.iter().all(|count| *count == 0) { Vec::new() } else { totals.missing };
+        Ok(CampaignStatus { campaign, responses, blocked_by, deleted_at, name, draft, kind, percent, trigger, record, missing })
     }
 }
 

@@ -1,6 +1,8 @@
 //! The API route table: each path and method with its required role and audit rule. Access is checked here, before any
 //! handler runs.
 
+use std::sync::Arc;
+
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::Method;
@@ -12,8 +14,8 @@ use crate::protocol::code::Code;
 
 use super::admin::{backup, cluster, metrics, replicas, shed};
 use super::api::{
-    audiences, audit as audit_log, batch, bulk, campaigns, connections, key, merge, outcomes, publish, readers, targeting, user_export,
-    user_search, users, webhooks,
+    audiences, audit as audit_log, batch, bulk, campaigns, connections, key, merge, outcomes, picker, publish, readers, targeting,
+    user_export, user_search, users, webhooks,
 };
 use super::middleware::audit::{self, Action, AuditRule, Target};
 use super::middleware::auth::Grant;
@@ -22,6 +24,7 @@ use super::middleware::revocation::serve_until_revoked;
 use super::problem::{self, Problem};
 use super::request::input::Run;
 use super::spec::{asyncapi, openapi};
+use super::sso;
 use super::state::Api;
 use crate::config::Role;
 
@@ -58,9 +61,10 @@ const WRITE_KEY_ROUTE: &str = "/v1/batch";
 const WRITE_KEY_PATHS: [&str; 3] = [WRITE_KEY_ROUTE, "/v1/import", "/v1/import/"];
 
 /// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
-const AUDITED_ROUTES: [(Method, &str, Action, Target); 19] = [
+const AUDITED_ROUTES: [(Method, &str, Action, Target); 20] = [
     (Method::DELETE, "/v1/users/{user}", Action::Always("user.erase"), Target::User),
     (Method::GET, "/v1/users/{user}/export", Action::Always("user.export"), Target::User),
+    (Method::POST, "/v1/users/{user}/picker", Action::Always("picker.start"), Target::User),
     (Method::PUT, "/v1/campaigns/{id}", Action::UnlessDryRun("campaign.update"), Target::Path),
     (Method::PATCH, "/v1/campaigns/{id}", Action::Always("campaign.update"), Target::Path),
     (Method::DELETE, "/v1/campaigns/{id}", Action::Always("campaign.delete"), Target::Path),
@@ -221,6 +225,24 @@ pub static ROUTES: &[ApiRoute] = &[
         handler: || web::post().to(targeting::test),
     },
     ApiRoute {
+        path: "/v1/users/{user}/picker",
+        method: Method::POST,
+        access: PUBLISHERS_AND_EDITORS,
+        handler: || web::post().to(picker::start),
+    },
+    ApiRoute {
+        path: "/v1/users/{user}/picker",
+        method: Method::GET,
+        access: PUBLISHERS_AND_EDITORS,
+        handler: || web::get().to(picker::get),
+    },
+    ApiRoute {
+        path: "/v1/users/{user}/picker",
+        method: Method::DELETE,
+        access: PUBLISHERS_AND_EDITORS,
+        handler: || web::delete().to(picker::withdraw),
+    },
+    ApiRoute {
         path: "/v1/campaigns/{id}/answers",
         method: Method::GET,
         access: READERS,
@@ -278,6 +300,7 @@ pub fn routes(app: &mut web::ServiceConfig) {
     for entries in ROUTES.chunk_by(|one, next| one.path == next.path) {
         app.service(resource(entries));
     }
+    sso::routes::routes(app);
     problem::extractor_errors(app);
 }
 
@@ -321,14 +344,19 @@ async fn check_request(entry: &ApiRoute, request: &mut ServiceRequest) -> Result
     let mut grant = None;
     if let Access::Roles(roles) = entry.access {
         let headers = request.headers();
-        let caller = match caller_by_body {
-            Some(caller) => caller,
-            None if entry.path == WRITE_KEY_ROUTE => api.keys.caller_by_write_key(headers)?,
-            None => api.keys.caller(headers)?,
+        let sso = api.sso.as_ref().filter(|_| sso::is_from_console(headers));
+        let caller = match (caller_by_body, sso) {
+            (Some(caller), _) => caller,
+            (None, Some(sso)) => sso.caller(headers)?,
+            (None, None) if entry.path == WRITE_KEY_ROUTE => api.keys.caller_by_write_key(headers)?,
+            (None, None) => api.keys.caller(headers)?,
         };
         caller.require(roles)?;
         request.extensions_mut().insert(caller);
-        grant = (entry.method == Method::GET).then(|| api.keys.grant(headers, roles));
+        grant = (entry.method == Method::GET).then(|| match sso {
+            Some(sso) => Grant::Session(Arc::clone(sso), headers.clone()),
+            None => api.keys.grant(headers, roles),
+        });
     }
     if entry.always_writes() {
         Run::refuse_dry(request.request())?;

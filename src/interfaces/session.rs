@@ -57,8 +57,11 @@ impl DeviceMessage {
         DeviceMessage::Ack { ack: Ack::dismiss(key, data), number: 0 }
     }
 
-    /// Downgrades an ack or dismiss for an older node.
+    /// Downgrades the message for a node before rule version 8.
     fn downgrade(&mut self, version: Version) {
+        if let DeviceMessage::Defer(defer) = self {
+            defer.missing_step = 0;
+        }
         let DeviceMessage::Ack { ack, number } = self else { return };
         ack.revision = 0;
         if ack.is_dismiss {

@@ -219,6 +219,8 @@ impl Ledger {
             Command::Test { user, campaign } => {
                 Reply::Test(self.with_any_user(&user, effects, |user, context| user.start_test(context, &campaign)))
             }
+            Command::StartPicker { user } => self.with_any_user(&user, effects, User::start_picker).map_or(Reply::Full, Reply::Picker),
+            Command::WithdrawPicker { user } => Reply::Picker(self.with_user(&user, effects, User::withdraw_picker).flatten()),
             Command::Audit(entry) => {
                 self.audit.append(AuditEntry { at: self.now, ..*entry }, self.settings.version);
                 Reply::Done

@@ -75,7 +75,7 @@ impl ClientMessage {
         match self {
             ClientMessage::Ack { ack, reference } => rejection.with_reference(*reference).with_key(&ack.id, ack.window),
             ClientMessage::Ping { reference } | ClientMessage::Track { reference, .. } => rejection.with_reference(*reference),
-            ClientMessage::Defer(defer) => rejection.with_key(&defer.key.id, defer.key.window),
+            ClientMessage::Defer(defer) => rejection.with_key(&defer.id, defer.window),
             _ => rejection,
         }
     }
@@ -121,6 +121,8 @@ pub(super) struct MessageFields<'a> {
     deferred: Option<&'a RawValue>,
     #[serde(borrow)]
     request: Option<&'a RawValue>,
+    #[serde(borrow)]
+    missing: Option<&'a RawValue>,
     #[serde(borrow)]
     event: Option<&'a RawValue>,
     #[serde(borrow)]
@@ -217,11 +219,11 @@ impl MessageFields<'_> {
     fn defer(&self) -> Result<Defer, Rejection> {
         let is_deferred = self.deferred.and_then(|raw| raw.get().parse::<bool>().ok());
         let request = self.request.and_then(|raw| raw.get().parse::<u32>().ok());
-        Ok(Defer {
-            is_deferred: is_deferred.ok_or_else(|| bad("deferred must be true or false"))?,
-            request: request.ok_or_else(|| bad("request must be an integer from 0 to 4294967295"))?,
-            key: self.key()?,
-        })
+        let is_deferred = is_deferred.ok_or_else(|| bad("deferred must be true or false"))?;
+        let request = request.ok_or_else(|| bad("request must be an integer from 0 to 4294967295"))?;
+        // An invalid report must not prevent the deferral, so it is ignored like a report of any step but the current one.
+        let missing_step = self.missing.and_then(|raw| raw.get().parse().ok()).unwrap_or(0);
+        Ok(Defer { missing_step, ..Defer::new(self.key()?, is_deferred, request) })
     }
 
     fn event(&self) -> Result<Event, Rejection> {

@@ -164,6 +164,8 @@ pub fn command_bytes(command: &Command) -> u64 {
         | Command::ResponseStore { .. }
         | Command::List { .. }
         | Command::Test { .. }
+        | Command::StartPicker { .. }
+        | Command::WithdrawPicker { .. }
         | Command::SignOut { .. }
         | Command::Reset { .. } => 32,
         Command::Merge { other, step, .. } => 32 + other.as_str().len() + if let MergeStep::Take(part) = step { part.bytes() } else { 0 },

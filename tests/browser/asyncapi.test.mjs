@@ -182,7 +182,7 @@ async function conversationByStream(spoken) {
   await talk.hear("welcome");
   const offer = await talk.hear("offer");
   await talk.hear("caught_up");
-  const defer = { type: "defer", ...key(offer), deferred: true, request: 5 };
+  const defer = { type: "defer", ...key(offer), deferred: true, request: 5, missing: 1 };
   await post(node, spoken, { token: token(user), device: "d1", messages: [defer] });
   await talk.hear("grant", (grant) => grant.request === 5);
   const messages = [

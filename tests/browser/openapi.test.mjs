@@ -10,6 +10,7 @@ import { Api } from "./lib/api.mjs";
 import { startCluster } from "./lib/cluster.mjs";
 import { Routes, Schemas, fetchDocument } from "./lib/documents.mjs";
 import { startNode } from "./lib/node.mjs";
+import { startNodeWithProvider } from "./lib/oidc-provider.mjs";
 import { counters } from "./lib/series.mjs";
 import { READ_KEY, PUBLISH_KEY, token } from "./lib/tokens.mjs";
 import { until } from "./lib/wait.mjs";
@@ -40,6 +41,9 @@ const GOOD = {
   "GET /v1/key": {},
   "GET /v1/audit": {},
   "POST /v1/campaigns/{id}/test": { body: { user: "ann" } },
+  "POST /v1/users/{user}/picker": {},
+  "GET /v1/users/{user}/picker": {},
+  "DELETE /v1/users/{user}/picker": {},
   "GET /v1/campaigns": {},
   "GET /v1/campaigns/{id}": {},
   "PUT /v1/campaigns/{id}": { body: { engagement: { payload: {} }, audience: "everyone" } },
@@ -134,6 +138,7 @@ test("what publishers are answered is as described", async () => {
   await ask(publish, { body: { id: "y", payload: 1 } }, 201);
   await ask(publish, { body: { id: "z", payload: 1 } }, 201);
   await ask(publish, { body: { id: "full", payload: 1 } }, 507);
+  await ask("POST /v1/users/{user}/picker", {}, 507);
 
   const many = "POST /v1/engagements";
   await ask(many, { body: { users: ["bob", "cid"], engagement: { id: "x", payload: {} } } }, 200);
@@ -292,6 +297,13 @@ test("targeting, batch, key and audit responses match the document", async () =>
   await ask("PUT /v1/campaigns/{id}", { id: "csat", body: { ...campaign, draft: true } }, 201);
   await ask("GET /v1/campaigns", {}, 200);
 
+  for (const method of ["GET", "DELETE"]) await ask(`${method} /v1/users/{user}/picker`, { user }, 404);
+  for (const method of ["POST", "GET", "DELETE"]) {
+    await ask(`${method} /v1/users/{user}/picker`, { user }, 200);
+    await ask(`${method} /v1/users/{user}/picker`, { user: "x".repeat(129) }, 400);
+  }
+  assert.match(JSON.stringify((await call(node, "GET /v1/audit", {})).body), /"action":"picker.start","target":"user"/);
+
   const preview = "POST /v1/campaigns/{id}/test";
   await ask(preview, { id: "csat", body: { user } }, 200);
   await ask(preview, { id: "csat", body: {} }, 400);
@@ -393,9 +405,24 @@ test("what clients are answered is as described", async () => {
 });
 
 test("what the node says of itself is as described", async () => {
-  for (const path of ["/healthz", "/readyz", "/metrics", "/openapi.json", "/asyncapi.json", "/console", "/engage-ui.js", "/schemas/engagement.json"]) await ask(`GET ${path}`, { key: null }, 200);
+  for (const path of ["/healthz", "/readyz", "/metrics", "/openapi.json", "/asyncapi.json", "/console", "/engage-ui.js", "/engage-picker.js", "/schemas/engagement.json"]) await ask(`GET ${path}`, { key: null }, 200);
   await ask("GET /readyz", { key: null, query: "?shards=most" }, 200);
   await ask("GET /readyz", { key: null, query: "?shards=some" }, 400);
+});
+
+test("single sign-on routes match their descriptions", async (t) => {
+  const { node: own, provider } = await startNodeWithProvider(t);
+  const session = { headers: { authorization: "Session" } };
+  const login = { ...session, query: `?redirect_uri=${own.url}/sso-callback` };
+  await ask("GET /sso", {}, 200);
+  await ask("GET /sso-callback", {}, 303);
+  await ask("DELETE /sso", session, 204);
+  await ask("DELETE /sso", {}, 403);
+  await ask("POST /sso", {}, 403);
+  await ask("POST /sso", login, 400);
+  await askOf(own, "POST /sso", login, 200);
+  provider.close();
+  await askOf(own, "POST /sso", login, 503);
 });
 
 test("without a key, and with one of another role, every route refuses as described", async () => {

@@ -29,7 +29,7 @@ pub fn nps() -> CampaignSpec {
 }
 
 /// Returns `nps()` with a different payload.
-fn edited(text: &'static str, fingerprint: u64) -> CampaignSpec {
+pub fn edited(text: &'static str, fingerprint: u64) -> CampaignSpec {
     let spec = nps();
     CampaignSpec {
         engagement: Engagement { payload: Payload(Bytes::from_static(text.as_bytes())), fingerprint, ..spec.engagement },

@@ -171,6 +171,12 @@ impl Harness {
         Attach { open: open.iter().map(|(id, _)| self.key(id)).collect(), greeting, ..reattach }
     }
 
+    /// Lowers the memory limit to the current use.
+    pub fn fill_ledger(&mut self) {
+        let settings = Settings { ledger_bytes_max: self.ledger.counts().ledger_bytes, ..self.ledger.settings().clone() };
+        self.apply(Command::Upgrade { settings });
+    }
+
     /// Simulates a new leader, to which no edge is attached yet.
     pub fn take_over(&mut self) -> Vec<String> {
         let settings = self.ledger.settings().clone();
@@ -221,11 +227,15 @@ impl Harness {
     }
 
     pub fn defer(&mut self, device: &str, id: &str, request: u32) -> Vec<String> {
-        self.request(device, Defer { key: self.key(id), is_deferred: true, request })
+        self.request(device, Defer::new(self.key(id), true, request))
     }
 
     pub fn resume(&mut self, device: &str, id: &str, request: u32) -> Vec<String> {
-        self.request(device, Defer { key: self.key(id), is_deferred: false, request })
+        self.request(device, Defer::new(self.key(id), false, request))
+    }
+
+    pub fn report_missing(&mut self, device: &str, key: Key, missing_step: u8) -> Vec<String> {
+        self.request(device, Defer { missing_step, ..Defer::new(key, true, 1) })
     }
 
     fn request(&mut self, device: &str, defer: Defer) -> Vec<String> {

@@ -27,6 +27,8 @@ mod responses;
 mod revisions;
 mod offline;
 mod show_on;
+mod picker;
+mod missing_targets;
 mod snapshots;
 mod properties;
 mod edge_model;

@@ -335,7 +335,8 @@ impl World {
                 let held = self.screens.get(&connection).and_then(|screen| screen.iter().cycle().nth(usize::from(pick)));
                 let Some((id, window)) = held else { return Vec::new() };
                 let key = Key { id: EngagementId::parse(id).unwrap(), window: *window };
-                let defer = Defer { key, is_deferred, request: u32::from(pick) };
+                let missing_step = if self.ledger.settings().version < Version::EIGHTH { 0 } else { pick % 3 };
+                let defer = Defer { missing_step, ..Defer::new(key, is_deferred, u32::from(pick)) };
                 vec![self.apply(Command::Defer { user: user_id(user), device: device_id(device), connection, defer })]
             }
             Step::End { id } => vec![self.change(id, Change::End)],

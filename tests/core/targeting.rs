@@ -7,6 +7,7 @@ use engage::ledger::campaign::options::CampaignOptions;
 use engage::ledger::campaign::registry::{CampaignFilter, TARGETING_MAX_BYTES};
 use engage::ledger::campaign::totals::Totals;
 use engage::ledger::campaign::{Audience, CampaignReply, CampaignSpec, Change, Fixed, Reached};
+use engage::ledger::model::command::Key;
 use engage::ledger::model::engagement::Engagement;
 use engage::ledger::model::ids::{EngagementId, EventName, GroupName};
 use engage::ledger::model::reply::{AttributesReply, State, TestReply, TrackReply};
@@ -93,7 +94,7 @@ pub fn explain(harness: &Harness) -> (Cause, String) {
     }
 }
 
-fn start_test(harness: &mut Harness) -> (Reply, Vec<String>) {
+pub fn start_test(harness: &mut Harness) -> (Reply, Vec<String>) {
     let applied = harness.apply(Command::Test { user: harness.user.clone(), campaign: id() });
     (applied.reply, harness.lines(&applied.effects))
 }
@@ -102,7 +103,7 @@ pub fn change(harness: &mut Harness, change: Change) -> Reply {
     harness.apply(Command::ChangeCampaign { id: id(), change }).reply
 }
 
-fn totals(harness: &Harness) -> Totals {
+pub fn totals(harness: &Harness) -> Totals {
     harness.ledger.campaigns(&CampaignFilter::Brief(id())).remove(0).totals
 }
 
@@ -354,7 +355,7 @@ proptest! {
 
     /// `Harness` checks the ledger's invariants after every command.
     #[test]
-    fn triggered_campaign_needs_its_events_and_is_shown_once(steps in prop::collection::vec((0..12_u8, 0..6_u64), 1..80)) {
+    fn triggered_campaign_needs_its_events_and_is_shown_once(steps in prop::collection::vec((0..15_u8, 0..6_u64), 1..80)) {
         let mut harness = visitor();
         put(&mut harness, triggered(3, 1_000));
         harness.attach("phone");
@@ -383,9 +384,14 @@ proptest! {
                     harness.attach("phone");
                     is_connected = true;
                 }
+                (12, _) if number < 4 => drop(harness.apply(Command::StartPicker { user: harness.user.clone() })),
+                (12, _) => drop(harness.apply(Command::WithdrawPicker { user: harness.user.clone() })),
+                (13 | 14, Some(view)) => drop(harness.report_missing("phone", Key { id: id(), window: view.window }, number as u8 % 3 + 1)),
                 _ => {}
             }
             let totals = totals(&harness);
+            let stopped = [totals.offered - totals.shown, totals.steps[0] - totals.steps[1], totals.steps[1] - totals.steps[2]];
+            prop_assert!(totals.missing.iter().zip(stopped).all(|(missing, stopped)| (0..=stopped).contains(missing)), "{totals:?}");
             let reached = totals.waiting + totals.open + totals.completed + totals.expired;
             prop_assert!(reached <= i64::from(keys.len() >= 3) && totals.shown <= 1, "{totals:?} after {keys:?}");
         }

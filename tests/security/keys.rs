@@ -50,6 +50,9 @@ const ROUTE_ROLES: &[(&str, &str, &[&str])] = &[
     ("delete", "/v1/campaigns/{id}", &["publish", "editor"]),
     ("post", "/v1/campaigns/{id}/users", &["publish", "editor"]),
     ("post", "/v1/campaigns/{id}/test", &["publish", "editor"]),
+    ("post", "/v1/users/{user}/picker", &["publish", "editor"]),
+    ("get", "/v1/users/{user}/picker", &["publish", "editor"]),
+    ("delete", "/v1/users/{user}/picker", &["publish", "editor"]),
     ("get", "/v1/campaigns/{id}/answers", &["read"]),
     ("get", "/v1/campaigns/{id}/responses", &["read"]),
     ("get", "/v1/campaigns/{id}/summary", &["read"]),
@@ -84,7 +87,10 @@ const KEYLESS_ROUTES: &[&str] = &[
     "/openapi.json",
     "/asyncapi.json",
     "/console",
+    "/sso",
+    "/sso-callback",
     "/engage-ui.js",
+    "/engage-picker.js",
     "/schemas/engagement.json",
 ];
 

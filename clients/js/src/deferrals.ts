@@ -1,6 +1,6 @@
 /**
  * Schedules the device's `defer` messages. The server can lose a request or its grant in a failover, so a request for a
- * delivery with a group is repeated until its grant arrives.
+ * delivery with a group or a missing target is repeated until its grant arrives.
  */
 import type { Found } from "./environment.ts";
 import { type DeferMessage, type GrantMessage, type Key, keyOf, type OfferMessage } from "./wire.ts";
@@ -50,7 +50,7 @@ export function createDeferrals({ now, setTimeout, clearTimeout }: Found, wake: 
         const schedule: Schedule = known?.request === request && known.resume === resume ? known : { request, resume, dueAt: 0, delayMs: REPEAT_FIRST_MS };
         schedules.set(keyOf(message), schedule);
         if (schedule.dueAt <= now() && send(message)) {
-          schedule.dueAt = resume === "after_grant" ? now() + schedule.delayMs : Infinity;
+          schedule.dueAt = resume === "after_grant" || message.missing ? now() + schedule.delayMs : Infinity;
           schedule.delayMs = Math.min(schedule.delayMs * 2, REPEAT_MAX_MS);
         }
         nextAt = Math.min(nextAt, schedule.dueAt);

@@ -16,7 +16,7 @@ export interface Shower {
   left(isForNow?: boolean): void;
   /** It is on the screen now, or no longer, and nobody is done with it. */
   stands(): void;
-  defer(): void;
+  defer(missing?: number): void;
   /** Returns whether the delivery may be shown now. */
   resume(): boolean;
 }
@@ -92,7 +92,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
     claim: () => quiet(say(0).then((confirmed) => ({ ...confirmed, show: !abort.signal.aborted && (confirmed.yours || !confirmed.settled) }))),
     close: () => shower.left(),
     release: () => shower.left(true),
-    defer: () => void (last || shower.defer()),
+    defer: (reason?: { missing?: number }) => void (last || shower.defer(reason?.missing)),
     resume: () => !!last || shower.resume(),
     setVisible(visible) {
       if (visible !== isWaiting) return;

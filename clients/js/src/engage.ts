@@ -121,7 +121,7 @@ export const connect: Connect = (options) => {
       const shown: Shown = createDelivery(message, {
         say,
         stands,
-        defer: () => void (screen.get(key) === shown && setDeferred(message, true)),
+        defer: (missing) => void (screen.get(key) === shown && setDeferred(message, true, missing)),
         resume: () => screen.get(key) === shown && resume(shown.offer() || message),
         left(isForNow) {
           const offer = isForNow && shown.offer();

@@ -7,7 +7,7 @@ export interface Requests {
   /** Deferrals, and requests to resume that have no grant yet, by key. */
   readonly requests: Map<string, DeferMessage>;
   /** Defers a delivery or asks to resume it, unless that is already its state. */
-  setDeferred(offer: OfferMessage, deferred: boolean): void;
+  setDeferred(offer: OfferMessage, deferred: boolean, missing?: number): void;
   /** Asks to resume a delivery if it was deferred. Returns whether it must wait for a grant. */
   askToResume(offer: OfferMessage): boolean;
   /** Returns whether the grant completes this page's current request to resume. */
@@ -18,12 +18,13 @@ export interface Requests {
 export function createRequests(random: () => number, report: () => void): Requests {
   const requests = new Map<string, DeferMessage>();
 
-  const setDeferred = (offer: OfferMessage, deferred: boolean): void => {
+  const setDeferred = (offer: OfferMessage, deferred: boolean, missing?: number): void => {
     const key = keyOf(offer);
-    if (!offer.resume || !!requests.get(key)?.deferred === deferred) return;
+    const known = requests.get(key);
+    if (!offer.resume || (missing ? known?.missing === missing : !!known?.deferred === deferred)) return;
     // The number is random because every tab of the device receives every grant.
     const request = Math.floor(random() * 2 ** 32);
-    requests.set(key, { type: "defer", id: offer.id, window: offer.window, deferred, request });
+    requests.set(key, { type: "defer", id: offer.id, window: offer.window, deferred, request, missing });
     report();
   };
 

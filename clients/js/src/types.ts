@@ -226,6 +226,8 @@ export interface Delivery<Payload = unknown, Data = unknown> {
    * `Delivery` and its slot. Call {@link Delivery.resume} before showing it.
    */
   defer(): void;
+  /** Also reports that the target of the step `missing`, which starts at 1, did not appear. Campaigns count these reports. */
+  defer(reason: { readonly missing?: number }): void;
   /**
    * Returns whether the delivery may be shown now. A deferred delivery with a group must wait for its turn: this then
    * returns false, and the `resume` event fires when the server grants the turn.

@@ -39,6 +39,8 @@ export interface DeferMessage extends Key {
   readonly deferred: boolean;
   /** Echoed in the grant. */
   readonly request: number;
+  /** The step whose target did not appear. Older servers ignore it. */
+  readonly missing?: number;
 }
 
 /** The `defer` with this request number has taken effect. */

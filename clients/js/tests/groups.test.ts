@@ -71,6 +71,21 @@ test("an updated delivery waits for its grant, because the revision may have add
   await world.end();
 });
 
+test("a missing target is reported once per connection", async () => {
+  const world = new World();
+  world.server.publish("ann", { id: "tour", steps: 2 });
+  const client = world.connect();
+  const tour = await client.offered("tour");
+  for (const missing of [undefined, 1, undefined, 1]) {
+    tour.defer({ missing });
+    await world.clock.pass(5_000);
+  }
+  client.engage.reconnect();
+  await world.until(() => world.heard("defer").length > 2);
+  assert.deepEqual(world.heard("defer").map(({ missing }) => missing), [undefined, 1, 1]);
+  await world.end();
+});
+
 test("a released delivery frees its group after its ack is confirmed", async () => {
   const world = worldWithGroup();
   const client = world.connect();

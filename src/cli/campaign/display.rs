@@ -87,6 +87,8 @@ pub(super) fn sentences(status: &CampaignStatus) -> String {
         "waiting {}, open {}, expired {}, withdrawn {}, dropped {}",
         totals.waiting, totals.open, totals.expired, totals.withdrawn, totals.dropped
     ));
+    let missing: Vec<String> = status.missing.iter().map(ToString::to_string).collect();
+    lines.extend((!missing.is_empty()).then(|| format!("missing targets {}", missing.join("/"))));
     lines.extend(status.responses.map(|count| format!("responses {count}")));
     lines.extend(status.blocked_by.as_ref().map(|cause| format!("blocked by {cause}: not offered to more users")));
     lines.extend(status.deleted_at.map(|at| format!("deleted at {}", output::time(at))));

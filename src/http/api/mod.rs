@@ -14,6 +14,7 @@ pub mod responses;
 pub mod delivery_responses;
 pub(super) mod campaigns;
 pub(super) mod targeting;
+pub(super) mod picker;
 pub(super) mod audiences;
 pub mod outcomes;
 pub(super) mod outcome_streams;

@@ -191,7 +191,7 @@ pub async fn test(api: web::Data<Api>, request: HttpRequest, payload: web::Paylo
 }
 
 /// Runs a query about a user, or about the user that the ID was merged into.
-async fn query(api: &Api, user: &UserId, about: fn(UserId) -> TargetingQuery) -> Result<TargetingReply, Problem> {
+pub(super) async fn query(api: &Api, user: &UserId, about: fn(UserId) -> TargetingQuery) -> Result<TargetingReply, Problem> {
     let user = api.now_known_as(user).await?;
     Ok(api.read.targeting(api.read.shard_of(&user), &about(user)).await?)
 }

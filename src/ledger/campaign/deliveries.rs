@@ -153,7 +153,7 @@ impl User {
 
     /// Removes the record of a delivery that expired before the user's turn. Returns whether that delivery had been
     /// offered, or `None` if there is no such record.
-    fn remove_premature_record(&mut self, context: &Context<'_>, due: &Due) -> Option<bool> {
+    fn remove_premature_record(&mut self, context: &mut Context<'_>, due: &Due) -> Option<bool> {
         let (id, version) = (due.content.id(), context.settings.version);
         let is_early = |record: &Settled| {
             record.turn.is_some_and(|turn| due.content.campaign() == Some(turn.campaign_number))
@@ -161,6 +161,9 @@ impl User {
         };
         let early = self.settled.of(&id).find(is_early)?;
         self.remove_record(context, &early);
+        if early.data.is_some_and(|data| data.is_target_missing) {
+            context.campaigns.count(&due.content, |totals| totals.add_missing(early.step, -1));
+        }
         early.turn.map(|turn| turn.was_offered)
     }
 

@@ -1,6 +1,6 @@
 //! Campaign totals. They count each delivery once and do not depend on outcome retention.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::Reached;
 use crate::ledger::model::reply::State;
@@ -8,6 +8,7 @@ use crate::ledger::model::reply::State;
 /// A campaign's totals on one shard, or summed over shards. The counts are signed because a merge can move a delivery
 /// to another shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct Totals {
     /// Users added to the campaign's list.
     pub listed: i64,
@@ -26,6 +27,34 @@ pub struct Totals {
     pub dropped: i64,
     /// The number of deliveries that finished each step.
     pub steps: Vec<i64>,
+    /// The number of deliveries that never found each step's target. Steps beyond its length count as 0.
+    #[serde(skip)]
+    pub missing: Vec<i64>,
+}
+
+/// Separates `steps` from `missing`, which are encoded as one list. `missing` is empty before rule version 8, so older
+/// nodes never receive it. `impl_extensible!` does not apply, because the first field can be 0.
+const MISSING_MARKER: i64 = i64::MIN;
+
+impl Serialize for Totals {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut encoded = self.clone();
+        if !self.missing.is_empty() {
+            encoded.steps.push(MISSING_MARKER);
+            encoded.steps.extend(&self.missing);
+        }
+        Totals::serialize(&encoded, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Totals {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Totals, D::Error> {
+        let mut totals = Totals::deserialize(deserializer)?;
+        if let Some(marker) = totals.steps.iter().position(|count| *count == MISSING_MARKER) {
+            totals.missing = totals.steps.drain(marker..).skip(1).collect();
+        }
+        Ok(totals)
+    }
 }
 
 impl Totals {
@@ -63,6 +92,13 @@ impl Totals {
         self.steps.iter_mut().take(usize::from(to)).skip(usize::from(from)).for_each(|count| *count += 1);
     }
 
+    /// Changes the missing count of the step that follows `finished` steps.
+    pub(crate) fn add_missing(&mut self, finished: u8, change: i64) {
+        let index = usize::from(finished);
+        self.missing.resize(self.missing.len().max(index + 1), 0);
+        self.missing[index] += change;
+    }
+
     /// Counts all unsettled deliveries as withdrawn.
     pub(crate) fn withdraw_all(&mut self) {
         self.withdrawn += self.waiting + self.open;
@@ -72,7 +108,7 @@ impl Totals {
     /// Adds the totals of another shard.
     #[must_use]
     pub fn plus(mut self, other: &Totals) -> Totals {
-        let Totals { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps } = other;
+        let Totals { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps, missing } = other;
         self.listed += listed;
         self.waiting += waiting;
         self.open += open;
@@ -83,8 +119,10 @@ impl Totals {
         self.expired += expired;
         self.withdrawn += withdrawn;
         self.dropped += dropped;
-        self.steps.resize(self.steps.len().max(steps.len()), 0);
-        self.steps.iter_mut().zip(steps).for_each(|(count, more)| *count += more);
+        for (own, added) in [(&mut self.steps, steps), (&mut self.missing, missing)] {
+            own.resize(own.len().max(added.len()), 0);
+            own.iter_mut().zip(added).for_each(|(count, more)| *count += more);
+        }
         self
     }
 

@@ -444,6 +444,9 @@ impl User {
                 if keeps_progress {
                     self.replay.get_mut(index).inherit_wait(&delivery);
                 }
+                if delivery.is_target_missing {
+                    self.replay.get_mut(index).report_missing(context, delivery.step + 1);
+                }
                 self.add_key_alias(context, &id, (window, own));
                 return self.end(context, &delivery, &discarded_by_merge());
             }

@@ -1,4 +1,5 @@
-//! Commands that the ledger applies. They are safe to retry, except that a repeated `Notice` or `Test` runs again.
+//! Commands that the ledger applies. They are safe to retry, except that a repeated `Notice`, `Test` or `StartPicker`
+//! runs again.
 
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -93,6 +94,10 @@ pub enum Command {
     Audit(Box<AuditEntry>),
     /// Applies the traits that an analytics SDK sent. Returns [`super::reply::Reply::Attributes`].
     Identify { user: UserId, identify: Identify },
+    /// Sends the element picker to the user. Returns [`super::reply::Reply::Picker`] or `Full`.
+    StartPicker { user: UserId },
+    /// Withdraws the user's element picker if it is open. Returns [`super::reply::Reply::Picker`].
+    WithdrawPicker { user: UserId },
 }
 
 impl Command {
@@ -124,6 +129,8 @@ impl Command {
             | Command::Identify { user, .. }
             | Command::Track { user, .. }
             | Command::Test { user, .. }
+            | Command::StartPicker { user }
+            | Command::WithdrawPicker { user }
             | Command::Reset { user, .. } => Some(user),
             Command::Advance
             | Command::Takeover { .. }
@@ -160,6 +167,9 @@ impl Command {
                 Some(Command::Ack { user, by: By { issued_at, ..by }, ack: Ack { revision: 0, ..ack } })
             }
             Command::Dismiss { user, by, id, window } => Some(Command::Dismiss { user, by: By { issued_at: 0, ..by }, id, window }),
+            Command::Defer { user, device, connection, defer } if defer.missing_step > 0 => {
+                Command::Defer { user, device, connection, defer: Defer { missing_step: 0, ..defer } }.for_version(version)
+            }
             Command::Identify { user, identify } => Command::SetAttributes { user, patch: identify.patch }.for_version(version),
             Command::Track { user, track } if !track.fits_4_fields() => {
                 Command::Track { user, track: Track { is_anonymous: false, occurred_at: None, ..track } }.for_version(version)
@@ -185,6 +195,8 @@ impl Command {
             Command::Identify { identify, .. } => Command::Identify { user, identify: Identify { identity: Identity::Merged, ..identify } },
             Command::Track { track, .. } => Command::Track { user, track: Track { issued_at: 0, is_anonymous: false, ..track } },
             Command::Test { campaign, .. } => Command::Test { user, campaign },
+            Command::StartPicker { .. } => Command::StartPicker { user },
+            Command::WithdrawPicker { .. } => Command::WithdrawPicker { user },
             _ => return None,
         })
     }
@@ -197,7 +209,9 @@ impl Command {
             Command::Attach { attach, .. } => attach.version(),
             Command::Ack { ack, .. } if !ack.is_as_released() => Version::OFFLINE_ANSWERS,
             Command::Ack { by, .. } | Command::Dismiss { by, .. } if by.issued_at > 0 => Version::EXTENDED_COMMANDS,
+            Command::Defer { defer, .. } if defer.missing_step > 0 => Version::MISSING_TARGETS,
             Command::Defer { .. } => Version::DEFERRALS,
+            Command::StartPicker { .. } | Command::WithdrawPicker { .. } => Version::PICKER,
             Command::Takeover { settings, .. } => settings.version,
             Command::Upgrade { settings } => settings.version.max(Version::EXTENDED_COMMANDS),
             Command::Merge { step: MergeStep::Take(part), .. } => part.version(),
@@ -401,12 +415,31 @@ impl Ack {
 
 /// A holder's request to defer a delivery or to resume it. Repeating a request is harmless.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct Defer {
-    pub key: Key,
+    pub id: EngagementId,
+    pub window: WindowId,
     /// `false` asks to resume.
     pub is_deferred: bool,
     /// Chosen by the client and echoed in the grant, so that a late grant is not mistaken for a newer one.
     pub request: u32,
+    /// The step, starting at 1, whose target did not appear. 0 if the request reports none.
+    #[serde(default)]
+    pub missing_step: u8,
+}
+impl_extensible!(Defer, released: 4, first: &'de str, as_released: |defer| defer.missing_step == 0);
+
+impl Defer {
+    /// Creates a request that reports no missing target.
+    #[must_use]
+    pub fn new(Key { id, window }: Key, is_deferred: bool, request: u32) -> Defer {
+        Defer { id, window, is_deferred, request, missing_step: 0 }
+    }
+
+    #[must_use]
+    pub fn key(&self) -> Key {
+        Key { id: self.id.clone(), window: self.window }
+    }
 }
 
 /// Whether the user can see a device's app.

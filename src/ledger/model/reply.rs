@@ -14,6 +14,7 @@ use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::storage::notes::NoteReply;
 use crate::ledger::targeting::attributes::Attributes;
+use crate::ledger::targeting::picker::PickerView;
 
 /// The result of applying one command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,6 +48,8 @@ pub enum Reply {
     Attributes(AttributesReply),
     Track(TrackReply),
     Test(TestReply),
+    /// `None` if the user has no picker.
+    Picker(Option<PickerView>),
 }
 
 /// The result of changing a user's attributes.

@@ -444,6 +444,12 @@ impl Version {
     /// The first version that decodes `show_on` and a device's context.
     pub(crate) const DEVICE_CONDITIONS: Version = Version::EIGHTH;
 
+    /// The first version that decodes the element picker's commands, query and result.
+    pub(crate) const PICKER: Version = Version::EIGHTH;
+
+    /// The first version that decodes reports of missing targets, and their totals.
+    pub(crate) const MISSING_TARGETS: Version = Version::EIGHTH;
+
     /// The first version that parses `$contains`, `$startsWith` and `$endsWith`.
     pub(crate) const TEXT_OPERATORS: Version = Version::EIGHTH;
 

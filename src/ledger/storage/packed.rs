@@ -64,8 +64,9 @@ impl Packed {
             let marks = u64::from(was_offered) << 2 | u64::from(is_cut_off) << 1 | u64::from(was_seen);
             packed.put_number(u64::from(round) << 3 | marks);
         }
-        if let Some(SettledData { hash, step, sent_revision }) = record.data {
-            [u64::from(hash), u64::from(step), sent_revision].into_iter().for_each(|number| packed.put_number(number));
+        if let Some(SettledData { hash, step, sent_revision, is_target_missing }) = record.data {
+            let marked_hash = u64::from(is_target_missing) << 32 | u64::from(hash);
+            [marked_hash, u64::from(step), sent_revision].into_iter().for_each(|number| packed.put_number(number));
         }
         packed.bytes[0] = (packed.length - 1) as u8;
         packed
@@ -198,10 +199,14 @@ impl<'a> Slot<'a> {
                 is_cut_off: round & 2 != 0,
             }
         });
-        let data = (self.marks()[0] & DATA != 0).then(|| SettledData {
-            hash: number(&mut rest) as u32,
-            step: number(&mut rest) as u8,
-            sent_revision: number(&mut rest),
+        let data = (self.marks()[0] & DATA != 0).then(|| {
+            let marked_hash = number(&mut rest);
+            SettledData {
+                hash: marked_hash as u32,
+                step: number(&mut rest) as u8,
+                sent_revision: number(&mut rest),
+                is_target_missing: marked_hash >> 32 != 0,
+            }
         });
         Tail { times, sequence, name: name.checked_sub(1).map(|index| Name(index as u32)), turn, data }
     }
@@ -263,7 +268,12 @@ mod tests {
                             was_seen: index > 1,
                             is_cut_off: index < 2,
                         }),
-                        data: (index > 1).then_some(SettledData { hash: u32::MAX, step: 100, sent_revision: closes_at }),
+                        data: (index > 1).then_some(SettledData {
+                            hash: u32::MAX,
+                            step: 100,
+                            sent_revision: closes_at,
+                            is_target_missing: index == 2,
+                        }),
                     };
                     let name = (index > 0).then_some(Name(index as u32 * 1_000));
                     let packed = Packed::of(&record, name);

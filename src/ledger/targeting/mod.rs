@@ -2,8 +2,8 @@
 //!
 //! A [`condition`] tests a user's [`attributes`] and token tags, or an event's properties. A [`trigger`] delays a
 //! campaign until the user has sent enough matching events, and `progress` counts them. `test_delivery` shows a campaign
-//! to one user without targeting. [`device`] selects among a user's devices. [`writes`] orders the changes to
-//! attributes, [`usage`] counts those in use, and [`query`] serves the reads.
+//! to one user without targeting, and [`picker`] builds on it. [`device`] selects among a user's devices. [`writes`]
+//! orders the changes to attributes, [`usage`] counts those in use, and [`query`] serves the reads.
 //! This file defines the state that a user needs for all of these.
 
 pub mod number;
@@ -14,12 +14,14 @@ pub mod device;
 pub mod trigger;
 pub(super) mod progress;
 mod test_delivery;
+pub mod picker;
 pub mod query;
 pub mod usage;
 
 use serde::{Deserialize, Serialize};
 
 use self::attributes::{AttributePatch, Attributes};
+use self::picker::PickerView;
 use self::progress::{CountedEvents, Progress};
 use self::test_delivery::TEST_LIFETIME;
 use self::writes::{Editor, Identify, WriteTimes};
@@ -40,6 +42,8 @@ const ANONYMOUS_RETENTION: Millis = Millis(30 * 24 * 3_600_000);
 const REMOVALS_RETENTION: Millis = Millis(30 * 24 * 3_600_000);
 /// The size of a [`Targeting`]. It is a constant because replicas of different releases must count the same bytes.
 const TARGETING_BYTES: usize = 96;
+/// The size of a test's record under rule version 7. It is a constant for the same reason.
+const TEST_RECORD_BYTES: usize = 120;
 
 /// A user's targeting state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,12 +56,15 @@ pub(crate) struct Targeting {
     pub progress: Vec<Progress>,
     counted: CountedEvents,
     /// The records of recent tests, oldest first. They confirm repeated acks and block nothing.
-    tests: Vec<Settled>,
+    tests: Box<[Settled]>,
     /// Whether the user is known only as the `anonymousId` of attributes and events.
     #[serde(default)]
     is_anonymous: bool,
     #[serde(default)]
     write_times: WriteTimes,
+    /// The newest settled picker. Invariant: its record is in `tests`.
+    #[serde(default)]
+    picker: Option<Box<PickerView>>,
 }
 impl_extensible!(Targeting, released: 0, first: u64, as_released: |_| false, until 5: |targeting| targeting.version() == Version::TARGETING);
 
@@ -68,7 +75,13 @@ impl Targeting {
 
     /// Returns the lowest rule version that can decode this state.
     pub fn version(&self) -> Version {
-        if self.is_anonymous || !self.write_times.is_empty() { Version::TIMED_WRITES } else { Version::TARGETING }
+        if self.picker.is_some() {
+            Version::PICKER
+        } else if self.is_anonymous || !self.write_times.is_empty() {
+            Version::TIMED_WRITES
+        } else {
+            Version::TARGETING
+        }
     }
 
     /// Returns when the attributes and their write times expire, if there are any.
@@ -85,8 +98,9 @@ impl Targeting {
 
     /// Returns the approximate memory use.
     pub fn bytes(&self) -> u64 {
-        let lists = size_of_val(&*self.progress) + size_of_val(&*self.tests) + self.counted.bytes();
-        (TARGETING_BYTES + lists + self.attributes.bytes() + self.write_times.bytes()) as u64
+        let lists = size_of_val(&*self.progress) + self.tests.len() * TEST_RECORD_BYTES + self.counted.bytes();
+        let picked = self.picker.as_ref().and_then(|picker| picker.data.as_ref()).map_or(0, |data| data.0.len());
+        (TARGETING_BYTES + lists + picked + self.attributes.bytes() + self.write_times.bytes()) as u64
     }
 
     /// Removes expired entries. `User::pass_triggers` handles the timers of triggers.
@@ -95,7 +109,8 @@ impl Targeting {
             (self.attributes, self.write_times) = Default::default();
         }
         self.counted.pass_time(at);
-        self.tests.retain(|record| record.times.settled_at.plus(TEST_LIFETIME) > at);
+        self.tests = self.tests.iter().filter(|record| record.times.settled_at.plus(TEST_LIFETIME) > at).cloned().collect();
+        self.prune_picker();
     }
 
     /// Returns the next time at which an entry expires or a trigger's timer fires.

@@ -1,10 +1,11 @@
-//! Reads of triggers, attributes, explanations, capacity, revisions, samples and the audit log, which a shard's owner
-//! serves.
+//! Reads of triggers, attributes, explanations, capacity, revisions, samples, pickers and the audit log, which a
+//! shard's owner serves.
 
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::attributes::Attributes;
+use super::picker::PickerView;
 use super::trigger::Trigger;
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::campaign::explain::Explanation;
@@ -32,6 +33,7 @@ pub enum TargetingQuery {
     Capacity,
     History(HistoryQuery),
     Sample(SampleQuery),
+    Picker(UserId),
 }
 
 /// The result of a [`TargetingQuery`].
@@ -59,6 +61,7 @@ pub enum TargetingReply {
         triggers: Vec<Trigger>,
     },
     Sample(Sample),
+    Picker(Option<PickerView>),
 }
 
 impl TargetingQuery {
@@ -66,7 +69,7 @@ impl TargetingQuery {
     #[must_use]
     pub fn user(&self) -> Option<&UserId> {
         match self {
-            TargetingQuery::Attributes(user) | TargetingQuery::Explain(user) => Some(user),
+            TargetingQuery::Attributes(user) | TargetingQuery::Explain(user) | TargetingQuery::Picker(user) => Some(user),
             TargetingQuery::Triggers { .. }
             | TargetingQuery::Audit { .. }
             | TargetingQuery::Capacity
@@ -82,6 +85,7 @@ impl TargetingQuery {
             TargetingQuery::Capacity => Version::TARGETING_LIMITS,
             TargetingQuery::History(_) => Version::REVISIONS,
             TargetingQuery::Sample(_) => Version::SAMPLE_QUERY,
+            TargetingQuery::Picker(_) => Version::PICKER,
             _ => Version::TARGETING,
         }
     }
@@ -110,6 +114,7 @@ impl Ledger {
                 TargetingReply::Attributes(attributes.unwrap_or_default())
             }
             TargetingQuery::Explain(user) => TargetingReply::Explanations(self.explain(user, at)),
+            TargetingQuery::Picker(user) => TargetingReply::Picker(self.known(user).and_then(|user| user.picker())),
             TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
             TargetingQuery::History(query) => TargetingReply::History(self.query_history(query, at)),
             TargetingQuery::Sample(query) => TargetingReply::Sample(self.population(at).sample(query)),

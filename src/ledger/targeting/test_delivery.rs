@@ -3,11 +3,12 @@
 //! A test has the campaign's ID and its own window, but belongs to no campaign or group. `Delivery::is_test` keeps it out
 //! of outcomes, responses, status queries and deduplication.
 
+use super::picker::{PickerView, is_picker};
 use crate::ledger::model::command::Key;
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{DeviceId, EngagementId};
 use crate::ledger::model::limits::{BufferLimits, Overflow};
-use crate::ledger::model::reply::{State, TestReply};
+use crate::ledger::model::reply::{ExceededLimit, State, TestReply};
 use crate::ledger::model::time::Millis;
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::Reason;
@@ -27,26 +28,22 @@ impl User {
     pub(crate) fn start_test(&mut self, context: &mut Context<'_>, id: &EngagementId) -> TestReply {
         let Some(campaign) = context.campaigns.get(id).filter(|campaign| !campaign.is_taken_back()) else { return TestReply::Unknown };
         let Engagement { ref payload, steps, settle_on, targets, priority, .. } = campaign.spec().engagement;
-        let window = Some(TEST_LIFETIME);
         let show_on = campaign.show_on().filter(|_| context.settings.version >= Version::DEVICE_CONDITIONS);
-        let content = Content::of(&Engagement {
-            steps,
-            settle_on,
-            targets,
-            priority,
-            window,
-            show_on,
-            ..Engagement::new(id.clone(), payload.clone())
-        });
-        let is_this_test = |delivery: &Delivery| delivery.is_test && delivery.content.is_of(id);
+        let engagement = Engagement { steps, settle_on, targets, priority, show_on, ..Engagement::new(id.clone(), payload.clone()) };
+        self.replace_test(context, engagement).map_or_else(TestReply::Full, TestReply::Started)
+    }
+
+    /// Creates a test delivery in place of any open one with the same ID, and returns its state.
+    pub(super) fn replace_test(&mut self, context: &mut Context<'_>, mut engagement: Engagement) -> Result<State, ExceededLimit> {
+        engagement.window = Some(TEST_LIFETIME);
+        let content = Content::of(&engagement);
+        let is_this_test = |delivery: &Delivery| delivery.is_test && delivery.content.is_of(&engagement.id);
         if let Some(index) = self.replay.position(is_this_test) {
             self.settle(context, index, Ending::because(State::Withdrawn, Reason::Reset));
         }
         // A test never evicts a real delivery.
         let limits = BufferLimits { overflow: Overflow::Reject, ..context.settings.buffer() };
-        if let Err(bound) = self.reserve_buffer_space(context, buffered_bytes(&content), limits) {
-            return TestReply::Full(bound);
-        }
+        self.reserve_buffer_space(context, buffered_bytes(&content), limits)?;
         self.last_sequence += 1;
         let closes_at = context.at.plus(TEST_LIFETIME);
         let spread = Spread {
@@ -61,13 +58,17 @@ impl User {
         };
         self.replay.insert(Delivery { is_test: true, ..spread.into_delivery() });
         self.fill(context);
-        TestReply::Started(self.replay.iter().find(|delivery| is_this_test(delivery)).map_or(State::Queued, |delivery| delivery.state))
+        Ok(self.replay.iter().find(|delivery| is_this_test(delivery)).map_or(State::Queued, |delivery| delivery.state))
     }
 
-    pub(crate) fn remember_test(&mut self, record: Settled) {
-        let tests = &mut self.ensure_targeting().tests;
-        tests.push(record);
-        tests.drain(..tests.len().saturating_sub(RECORDS_MAX));
+    pub(crate) fn remember_test(&mut self, delivery: &Delivery, record: Settled) {
+        let targeting = self.ensure_targeting();
+        if is_picker(delivery) {
+            targeting.picker = Some(Box::new(PickerView::of(delivery, record.state)));
+        }
+        let dropped_count = targeting.tests.len().saturating_sub(RECORDS_MAX - 1);
+        targeting.tests = targeting.tests.iter().skip(dropped_count).cloned().chain([record]).collect();
+        targeting.prune_picker();
     }
 
     /// Returns the record of a settled test.

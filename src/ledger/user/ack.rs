@@ -56,6 +56,9 @@ impl User {
         let has_data = delivery.accept_data(context.settings.version, device, ack, step);
         let is_corrected = context.settings.version.reports_corrected_answers() && step > 0 && has_data && is_different;
         let is_changed = step > step_before || has_data && is_different;
+        if step > step_before || step == 0 {
+            delivery.clear_missing(context);
+        }
         let state = delivery.advance_to(step);
         delivery.set_deferral(device, None);
         if context.settings.version.tracks_advancing_device() && step > step_before {
@@ -119,6 +122,7 @@ impl User {
     /// Applies a dismissal, which settles or snoozes the delivery.
     fn dismiss(&mut self, context: &mut Context<'_>, index: usize, by: &By, ack: &Ack, step: u8) -> Confirm {
         let delivery = self.replay.get_mut(index);
+        delivery.clear_missing(context);
         let is_different = ack.data.as_ref() != delivery.data() || step > delivery.data_step();
         if delivery.accept_data(context.settings.version, &by.device, ack, step) && is_different {
             self.record_progress(context, self.replay.get(index), Cause::User);

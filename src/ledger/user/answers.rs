@@ -37,6 +37,8 @@ pub(crate) struct SettledData {
     pub step: u8,
     /// The revision that was last sent to a holder.
     pub sent_revision: u64,
+    /// Whether the campaign's totals count the delivery's target as missing.
+    pub is_target_missing: bool,
 }
 
 impl Delivery {
@@ -74,7 +76,12 @@ impl Delivery {
 
     /// Describes the data for the delivery's settled record.
     pub fn settled_data(&self) -> SettledData {
-        SettledData { hash: self.data().map_or(0, hash_of), step: self.data_step(), sent_revision: self.sent_revision() }
+        SettledData {
+            hash: self.data().map_or(0, hash_of),
+            step: self.data_step(),
+            sent_revision: self.sent_revision(),
+            is_target_missing: self.is_target_missing,
+        }
     }
 }
 
@@ -125,7 +132,8 @@ impl User {
         self.remove_record(context, &record);
         // The answer proves that the user saw the delivery, so a postponed or triggered campaign must not repeat it.
         let turn = record.turn.map(|turn| Turn { was_seen: true, ..turn });
-        let record = Settled { data: Some(SettledData { hash: hash_of(data), step, sent_revision }), turn, ..record };
+        let is_target_missing = record.data.is_some_and(|data| data.is_target_missing);
+        let record = Settled { data: Some(SettledData { hash: hash_of(data), step, sent_revision, is_target_missing }), turn, ..record };
         self.remember(&record, context);
         record
     }

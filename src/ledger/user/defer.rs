@@ -13,7 +13,7 @@ use crate::ledger::model::ids::{ConnectionId, DeviceId};
 impl User {
     /// Applies a request to defer or resume. Ignored unless the device is a holder and attached through `connection`.
     pub fn defer(&mut self, context: &mut Context<'_>, device: &DeviceId, connection: ConnectionId, defer: &Defer) {
-        let Some(index) = self.replay.find(&defer.key, device) else { return };
+        let Some(index) = self.replay.find(&defer.key(), device) else { return };
         let delivery = self.replay.get(index);
         let Some(holder) = delivery.holders().iter().find(|holder| holder.device == *device) else { return };
         if self.devices.connection_of(device) != Some(connection) {
@@ -28,7 +28,9 @@ impl User {
         if !matches!(deferral, Some(Deferral::Ready(_))) {
             context.send(connection, Action::Grant { id: delivery.id(), window: delivery.window, request: defer.request });
         }
-        self.replay.get_mut(index).set_deferral(device, deferral);
+        let delivery = self.replay.get_mut(index);
+        delivery.set_deferral(device, deferral);
+        delivery.report_missing(context, defer.missing_step);
     }
 
     /// Grants the delivery's pending requests to resume, if it may resume.

@@ -63,6 +63,9 @@ pub(crate) struct Delivery {
     /// `None` without data, or if the data was stored before rule version 8.
     #[serde(default)]
     pub source: Option<Box<DataSource>>,
+    /// Whether the campaign's totals count the current step's target as missing. It fits in the struct's padding.
+    #[serde(default)]
+    pub is_target_missing: bool,
 }
 impl_extensible!(
     Delivery,
@@ -137,7 +140,7 @@ impl Delivery {
 
     /// Returns whether rule version 7 can decode the delivery's own fields.
     pub fn fits_16_fields(&self) -> bool {
-        self.outdated_revision == 0 && self.source.is_none()
+        self.outdated_revision == 0 && self.source.is_none() && !self.is_target_missing
     }
 
     /// Returns the revision that was last sent to a holder.

@@ -7,6 +7,7 @@
 //! - `state`: publish, withdraw, reset, sign-out, erase and settle.
 //! - `offer`, `groups`: which device is offered which delivery.
 //! - `defer`: deliveries that a device holds but does not show.
+//! - `missing`: tour stops whose target did not appear.
 //! - `ack`: acks, dismissals and snoozes.
 //! - `answers`: stale and late data.
 //! - `attach`, `screen`, `detach`: connections, and reconciling what they show.
@@ -25,6 +26,7 @@ pub(super) mod due;
 pub(super) mod offer;
 pub(super) mod groups;
 pub(super) mod defer;
+mod missing;
 pub(super) mod revise;
 pub(super) mod screen;
 pub(super) mod replay;

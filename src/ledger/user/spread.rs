@@ -74,6 +74,7 @@ impl Spread {
             is_test: false,
             outdated_revision: 0,
             source: None,
+            is_target_missing: false,
         }
     }
 

@@ -356,8 +356,8 @@ impl User {
     pub fn settle(&mut self, context: &mut Context<'_>, index: usize, ending: Ending) {
         let delivery = self.replay.remove(index);
         self.end(context, &delivery, &ending);
-        let (is_test, record) = (delivery.is_test, delivery.to_settled(&ending, context));
-        if is_test { self.remember_test(record) } else { self.remember(&record, context) }
+        let record = delivery.to_settled(&ending, context);
+        if delivery.is_test { self.remember_test(&delivery, record) } else { self.remember(&record, context) }
     }
 
     /// Stores the record of a settled delivery.
@@ -398,6 +398,10 @@ impl User {
             }
         }
         context.campaigns.count(&delivery.content, |totals| totals.moved(delivery.state, ending.state));
+        if delivery.is_target_missing && ending.reason == Some(Reason::Merged) {
+            // The user continues with the other copy.
+            context.campaigns.count(&delivery.content, |totals| totals.add_missing(delivery.step, -1));
+        }
         self.record_ending(context, delivery, ending);
         // The user may receive the campaign again in its next window.
         self.evaluated_change = if delivery.is_of_campaign() { 0 } else { self.evaluated_change };

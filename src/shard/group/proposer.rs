@@ -470,7 +470,7 @@ impl Proposer {
             return None;
         }
         // The newer fields of these commands (waiting time, token issue time, revision) are optional and do not justify
-        // an upgrade. Neither does a `Defer`, which a client must not send under older rules, or an audit entry, because
+        // an upgrade. Neither does a `Defer` with its report of a missing target, or an audit entry, because
         // draining or backing up a node must not prevent a rollback.
         let is_optional = |command: &Command| match command {
             // Without its context, a device would count as a browser until it reconnects.

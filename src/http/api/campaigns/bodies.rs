@@ -179,12 +179,16 @@ pub struct TotalsBody {
     pub dropped: i64,
     /// Number of users who completed each step, starting with step 1.
     pub steps: Vec<i64>,
+    /// Number of users who never found the target of each step of a tour.
+    pub missing: Vec<i64>,
 }
 
 impl From<Totals> for TotalsBody {
     fn from(totals: Totals) -> TotalsBody {
-        let Totals { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps } = totals;
-        TotalsBody { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps }
+        let Totals { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps, mut missing } =
+            totals;
+        missing.resize(steps.len(), 0);
+        TotalsBody { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps, missing }
     }
 }
 

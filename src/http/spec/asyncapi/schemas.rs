@@ -40,7 +40,7 @@ pub fn from_client() -> Vec<(&'static str, Value)> {
             message(
                 "defer",
                 &["id", "window", "deferred", "request"],
-                json!({"id": id(), "window": window_id(), "deferred": {"type": "boolean", "description": "`true` defers a held delivery, so that it does not block its group. `false` asks to resume it."}, "request": request()}),
+                json!({"id": id(), "window": window_id(), "deferred": {"type": "boolean", "description": "`true` defers a held delivery, so that it does not block its group. `false` asks to resume it."}, "request": request(), "missing": {"type": ["integer", "null"], "description": "The current step, starting at 1, if its target did not appear. Any other value is ignored."}}),
             ),
         ),
         ("Track", track()),

@@ -20,10 +20,10 @@ use utoipa::{Modify, OpenApi};
 use super::asyncapi;
 use crate::http::admin::{backup, cluster, metrics, replicas, shed};
 use crate::http::api::{
-    audiences, audit, batch, bulk, campaigns, connections, delivery_responses, key, merge, outcomes, publish, readers, targeting,
+    audiences, audit, batch, bulk, campaigns, connections, delivery_responses, key, merge, outcomes, picker, publish, readers, targeting,
     user_export, user_search, users, webhooks,
 };
-use crate::http::problem;
+use crate::http::{problem, sso};
 
 #[derive(OpenApi)]
 #[openapi(
@@ -64,12 +64,19 @@ use crate::http::problem;
         targeting::track,
         targeting::explain,
         targeting::test,
+        picker::start,
+        picker::get,
+        picker::withdraw,
         audiences::estimate,
         audiences::attributes,
         connections::count,
         batch::send,
         key::get,
         audit::list,
+        sso::routes::status,
+        sso::routes::start,
+        sso::routes::callback,
+        sso::routes::log_out,
         readers::list,
         readers::note,
         readers::end,
@@ -97,6 +104,7 @@ use crate::http::problem;
         extra_routes::asyncapi,
         extra_routes::console,
         extra_routes::views,
+        extra_routes::picker_script,
         extra_routes::engagement_schema,
     ),
     components(schemas(schemas::Problem, delivery_responses::OutcomeLine)),
@@ -110,6 +118,7 @@ use crate::http::problem;
         (name = "webhooks", description = "Send outcomes to URLs. Requires role `admin`."),
         (name = "cluster", description = "Inspect and manage nodes and shards. Requires role `admin`."),
         (name = "access", description = "Inspect the caller's API key, and read the audit log."),
+        (name = "sso", description = "Single sign-on for the console. Other programs use API keys."),
         (name = "clients", description = "The client protocol. Requires a user token."),
         (name = "node", description = "Health, metrics and static files. These routes need no authentication and expose no user data."),
     ),
@@ -292,7 +301,7 @@ mod tests {
     use crate::protocol::api::publish::{FIELDS, ITEM_FIELDS};
 
     /// Routes outside `ROUTES`: the client protocol, health checks and static files.
-    const OTHERS: [(&str, &str); 9] = [
+    const OTHERS: [(&str, &str); 14] = [
         ("/v1/connect", "get"),
         ("/v1/stream", "post"),
         ("/v1/messages", "post"),
@@ -301,7 +310,12 @@ mod tests {
         ("/metrics", "get"),
         ("/console", "get"),
         ("/engage-ui.js", "get"),
+        ("/engage-picker.js", "get"),
         ("/schemas/engagement.json", "get"),
+        ("/sso", "get"),
+        ("/sso", "post"),
+        ("/sso", "delete"),
+        ("/sso-callback", "get"),
     ];
 
     fn document() -> Value {

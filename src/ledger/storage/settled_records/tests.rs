@@ -30,7 +30,12 @@ fn record(number: u64, settled_at: u64) -> Settled {
             was_seen: true,
             is_cut_off: false,
         }),
-        data: number.is_multiple_of(4).then_some(SettledData { hash: number as u32, step: 1, sent_revision: number }),
+        data: number.is_multiple_of(4).then_some(SettledData {
+            hash: number as u32,
+            step: 1,
+            sent_revision: number,
+            is_target_missing: false,
+        }),
     }
 }
 
