@@ -6,98 +6,57 @@ import { own, type ResultQuestion, stopTitlesOf } from "./questions/model";
 import { countsOf, sum } from "./questions/view";
 
 /** Counts the responses that got past each question, whether they answered it, skipped it or branched around it. */
-function questionSteps(
-	questions: ResultQuestion[],
-	{ groups: [group], progress }: Summary,
-): Bar[] {
-	const steps = questions
-		.filter(({ isRemoved }) => !isRemoved)
-		.map(({ title, position }) => {
-			// An edit cannot change the number of steps, so a removed question counts for its position.
-			const here = questions.filter(
-				(question) => question.position === position,
-			);
-			const total = (name: "skipped" | "left" | "open"): number =>
-				sum(here.map(({ key }) => own(progress, key)?.[name] ?? 0));
-			const answers = here
-				.map((question) => countsOf(group, question))
-				.map(({ count, invalid }) => count + invalid);
-			return {
-				title,
-				asked: sum(answers) + total("skipped"),
-				left: total("left"),
-				open: total("open"),
-			};
-		});
-	return steps.map(({ title, asked, left, open }, index) => {
-		// Users who stopped at the first question sent no data, so they are not among the responses.
-		const stopped = sum(
-			steps.slice(1, index + 1).map((step) => step.left + step.open),
-		);
-		const responses = group?.responses ?? 0;
-		const count = Math.min(
-			responses,
-			Math.max(
-				responses - stopped,
-				...steps.slice(index).map((step) => step.asked),
-			),
-		);
-		const notes = Object.entries({
-			"not asked": count - asked,
-			"left here": left,
-			"still open": open,
-		});
-		const note = notes
-			.flatMap(([text, number]) =>
-				number > 0 ? `${formatNumber(number)} ${text}` : [],
-			)
-			.join(" · ");
-		return { label: `${index + 1}. ${title}`, count, note };
-	});
+function questionSteps(questions: ResultQuestion[], { groups: [group], progress }: Summary): Bar[] {
+  const steps = questions
+    .filter(({ isRemoved }) => !isRemoved)
+    .map(({ title, position }) => {
+      // An edit cannot change the number of steps, so a removed question counts for its position.
+      const here = questions.filter((question) => question.position === position);
+      const total = (name: "skipped" | "left" | "open"): number =>
+        sum(here.map(({ key }) => own(progress, key)?.[name] ?? 0));
+      const answers = here.map((question) => countsOf(group, question)).map(({ count, invalid }) => count + invalid);
+      return { title, asked: sum(answers) + total("skipped"), left: total("left"), open: total("open") };
+    });
+  return steps.map(({ title, asked, left, open }, index) => {
+    // Users who stopped at the first question sent no data, so they are not among the responses.
+    const stopped = sum(steps.slice(1, index + 1).map((step) => step.left + step.open));
+    const responses = group?.responses ?? 0;
+    const count = Math.min(responses, Math.max(responses - stopped, ...steps.slice(index).map((step) => step.asked)));
+    const notes = Object.entries({ "not asked": count - asked, "left here": left, "still open": open });
+    const note = notes.flatMap(([text, number]) => (number > 0 ? `${formatNumber(number)} ${text}` : [])).join(" · ");
+    return { label: `${index + 1}. ${title}`, count, note };
+  });
 }
 
 /** Returns the funnel of the responses in a survey's summary. */
-export function responseFunnel(
-	questions: ResultQuestion[],
-	summary: Summary,
-): Bar[] {
-	const steps = questionSteps(questions, summary);
-	return [
-		{ label: "Responded", count: summary.groups[0]?.responses ?? 0 },
-		// The first note counts users without a response, who are not in this funnel.
-		...steps.map((step, index) =>
-			index === 0 ? { ...step, note: undefined } : step,
-		),
-		{ label: "Completed", count: steps.at(-1)?.count ?? 0, tone: "good" },
-	];
+export function responseFunnel(questions: ResultQuestion[], summary: Summary): Bar[] {
+  const steps = questionSteps(questions, summary);
+  return [
+    { label: "Responded", count: summary.groups[0]?.responses ?? 0 },
+    ...steps,
+    { label: "Completed", count: steps.at(-1)?.count ?? 0, tone: "good" },
+  ];
 }
 
 /** Returns the funnel of all deliveries. In the totals, a step that a branch skips counts as finished. */
 export function deliveryFunnel(
-	{ totals, engagement }: Campaign,
-	questions: ResultQuestion[],
-	summary?: Summary,
+  { totals, engagement }: Campaign,
+  questions: ResultQuestion[],
+  summary?: Summary,
 ): Bar[] {
-	const titles = [
-		...questions.map(({ title }) => title),
-		...stopTitlesOf(engagement?.payload),
-	];
-	const details = summary ? questionSteps(questions, summary) : [];
-	// A node of the previous release omits this field.
-	const { missing = [] } = totals;
-	const steps = totals.steps.map((count, index) => ({
-		label: titles[index]
-			? `${index + 1}. ${titles[index]}`
-			: `Step ${index + 1}`,
-		count,
-		note: missing[index]
-			? `${formatNumber(missing[index])} never found the target`
-			: details[index]?.note,
-	}));
-	return [
-		{ label: "Reached", count: totals.offered },
-		{ label: "Shown", count: totals.shown },
-		...(steps.length > 1 || missing[0] ? steps : []),
-		{ label: "Completed", count: totals.completed, tone: "good" },
-	];
+  const titles = [...questions.map(({ title }) => title), ...stopTitlesOf(engagement?.payload)];
+  const details = summary ? questionSteps(questions, summary) : [];
+  // A node of the previous release omits this field.
+  const { missing = [] } = totals;
+  const steps = totals.steps.map((count, index) => ({
+    label: titles[index] ? `${index + 1}. ${titles[index]}` : `Step ${index + 1}`,
+    count,
+    note: missing[index] ? `${formatNumber(missing[index])} never found the target` : details[index]?.note,
+  }));
+  return [
+    { label: "Reached", count: totals.offered },
+    { label: "Shown", count: totals.shown },
+    ...(steps.length > 1 || missing[0] ? steps : []),
+    { label: "Completed", count: totals.completed, tone: "good" },
+  ];
 }
