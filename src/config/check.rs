@@ -37,6 +37,7 @@ pub(super) fn check(config: &Config) -> Result<(), ConfigError> {
     check_files(config, &mut problems);
     secrets(config, &mut problems);
     check_required_secrets(config, &mut problems);
+    config.auth.oidc.check(&mut problems);
     if problems.is_empty() { Ok(()) } else { Err(ConfigError::Invalid(problems)) }
 }
 
@@ -241,9 +242,13 @@ pub(super) fn cluster_secrets(cluster: &Cluster, secrets: &[Secret], problems: &
     }
 }
 
-fn check_strength(key: &str, secret: &Secret, min_bytes: usize, problems: &mut Vec<Problem>) {
+pub(super) fn is_placeholder(secret: &Secret) -> bool {
     let text = secret.expose().to_lowercase();
-    if EXAMPLE_WORDS.iter().any(|word| text.contains(word)) {
+    EXAMPLE_WORDS.iter().any(|word| text.contains(word))
+}
+
+fn check_strength(key: &str, secret: &Secret, min_bytes: usize, problems: &mut Vec<Problem>) {
+    if is_placeholder(secret) {
         problems.push(Problem::of(
             key,
             "is an example from the documentation and is not secret; hint: generate one with: openssl rand -base64 32",

@@ -28,7 +28,7 @@ pub(super) fn read<N: AsRef<OsStr>, V: AsRef<OsStr>>(environment: impl IntoItera
         match parse_variable(name, rest, value.as_ref(), keys) {
             Ok(Some((section, key, value))) => {
                 read.keys.push(format!("{section}.{key}"));
-                insert(&mut read.settings, section, key, value);
+                insert(&mut read.settings, &format!("{section}.{key}"), value);
             }
             Ok(None) => {}
             Err(problem) => read.problems.push(problem),
@@ -42,8 +42,8 @@ pub(super) fn read<N: AsRef<OsStr>, V: AsRef<OsStr>>(environment: impl IntoItera
 type Setting = (String, String, Value);
 
 fn parse_variable(name: &str, rest: &str, value: &OsStr, keys: &Keys) -> Result<Option<Setting>, Problem> {
-    let Some((section, key)) = rest.split_once("__") else { return single_underscore(name, rest, keys).map(|()| None) };
-    let (section, key) = (section.to_lowercase(), key.to_lowercase());
+    let Some((section, key)) = rest.rsplit_once("__") else { return single_underscore(name, rest, keys).map(|()| None) };
+    let (section, key) = (section.to_lowercase().replace("__", "."), key.to_lowercase());
     let dotted = format!("{section}.{key}");
     let is_exact = super::keys::variable_of(&dotted) == name;
     let Some(kind) = keys.kind(&section, &key).filter(|_| is_exact) else {
@@ -67,7 +67,7 @@ fn parse_variable(name: &str, rest: &str, value: &OsStr, keys: &Keys) -> Result<
 /// `engage`.
 fn single_underscore(name: &str, rest: &str, keys: &Keys) -> Result<(), Problem> {
     let lower = rest.to_lowercase();
-    let suggestion = keys.names().find(|key| key.replacen('.', "_", 1) == lower);
+    let suggestion = keys.names().find(|key| key.replace('.', "_") == lower);
     match suggestion {
         Some(key) => {
             let suggestion = super::keys::variable_of(&key);
@@ -98,9 +98,12 @@ fn api_key(key: ApiKey) -> Value {
     Value::from(fields.into_iter().map(|(name, value)| (name.to_owned(), Value::from(value))).collect::<Dict>())
 }
 
-fn insert(settings: &mut Dict, section: String, key: String, value: Value) {
-    let entry = settings.entry(section).or_insert_with(|| Value::from(Dict::new()));
-    if let Value::Dict(_, keys) = entry {
-        keys.insert(key, value);
+fn insert(settings: &mut Dict, dotted: &str, value: Value) {
+    let Some((section, rest)) = dotted.split_once('.') else {
+        settings.insert(dotted.to_owned(), value);
+        return;
+    };
+    if let Value::Dict(_, keys) = settings.entry(section.to_owned()).or_insert_with(|| Value::from(Dict::new())) {
+        insert(keys, rest, value);
     }
 }

@@ -16,22 +16,32 @@ pub(super) enum Kind {
     ApiKeys,
 }
 
-/// The kind of every key, by section and key name.
+/// The kind of every key, by section and key name. A nested section has a dotted name, such as `auth.oidc`.
 pub(super) struct Keys(BTreeMap<String, BTreeMap<String, Kind>>);
 
 /// Keys whose values are never shown.
-pub(super) const SECRET_KEYS: [&str; 4] = ["auth.jwt_secret", "auth.api_keys", "cluster.secret", "webhooks.proxy"];
+pub(super) const SECRET_KEYS: [&str; 5] =
+    ["auth.jwt_secret", "auth.oidc.client_secret", "auth.api_keys", "cluster.secret", "webhooks.proxy"];
 
 impl Keys {
     /// Lists the keys of [`Config`]. A key that is unset by default has the kind `Text`.
     pub(super) fn all() -> Keys {
         let defaults = serde_json::to_value(Config::default()).expect("a configuration is representable as JSON");
-        let mut sections = BTreeMap::new();
-        for (section, keys) in defaults.as_object().into_iter().flatten() {
-            let kinds = keys.as_object().into_iter().flatten().map(|(key, value)| (key.clone(), kind_of(section, key, value)));
-            sections.insert(section.clone(), kinds.collect());
+        let mut keys = Keys(BTreeMap::new());
+        for (section, values) in defaults.as_object().into_iter().flatten() {
+            keys.add_section(section, values);
         }
-        Keys(sections)
+        keys
+    }
+
+    fn add_section(&mut self, section: &str, defaults: &serde_json::Value) {
+        for (key, value) in defaults.as_object().into_iter().flatten() {
+            if value.is_object() {
+                self.add_section(&format!("{section}.{key}"), value);
+            } else {
+                self.0.entry(section.to_owned()).or_default().insert(key.clone(), kind_of(section, key, value));
+            }
+        }
     }
 
     /// Returns the kind of a key, or `None` if the key does not exist.
@@ -51,7 +61,7 @@ impl Keys {
     /// Returns the key closest to `unknown` (`section.key`). The key name is compared first, because a correct key in the
     /// wrong section is more likely than a misspelling.
     pub(super) fn nearest(&self, unknown: &str) -> String {
-        let (unknown_section, unknown_key) = unknown.split_once('.').unwrap_or(("", unknown));
+        let (unknown_section, unknown_key) = unknown.rsplit_once('.').unwrap_or(("", unknown));
         let keys = self.0.iter().flat_map(|(section, keys)| keys.keys().map(move |key| (section, key)));
         let nearest = keys.min_by_key(|(section, key)| (edit_distance(unknown_key, key), edit_distance(unknown_section, section)));
         nearest.map(|(section, key)| format!("{section}.{key}")).unwrap_or_default()
@@ -65,7 +75,7 @@ impl Keys {
 
 /// The environment variable of `section.key`.
 pub(super) fn variable_of(key: &str) -> String {
-    format!("{}{}", super::env::PREFIX, key.replacen('.', "__", 1).to_uppercase())
+    format!("{}{}", super::env::PREFIX, key.replace('.', "__").to_uppercase())
 }
 
 fn kind_of(section: &str, key: &str, default: &serde_json::Value) -> Kind {

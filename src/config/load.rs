@@ -86,12 +86,16 @@ fn check_file_keys(settings: &Dict, path: &Path, keys: &Keys, origins: &mut Orig
             problems.push(Problem::from(&source, &format!("[{section}]"), message));
             continue;
         }
-        for key in entries.keys() {
+        for (key, value) in entries {
             let dotted = format!("{section}.{key}");
             match keys.kind(section, key) {
                 Some(_) => {
                     origins.insert(dotted, source.clone());
                 }
+                None if keys.has_section(&dotted) => match value {
+                    Value::Dict(..) => check_file_keys(&Dict::from([(dotted, value.clone())]), path, keys, origins, problems),
+                    _ => problems.push(Problem::from(&source, &dotted, format!("is a section; hint: put its keys below [{dotted}]"))),
+                },
                 None => problems.push(Problem::from(
                     &source,
                     &dotted,
@@ -104,7 +108,8 @@ fn check_file_keys(settings: &Dict, path: &Path, keys: &Keys, origins: &mut Orig
 
 fn explain(error: &figment::Error, figment: &Figment, origins: &Origins) -> Problem {
     let path = error.path.join(".");
-    let key = error.path.iter().take(2).cloned().collect::<Vec<_>>().join(".");
+    // The path can continue into the value, as in `auth.api_keys.0.role`.
+    let key = origins.keys().find(|key| path.starts_with(&format!("{key}."))).unwrap_or(&path).clone();
     let is_secret = SECRET_KEYS.contains(&key.as_str());
     let value = figment.find_value(&path).ok().filter(|_| !is_secret).map(|value| format_value(&value));
     let message = match &error.kind {

@@ -63,6 +63,7 @@ pub(super) const RANGES: &[(&str, Range)] = &[
     ("cluster.snapshot_interval", ms(SECOND, 7 * DAY)),
     ("cluster.threads", Count(0, 1_024)),
     ("auth.leeway", ms(0, 5 * MINUTE)),
+    ("auth.oidc.session", ms(SECOND, 30 * DAY)),
     ("traces.sample_percent", Count(1, 100)),
     ("window.length", ms(SECOND, 366 * DAY)),
     ("window.carry", ms(0, 366 * DAY)),

@@ -142,7 +142,11 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
         advice.push("http.listen is reachable from other machines without TLS, so API keys and tokens are sent in plain text; hint: set http.tls_cert and tls_key, or use a proxy that terminates TLS".to_owned());
     }
     // Warn instead of trimming, because the token issuer may sign with the same untrimmed value.
-    for (key, secret) in [("auth.jwt_secret", &config.auth.jwt_secret), ("cluster.secret", &config.cluster.secret)] {
+    for (key, secret) in [
+        ("auth.jwt_secret", &config.auth.jwt_secret),
+        ("auth.oidc.client_secret", &config.auth.oidc.client_secret),
+        ("cluster.secret", &config.cluster.secret),
+    ] {
         if secret.as_ref().is_some_and(Secret::has_loose_ends) {
             advice.push(format!(
                 "{key} begins or ends with whitespace, such as a newline, which counts as part of the secret here but not in {key}_file; hint: remove it everywhere the secret is used"

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use super::Config;
 use super::error::Problem;
+use super::oidc::Oidc;
 use super::secret::{ApiKey, ApiKeyError, Secret};
 use super::sections::{Auth, Cluster};
 
@@ -25,6 +26,7 @@ pub(super) fn fill(config: &mut Config, problems: &mut Vec<Problem>) {
         }
     };
     load("auth.jwt_secret", auth.jwt_secret_file.as_deref(), &mut auth.jwt_secret);
+    load("auth.oidc.client_secret", auth.oidc.client_secret_file.as_deref(), &mut auth.oidc.client_secret);
     load("cluster.secret", cluster.secret_file.as_deref(), &mut cluster.secret);
     if let Err(what) = auth.read_api_keys() {
         problems.push(Problem::of("auth.api_keys_file", what));
@@ -102,6 +104,17 @@ impl Auth {
     /// Returns the file's problem, phrased to follow the key name.
     pub fn token_secrets(&self) -> Result<Vec<Secret>, String> {
         self.jwt_secret_file.as_deref().map_or_else(|| Ok(self.jwt_secret.iter().cloned().collect()), secrets)
+    }
+}
+
+impl Oidc {
+    /// Returns the configured client secret, or the first secret in `client_secret_file`.
+    pub(crate) fn read_client_secret(&self) -> Result<Secret, String> {
+        let secret = match &self.client_secret_file {
+            Some(path) => secrets(path).map_err(|what| format!("auth.oidc.client_secret_file {what}"))?.into_iter().next(),
+            None => self.client_secret.clone(),
+        };
+        secret.ok_or_else(|| "auth.oidc.client_secret is missing".to_owned())
     }
 }
 

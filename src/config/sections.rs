@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::network::Network;
+use super::oidc::Oidc;
 use super::secret::{ApiKey, Secret};
 use super::units::{Size, Span};
 use crate::ledger::model::limits::Overflow;
@@ -140,6 +141,7 @@ pub struct Auth {
     pub tags_claim: String,
     pub api_keys: Vec<ApiKey>,
     pub api_keys_file: Option<PathBuf>,
+    pub oidc: Oidc,
     /// The 1-based line numbers of the trailing `api_keys` entries that came from `api_keys_file`.
     #[serde(skip)]
     pub(super) key_lines: Vec<usize>,
@@ -159,6 +161,7 @@ impl Default for Auth {
             tags_claim: TAGS_CLAIM.to_owned(),
             api_keys: Vec::new(),
             api_keys_file: None,
+            oidc: Oidc::default(),
             key_lines: Vec::new(),
         }
     }

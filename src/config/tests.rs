@@ -87,13 +87,11 @@ fn shipped_file_states_in_memory_log_limit() {
 #[test]
 fn ranges_cover_every_numeric_key() {
     let values = serde_json::to_value(Config::default()).unwrap();
-    for (section, keys) in values.as_object().unwrap() {
-        for (key, value) in keys.as_object().unwrap() {
-            let is_measure =
-                value.is_number() || value.as_str().is_some_and(|text| text.parse::<Span>().is_ok() || text.parse::<Size>().is_ok());
-            let name = format!("{section}.{key}");
-            assert_eq!(is_measure, RANGES.iter().any(|(ranged, _)| *ranged == name), "{name}");
-        }
+    for name in Keys::all().names() {
+        let value = name.split('.').fold(&values, |value, part| &value[part]);
+        let is_measure =
+            value.is_number() || value.as_str().is_some_and(|text| text.parse::<Span>().is_ok() || text.parse::<Size>().is_ok());
+        assert_eq!(is_measure, RANGES.iter().any(|(ranged, _)| *ranged == name), "{name}");
     }
     Config::default().check().unwrap();
 }
@@ -113,7 +111,7 @@ fn environment_overrides_file_and_defaults() {
 fn every_key_can_come_from_the_environment() {
     let values = serde_json::to_value(Config::default()).unwrap();
     for name in Keys::all().names() {
-        let value = &values[name.split('.').next().unwrap()][name.split('.').nth(1).unwrap()];
+        let value = name.split('.').fold(&values, |value, part| &value[part]);
         let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         if value.is_null() || value.is_array() {
             continue;
@@ -424,6 +422,25 @@ fn weak_secrets_are_rejected_and_redacted() {
         error.contains("auth.api_keys (ENGAGE_AUTH__API_KEYS)") && error.contains("publish, read, admin") && !error.contains("planted"),
         "{error}"
     );
+}
+
+#[test]
+fn oidc_settings_are_merged_validated_and_redacted() {
+    let text = "[auth.oidc]\nissuer = \"https://idp.test\"\nclient_id = \"engage\"\nroles.admin = [\"ops\"]";
+    let config = load(text, &[("ENGAGE_AUTH__OIDC__CLIENT_SECRET", "planted"), ("ENGAGE_AUTH__OIDC__ROLES__READ", "a,b")]).unwrap();
+    assert_eq!((config.auth.oidc.roles.admin.len(), config.auth.oidc.roles.read.len()), (1, 2));
+    assert!(!format!("{config:?}").contains("planted"));
+    for (line, part) in [
+        ("client_secret = \"planted\"", "auth.oidc.roles is missing"),
+        ("client_secret = [\"planted\"]", "auth.oidc.client_secret (engage.toml) has the wrong type"),
+        ("client_secert = \"planted\"", "did you mean auth.oidc.client_secret?"),
+        ("issuer = \"http://idp.test\"", "HTTP is allowed only on loopback"),
+        ("roles = [\"ops\"]", "is a section"),
+        ("roles.read = [\"*@idp.test\"]", "a whole email address"),
+    ] {
+        let error = error_of(&format!("[auth.oidc]\n{line}"), &NONE);
+        assert!(error.contains(part) && !error.contains("planted"), "{error}");
+    }
 }
 
 #[test]

@@ -17,6 +17,7 @@ pub mod spec;
 pub mod server;
 pub mod asset;
 pub mod console;
+pub(crate) mod sso;
 pub mod views;
 pub mod routes;
 pub mod state;

@@ -22,6 +22,7 @@ use super::middleware::auth::ApiKeys;
 use super::middleware::limits::{Bounds, Limits};
 use super::middleware::write_key::WriteKeyReader;
 use super::problem::Problem;
+use super::sso::Sso;
 
 /// Longest chain of merged IDs to follow.
 const IDS_MAX: usize = 16;
@@ -52,6 +53,8 @@ pub struct Api {
     pub read: Arc<dyn Read>,
     pub owners: Arc<dyn Owners>,
     pub keys: ApiKeys,
+    /// `None` unless `auth.oidc` is configured.
+    pub(crate) sso: Option<Arc<Sso>>,
     pub limits: Limits,
     request_timeout: Duration,
     pub(super) window_length: Millis,
@@ -72,6 +75,7 @@ impl Api {
             read: parts.read,
             owners: parts.owners,
             keys: parts.keys,
+            sso: None,
             limits,
             request_timeout: parts.request_timeout,
             window_length: parts.window_length,

@@ -34,6 +34,7 @@ use crate::http::admin::health;
 use crate::http::admin::health::Health;
 use crate::http::clients::edge;
 use crate::http::clients::edge::ClientEdge;
+use crate::http::sso::Sso;
 use crate::http::state::Api;
 use crate::http::{console, routes, views};
 use crate::interfaces::calls::Users;
@@ -128,7 +129,8 @@ impl NodeCore {
         hooks: Arc<Hooks>,
     ) -> NodeCore {
         let ClusterParts { shards, registry, sessions, connections, runtime, .. } = components;
-        let api = Api::new(wiring::api(config, &clustered));
+        let mut api = Api::new(wiring::api(config, &clustered));
+        api.sso = Sso::new(config).map(Arc::new);
         let edge = Arc::new(Edge { sessions, connections, keys, limits, events: Arc::clone(&api.events) });
         let clients = ClientEdge::new(Arc::clone(&edge), clustered.router.clone(), config.http.allowed_origins.clone());
         let cluster =
@@ -184,7 +186,7 @@ impl NodeCore {
         }
     }
 
-    /// Returns the reloaders for token keys and API keys that come from files.
+    /// Returns the reloaders for token keys, API keys and single sign-on secrets that come from files.
     pub(super) fn key_reloaders(&self, config: &Config) -> Vec<Reloadable> {
         let (auth, edge, api) = (config.auth.clone(), Arc::clone(&self.edge), self.api.clone());
         let files = [&auth.jwt_secret_file, &auth.jwt_public_key_file, &auth.jwks_file].into_iter().flatten().cloned().collect::<Vec<_>>();
@@ -202,7 +204,17 @@ impl NodeCore {
             Ok(())
         };
         let api_keys = Reloadable { what: "API keys", files, read: Box::new(read) };
-        [tokens, api_keys].into_iter().filter(|reloaded| !reloaded.files.is_empty()).collect()
+        [tokens, api_keys].into_iter().chain(self.sso_reloader(config)).filter(|reloaded| !reloaded.files.is_empty()).collect()
+    }
+
+    fn sso_reloader(&self, config: &Config) -> Option<Reloadable> {
+        let (sso, cluster, oidc) = (self.api.sso.clone()?, config.cluster.clone(), config.auth.oidc.clone());
+        let files = [&cluster.secret_file, &oidc.client_secret_file].into_iter().flatten().cloned().collect();
+        let read = move || {
+            sso.replace_secrets(&cluster.good_secrets()?, oidc.read_client_secret()?);
+            Ok(())
+        };
+        Some(Reloadable { what: "single sign-on secrets", files, read: Box::new(read) })
     }
 
     /// Returns the reloader for `cluster.secret_file`. The secret authenticates links and encrypts webhook secrets in

@@ -33,7 +33,7 @@ pub(super) fn hashes(config: &Config) -> FileHashes {
     let Config { auth, cluster, http, .. } = config;
     let secrets = [&auth.jwt_secret_file, &auth.jwt_public_key_file, &auth.jwks_file, &auth.api_keys_file, &cluster.secret_file];
     let certificates = [&http.tls_cert, &http.tls_key, &cluster.tls_cert, &cluster.tls_key, &cluster.tls_ca];
-    hashes_of(secrets.into_iter().chain(certificates).flatten())
+    hashes_of(secrets.into_iter().chain(certificates).chain([&auth.oidc.client_secret_file]).flatten())
 }
 
 fn hashes_of<'a>(files: impl IntoIterator<Item = &'a PathBuf>) -> FileHashes {

@@ -255,6 +255,11 @@ impl Verifier {
     /// # Errors
     /// [`TokenError`].
     pub fn verify(&self, token: &str, now_wall_ms: u64) -> Result<Claims, TokenError> {
+        claims::read(&self.verify_signature(token, now_wall_ms)?, &self.rules, now_wall_ms)
+    }
+
+    /// Returns the payload of a correctly signed token. The caller must validate all claims, including the expiry.
+    pub(crate) fn verify_signature(&self, token: &str, now_wall_ms: u64) -> Result<Value, TokenError> {
         let header = jsonwebtoken::decode_header(token).map_err(|_| TokenError::Malformed)?;
         if header.crit.is_some() {
             return Err(TokenError::Critical);
@@ -267,7 +272,7 @@ impl Verifier {
         let mut rejection = TokenError::Algorithm(header.alg);
         for key in keys.iter().filter(|key| key.validation.algorithms.contains(&header.alg)) {
             match jsonwebtoken::decode::<Value>(token, &key.key, &key.validation) {
-                Ok(decoded) => return claims::read(&decoded.claims, &self.rules, now_wall_ms),
+                Ok(decoded) => return Ok(decoded.claims),
                 // The library parses the payload only after it has verified the signature.
                 Err(error) if matches!(error.kind(), ErrorKind::Json(_)) => return Err(self.payload_error(token, now_wall_ms)),
                 Err(_) => rejection = TokenError::Invalid,

@@ -41,7 +41,7 @@ pub(super) const HELP: &[(&str, &str)] = &[
         "Number of traits of analytics batches that were not stored, because they exceed a user's attribute limits.",
     ),
     (names::NOTICES_SEEN_TOTAL, "Number of notices that a device reported as seen."),
-    (names::REFUSED_CREDENTIALS_TOTAL, "Number of rejected credentials, by kind: token, key, origin or role."),
+    (names::REFUSED_CREDENTIALS_TOTAL, "Number of rejected credentials, by kind: token, key, login, origin or role."),
     (names::LIMITED_TOTAL, "Number of requests and messages rejected by a rate or capacity limit, by limit."),
     (
         names::OUTCOMES_TOTAL,

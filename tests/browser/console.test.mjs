@@ -48,7 +48,7 @@ test("the first page transfers at most 250 KB, and a reload takes its files from
   async function transferredBytes() {
     await page.getByRole("link", { name: /^NPS/ }).waitFor();
     const entries = await page.evaluate(() => performance.getEntriesByType("resource").map((entry) => entry.toJSON()));
-    return entries.filter(({ name }) => !name.includes("/v1/")).reduce((sum, entry) => sum + entry.transferSize, 0);
+    return entries.filter(({ name }) => !/\/v1\/|\/sso$/.test(name)).reduce((sum, entry) => sum + entry.transferSize, 0);
   }
   if (process.env.CONSOLE_DIR) return t.skip("the node does not serve this bundle");
   const bytes = await transferredBytes();
@@ -80,12 +80,12 @@ test("URLs of earlier versions open their pages", async (t) => {
   }
 });
 
-test("a page that the role cannot use names the required key", async (t) => {
+test("a page that the role cannot use names the required role", async (t) => {
   const page = await openConsole(t, browser, node, { key: READ_KEY, path: "/nodes" });
-  await expectText(page.getByRole("main"), "requires an admin key");
+  await expectText(page.getByRole("main"), "requires the admin role");
   assert.equal(await link(page, "Operations").count(), 0);
   await page.goto(`${node.url}/console#/new?template=nps`);
-  await expectText(page.getByRole("main"), "requires an editor or admin key");
+  await expectText(page.getByRole("main"), "requires the editor or admin role");
 });
 
 test("the console works under a proxy's path prefix", async (t) => {

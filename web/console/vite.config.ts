@@ -8,7 +8,7 @@ export default defineConfig({
   plugins: [react()],
   base: "./",
   resolve: { alias: { "@": fileURLToPath(new URL("src", import.meta.url)) } },
-  server: { proxy: { "/v1": node, "/engage-ui.js": node } },
+  server: { proxy: { "/v1": node, "/sso": node, "/engage-ui.js": node } },
   build: {
     outDir: "../generated/console",
     emptyOutDir: true,

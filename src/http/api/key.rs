@@ -10,7 +10,7 @@ use crate::http::middleware::auth::Caller;
 /// The caller's API key.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct KeyInfo {
-    /// The key's name in the configuration.
+    /// The key's name in the configuration, or the person's name after single sign-on.
     pub name: String,
     /// `read`, `editor`, `publish` or `admin`.
     #[schema(value_type = String)]

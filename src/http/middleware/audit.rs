@@ -24,7 +24,7 @@ use crate::util::rng::rng;
 
 /// The shard that stores the audit log.
 pub(crate) const AUDIT_SHARD: ShardId = ShardId(0);
-const KEY_MAX_BYTES: usize = 64;
+pub(crate) const KEY_MAX_BYTES: usize = 64;
 const TARGET_MAX_BYTES: usize = 128;
 /// Replaces a request ID that contains a user ID.
 const REDACTED: &str = "redacted";

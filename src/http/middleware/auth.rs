@@ -19,6 +19,7 @@ use crate::protocol::code::Code;
 use crate::telemetry::names::REFUSED_CREDENTIALS_TOTAL;
 
 use crate::http::problem::Problem;
+use crate::http::sso::Sso;
 
 /// The configured API keys.
 #[derive(Clone, Debug, Default)]
@@ -77,7 +78,11 @@ impl ApiKeys {
 
     /// Captures the key of an authorized request, so that it can be checked again after a reload.
     pub(crate) fn grant(&self, headers: &HeaderMap, roles: &'static [Role]) -> Grant {
-        Grant { keys: self.clone(), secret: Secret::new(String::from_utf8_lossy(bearer(headers).unwrap_or_default())), roles }
+        Grant::Key(KeyGrant {
+            keys: self.clone(),
+            secret: Secret::new(String::from_utf8_lossy(bearer(headers).unwrap_or_default())),
+            roles,
+        })
     }
 
     /// Compares against every key in constant time, so that timing does not reveal which key matched.
@@ -97,16 +102,31 @@ impl ApiKeys {
     }
 }
 
-/// The authorization of a request in progress. It depends on the key's secret and role, but not on its name.
-pub(crate) struct Grant {
+/// The authorization of a request in progress.
+pub(crate) enum Grant {
+    Key(KeyGrant),
+    Session(Arc<Sso>, HeaderMap),
+}
+
+impl Grant {
+    /// Waits until the request is no longer allowed, and returns the reason.
+    pub(crate) async fn revoked(&self) -> Problem {
+        match self {
+            Grant::Key(key) => key.revoked().await,
+            Grant::Session(sso, headers) => sso.session_ended(headers).await,
+        }
+    }
+}
+
+/// An authorization by API key. It depends on the key's secret and role, but not on its name.
+pub(crate) struct KeyGrant {
     keys: ApiKeys,
     secret: Secret,
     roles: &'static [Role],
 }
 
-impl Grant {
-    /// Waits until the configured keys no longer allow the request, and returns the reason.
-    pub(crate) async fn revoked(&self) -> Problem {
+impl KeyGrant {
+    async fn revoked(&self) -> Problem {
         // Subscribe before the first check, so that no reload is missed in between.
         let mut replaced = self.keys.0.replaced.subscribe();
         loop {
@@ -126,8 +146,8 @@ impl Grant {
     }
 }
 
-/// Counts a rejected key and returns the error.
-pub(super) fn unauthorized(detail: &str) -> Problem {
+/// Counts a rejected key or session and returns the error.
+pub(crate) fn unauthorized(detail: &str) -> Problem {
     counter!(REFUSED_CREDENTIALS_TOTAL, "kind" => "key").increment(1);
     Problem::new(Code::Unauthorized, detail)
 }
@@ -147,7 +167,7 @@ fn credentials<'a>(headers: &'a HeaderMap, prefix: &str) -> Option<&'a [u8]> {
 /// An authenticated caller. Handlers can extract it after the route table has checked access.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Caller {
-    /// The key's name.
+    /// The name of the key or person.
     pub name: String,
     pub role: Role,
     /// The key's index in the configuration.

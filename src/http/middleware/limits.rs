@@ -121,7 +121,7 @@ pub struct Gate {
 pub struct Permit(#[expect(dead_code, reason = "only held for its `Drop`")] OwnedSemaphorePermit);
 
 impl Gate {
-    fn new(name: &'static str, max: usize) -> Gate {
+    pub(crate) fn new(name: &'static str, max: usize) -> Gate {
         Gate { name, max, free: Arc::new(Semaphore::new(max.min(Semaphore::MAX_PERMITS))) }
     }
 

@@ -1,4 +1,5 @@
 //! Ends a read that is in progress when a reload removes its API key, replaces the secret or takes the role away.
+//! A read also ends with its single sign-on session.
 //!
 //! - A request that is still waiting for its response, such as a long poll, fails with 401 or 403.
 //! - A streamed response is aborted with a connection reset, so that a partial export does not look complete.

@@ -30,7 +30,7 @@ const LABELED_COUNTERS: [(&str, &str, &[&str]); 8] = [
     (names::SESSION_ATTACHES_TOTAL, "greeting", &["hello", "again"]),
     (names::CONNECTIONS_OPENED_TOTAL, "kind", &["websocket", "stream"]),
     (names::CONNECTIONS_CLOSED_TOTAL, "code", &["client", "lost", "protocol_error", "invalid_utf8"]),
-    (names::REFUSED_CREDENTIALS_TOTAL, "kind", &["token", "key", "origin", "role"]),
+    (names::REFUSED_CREDENTIALS_TOTAL, "kind", &["token", "key", "login", "origin", "role"]),
     (
         names::LIMITED_TOTAL,
         "limit",
@@ -38,6 +38,7 @@ const LABELED_COUNTERS: [(&str, &str, &[&str]); 8] = [
             "requests",
             "batches",
             "event_batches",
+            "logins",
             "unauthenticated_batches",
             "feeds",
             "publishes",

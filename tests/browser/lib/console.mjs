@@ -1,7 +1,7 @@
 // Opens the console in a browser, and checks the properties that every page must have.
 
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
+import { readdir, readFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { complaints, shot } from "./browser.mjs";
 import { EDITOR_KEY } from "./tokens.mjs";
@@ -46,9 +46,16 @@ export async function logIn(page, key) {
 /** Replaces the embedded bundle with the one in `folder`, so that a change can be tested without building the server. */
 async function serveBundle(context, node, folder) {
   const policy = (await fetch(`${node.url}/console`)).headers.get("content-security-policy");
+  const files = await readdir(folder);
   await context.grantPermissions(["local-network-access"]);
   await context.route(/\/console(\/[^/]+)?$/, (route) => {
     const name = basename(route.request().url()).replace(/^console$/, "index.html");
+    // Playwright does not intercept a redirect's target, so the embedded page loads and requests its own files.
+    if (!files.includes(name)) {
+      const current = files.find((file) => file.split("-")[0] === name.split("-")[0]);
+      if (name.endsWith(".css")) return route.fulfill({ path: join(folder, current) });
+      return route.fulfill({ contentType: "text/javascript", body: current ? `import "./${current}";` : "" });
+    }
     return route.fulfill({ path: join(folder, name), headers: { "content-security-policy": policy } });
   });
 }

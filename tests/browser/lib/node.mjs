@@ -117,6 +117,6 @@ export async function newNode({ settings = {}, origins = [] } = {}) {
 }
 
 function environment(settings) {
-  const own = Object.entries(settings).map(([key, value]) => [`ENGAGE_${key.replace(".", "__").toUpperCase()}`, String(value)]);
+  const own = Object.entries(settings).map(([key, value]) => [`ENGAGE_${key.replaceAll(".", "__").toUpperCase()}`, String(value)]);
   return { RUST_BACKTRACE: "1", ...Object.fromEntries(own) };
 }

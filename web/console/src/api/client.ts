@@ -1,6 +1,6 @@
 import createClient from "openapi-fetch";
 import { ApiError, NetworkError } from "./errors";
-import { currentKey, expireSession } from "./session";
+import { currentSession, expireSession, isLoggedIn } from "./session";
 import type { paths } from "./types";
 
 /** The node's URL, ending in a slash. It has a path if a proxy serves the node under one. */
@@ -10,8 +10,10 @@ export const NODE_URL = new URL(".", globalThis.location?.href ?? "http://localh
 const RESPONSE_TIMEOUT_MS = 60_000;
 
 async function send(request: Request): Promise<Response> {
-  const key = currentKey();
-  if (key !== null) request.headers.set("authorization", `Bearer ${key}`);
+  const session = currentSession();
+  // The node reads its session cookie only with `Authorization: Session`, which other sites cannot send.
+  const authorization = session.key === null ? "Session" : `Bearer ${session.key}`;
+  if (!request.headers.has("authorization")) request.headers.set("authorization", authorization);
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(), RESPONSE_TIMEOUT_MS);
   const response = await fetch(request, { signal: AbortSignal.any([request.signal, timeout.signal]) })
@@ -20,7 +22,7 @@ async function send(request: Request): Promise<Response> {
     })
     .finally(() => clearTimeout(timer));
   if (response.ok) return response;
-  if (response.status === 401 && key !== null && key === currentKey()) expireSession();
+  if (response.status === 401 && isLoggedIn(session) && session === currentSession()) expireSession();
   // A proxy's error page is not JSON.
   throw new ApiError(response.status, await response.json().catch(() => ({})));
 }

@@ -13,5 +13,5 @@ export const queryClient = new QueryClient({
   },
 });
 
-// The next key may have another role.
+// The next login may have another role.
 subscribeToSession(() => queryClient.clear());

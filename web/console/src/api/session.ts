@@ -1,4 +1,4 @@
-// The API key of this tab. Session storage keeps it through a reload, and hides it from other tabs.
+// The login of this tab. Session storage keeps an API key through a reload, and hides it from other tabs.
 
 import { useSyncExternalStore } from "react";
 import { listStored, readStored, writeStored } from "@/lib/storage";
@@ -9,7 +9,9 @@ const KEY_NAME = `${STORAGE_PREFIX}key`;
 
 interface Session {
   key: string | null;
-  /** Whether the node rejected the previous key. */
+  /** Whether the tab uses the single sign-on cookie, which all tabs share. */
+  isSso?: boolean;
+  /** Whether the node rejected the previous login. */
   hasExpired: boolean;
 }
 
@@ -27,10 +29,12 @@ export function subscribeToSession(listener: () => void): () => void {
   return () => listeners.delete(listener);
 }
 
-export const currentKey = (): string | null => session.key;
+export const currentSession = (): Session => session;
+export const isLoggedIn = ({ key, isSso = false }: Session): boolean => key !== null || isSso;
 export const useSession = (): Session => useSyncExternalStore(subscribeToSession, () => session);
 export const logIn = (key: string): void => update({ key, hasExpired: false });
-/** Asks for another key, and keeps unsaved work. */
+export const logInWithCookie = (): void => update({ key: null, isSso: true, hasExpired: false });
+/** Asks for another login, and keeps unsaved work. */
 export const expireSession = (): void => update({ key: null, hasExpired: true });
 
 export function logOut(): void {

@@ -5,7 +5,7 @@ import { useLocation } from "react-router";
 import { CallerContext } from "@/api/caller";
 import { api, bodyOf } from "@/api/client";
 import { REFRESH_MS } from "@/api/queryClient";
-import { useSession } from "@/api/session";
+import { isLoggedIn, useSession } from "@/api/session";
 import { ClusterAlert, OtherNodeLinks } from "@/features/operations/ClusterAlert";
 import { formatTime } from "@/lib/format";
 import { Notice } from "@/ui/Notice";
@@ -18,12 +18,12 @@ import { Login } from "./Login";
 const HEARTBEAT_TIMEOUT_MS = 6000;
 
 export function App(): ReactNode {
-  const { key, hasExpired } = useSession();
-  return key === null ? <Login hasExpired={hasExpired} /> : <Console />;
+  const session = useSession();
+  return isLoggedIn(session) ? <Console /> : <Login hasExpired={session.hasExpired} />;
 }
 
 function Console(): ReactNode {
-  // Polling detects a revoked key, a changed role and a node that stopped responding.
+  // Polling detects a revoked key, an expired session, a changed role and a node that stopped responding.
   const caller = useQuery({
     queryKey: ["caller"],
     queryFn: () => bodyOf(api.GET("/v1/key", { signal: AbortSignal.timeout(HEARTBEAT_TIMEOUT_MS) })),

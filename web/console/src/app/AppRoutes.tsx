@@ -21,12 +21,12 @@ export function AppRoutes(): ReactNode {
       <Route path="campaigns/:id/*" element={<CampaignPage />} />
       <Route path="users/:id?" element={<UsersPage />} />
       <Route path="outcomes/*" element={<OutcomesPage />} />
-      <Route element={canEdit ? <Outlet /> : <Forbidden required="an editor or admin key" />}>
+      <Route element={canEdit ? <Outlet /> : <Forbidden required="editor or admin" />}>
         <Route path="templates" element={<TemplatesPage />} />
         <Route path="new" element={<EditorPage />} />
         <Route path="campaigns/:id/edit" element={<EditorPage />} />
       </Route>
-      <Route element={isAdmin ? <Outlet /> : <Forbidden required="an admin key" />}>
+      <Route element={isAdmin ? <Outlet /> : <Forbidden required="admin" />}>
         <Route path="overview" element={<OperationsPage tab="overview" />} />
         <Route path="nodes" element={<OperationsPage tab="nodes" />} />
         <Route path="shards" element={<OperationsPage tab="shards" />} />
@@ -41,7 +41,7 @@ export function AppRoutes(): ReactNode {
 function Forbidden({ required }: { required: string }): ReactNode {
   const { role } = useCaller();
   return (
-    <Page title="No access" description={`This page requires ${required}. Your key has the role ${role}.`}>
+    <Page title="No access" description={`This page requires the ${required} role. Your role is ${role}.`}>
       <Link to="/campaigns">Go to campaigns</Link>
     </Page>
   );

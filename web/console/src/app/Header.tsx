@@ -1,15 +1,19 @@
+import { useMutation } from "@tanstack/react-query";
 import { LogOut } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link, NavLink, useLocation } from "react-router";
 import { useCaller } from "@/api/caller";
 import { NODE_URL } from "@/api/client";
-import { logOut } from "@/api/session";
+import { logOut, useSession } from "@/api/session";
+import { logOutOfSso } from "@/api/sso";
 import { Button, IconButton } from "@/ui/Button";
-import { Badge } from "@/ui/Notice";
+import { Badge, Notice } from "@/ui/Notice";
 import icon from "./icon.svg";
 
 export function Header(): ReactNode {
   const { name, role, isAdmin } = useCaller();
+  const { isSso } = useSession();
+  const ssoLogout = useMutation({ mutationFn: logOutOfSso });
   const isOperations = /^\/(overview|nodes|shards)/.test(useLocation().pathname);
   return (
     <header className="app-header">
@@ -38,7 +42,8 @@ export function Header(): ReactNode {
       </nav>
       <div className="row account">
         <span className="visually-hidden">Logged in as</span> {name} <Badge>{role}</Badge>
-        <IconButton icon={LogOut} label="Log out" onClick={logOut} />
+        <IconButton icon={LogOut} label="Log out" onClick={isSso ? () => ssoLogout.mutate() : logOut} />
+        {ssoLogout.isError && <Notice tone="danger">Logging out failed. Try again.</Notice>}
       </div>
     </header>
   );

@@ -1,12 +1,14 @@
-import { useMutation } from "@tanstack/react-query";
+import { useMutation, useQuery } from "@tanstack/react-query";
 import { type ReactNode, type SyntheticEvent, useEffect } from "react";
 import { api, bodyOf, NODE_URL } from "@/api/client";
 import { hasStatus } from "@/api/errors";
-import { logIn } from "@/api/session";
+import { logIn, logInWithCookie } from "@/api/session";
 import { Button } from "@/ui/Button";
 import { Field } from "@/ui/Field";
 import { ErrorNotice, Notice } from "@/ui/Notice";
+import { Loading } from "@/ui/Page";
 import icon from "./icon.svg";
+import { SsoLogin } from "./SsoLogin";
 
 const INVALID_KEY =
   "Invalid API key. Keys are configured in auth.api_keys. A key that the node generated is in secrets.toml in its data directory.";
@@ -26,6 +28,12 @@ async function verifyAndLogIn(key: string): Promise<void> {
 
 export function Login({ hasExpired }: { hasExpired: boolean }): ReactNode {
   const login = useMutation({ mutationFn: verifyAndLogIn });
+  // This reloads when the tab becomes visible, so it also finds a login from another tab.
+  const sso = useQuery({ queryKey: ["sso"], queryFn: () => bodyOf(api.GET("/sso")) });
+  const { enabled: hasSso, logged_in: hasCookie } = sso.data ?? {};
+  useEffect(() => {
+    if (hasCookie) logInWithCookie();
+  }, [hasCookie]);
   useEffect(() => {
     document.title = "Log in · Engage";
   }, []);
@@ -33,6 +41,7 @@ export function Login({ hasExpired }: { hasExpired: boolean }): ReactNode {
     event.preventDefault();
     login.mutate(String(new FormData(event.currentTarget).get("key")).trim());
   }
+  if (!sso.isFetched || hasCookie) return <Loading />;
   return (
     <main className="login">
       <form className="card stack" onSubmit={submit}>
@@ -40,7 +49,8 @@ export function Login({ hasExpired }: { hasExpired: boolean }): ReactNode {
           <img src={icon} alt="" width={32} height={32} /> Log in to Engage
         </h1>
         <p className="muted">{NODE_URL.host}</p>
-        {hasExpired && login.isIdle && <Notice tone="warning">Your key is no longer valid. Log in again.</Notice>}
+        {hasExpired && login.isIdle && <Notice tone="warning">Your login is no longer valid. Log in again.</Notice>}
+        {hasSso && <SsoLogin />}
         {/* Password managers store a key under a user name. */}
         <input hidden readOnly name="username" autoComplete="username" value="engage console" />
         <Field
@@ -48,12 +58,20 @@ export function Login({ hasExpired }: { hasExpired: boolean }): ReactNode {
           hint="Use a read, editor or admin key. It stays in this tab until you log out or close it."
         >
           {(control) => (
-            // biome-ignore lint/a11y/noAutofocus: the page has no other field
-            <input name="key" type="password" autoComplete="current-password" required autoFocus {...control} />
+            <input
+              name="key"
+              type="password"
+              autoComplete="current-password"
+              required
+              // biome-ignore lint/a11y/noAutofocus: the page has no other field
+              autoFocus={!hasSso}
+              {...control}
+            />
           )}
         </Field>
-        <ErrorNotice error={login.error} />
-        <Button type="submit" variant="primary" disabled={login.isPending}>
+        {/* An older node, or a proxy that forwards only some paths, has no `/sso`. */}
+        <ErrorNotice error={login.error ?? (hasStatus(sso.error, 404) ? null : sso.error)} />
+        <Button type="submit" variant={hasSso ? undefined : "primary"} disabled={login.isPending}>
           Log in
         </Button>
       </form>

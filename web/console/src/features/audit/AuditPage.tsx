@@ -14,7 +14,7 @@ import { type Column, Table } from "@/ui/Table";
 const PAGE_SIZE = 50;
 const COLUMNS: Column<Schemas["AuditRecord"]>[] = [
   { header: "Time", cell: ({ at }) => <span className="nowrap">{formatTimestamp(at)}</span> },
-  { header: "Key", cell: ({ key }) => key },
+  { header: "By", cell: ({ key }) => key },
   { header: "Action", cell: ({ action, count }) => (count > 1 ? `${action} (${plural(count, "time")})` : action) },
   {
     header: "Target",
@@ -37,7 +37,11 @@ export default function AuditPage(): ReactNode {
     </Button>
   );
   return (
-    <Page title="Audit log" description="Changes and exports, with the API key that made them." actions={refresh}>
+    <Page
+      title="Audit log"
+      description="Changes and exports, with the person or API key that made them."
+      actions={refresh}
+    >
       <Loaded query={query}>{({ entries }) => <AuditEntries entries={entries} />}</Loaded>
     </Page>
   );

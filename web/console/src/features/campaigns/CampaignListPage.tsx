@@ -36,7 +36,7 @@ export default function CampaignListPage(): ReactNode {
       )}
     </>
   );
-  const nextStep = canEdit ? "Start with a template below." : "Creating one requires an editor key.";
+  const nextStep = canEdit ? "Start with a template below." : "Creating one requires the editor role.";
   return (
     <Page title="Campaigns" description={isEmpty && `No campaigns yet. ${nextStep}`} actions={actions}>
       {query.data && <StorageWarning storage={query.data.storage} />}
