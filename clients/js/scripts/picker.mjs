@@ -23,7 +23,11 @@ export async function pickerScript(format) {
   return outputFiles[0].text;
 }
 
-/** Keeps the picker out of the views' bundle. */
+/**
+ * Keeps the picker out of the views' bundle.
+ * @param {string} format
+ * @returns {import("esbuild").Plugin}
+ */
 export const externalPicker = (format) => ({
   name: "picker",
   setup({ onResolve }) {

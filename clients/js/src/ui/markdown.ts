@@ -4,7 +4,7 @@
 import { link, make } from "./dom.ts";
 
 /** An escape, a link whose target may contain pairs of parentheses, a run of emphasis markers, or other text. */
-const TOKEN = /\\([!-/:-@[-`{-~])|\[((?:\\.|[^\\[\]])+)\]\(((?:[^\s()]|\([^\s()]*\))+)\)|(\*+|_+)|[^][^\\[*_]*/g;
+const TOKEN = /\\([!-/:-@[-`{-~])|\[((?:\\.|[^\\[\]])+)\]\(((?:[^\s()]|\([^\s()]*\))+)\)|(\*+|_+)|[\s\S][^\\[*_]*/g;
 const LIST_MARKER = /^ *(?:[-*+]|(\d+)[.)]) +/;
 
 function inline(line: string): HTMLElement {
@@ -25,8 +25,10 @@ function inline(line: string): HTMLElement {
       if (markers.some(canClose) && !latest[1]) markers.reverse();
       for (const marker of markers) {
         if (canClose(marker)) wrapAfter(openers[marker] as Text, make(marker[1] ? "strong" : "em", {}));
-        else if (isEdge(after, before)) parent.append((openers[marker] = new Text((latest = marker))));
-        else parent.append(marker);
+        else if (isEdge(after, before)) {
+          latest = marker;
+          openers[marker] = parent.appendChild(new Text(marker));
+        } else parent.append(marker);
       }
     }
   }
