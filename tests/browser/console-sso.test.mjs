@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { openBrowser } from "./lib/browser.mjs";
 import { startCluster } from "./lib/cluster.mjs";
-import { button, checkPage, expectText, logIn, openConsole } from "./lib/console.mjs";
+import { button, checkPage, expectText, field, logIn, openConsole } from "./lib/console.mjs";
 import { attemptSignIn, signIn, startNodeWithProvider, startProvider } from "./lib/oidc-provider.mjs";
 import { clear, home } from "./lib/process.mjs";
 import { EDITOR_KEY, token } from "./lib/tokens.mjs";
@@ -208,14 +208,14 @@ test("sessions follow the configuration, expire, and outlast the provider", asyn
     await node.start();
   }
 
-  await restart({ ENGAGE_AUTH__OIDC__SESSION: "5s" });
+  await restart({ ENGAGE_AUTH__OIDC__SESSION: "1s" });
   await page.context().clearCookies();
-  await signIn(page);
-  const headers = { ...headersOf((await sessionOf(page)).value), accept: "text/event-stream" };
-  const stream = await fetch(`${node.url}/v1/outcomes`, { headers, signal: AbortSignal.timeout(DEADLINE_MS) });
-  await assert.rejects(stream.text(), /terminated/);
-  assert.equal((await callerOf(node, headers)).status, 401);
   await page.getByText("Your login is no longer valid").waitFor();
+  // The browser may drop this cookie before the test could read it there.
+  const [callback] = await Promise.all([page.waitForResponse("**/sso-callback?*"), attemptSignIn(page, "maria")]);
+  const [, brief] = /engage_session=([^;]+); Max-Age=1;/.exec(await callback.headerValue("set-cookie"));
+  await until("the session expires", async () => (await callerOf(node, headersOf(brief))).status === 401);
+  await field(page, "API key").waitFor();
 
   own.close();
   const folder = home();
@@ -228,10 +228,16 @@ test("sessions follow the configuration, expire, and outlast the provider", asyn
     ENGAGE_AUTH__OIDC__CLIENT_SECRET_FILE: file,
   });
   assert.deepEqual((await callerOf(node, lasting)).body, { name: "maria@example.com", role: "read" });
+  const stream = await fetch(`${node.url}/v1/outcomes`, { headers: { ...lasting, accept: "text/event-stream" } });
+  let streamError;
+  stream.text().catch((error) => {
+    streamError = error;
+  });
   await writeFile(file, "another secret");
   await button(page, "Log in with single sign-on").click();
   await expectText(page.getByRole("alert"), "The identity provider is not available");
   await logIn(page, EDITOR_KEY);
   assert.equal(await input.inputValue(), "Unsaved");
   await until("the new secret ends the session", async () => (await callerOf(node, lasting)).status === 401);
+  await until("the session's stream ends", () => streamError);
 });
