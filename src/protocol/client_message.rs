@@ -223,7 +223,7 @@ impl MessageFields<'_> {
         let request = request.ok_or_else(|| bad("request must be an integer from 0 to 4294967295"))?;
         // An invalid report must not prevent the deferral, so it is ignored like a report of any step but the current one.
         let missing_step = self.missing.and_then(|raw| raw.get().parse().ok()).unwrap_or(0);
-        Ok(Defer { missing_step, ..Defer::new(self.key()?, is_deferred, request) })
+        Ok(Defer { is_deferred, missing_step, ..Defer::new(self.key()?, request) })
     }
 
     fn event(&self) -> Result<Event, Rejection> {

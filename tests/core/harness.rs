@@ -227,15 +227,15 @@ impl Harness {
     }
 
     pub fn defer(&mut self, device: &str, id: &str, request: u32) -> Vec<String> {
-        self.request(device, Defer::new(self.key(id), true, request))
+        self.request(device, Defer::new(self.key(id), request))
     }
 
     pub fn resume(&mut self, device: &str, id: &str, request: u32) -> Vec<String> {
-        self.request(device, Defer::new(self.key(id), false, request))
+        self.request(device, Defer { is_deferred: false, ..Defer::new(self.key(id), request) })
     }
 
     pub fn report_missing(&mut self, device: &str, key: Key, missing_step: u8) -> Vec<String> {
-        self.request(device, Defer { missing_step, ..Defer::new(key, true, 1) })
+        self.request(device, Defer { missing_step, ..Defer::new(key, 1) })
     }
 
     fn request(&mut self, device: &str, defer: Defer) -> Vec<String> {

@@ -102,7 +102,7 @@ fn tests_count_nothing_and_a_repeated_trigger_counts_once() {
 fn totals_and_deferrals_keep_their_released_encoding() {
     assert_eq!(to_allocvec(&Totals::of_steps(2)), to_allocvec(&([0_i64; 10], vec![0_i64; 2])));
     let harness = offered();
-    let (plain, hello) = (Defer::new(harness.key("nps"), true, 7), harness.hello("laptop"));
+    let (plain, hello) = (Defer::new(harness.key("nps"), 7), harness.hello("laptop"));
     assert_eq!(to_allocvec(&plain), to_allocvec(&(harness.key("nps"), true, 7_u32)));
     let command = |defer| Command::Defer { user: user("anon"), device: hello.device.clone(), connection: hello.connection, defer };
     let report = command(Defer { missing_step: 1, ..plain.clone() });

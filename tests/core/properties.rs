@@ -336,7 +336,7 @@ impl World {
                 let Some((id, window)) = held else { return Vec::new() };
                 let key = Key { id: EngagementId::parse(id).unwrap(), window: *window };
                 let missing_step = if self.ledger.settings().version < Version::EIGHTH { 0 } else { pick % 3 };
-                let defer = Defer { missing_step, ..Defer::new(key, is_deferred, u32::from(pick)) };
+                let defer = Defer { is_deferred, missing_step, ..Defer::new(key, u32::from(pick)) };
                 vec![self.apply(Command::Defer { user: user_id(user), device: device_id(device), connection, defer })]
             }
             Step::End { id } => vec![self.change(id, Change::End)],

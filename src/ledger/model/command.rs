@@ -430,10 +430,10 @@ pub struct Defer {
 impl_extensible!(Defer, released: 4, first: &'de str, as_released: |defer| defer.missing_step == 0);
 
 impl Defer {
-    /// Creates a request that reports no missing target.
+    /// Creates a request to defer that reports no missing target.
     #[must_use]
-    pub fn new(Key { id, window }: Key, is_deferred: bool, request: u32) -> Defer {
-        Defer { id, window, is_deferred, request, missing_step: 0 }
+    pub fn new(Key { id, window }: Key, request: u32) -> Defer {
+        Defer { id, window, is_deferred: true, request, missing_step: 0 }
     }
 
     #[must_use]

@@ -21,7 +21,7 @@ fn key(id: &str, window: &str) -> Key {
 #[test]
 fn defer_requires_its_state_and_request_number() {
     let text = |fields: &str| format!(r#"{{"type":"defer","id":"nps","window":"w1a",{fields}}}"#);
-    let defer = Defer::new(key("nps", "w1a"), false, 7);
+    let defer = Defer { is_deferred: false, ..Defer::new(key("nps", "w1a"), 7) };
     assert_eq!(one(&text(r#""deferred":false,"request":7"#)), Ok(ClientMessage::Defer(defer)));
     for fields in [r#""request":7"#, r#""deferred":1,"request":7"#, r#""deferred":true"#, r#""deferred":true,"request":-1"#] {
         assert_eq!(code(&text(fields)), Code::BadMessage, "{fields}");
