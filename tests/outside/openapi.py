@@ -30,6 +30,10 @@ NEVER = {
     "DELETE /v1/cluster/nodes/{name}",
     "POST /v1/cluster/nodes/{name}/drain",
     "GET /v1/connect",
+    # These need a browser and an identity provider. tests/browser/console-sso.test.mjs covers them.
+    "POST /sso",
+    "DELETE /sso",
+    "GET /sso-callback",
     *(f"POST /v1/webhooks/{{name}}/{call}" for call in ("test", "replay", "rotate")),
 }
 
