@@ -9,6 +9,8 @@ use crate::interfaces::peers::{Lane, NodeId, Peers, Service};
 use crate::interfaces::session::{Item, ToEdge};
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::version::Version;
+use crate::ledger::personalize;
+use crate::ledger::targeting::attributes::ATTRIBUTES_MAX_BYTES;
 
 /// Approximate maximum size of one link message. A single item is never split.
 const MESSAGE_BYTES: usize = 128 * 1024;
@@ -87,9 +89,12 @@ fn for_version(item: Item, version: Version) -> Option<Item> {
         Item::Visible(_) if !version.edge_accepts_visibility() => None,
         Item::Probe if !version.edge_probes_holders() => None,
         Item::Do(Action::Grant { .. }) if !version.defers_deliveries() => None,
-        Item::Do(Action::Offer(mut offer)) if !version.defers_deliveries() => {
-            offer.resume = None;
-            Some(Item::Do(Action::Offer(offer)))
+        Item::Do(mut action) if version < Version::EXPERIMENTS => {
+            if let Action::Offer(offer) = &mut action {
+                offer.resume = offer.resume.filter(|_| version.defers_deliveries());
+                offer.variant = None;
+            }
+            Some(Item::Do(personalize::resolve(action)))
         }
         item => Some(item),
     }
@@ -99,10 +104,35 @@ fn for_version(item: Item, version: Version) -> Option<Item> {
 fn estimated_size(item: &Item) -> usize {
     let content_bytes = match item {
         Item::Welcome { acks, .. } | Item::Refused { acks, .. } => acks.len() * ITEM_BYTES,
-        Item::Do(Action::Offer(offer)) => offer.payload.0.len() + offer.data.as_ref().map_or(0, |data| data.0.len()),
+        Item::Do(Action::Offer(offer)) => {
+            offer.payload.0.len()
+                + offer.data.as_ref().map_or(0, |data| data.0.len())
+                + offer.values.as_ref().map_or(0, |_| ATTRIBUTES_MAX_BYTES)
+        }
+        Item::Do(Action::PersonalUpdate { payload, .. }) => payload.0.len() + ATTRIBUTES_MAX_BYTES,
         Item::Do(Action::Progress { data, .. }) => data.as_ref().map_or(0, |data| data.0.len()),
         Item::Notice { payload, .. } | Item::Do(Action::Update { payload, .. }) => payload.0.len(),
         _ => 0,
     };
     ITEM_BYTES + content_bytes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::edge::testing::fakes::offer;
+    use crate::ledger::model::effect::PersonalValues;
+    use crate::ledger::model::engagement::{Payload, Scope};
+    use crate::ledger::model::ids::VariantId;
+
+    #[test]
+    fn only_an_older_edge_gets_a_filled_payload() {
+        let Action::Offer(mut personal) = offer("a", Scope::User, 1) else { unreachable!() };
+        personal.payload = Payload(r#""{{name|x}}""#.into());
+        personal.values = Some(PersonalValues(vec![("name".to_owned(), None)]));
+        personal.variant = Some(VariantId::parse("b").unwrap());
+        let item = || Item::Do(Action::Offer(personal.clone()));
+        assert_eq!(for_version(item(), Version::NEWEST), Some(item()));
+        assert_eq!(for_version(item(), Version::RELEASED), Some(Item::Do(offer("a", Scope::User, 1))));
+    }
 }

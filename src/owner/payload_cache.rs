@@ -11,7 +11,6 @@ use std::sync::{Mutex, PoisonError};
 
 use rand::RngExt as _;
 use serde::{Deserialize, Serialize};
-use xxhash_rust::xxh3::xxh3_64;
 
 use crate::interfaces::peers::NodeId;
 use crate::interfaces::session::Item;
@@ -64,9 +63,11 @@ impl PayloadCache {
         let Some(payload) = first_payload(&mut items).filter(|payload| payload.0.len() >= PAYLOAD_MIN_BYTES) else {
             return send(items, None);
         };
-        let (index, now_ms) = (xxh3_64(&payload.0) as usize % SLOT_COUNT, clock::monotonic_ms());
+        let now_ms = clock::monotonic_ms();
         let mut tables = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let slot = &mut table_of(&mut tables, node, now_ms)[index];
+        let table = table_of(&mut tables, node, now_ms);
+        let index = slot_for(table, payload);
+        let slot = &mut table[index];
         if let Some(cached) = slot.as_ref().filter(|cached| cached.payload == *payload && now_ms < cached.stored_ms + RESEND_AFTER_MS) {
             payload.0.clear();
             return send(items, Some(cached.id));
@@ -92,6 +93,13 @@ impl PayloadCache {
     }
 }
 
+/// Returns the slot that has `payload`, or else an empty one or the oldest. With slots chosen by hash, the variants of
+/// one campaign could keep evicting each other.
+fn slot_for(table: &Table, payload: &Payload) -> usize {
+    let cached = table.iter().position(|slot| slot.as_ref().is_some_and(|slot| slot.payload == *payload));
+    cached.or_else(|| (0..SLOT_COUNT).min_by_key(|index| table[*index].as_ref().map(|slot| slot.stored_ms))).unwrap_or_default()
+}
+
 fn table_of(tables: &mut HashMap<NodeId, Table>, node: NodeId, now_ms: u64) -> &mut Table {
     if !tables.contains_key(&node) {
         tables.retain(|_, table| table.iter().flatten().any(|slot| now_ms < slot.stored_ms + TABLE_IDLE_MS));
@@ -103,7 +111,7 @@ fn table_of(tables: &mut HashMap<NodeId, Table>, node: NodeId, now_ms: u64) -> &
 fn first_payload(items: &mut [Item]) -> Option<&mut Payload> {
     items.iter_mut().find_map(|item| match item {
         Item::Do(Action::Offer(offer)) => Some(&mut offer.payload),
-        Item::Do(Action::Update { payload, .. }) => Some(payload),
+        Item::Do(Action::Update { payload, .. } | Action::PersonalUpdate { payload, .. }) => Some(payload),
         _ => None,
     })
 }
@@ -146,8 +154,10 @@ mod tests {
         for node in [EDGE, NodeId(3)] {
             let edge = PayloadCache::default();
             for expected_bytes in [PAYLOAD_MIN_BYTES, 0, 0] {
-                let (items, id, bytes) = sent(&owner, node, "x");
-                assert_eq!((edge.receive(OWNER, items, id), bytes), (Some(items_with("x")), expected_bytes));
+                for variant in ["a", "b", "c", "d", "e", "f", "g", "h"] {
+                    let (items, id, bytes) = sent(&owner, node, variant);
+                    assert_eq!((edge.receive(OWNER, items, id), bytes), (Some(items_with(variant)), expected_bytes));
+                }
             }
         }
     }

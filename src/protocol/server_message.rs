@@ -219,6 +219,9 @@ fn write_offer(object: &mut Object<'_>, offer: &Offer) {
     if offer.revision > 0 {
         object.number("revision", offer.revision);
     }
+    if let Some(variant) = &offer.variant {
+        object.text("variant", variant.as_str());
+    }
     match offer.resume {
         Some(Resume::Immediately) => object.word("resume", "immediately"),
         Some(Resume::AfterGrant) => object.word("resume", "after_grant"),

@@ -187,6 +187,8 @@ export interface Delivery<Payload = unknown, Data = unknown> {
   readonly payload: Payload;
   /** The payload's revision, if any. Increases with each edit. */
   readonly revision?: number;
+  /** The ID of the user's variant, if the campaign has variants. */
+  readonly variant?: string;
   readonly priority: number;
   /** True if the delivery already had progress when it was offered. Continue at `nextStep`. */
   readonly resumed: boolean;

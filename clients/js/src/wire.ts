@@ -27,6 +27,7 @@ export interface OfferMessage extends Revised {
   readonly priority: number;
   readonly expires_in_ms: number;
   readonly at: number;
+  readonly variant?: string;
   /** When the delivery may be shown after deferring it. Absent if the server does not support deferring. */
   readonly resume?: "immediately" | "after_grant";
   /** Set by the device, not by the server: another tab has deferred the delivery. */

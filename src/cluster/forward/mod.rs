@@ -84,7 +84,7 @@ impl RetryPolicy {
                 RetryPolicy::UnlessUnknown
             }
             // A retry would show the test a second time.
-            Command::Test { .. } | Command::StartPicker { .. } => RetryPolicy::UnlessUnknown,
+            Command::Test { .. } | Command::TestVariant { .. } | Command::StartPicker { .. } => RetryPolicy::UnlessUnknown,
             Command::Ack { .. } | Command::Dismiss { .. } | Command::DismissWithData { .. } | Command::Track { .. } => {
                 RetryPolicy::UnlessFull
             }

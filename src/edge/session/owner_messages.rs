@@ -13,6 +13,7 @@ use crate::ledger::model::effect::{Action, CloseReason};
 use crate::ledger::model::reply::AckReply;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::window::Window;
+use crate::ledger::personalize;
 use crate::owner::limits::Limits;
 use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
@@ -75,7 +76,7 @@ impl Session {
                 if let Action::Offer(offer) = &mut action {
                     offer.resume = offer.resume.filter(|_| self.can_defer);
                 }
-                self.handle_action(&action, context, output);
+                self.handle_action(&personalize::resolve(action), context, output);
             }
             Item::Notice { id, payload, at } => output.send(&ServerMessage::Notice { id: &id, payload: &payload, at }),
             Item::Renew { expires_at_ms } => output.expires_at_ms = Some(expires_at_ms),
@@ -233,6 +234,7 @@ impl Session {
                     output.send(&ServerMessage::Update { id, window: *window, payload, revision: *revision });
                 }
             }
+            Action::PersonalUpdate { .. } => self.handle_action(&personalize::resolve(action.clone()), context, output),
             Action::Grant { id, window, request } => output.send(&ServerMessage::Grant { id, window: *window, request: *request }),
             Action::Window(window) => {
                 self.held.window = Some(window.id);

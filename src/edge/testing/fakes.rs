@@ -158,6 +158,8 @@ pub fn offer(name: &str, scope: Scope, payload_bytes: usize) -> Action {
         at: LedgerTime(7),
         revision: 0,
         resume: None,
+        variant: None,
+        values: None,
     }))
 }
 

@@ -4,19 +4,57 @@
 
 use std::sync::atomic::Ordering;
 
-use serde_json::json;
+use serde_json::value::to_raw_value;
+use serde_json::{Value, json};
 
-use super::options::Options;
+use super::options::{LoadTarget, Options};
 use super::report::Report;
-use super::run::{Show, Stage};
+use super::run::{Show, Stage, user_name};
 use super::target_nodes::TargetNodes;
+use super::targeting::segment::Identifier;
 use super::{BenchError, deliver};
 use crate::util::clock;
 
 /// The ID of the campaign.
 pub(super) const ID: &str = "announcement";
+/// Users per `/v1/batch` request.
+const BATCH_COUNT: usize = 100;
 
 pub(super) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
+    measure(nodes, options, &json!({"audience": "everyone", "engagement": {"payload": "x".repeat(options.payload_bytes)}}), show).await
+}
+
+/// Runs the job without and with `personalize`, each time on new nodes with the same attributes and payload.
+///
+/// # Errors
+/// Returns [`BenchError`] if the job cannot be completed.
+pub async fn run_personalized(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
+    if matches!(options.place, LoadTarget::Given { .. }) {
+        return Err(BenchError::CreatesCampaigns { job: options.job.name() });
+    }
+    let payload = json!({"title": "News for {{company|you}}", "href": "/news?role={{role}}", "text": "x".repeat(options.payload_bytes)});
+    let mut spec = json!({"audience": "everyone", "engagement": {"payload": payload}});
+    let plain = measure_with_attributes(options, &spec, show).await?;
+    spec["personalize"] = json!(["company", "role"]);
+    let mut report = measure_with_attributes(options, &spec, show).await?;
+    report.title.push_str(", personalised");
+    if let Some((plain, personal)) = plain.figure("all_reached_s").zip(report.figure("all_reached_s")) {
+        report.add("plain_all_reached_s", "all reached by a plain campaign after, s", plain);
+        report.add("time_ratio", "time, personalised / plain", personal / plain);
+    }
+    report.broken.extend(plain.broken);
+    Ok(report)
+}
+
+async fn measure_with_attributes(options: &Options, spec: &Value, show: Show<'_>) -> Result<Report, BenchError> {
+    let nodes = TargetNodes::prepare(options, &|progress| show(Stage::Nodes(progress))).await?;
+    show(Stage::step("storing attributes"));
+    let identifier = Identifier { api: nodes.api(0)?, user_id: user_name, batch_count: BATCH_COUNT };
+    identifier.run(0..options.user_count, &|_| ()).await?;
+    measure(&nodes, options, spec, show).await
+}
+
+async fn measure(nodes: &TargetNodes, options: &Options, spec: &Value, show: Show<'_>) -> Result<Report, BenchError> {
     let workers = deliver::begin(nodes, options, show).await?;
     // Latency is recorded only during the sweep.
     workers.shared.directive.send_modify(|directive| directive.from = None);
@@ -24,7 +62,7 @@ pub(super) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
     tokio::time::sleep(options.warm_up).await;
     let cpu_before = nodes.cpu_seconds();
     workers.shared.directive.send_modify(|directive| directive.from = Some(clock::monotonic()));
-    nodes.put_campaign(ID, json!("everyone"), options.payload_bytes).await?;
+    nodes.api(0)?.put_campaign(ID, &to_raw_value(spec).expect("a JSON value serializes")).await?;
     workers.reach((options.user_count as u64, "users reached"), |shared| &shared.reached_count, show).await?;
     let cpu = nodes.cpu_seconds().zip(cpu_before).map(|(after, before)| after - before);
     let unfinished = deliver::drain(&workers).await;

@@ -35,6 +35,7 @@ mod recover;
 mod failover;
 mod idle;
 mod absent;
+mod experiment;
 mod answers;
 mod response_store;
 mod survey;
@@ -50,6 +51,8 @@ mod report;
 mod plot;
 mod run;
 
+pub use campaign::run_personalized;
 pub use error::BenchError;
+pub use experiment::run_experiment;
 pub use report::Report;
 pub use run::{Show, Stage, draw, run, run_answers, run_conditions};

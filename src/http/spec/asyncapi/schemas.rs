@@ -208,6 +208,7 @@ fn offer() -> Value {
         "at": time(),
         "revision": revision(),
         "resume": reference("Resume"),
+        "variant": {"type": "string", "description": "ID of the user's variant. Absent unless the campaign has variants."},
     });
     message(
         "offer",

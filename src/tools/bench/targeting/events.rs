@@ -1,12 +1,13 @@
 //! The `events` job: measures the throughput of events that no campaign names, and checks that they cause no commit.
 //!
-//! A campaign with a trigger is running, so the node has to compare each event's name. The request bodies are built in
-//! advance and sent repeatedly, which leaves the CPU to the node.
+//! One campaign has a trigger and another has a goal, so the node has to compare each event's name. The request bodies
+//! are built in advance and sent repeatedly, which leaves the CPU to the node.
 
 use std::cell::Cell;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
+use serde_json::json;
 
 use super::put_triggered_campaign;
 use super::segment::{self, Batch, REQUESTS_MAX};
@@ -27,6 +28,7 @@ pub(in crate::tools::bench) async fn run(options: &Options, show: Show<'_>) -> R
     let unconnected = Options { user_count: 0, ..options.clone() };
     let nodes = TargetNodes::prepare(&unconnected, &|progress| show(Stage::Nodes(progress))).await?;
     put_triggered_campaign(&nodes, options.payload_bytes).await?;
+    nodes.put_targeted_campaign("with-goal", json!({"audience": "everyone", "goal": {"event": "upgrade"}}), options.payload_bytes).await?;
     let apis = (0..nodes.addresses.len()).map(|node_index| nodes.api(node_index)).collect::<Result<Vec<Api>, BenchError>>()?;
     let batches = prepare(options);
     show(Stage::step("warming up"));

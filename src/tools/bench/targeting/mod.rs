@@ -1,7 +1,7 @@
 //! The jobs that measure targeting: attributes, conditions, estimates, events and triggers. All load goes through the
 //! public API.
 
-mod segment;
+pub(super) mod segment;
 pub(super) mod attributes;
 pub(super) mod conditions;
 pub(super) mod estimates;

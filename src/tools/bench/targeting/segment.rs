@@ -102,16 +102,16 @@ impl Batch {
 }
 
 /// Sets the attributes of numbered users.
-pub(super) struct Identifier {
-    pub(super) api: Api,
-    pub(super) user_id: fn(usize) -> String,
+pub(in crate::tools::bench) struct Identifier {
+    pub(in crate::tools::bench) api: Api,
+    pub(in crate::tools::bench) user_id: fn(usize) -> String,
     /// Items per request.
-    pub(super) batch_count: usize,
+    pub(in crate::tools::bench) batch_count: usize,
 }
 
 impl Identifier {
     /// Sends an `identify` item for each user. Passes the end of each completed batch to `progress`.
-    pub(super) async fn run(&self, users: Range<usize>, progress: &dyn Fn(usize)) -> Result<(), BenchError> {
+    pub(in crate::tools::bench) async fn run(&self, users: Range<usize>, progress: &dyn Fn(usize)) -> Result<(), BenchError> {
         let last = users.end;
         let send = |first: usize| async move {
             let end = last.min(first + self.batch_count);
