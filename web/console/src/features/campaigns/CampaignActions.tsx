@@ -52,7 +52,7 @@ export function CampaignActions({ campaign }: { campaign: Campaign }): ReactNode
         </Link>
       )}
       {items.some(Boolean) && <Menu label="More" items={items} />}
-      {dialog === "test" && <TestDialog campaignId={id} onClose={close} />}
+      {dialog === "test" && <TestDialog campaignId={id} variants={campaign.variants} onClose={close} />}
       {dialog === "users" && <AddUsersDialog campaignId={id} onClose={close} />}
       {dialog === "upload" && <UploadDialog campaignId={id} onClose={close} />}
       {dialog === "end" && <EndDialog campaign={campaign} onClose={close} />}

@@ -1,6 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Link, useParams } from "react-router";
+import { useCaller } from "@/api/caller";
 import { campaignQuery, campaignsQuery } from "@/api/campaigns";
 import { hasStatus } from "@/api/errors";
 import { REFRESH_MS } from "@/api/queryClient";
@@ -8,6 +9,7 @@ import type { Campaign } from "@/api/types";
 import { kindLabel } from "@/features/content/payload";
 import { History } from "@/features/history/History";
 import { Results } from "@/features/results/Results";
+import { CampaignNotifications } from "@/features/webhooks/CampaignNotifications";
 import { formatDate, humanize } from "@/lib/format";
 import { campaignPath, usePathId } from "@/lib/paths";
 import { Notice } from "@/ui/Notice";
@@ -38,6 +40,7 @@ export default function CampaignPage(): ReactNode {
 function CampaignTabs({ campaign }: { campaign: Campaign }): ReactNode {
   const list = useQuery({ ...campaignsQuery, refetchInterval: campaign.blocked_by ? REFRESH_MS : STORAGE_REFRESH_MS });
   const tabs = campaign.draft ? ["settings", "history"] : ["results", "settings", "history"];
+  if (useCaller().canEdit) tabs.push("notifications");
   const requested = useParams()["*"];
   const current = tabs.find((tab) => tab === requested) ?? tabs[0];
   const description = (
@@ -64,6 +67,7 @@ function CampaignTabs({ campaign }: { campaign: Campaign }): ReactNode {
       </nav>
       {current === "results" && <Results campaign={campaign} />}
       {current === "settings" && <CampaignSettings campaign={campaign} />}
+      {current === "notifications" && <CampaignNotifications campaign={campaign} />}
       {current === "history" && <History campaign={campaign} />}
     </Page>
   );

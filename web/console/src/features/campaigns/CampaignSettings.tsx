@@ -4,6 +4,7 @@ import { fetchDefinition } from "@/api/campaigns";
 import type { Campaign, Definition } from "@/api/types";
 import { Preview } from "@/features/content/Preview";
 import { describeSettings } from "@/features/targeting/describe";
+import { useFollowed } from "@/features/targeting/rules/useFollowed";
 import { formatDateTime, formatNumber } from "@/lib/format";
 import { Card, Facts, Loaded } from "@/ui/Page";
 import { InstallCheck } from "./InstallCheck";
@@ -22,6 +23,7 @@ export function CampaignSettings({ campaign }: { campaign: Campaign }): ReactNod
     // Structural sharing would copy exact large numbers into plain objects.
     structuralSharing: false,
   });
+  const followed = useFollowed(audience);
   const listed = audience === "listed" && formatNumber(totals.listed);
   return (
     <Loaded query={query}>
@@ -29,9 +31,9 @@ export function CampaignSettings({ campaign }: { campaign: Campaign }): ReactNod
         <>
           <div className="columns">
             <Card title="Settings">
-              <Facts items={{ ...describeSettings(definition), "Users on the list": listed }} />
+              <Facts items={{ ...describeSettings(definition, followed), "Users on the list": listed }} />
             </Card>
-            <Preview payload={definition.engagement.payload} />
+            <Preview payload={definition.engagement.payload} settings={definition} />
           </div>
           <details className="card">
             <summary>Details for developers</summary>

@@ -16,10 +16,13 @@ interface ContentProps {
   form: ContentForm;
   onChange: (form: ContentForm) => void;
   isLocked: boolean;
+  /** A variant has the steps, choices, buttons and settling of the main content. */
+  isVariant: boolean;
+  children: ReactNode;
 }
 
 /** The cards of the Content step. The editor supplies ProblemsContext, the name field and the preview. */
-export function ContentStep({ form, onChange, isLocked }: ContentProps): ReactNode {
+export function ContentStep({ form, onChange, isLocked, isVariant, children }: ContentProps): ReactNode {
   const { content } = form;
   const isJson = typeof content === "string";
   const view = asBuiltIn(parseContent(form).payload);
@@ -33,9 +36,9 @@ export function ContentStep({ form, onChange, isLocked }: ContentProps): ReactNo
   return (
     <>
       {isJson ? (
-        <JsonCard form={form} json={content} isCustom={!view} isLocked={isLocked} update={update} />
+        <JsonCard form={form} json={content} isCustom={!view && !isVariant} isLocked={isLocked} update={update} />
       ) : (
-        <ContentContext value={{ original: languagesOf(content)[0], isLocked }}>
+        <ContentContext value={{ original: languagesOf(content)[0], isLocked, isVariant }}>
           <ViewFields
             {...bindPayload(content, (next) => update({ content: next, lang: undefined }))}
             settleOn={{ value: form.settleOn, path: "engagement.settle_on", set: (settleOn) => update({ settleOn }) }}
@@ -44,6 +47,7 @@ export function ContentStep({ form, onChange, isLocked }: ContentProps): ReactNo
           <LanguagesCard payload={content} added={form.translations} update={update} />
         </ContentContext>
       )}
+      {children}
       <Button variant="ghost" disabled={isJson && !view} onClick={switchMode}>
         <Braces /> {isJson ? "Edit as form" : "Edit as JSON"}
       </Button>

@@ -3,16 +3,25 @@ import { useQuery } from "@tanstack/react-query";
 import { RotateCcw } from "lucide-react";
 import { type ReactNode, useEffect, useMemo, useRef, useState } from "react";
 import { NODE_URL } from "@/api/client";
+import type { Definition } from "@/api/types";
+import { variantOptions } from "@/features/experiments/variants";
 import { isSameJson } from "@/lib/json";
 import { useDebounced } from "@/lib/useDebounced";
 import { IconButton } from "@/ui/Button";
-import { Segmented, Select } from "@/ui/Field";
+import { Segmented, Select, TextField } from "@/ui/Field";
 import { Card } from "@/ui/Page";
 import { languagesOf } from "./languages";
 import { asBuiltIn, defaultSlot, languageName, type Payload, stepsOf } from "./payload";
+import { personalize } from "./personalize";
 
 interface Views {
   preview: (element: Element, payload: unknown, options: { lang: string }) => { stop: () => void };
+}
+
+interface PreviewProps {
+  payload: unknown;
+  settings: Pick<Definition, "variants" | "personalize">;
+  lang?: string;
 }
 
 const DEVICES = { desktop: "Desktop", phone: "Phone" };
@@ -20,15 +29,45 @@ const DEVICES = { desktop: "Desktop", phone: "Phone" };
 const loadViews = (): Promise<Views> => import(/* @vite-ignore */ new URL("engage-ui.js", NODE_URL).href);
 
 /** Shows a payload with the views that users get. It switches to `lang` whenever that changes. */
-export function Preview({ payload, lang }: { payload: unknown; lang?: string }): ReactNode {
+export function Preview({ payload, settings, lang }: PreviewProps): ReactNode {
+  const [chosen, setChosen] = useState("");
+  const [typed, setTyped] = useState(new Map<string, string>());
+  const variants = settings.variants?.filter(({ control }) => !control) ?? [];
+  const variant = variants.find(({ id }) => id === chosen) ?? variants[0];
+  const samples = new Map(
+    settings.personalize?.map((name) => [name, typed.get(name) ?? (/name/i.test(name) ? "Alex" : "")]),
+  );
+  const template = asBuiltIn(variant?.payload ?? payload);
   // Comparing text keeps the preview running when an equal payload is fetched again.
-  const json = useDebounced(JSON.stringify(payload ?? null));
+  const json = useDebounced(JSON.stringify(template && personalize(template, samples)));
   const view = useMemo(() => asBuiltIn(JSON.parse(json)), [json]);
-  if (view) return <ViewPreview view={view} lang={lang} />;
+  if (view)
+    return (
+      <ViewPreview view={view} lang={lang}>
+        {variant && variants.length > 1 && (
+          <Select
+            label="Preview variant"
+            hideLabel
+            options={variantOptions(variants)}
+            value={variant.id}
+            onChange={setChosen}
+          />
+        )}
+        {[...samples].map(([name, sample]) => (
+          <TextField
+            key={name}
+            label={`Sample ${name}`}
+            placeholder="Not set"
+            value={sample}
+            onChange={(text) => setTyped(new Map(typed).set(name, text))}
+          />
+        ))}
+      </ViewPreview>
+    );
   return <Card title="Preview" description="There is no preview, because this payload is not a built-in view." />;
 }
 
-function ViewPreview({ view, lang }: { view: Payload; lang?: string }): ReactNode {
+function ViewPreview({ view, lang, children }: { view: Payload; lang?: string; children: ReactNode }): ReactNode {
   const [device, setDevice] = useState<keyof typeof DEVICES>("desktop");
   const [run, setRun] = useState({ view, start: 0, restarts: 0 });
   const [language, setLanguage] = useState({ given: lang, chosen: lang });
@@ -57,6 +96,7 @@ function ViewPreview({ view, lang }: { view: Payload; lang?: string }): ReactNod
           onChange={(chosen) => setLanguage({ given: lang, chosen })}
         />
       )}
+      {children}
       <p className="muted small">{run.start > 0 && `Starts at step ${run.start + 1}. `}Nothing is recorded here.</p>
     </Card>
   );

@@ -59,7 +59,7 @@ export function applyContent(
   }
   const binding = bindPayload(view);
   const inspection = inspectView(binding);
-  const stepsMessage = `The campaign must keep its ${plural(steps, "step")}, because users have received it.`;
+  const stepsMessage = `The campaign must keep its ${plural(steps, "step")} in every variant, and once users have received it.`;
   const problems = [
     ...checkTexts(inspection.texts, languagesOf(view, form.translations)),
     ...inspection.problems,

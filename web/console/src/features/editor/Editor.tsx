@@ -27,7 +27,7 @@ interface EditorProps {
 
 export function Editor({ initial, urlKey, onCreated, onDiscard }: EditorProps): ReactNode {
   const editor = useEditor(initial);
-  const { id, work, steps, definition, saving } = editor;
+  const { id, work, definition, saving } = editor;
   const [dialog, setDialog] = useState<"test" | "users" | "discard" | null>(null);
   const close = (): void => setDialog(null);
   // A launch leaves the editor instead.
@@ -61,13 +61,17 @@ export function Editor({ initial, urlKey, onCreated, onDiscard }: EditorProps): 
       <div className="editor-layout">
         <StepPanel editor={editor} onAddUsers={() => openSaved("users")} />
         <div className="editor-preview">
-          <Preview
-            payload={definition.engagement.payload}
-            lang={steps.current === "content" ? work.form.content.lang : undefined}
-          />
+          <EditorPreview editor={editor} />
         </div>
       </div>
-      {dialog === "test" && <TestDialog campaignId={id} hasUnsavedChanges={hasChanges(work)} onClose={close} />}
+      {dialog === "test" && (
+        <TestDialog
+          campaignId={id}
+          variants={work.saved?.definition.variants}
+          hasUnsavedChanges={hasChanges(work)}
+          onClose={close}
+        />
+      )}
       {dialog === "users" && hasSavedList && <AddUsersDialog campaignId={id} onClose={close} />}
       {dialog === "users" && !hasSavedList && (
         <Dialog title="Publish your changes first" onClose={close}>
@@ -87,6 +91,20 @@ export function Editor({ initial, urlKey, onCreated, onDiscard }: EditorProps): 
         <ConflictDialog editor={editor} base={work.saved} theirs={saving.error.theirs} onDiscard={onDiscard} />
       )}
     </Page>
+  );
+}
+
+/** Shows the content that is being edited. On the other steps, the user selects a variant. */
+function EditorPreview({ editor: { work, steps, definition } }: { editor: EditorState }): ReactNode {
+  const { engagement, variants, personalize } = definition;
+  if (steps.current !== "content") return <Preview payload={engagement.payload} settings={definition} />;
+  const { lang } = work.form.experiment.variants[steps.variant]?.edited?.form ?? work.form.content;
+  return (
+    <Preview
+      payload={variants?.[steps.variant]?.payload ?? engagement.payload}
+      settings={{ personalize }}
+      lang={lang}
+    />
   );
 }
 

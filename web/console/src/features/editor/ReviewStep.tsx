@@ -6,6 +6,7 @@ import { DefinitionDiff } from "@/features/history/DefinitionDiff";
 import { withDraft } from "@/features/history/stored";
 import { AudienceEstimate } from "@/features/targeting/AudienceEstimate";
 import { describeSettings } from "@/features/targeting/describe";
+import { useFollowed } from "@/features/targeting/rules/useFollowed";
 import { formatDateTime, plural } from "@/lib/format";
 import { campaignPath } from "@/lib/paths";
 import { Button } from "@/ui/Button";
@@ -17,10 +18,11 @@ import { toProblem } from "./problems";
 import type { EditorState } from "./useEditor";
 import { isLaunched } from "./work";
 
-function describeLaunch({ starts_at, engagement }: Definition): string {
+function describeLaunch({ starts_at, engagement, variants }: Definition): string {
   const start = Math.max(starts_at ?? 0, engagement.not_before ?? 0);
   const when = start > Date.now() ? `on ${formatDateTime(start)}` : "immediately";
-  return `The campaign starts ${when}. You can then edit, pause or end it, but not add or remove steps.`;
+  const fixed = variants?.length ? "change its steps, variants or weights" : "add or remove steps";
+  return `The campaign starts ${when}. You can then edit, pause or end it, but not ${fixed}.`;
 }
 
 function describePublish({ state, engagement, totals }: Campaign): string {
@@ -33,6 +35,7 @@ function describePublish({ state, engagement, totals }: Campaign): string {
 export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
   const { id, work, campaign, definition, dryRun, saving } = editor;
   const navigate = useNavigate();
+  const followed = useFollowed(definition.audience);
   const launched = isLaunched(work) ? work.saved : null;
   const publish = (): void => editor.save({ work, isDraft: false, onSaved: () => navigate(campaignPath(id)) });
   return (
@@ -51,7 +54,7 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
         </Card>
       )}
       <Card title="Summary">
-        <Facts items={{ Name: definition.name, ID: id, ...describeSettings(definition) }} />
+        <Facts items={{ Name: definition.name, ID: id, ...describeSettings(definition, followed) }} />
       </Card>
       <AudienceEstimate definition={definition} />
       <Card

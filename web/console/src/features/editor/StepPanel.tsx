@@ -1,12 +1,13 @@
 import { ArrowRight } from "lucide-react";
 import type { ReactNode } from "react";
-import { ContentStep } from "@/features/content/ContentStep";
+import { ExperimentStep } from "@/features/experiments/ExperimentStep";
 import { AudienceStep } from "@/features/targeting/AudienceStep";
 import type { TargetingStepProps } from "@/features/targeting/form";
 import { TimingStep } from "@/features/targeting/TimingStep";
 import { humanize } from "@/lib/format";
 import { Button } from "@/ui/Button";
 import { ProblemsContext, TextField } from "@/ui/Field";
+import { ContentPanel } from "./ContentPanel";
 import { ReviewStep } from "./ReviewStep";
 import type { EditorState } from "./useEditor";
 import { STEPS } from "./useSteps";
@@ -39,11 +40,19 @@ export function StepPanel({ editor, onAddUsers }: { editor: EditorState; onAddUs
                 onChange={(id) => edit({ id })}
               />
             </div>
-            <ContentStep form={form.content} isLocked={editor.isLocked} onChange={(content) => edit({ content })} />
+            <ContentPanel editor={editor} />
           </>
         )}
         {steps.current === "audience" && <AudienceStep {...props} campaign={editor.campaign} onAddUsers={onAddUsers} />}
         {steps.current === "timing" && <TimingStep {...props} />}
+        {steps.current === "experiment" && (
+          <ExperimentStep
+            form={form.experiment}
+            campaign={editor.campaign}
+            onChange={(experiment) => edit({ experiment })}
+            onEditContent={(index) => steps.open("content", `variants[${index}].payload`)}
+          />
+        )}
         {steps.current === "review" && <ReviewStep editor={editor} />}
       </ProblemsContext>
       {next && (

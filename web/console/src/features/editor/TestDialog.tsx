@@ -1,23 +1,28 @@
 import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { api, bodyOf } from "@/api/client";
+import type { Definition } from "@/api/types";
+import { variantOptions } from "@/features/experiments/variants";
 import { readTestUser, rememberTestUser } from "@/lib/testUser";
 import { Dialog } from "@/ui/Dialog";
-import { TextField } from "@/ui/Field";
+import { Select, TextField } from "@/ui/Field";
 import { Notice, Warnings } from "@/ui/Notice";
 
 interface TestDialogProps {
   campaignId: string;
+  variants: Definition["variants"];
   hasUnsavedChanges?: boolean;
   onClose: () => void;
 }
 
 /** Sends the saved campaign to one user. */
-export function TestDialog({ campaignId: id, hasUnsavedChanges, onClose }: TestDialogProps): ReactNode {
+export function TestDialog({ campaignId: id, variants, hasUnsavedChanges, onClose }: TestDialogProps): ReactNode {
   const [user, setUser] = useState(readTestUser);
+  const options = variantOptions(variants);
+  const [variant, setVariant] = useState(options[0]?.[0]);
   const send = useMutation({
     mutationFn: () =>
-      bodyOf(api.POST("/v1/campaigns/{id}/test", { params: { path: { id } }, body: { user: user.trim() } })),
+      bodyOf(api.POST("/v1/campaigns/{id}/test", { params: { path: { id } }, body: { user: user.trim(), variant } })),
     onSuccess: (test) => rememberTestUser(test.user),
   });
   const test = send.data;
@@ -29,6 +34,7 @@ export function TestDialog({ campaignId: id, hasUnsavedChanges, onClose }: TestD
         <Notice tone="warning">The test shows the saved version, without your unsaved changes.</Notice>
       )}
       <TextField label="User ID" hint="Your own ID in your app." autoCapitalize="off" value={user} onChange={setUser} />
+      {variant && <Select<string> label="Variant" options={options} value={variant} onChange={setVariant} />}
       {test && (
         <Notice tone="good">
           {test.state === "queued"

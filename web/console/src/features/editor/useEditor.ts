@@ -41,7 +41,7 @@ export class InvalidFormError extends Error {}
 export function useEditor(initial: Work): EditorState {
   const store = useWork(initial);
   const { form, saved, attempt } = store.work;
-  const steps = useSteps();
+  const steps = useSteps(form.experiment.variants);
   const list = useQuery({ ...campaignsQuery, enabled: !saved });
   const takenIds = list.data?.campaigns.map((campaign) => campaign.id) ?? [];
   const id = saved?.campaign.id ?? attempt?.id ?? form.id?.trim() ?? deriveId(form.name, takenIds);

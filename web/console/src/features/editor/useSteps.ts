@@ -1,16 +1,22 @@
 import { type RefObject, useEffect, useRef, useState } from "react";
 import { useSearchParams } from "react-router";
+import { PAYLOAD_PATH } from "@/features/content/binding";
+import { splitVariantPath, type VariantForm } from "@/features/experiments/form";
 import { targetingStepOf } from "@/features/targeting/form";
 import type { Problem } from "@/ui/Field";
 import { focusField } from "./problems";
 
-export const STEPS = ["content", "audience", "timing", "review"] as const;
+export const STEPS = ["content", "audience", "timing", "experiment", "review"] as const;
 export type Step = (typeof STEPS)[number];
 
-export const stepOf = ({ path }: Problem): Step => targetingStepOf(path) ?? "content";
+export const stepOf = ({ path }: Problem): Step =>
+  /^(variants|goal)\b/.test(splitVariantPath(path).path) ? "experiment" : (targetingStepOf(path) ?? "content");
 
 export interface Steps {
   current: Step;
+  /** The index of the variant that the Content step edits, or -1 for the main content. */
+  variant: number;
+  selectVariant: (index: number) => void;
   /** The element that contains the current step. */
   panel: RefObject<HTMLDivElement | null>;
   linkTo: (step: Step) => string;
@@ -20,24 +26,34 @@ export interface Steps {
   attach: (problem: Problem) => Problem;
 }
 
-export function useSteps(): Steps {
+export function useSteps(variants: VariantForm[]): Steps {
   const [params, setParams] = useSearchParams();
   const current = STEPS.find((step) => step === params.get("step")) ?? "content";
+  const [selected, selectVariant] = useState(-1);
+  const variant = variants[selected]?.shows === "own" ? selected : -1;
   const panel = useRef<HTMLDivElement>(null);
   const [target, setTarget] = useState<{ path: string }>();
   const [focusedPath, setFocusedPath] = useState<string>();
   useEffect(() => {
-    if (target && panel.current) setFocusedPath(focusField(panel.current, target.path));
+    if (target && panel.current) setFocusedPath(focusField(panel.current, splitVariantPath(target.path).path));
   }, [target]);
   const linkTo = (step: Step): string => `?${new URLSearchParams({ ...Object.fromEntries(params), step })}`;
   return {
     current,
+    variant,
+    selectVariant,
     panel,
     linkTo,
     open(step, path = "") {
       setParams(linkTo(step), { replace: step === current });
+      selectVariant(splitVariantPath(path).variant);
       setTarget({ path });
     },
-    attach: (problem) => (focusedPath && problem.path === target?.path ? { ...problem, path: focusedPath } : problem),
+    attach(problem) {
+      const field = splitVariantPath(problem.path);
+      // All variants use the same inputs.
+      if (field.path.startsWith(PAYLOAD_PATH) && field.variant !== variant) return { ...problem, path: "" };
+      return { ...problem, path: (problem.path === target?.path && focusedPath) || field.path };
+    },
   };
 }

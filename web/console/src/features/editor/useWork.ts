@@ -7,7 +7,7 @@ import { listStored, readStored, writeStored } from "@/lib/storage";
 import { applyForm, hasChanges, type Work } from "./work";
 
 /** Increase the version when the shape of `Work` or of a step's form changes. */
-const PREFIX = `${STORAGE_PREFIX}work-v1-`;
+const PREFIX = `${STORAGE_PREFIX}work-v2-`;
 const STORED_MAX = 50;
 
 export function readWork(key: string): Work | null {

@@ -2,10 +2,12 @@
 
 import type { Definition } from "@/api/types";
 import { applyContent, type ContentForm, toContentForm } from "@/features/content/form";
+import { applyExperiment, type ExperimentForm, toExperimentForm } from "@/features/experiments/form";
 import type { StoredCampaign } from "@/features/history/stored";
 import { applyTargeting, type TargetingForm, toTargetingForm } from "@/features/targeting/form";
 import { isSameJson } from "@/lib/json";
 import type { Problem } from "@/ui/Field";
+import { applyUserData, toUserDataForm, type UserDataForm } from "./userData";
 
 export interface Form {
   name: string;
@@ -13,6 +15,8 @@ export interface Form {
   id?: string;
   content: ContentForm;
   targeting: TargetingForm;
+  experiment: ExperimentForm;
+  userData: UserDataForm;
   again: boolean;
 }
 
@@ -48,7 +52,17 @@ export const isLaunched = ({ saved }: Work): boolean => saved !== null && !saved
 
 export function startWork(key: string, base: Definition, saved: StoredCampaign | null = null): Work {
   const content = toContentForm(base.engagement);
-  const form = { name: base.name ?? "", content, targeting: toTargetingForm(base), again: false };
+  const userData = toUserDataForm(base, content);
+  // A new campaign remembers the default answers.
+  if (!saved && !base.remember?.length) userData.remember = {};
+  const form = {
+    name: base.name ?? "",
+    content,
+    targeting: toTargetingForm(base),
+    experiment: toExperimentForm(base),
+    userData,
+    again: false,
+  };
   return { key, base, form, cleanForm: form, saved };
 }
 
@@ -61,8 +75,12 @@ export function applyForm(work: Work, isLocked = false): { definition: Definitio
     { ...base.engagement, payload, steps, settle_on },
     isLocked,
   );
-  const result = applyTargeting(form.targeting, { ...base, name: form.name.trim() || undefined, engagement });
-  return { definition: result.definition, problems: [...problems, ...result.problems] };
+  const targeted = applyTargeting(form.targeting, { ...base, name: form.name.trim() || undefined, engagement });
+  const result = applyExperiment(form.experiment, form.content, targeted.definition);
+  return {
+    definition: applyUserData(form.userData, form.content, result.definition),
+    problems: [...problems, ...targeted.problems, ...result.problems],
+  };
 }
 
 /** Compares the forms' results, because a form also holds view state, such as the selected language. */

@@ -17,9 +17,9 @@ type Fields = Record<string, unknown>;
 /** The default languages before and after the change. */
 type Languages = [string, string];
 
-const LIST_FIELDS = new Set(["questions", "choices", "buttons", "stops"]);
+export const LIST_FIELDS = new Set(["questions", "choices", "buttons", "stops"]);
 
-const isList = (value: unknown): value is Fields[] => Array.isArray(value) && value.every(isObject);
+export const isList = (value: unknown): value is Fields[] => Array.isArray(value) && value.every(isObject);
 const toJson = (value: unknown): string | undefined => JSON.stringify(value, null, 2);
 
 export function diffDefinitions(before: Definition, after: Definition): Change[] {
@@ -28,8 +28,22 @@ export function diffDefinitions(before: Definition, after: Definition): Change[]
     ...diffValue("Name", before.name ?? undefined, after.name ?? undefined),
     ...diffValue("Status", statusOf(before), statusOf(after)),
     ...diffPayload(before.engagement.payload, after.engagement.payload),
-    ...diffSettings(before, after),
+    ...diffVariantContent(before, after),
+    ...diffSettings(withoutVariantContent(before), withoutVariantContent(after)),
   ];
+}
+
+/** A variant that does not exist on one side, or has no content there, is compared with the main content. */
+function diffVariantContent(before: Definition, after: Definition): Change[] {
+  return (after.variants ?? []).flatMap(({ id, payload }) => {
+    const old = before.variants?.find((variant) => variant.id === id)?.payload;
+    const changes = diffPayload(old ?? after.engagement.payload, payload ?? after.engagement.payload);
+    return changes.map((change) => ({ ...change, label: joinLabels(`Variant ${id}`, change.label) }));
+  });
+}
+
+function withoutVariantContent({ variants, ...settings }: Definition): Definition {
+  return { ...settings, variants: variants?.map((variant) => ({ ...variant, payload: variant.payload && {} })) };
 }
 
 /** Returns the name and both values of each field that differs. */
@@ -113,7 +127,7 @@ const haveSame =
  * Returns the earlier index of each item, or -1 if it is new. Stops and some buttons have no ID, so they are matched by
  * content, and finally by position.
  */
-function matchItems(before: Fields[], after: Fields[]): number[] {
+export function matchItems(before: Fields[], after: Fields[]): number[] {
   const origins = after.map(() => -1);
   const haveSameIndex = (old: Fields, item: Fields): boolean => before.indexOf(old) === after.indexOf(item);
   for (const isMatch of [haveSame("id"), isSameJson, ...["title", "target", "text"].map(haveSame), haveSameIndex]) {

@@ -10,6 +10,7 @@ const LABELS = new Map(
     questions: "Question",
     choices: "Choice",
     buttons: "Button",
+    variants: "Variant",
     stops: "Stop",
     next: "Branching",
     url: "URL",
@@ -42,6 +43,7 @@ export const joinLabels = (...labels: string[]): string => labels.filter(Boolean
 export function pathLabel(path: string): string {
   const names = path
     .replace(/^engagement\.(payload\.)?/, "")
+    .replace(/(?<=^variants\[\d+\])\.payload|(?<=\.)\$(?=campaign)/, "")
     .replace(/[[.](\d+)\]?(?=\.|$)/g, (_, index: string) => ` ${Number(index) + 1}`)
     .split(".");
   const language = TEXT_FIELDS.has(names.at(-2) ?? "") ? languageName(names.pop() ?? "") : "";
@@ -58,6 +60,6 @@ export function valueLabel(field: string, value: string): string {
 /** Replaces the API paths in a message from the node with labels, and other backticks with quotation marks. */
 export function withLabels(message: string): string {
   return message.replace(/`([^`]+)`/g, (_, code: string) =>
-    /^(engagement\.|starts_at$|ends_at$)/.test(code) ? pathLabel(code) : `“${code}”`,
+    /^(engagement\.|variants\[|starts_at$|ends_at$)/.test(code) ? pathLabel(code) : `“${code}”`,
   );
 }

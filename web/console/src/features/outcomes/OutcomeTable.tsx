@@ -42,7 +42,7 @@ const COLUMNS: Column<Outcome>[] = [
         <em>Erased user</em>
       ),
   },
-  { header: "Engagement", cell: ({ id }) => id },
+  { header: "Engagement", cell: ({ id, variant }) => (variant ? `${id} (variant ${variant})` : id) },
   { header: "Answers", cell: ({ data }) => data != null && <Answers data={data} /> },
 ];
 

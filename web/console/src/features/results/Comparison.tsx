@@ -7,7 +7,7 @@ import { type Column, Table } from "@/ui/Table";
 import type { Selection } from "./filters/filter";
 import { findMetric, formatMetric, type Metric, metricsOf, RESPONSES, splitLabel, valueLabel } from "./metrics";
 import { useSummary } from "./queries";
-import type { ResultQuestion } from "./questions/model";
+import { type ResultQuestion, VARIANT } from "./questions/model";
 import { countsOf, type Group } from "./questions/view";
 
 function columnsOf(by: string, question: ResultQuestion | undefined): Column<Group>[] {
@@ -27,14 +27,14 @@ function columnsOf(by: string, question: ResultQuestion | undefined): Column<Gro
   ];
 }
 
-/** Compares the groups of the trend's split over the whole date range. */
+/** Compares the groups of the trend's split, or else the variants, over the whole date range. */
 export function Comparison(props: {
   campaign: Campaign;
   selection: Selection;
   questions: ResultQuestion[];
 }): ReactNode {
   const [params] = useSearchParams();
-  const by = params.get("split");
+  const by = params.get("split") || (props.campaign.variants?.length ? VARIANT : null);
   const split = useSummary(props.campaign, by ? { ...props.selection, by } : null);
   if (!by) return null;
   const { question } = findMetric(params.get("metric"), props.questions);

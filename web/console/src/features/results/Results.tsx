@@ -3,6 +3,7 @@ import type { ReactNode } from "react";
 import { useSearchParams } from "react-router";
 import type { Campaign } from "@/api/types";
 import { Preview } from "@/features/content/Preview";
+import { ExperimentCard } from "@/features/experiments/ExperimentCard";
 import { ErrorNotice, Notice } from "@/ui/Notice";
 import { Comparison } from "./Comparison";
 import { ExportButton } from "./ExportButton";
@@ -12,7 +13,7 @@ import { type Filters, readFilters } from "./filters/filter";
 import { subjectsOf } from "./filters/subjects";
 import { requestCsv, useHistory, useResponses, useSummary } from "./queries";
 import { withRemoved } from "./questions/history";
-import { questionsOf } from "./questions/model";
+import { questionsOf, VARIANT } from "./questions/model";
 import { QuestionCard } from "./questions/QuestionCard";
 import { Responses } from "./Responses";
 import { DeliveryStats, ResponseStats } from "./Stats";
@@ -26,6 +27,7 @@ export function Results({ campaign }: { campaign: Campaign }): ReactNode {
   const Content = collectsAnswers || campaign.responses ? ResponseResults : DeliveryResults;
   return (
     <div className="stack results">
+      <ExperimentCard campaign={campaign} />
       <Content key={campaign.id} campaign={campaign} filters={readFilters(params, Date.now())} />
     </div>
   );
@@ -46,7 +48,8 @@ function ResponseResults({ campaign, filters }: { campaign: Campaign; filters: F
   const { history, error: historyError } = useHistory(campaign);
   const group = summary.data?.groups[0];
   const questions = withRemoved(questionsOf(payload), group?.questions ?? {}, history);
-  const attributes = [...new Set([...campaign.record, ...(summary.data?.attributes ?? [])])].sort();
+  const variant = campaign.variants?.length ? [VARIANT] : [];
+  const attributes = [...new Set([...variant, ...campaign.record, ...(summary.data?.attributes ?? [])])].sort();
   const shared = { campaign, selection, questions };
   const canShow = !error && !summary.isLoadingError;
   return (
@@ -73,7 +76,7 @@ function ResponseResults({ campaign, filters }: { campaign: Campaign; filters: F
           </div>
           <Comparison {...shared} />
           <div className="columns result-questions">
-            <Preview payload={payload} />
+            <Preview payload={payload} settings={campaign} />
             {summary.data &&
               questions.map((question) => (
                 <QuestionCard key={question.key} {...{ question, latest }} summary={summary.data} />
@@ -107,7 +110,7 @@ function DeliveryResults({ campaign, filters }: { campaign: Campaign; filters: F
       <DeliveryStats totals={totals} />
       <div className="columns">
         <Funnel campaign={campaign} isFiltered={filters.isActive} />
-        <Preview payload={payload} />
+        <Preview payload={payload} settings={campaign} />
       </div>
     </>
   );

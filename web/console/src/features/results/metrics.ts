@@ -3,7 +3,7 @@
 import { languageName } from "@/features/content/payload";
 import { formatNumber, NONE } from "@/lib/format";
 import { formatPeriod, type Interval, periodsBetween } from "./filters/dates";
-import { LANGUAGE, type ResultQuestion } from "./questions/model";
+import { LANGUAGE, type ResultQuestion, VARIANT } from "./questions/model";
 import { mainRating } from "./questions/score";
 import { countsOf, type Group, type Measure } from "./questions/view";
 import { viewOf } from "./questions/viewOf";
@@ -41,7 +41,7 @@ export function formatMetric({ read, format }: Metric, group: Group | undefined)
   return value === null ? NONE : format(value);
 }
 
-export const splitLabel = (by: string): string => (by === LANGUAGE ? "Language" : by);
+export const splitLabel = (by: string): string => (by === LANGUAGE ? "Language" : by === VARIANT ? "Variant" : by);
 
 export function valueLabel(value: Group["value"], by: string): string {
   if (value == null) return "(not set)";

@@ -27,6 +27,7 @@ export function responseColumns(
   }
   return [
     { header: "User", cell: (line) => <Respondent line={line} /> },
+    lines.some(({ variant }) => variant) && { header: "Variant", cell: ({ variant }) => variant },
     ...questions.map((question) => ({
       header: question.title,
       cell: (line: ResponseLine) => {

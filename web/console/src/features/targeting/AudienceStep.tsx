@@ -16,6 +16,7 @@ import { bindFields, CheckedField } from "./inputs";
 import { RecordCard } from "./RecordCard";
 import { MATCH_NOTHING } from "./rules/condition";
 import { RuleBuilder } from "./rules/RuleBuilder";
+import { useFollowed } from "./rules/useFollowed";
 
 interface AudienceStepProps extends TargetingStepProps {
   /** Missing until the first save. */
@@ -42,6 +43,7 @@ export function AudienceStep({ campaign, onAddUsers, ...step }: AudienceStepProp
   const bind = bindFields(form, onChange);
   const setAudience = bind("audience").onChange;
   const bindAudience = bindFields(form.audience, setAudience, "audience.");
+  const followed = useFollowed(definition.audience);
   const { kind } = form.audience;
   const hasRules =
     typeof definition.audience === "object" && !isSameJson(definition.audience, { match: MATCH_NOTHING });
@@ -76,7 +78,7 @@ export function AudienceStep({ campaign, onAddUsers, ...step }: AudienceStepProp
           </div>
         )}
         {error && <p className="muted small">Attributes cannot be suggested: {error.message}.</p>}
-        {hasRules && <p className="targeting-sentence">{describeAudience(definition.audience)}.</p>}
+        {hasRules && <p className="targeting-sentence">{describeAudience(definition.audience, followed)}.</p>}
         <div className="targeting-short">
           <CheckedField
             type="number"

@@ -1,6 +1,8 @@
-import type { Definition, Engagement, Schemas } from "@/api/types";
+import type { Campaign, Definition, Engagement, Schemas } from "@/api/types";
 import { asBuiltIn } from "@/features/content/payload";
 import { defaultSettleOn } from "@/features/content/settling";
+import { describeGoal, describeVariants } from "@/features/experiments/variants";
+import { questionsOf } from "@/features/results/questions/model";
 import { formatList, formatNumber, humanize, plural } from "@/lib/format";
 import { defaultDevices, findDevicePreset } from "./devices";
 import { describeCondition, describeValue } from "./rules/sentences";
@@ -14,15 +16,21 @@ const QUOTA_VERBS = { completed: "completed by", dismissed: "dismissed by", show
 const ORDINAL_SUFFIXES: Record<string, string> = { one: "st", two: "nd", few: "rd", other: "th" };
 
 /** Describes every setting except name, draft and payload, by label. Lists are never shortened. */
-export function describeSettings(definition: Definition): Record<string, string> {
+export function describeSettings(definition: Definition, followed: Campaign[] = []): Record<string, string> {
   const { name, draft, engagement, audience, percent, trigger, ...rest } = definition;
-  const { starts_at, ends_at, stop_after, record, again, ...unknown } = rest;
+  const { starts_at, ends_at, stop_after, record, again, variants, goal, remember, personalize, ...unknown } = rest;
+  const numbers = new Map(
+    questionsOf(engagement.payload).map(({ id, type, title }, index) => [
+      id,
+      type === "buttons" ? title : `Question ${index + 1}`,
+    ]),
+  );
   const devices = engagement.show_on ?? defaultDevices(engagement);
   const quotas = QUOTAS.flatMap((key) =>
     stop_after?.[key] ? [`${QUOTA_VERBS[key]} ${plural(stop_after[key], "user")}`] : [],
   );
   const sentences: Sentences = {
-    Audience: describeAudience(audience),
+    Audience: describeAudience(audience, followed),
     Percentage: (percent ?? 100) !== 100 && `${percent}% of the audience`,
     Devices: findDevicePreset(devices) ?? `Devices where ${describeCondition(devices)}`,
     "Recorded attributes": record && formatList(record.map(describeValue), "and", Infinity),
@@ -33,15 +41,24 @@ export function describeSettings(definition: Definition): Record<string, string>
     End: ends_at ? describeTime(ends_at) : "No end date",
     Quota: quotas.length > 0 && `Stops once ${formatList(quotas, "or")}`,
     "Ask again": again && "Users who completed or dismissed it get it again",
+    Variants: variants && describeVariants(variants),
+    Goal: goal && describeGoal(goal),
+    "Remembered answers": remember && formatList(remember.map((id) => numbers.get(id) ?? id)),
+    "Personalised with": personalize && formatList(personalize.map(describeValue), "and", Infinity),
     ...describeDelivery(engagement),
     ...describeUnknown(unknown),
   };
   return Object.fromEntries(Object.entries(sentences).flatMap(([label, text]) => (text ? [[label, text]] : [])));
 }
 
-export function describeAudience(audience: Definition["audience"]): string {
+export function describeAudience(audience: Definition["audience"], followed: Campaign[] = []): string {
   if (typeof audience === "string") return audience === "listed" ? "A list of users" : humanize(audience);
-  if ("match" in audience) return `Users where ${describeCondition(audience.match)}`;
+  if ("match" in audience) {
+    const text = describeCondition(audience.match, followed);
+    return Object.keys(audience.match).join() === "$campaign"
+      ? text.replace("the user", "Every user who")
+      : `Users where ${text}`;
+  }
   const tests = Object.entries(audience.tags).map(([name, values]) => [name, { $in: [values].flat() }]);
   return `Users with token tags where ${describeCondition(Object.fromEntries(tests))}`;
 }

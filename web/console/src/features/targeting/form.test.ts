@@ -15,6 +15,13 @@ const VARIANTS = [
     { a: true },
     { a: "yes" },
     { a: null },
+    ...[
+      { state: "completed" },
+      { variant: "b" },
+      { "answer.a": 1 },
+      { "answer.a": "1" },
+      { "answer.a": { $lt: 1 } },
+    ].map((match) => ({ $campaign: { id: "c", match } })),
     { $or: [{ a: 1, b: 2 }] },
   ].map((match) => ({ audience: { match } })),
   ...[{}, { count: 2 }, { delay: "1500ms" }, { expires: "2h" }, { match: { a: 1 } }].map((rest) => ({

@@ -16,6 +16,7 @@ const REASONS: Record<Schemas["ExplainReason"], { label: string; tone?: Tone }> 
   storage: { label: "Storage full", tone: "danger" },
   audience: { label: "Not in audience" },
   percent: { label: "Not in rollout" },
+  control: { label: "In control group" },
   trigger: { label: "Waiting for trigger", tone: "warning" },
   spacing: { label: "Waiting for spacing", tone: "warning" },
   group: { label: "Waiting for group", tone: "warning" },

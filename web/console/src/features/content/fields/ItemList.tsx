@@ -1,8 +1,9 @@
 import { ArrowDown, ArrowUp, Plus, Trash2 } from "lucide-react";
-import { type ReactNode, useRef } from "react";
+import { type ReactNode, useContext, useRef } from "react";
 import { flushSync } from "react-dom";
 import { Button, IconButton } from "@/ui/Button";
 import { type Binding, itemsOf } from "../binding";
+import { ContentContext } from "./context";
 
 export interface ItemListProps<T> {
   list: Binding<T[]>;
@@ -21,7 +22,9 @@ const FIRST_FIELD = "input, select";
 
 /** A list whose items can be added, moved and removed. The focus follows each change. */
 export function ItemList<T>(props: ItemListProps<T>): ReactNode {
-  const { list, noun, min = 0, max = 20, add, isLocked, layout = "boxes", children } = props;
+  const { list, noun, min = 0, max = 20, add, layout = "boxes", children } = props;
+  const { isVariant } = useContext(ContentContext);
+  const isLocked = props.isLocked || (isVariant && !list.path.endsWith(".next"));
   const items = list.value;
   const root = useRef<HTMLDivElement>(null);
 

@@ -39,7 +39,7 @@ export function inspectMessage(message: Binding<Message>): Inspection {
 
 export function MessageFields(props: Binding<Message> & { settleOn: Binding<SettleOn | undefined> }): ReactNode {
   const { value, path, settleOn } = props;
-  const { isLocked } = useContext(ContentContext);
+  const { isLocked, isVariant } = useContext(ContentContext);
   const set = (next: Message): void => props.set(isAtTop(next) ? next : patch(next, { push: undefined }));
   const message = { value, path, set };
   const buttons = optionalList(at(message, "buttons"));
@@ -57,7 +57,7 @@ export function MessageFields(props: Binding<Message> & { settleOn: Binding<Sett
       </Card>
       <DisplayCard view={message} slot={at(message, "slot")} isAlwaysClosable={!hasButtons}>
         {isAtTop(value) && <FlagInput label="Push the page down" {...at(message, "push")} />}
-        {(!hasButtons || (settleOn.value && !isLocked)) && (
+        {!isVariant && (!hasButtons || (settleOn.value && !isLocked)) && (
           <Checkbox
             label="Keep showing until it is closed or the campaign ends"
             hint={isLocked ? LOCKED_HINT : "Otherwise, each user sees it once."}

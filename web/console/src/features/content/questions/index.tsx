@@ -82,7 +82,7 @@ function TypeFields({ value, ...binding }: Binding<Question>): ReactElement {
 
 export function QuestionFields({ question, all }: { question: Binding<Question>; all: Question[] }): ReactNode {
   const { value, set } = question;
-  const { isLocked } = useContext(ContentContext);
+  const { isLocked, isVariant } = useContext(ContentContext);
   // Switching back to a type restores its settings.
   const earlier = useRef(new Map<Question["type"], Question>());
   function setType(type: Question["type"]): void {
@@ -94,7 +94,14 @@ export function QuestionFields({ question, all }: { question: Binding<Question>;
     <>
       <TextInputs entries={commonTexts(question)} />
       <ImageFields {...at(question, "image")} />
-      <Select label="Type" hint={hint} options={TYPE_LABELS} value={value.type} onChange={setType} />
+      <Select
+        label="Type"
+        disabled={isVariant}
+        hint={hint}
+        options={TYPE_LABELS}
+        value={value.type}
+        onChange={setType}
+      />
       <TypeFields {...question} />
       <FlagInput label="Users can skip it" {...at(question, "optional")} />
       <Branching question={question} all={all} />

@@ -1,7 +1,8 @@
-import type { ReactNode } from "react";
+import { type ReactNode, useContext } from "react";
 import { Select } from "@/ui/Field";
 import { at, type Binding, patch } from "../binding";
 import { errorIf, type Inspection } from "../checks";
+import { ContentContext } from "../fields/context";
 import { IntegerInput, OptionInput, TextInputs } from "../fields/inputs";
 import { type RatingQuestion, type Score, scaleOf } from "../payload";
 import { optionalText, type TextEntry } from "../texts";
@@ -26,15 +27,23 @@ export function inspectRating(question: Binding<RatingQuestion>): Inspection {
 
 export function RatingFields(question: Binding<RatingQuestion>): ReactNode {
   const { value, path, set } = question;
+  const { isVariant } = useContext(ContentContext);
   const setScore = (score: Score | ""): void =>
     set(patch(value, { score: score || undefined, from: undefined, to: undefined }));
   return (
     <>
       <div className="fields">
-        <Select label="Scale" path={`${path}.score`} options={SCALES} value={value.score ?? ""} onChange={setScore} />
+        <Select
+          label="Scale"
+          disabled={isVariant}
+          path={`${path}.score`}
+          options={SCALES}
+          value={value.score ?? ""}
+          onChange={setScore}
+        />
         <OptionInput label="Style" {...at(question, "look")} fallback="numbers" options={LOOKS} />
       </div>
-      {!value.score && (
+      {!value.score && !isVariant && (
         <div className="fields">
           <IntegerInput label="Lowest rating" {...at(question, "from")} fallback={1} range={[0, 1]} />
           <IntegerInput label="Highest rating" {...at(question, "to")} fallback={5} range={[2, 10]} />

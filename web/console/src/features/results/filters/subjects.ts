@@ -1,4 +1,5 @@
 import { languageName } from "@/features/content/payload";
+import { splitLabel } from "../metrics";
 import { LANGUAGE, OTHER, type ResultQuestion } from "../questions/model";
 import { TEXT_CONDITIONS } from "../questions/text";
 import { viewOf } from "../questions/viewOf";
@@ -30,7 +31,12 @@ export const LANGUAGE_SUBJECT: Subject = {
   by: LANGUAGE,
 };
 
-const attributeSubject = (name: string): Subject => ({ name, label: name, conditions: ATTRIBUTE_CONDITIONS, by: name });
+const attributeSubject = (name: string): Subject => ({
+  name,
+  label: splitLabel(name),
+  conditions: ATTRIBUTE_CONDITIONS,
+  by: name,
+});
 
 function questionSubjects(question: ResultQuestion): Subject[] {
   const answer = { name: `answer.${question.key}`, label: question.title, conditions: viewOf(question).conditions };

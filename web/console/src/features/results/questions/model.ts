@@ -27,6 +27,7 @@ export type Info = Base & { type: "info" };
 export type ResultQuestion = Rating | Choices | FreeText | Info;
 
 export const LANGUAGE = "$lang";
+export const VARIANT = "$variant";
 export const OTHER = "other";
 
 /** Reads an own property, because a question or choice may have an ID such as `constructor`. */
@@ -71,6 +72,18 @@ export function questionsOf(payload: unknown): ResultQuestion[] {
   }));
   if (choices.length === 0) return [];
   return [{ id: "button", key: "button", title: "Button clicked", position: 0, type: "buttons", choices }];
+}
+
+export const canRemember = ({ type }: ResultQuestion): boolean => ["rating", "one", "buttons"].includes(type);
+
+/** Returns each possible answer as JSON, with its label. */
+export function answersOf(question: ResultQuestion | undefined): [string, string][] {
+  if (question?.type === "rating") {
+    const [from, to] = question.scale;
+    return Array.from({ length: to - from + 1 }, (_, index) => [String(from + index), String(from + index)]);
+  }
+  if (!question || !("choices" in question)) return [];
+  return question.choices.map(({ key, text }) => [question.type === "buttons" ? key : JSON.stringify(key), text]);
 }
 
 export function stopTitlesOf(payload: unknown): string[] {

@@ -4,7 +4,16 @@ import { flushSync } from "react-dom";
 import { Button } from "@/ui/Button";
 import { ProblemsContext, Segmented, TextArea } from "@/ui/Field";
 import { Notice } from "@/ui/Notice";
-import { buildCondition, type ConditionForm, locateRules, newRule, toConditionForm } from "./condition";
+import {
+  buildCondition,
+  type ConditionForm,
+  followUpRule,
+  locateRules,
+  newRule,
+  type Rule,
+  toConditionForm,
+} from "./condition";
+import { NEW_FOLLOW_UP } from "./followUp";
 import { type RuleOptions, RuleRow } from "./RuleRow";
 
 const RULES_MAX = 100;
@@ -27,9 +36,11 @@ export function RuleBuilder({ label, hint, path, value: form, onChange, ...optio
   const otherProblem = useContext(ProblemsContext).find(
     (problem) => problem.path.startsWith(path) && !fieldPaths.includes(problem.path),
   );
-  function add(): void {
-    flushSync(() => onChange({ ...form, rules: [...rules, newRule(isTags ? "is one of" : "is")] }));
-    group.current?.querySelector<HTMLElement>(".targeting-rule:last-of-type input")?.focus();
+  function add(rule: Rule): void {
+    // A rule about a campaign replaces the blank rule that the builder starts with.
+    const kept = rule.followUp ? rules.filter(({ name, value }) => name || value) : rules;
+    flushSync(() => onChange({ ...form, rules: [...kept, rule] }));
+    group.current?.querySelector<HTMLElement>(".targeting-rule:last-of-type :is(input, select)")?.focus();
   }
   function remove(index: number): void {
     onChange({ ...form, rules: rules.toSpliced(index, 1) });
@@ -75,8 +86,17 @@ export function RuleBuilder({ label, hint, path, value: form, onChange, ...optio
       )}
       <div className="row">
         {json === undefined && (
-          <Button ref={addButton} disabled={rules.length >= RULES_MAX} onClick={add}>
+          <Button
+            ref={addButton}
+            disabled={rules.length >= RULES_MAX}
+            onClick={() => add(newRule(isTags ? "is one of" : "is"))}
+          >
             <Plus /> Add rule
+          </Button>
+        )}
+        {json === undefined && options.subject === "Attribute" && (
+          <Button disabled={rules.length >= RULES_MAX} onClick={() => add(followUpRule(NEW_FOLLOW_UP))}>
+            <Plus /> Add campaign rule
           </Button>
         )}
         {!isTags && <JsonToggle value={form} onChange={onChange} />}

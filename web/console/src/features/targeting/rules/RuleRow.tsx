@@ -5,6 +5,7 @@ import { Field, TextField } from "@/ui/Field";
 import { CheckedField, DurationField } from "../inputs";
 import { quote } from "../values";
 import type { LocatedRule, Rule } from "./condition";
+import { FollowUpFields } from "./FollowUpFields";
 import { canShow, findOperator, OPERATOR_GROUPS } from "./operators";
 
 export interface RuleOptions {
@@ -23,44 +24,55 @@ const SUGGESTED_VALUES_MAX = 200;
 const PLACEHOLDERS: Record<string, string> = { list: "Values, with commas", version: "Such as 2.10.0" };
 
 export function RuleRow(props: RuleRowProps): ReactNode {
-  const { rule, number, subject, suggestions, namePath, onChange, onRemove } = props;
+  const { rule, number, namePath, onChange, onRemove } = props;
+  return (
+    <fieldset className="targeting-rule" aria-label={`Rule ${number}`}>
+      {rule.followUp ? (
+        <FollowUpFields rule={rule.followUp} path={namePath} onChange={(followUp) => onChange({ ...rule, followUp })} />
+      ) : (
+        <TestFields {...props} />
+      )}
+      <IconButton icon={X} label={`Remove rule ${number}`} onClick={onRemove} />
+    </fieldset>
+  );
+}
+
+function TestFields(props: RuleRowProps): ReactNode {
+  const { rule, subject, suggestions, namePath, onChange } = props;
   function setOperator(operator: string): void {
     onChange({ name: rule.name, operator, value: canShow(findOperator(operator), rule.value) ? rule.value : "" });
   }
   return (
-    <fieldset className="targeting-rule" aria-label={`Rule ${number}`}>
-      <div className="fields">
-        <TextField
-          label={subject}
-          hideLabel
-          placeholder={subject}
-          path={namePath}
-          suggestions={suggestions?.map(({ name }) => name)}
-          value={rule.name}
-          onChange={(name) => onChange({ ...rule, name })}
-        />
-        <Field label="Operator" hideLabel>
-          {(control) => (
-            <select
-              {...control}
-              disabled={subject === "Tag"}
-              value={rule.operator}
-              onChange={(event) => setOperator(event.target.value)}
-            >
-              {Object.entries(OPERATOR_GROUPS).map(([group, operators]) => (
-                <optgroup key={group} label={group}>
-                  {operators.map(({ label }) => (
-                    <option key={label}>{label}</option>
-                  ))}
-                </optgroup>
-              ))}
-            </select>
-          )}
-        </Field>
-        <ValueField {...props} />
-      </div>
-      <IconButton icon={X} label={`Remove rule ${number}`} onClick={onRemove} />
-    </fieldset>
+    <div className="fields">
+      <TextField
+        label={subject}
+        hideLabel
+        placeholder={subject}
+        path={namePath}
+        suggestions={suggestions?.map(({ name }) => name)}
+        value={rule.name}
+        onChange={(name) => onChange({ ...rule, name })}
+      />
+      <Field label="Operator" hideLabel>
+        {(control) => (
+          <select
+            {...control}
+            disabled={subject === "Tag"}
+            value={rule.operator}
+            onChange={(event) => setOperator(event.target.value)}
+          >
+            {Object.entries(OPERATOR_GROUPS).map(([group, operators]) => (
+              <optgroup key={group} label={group}>
+                {operators.map(({ label }) => (
+                  <option key={label}>{label}</option>
+                ))}
+              </optgroup>
+            ))}
+          </select>
+        )}
+      </Field>
+      <ValueField {...props} />
+    </div>
   );
 }
 

@@ -4,6 +4,7 @@ import type { Schemas } from "@/api/types";
 import { isObject, parseExactJson } from "@/lib/json";
 import type { Problem } from "@/ui/Field";
 import { parseList, quote, tryParse } from "../values";
+import { buildFollowUp, type FollowUp, readFollowUp } from "./followUp";
 import { buildTest, findOperator, readTest } from "./operators";
 
 export type Condition = Schemas["Condition"];
@@ -15,6 +16,8 @@ export interface Rule {
   value: string;
   /** The stored test, which is sent unchanged until the operator or the value is edited. */
   stored?: unknown;
+  /** Replaces the operator and the value in a rule about another campaign. */
+  followUp?: FollowUp;
 }
 
 export interface ConditionForm {
@@ -28,6 +31,7 @@ export interface ConditionForm {
 export const MATCH_NOTHING: Condition = { $not: {} };
 
 export const newRule = (operator = "is"): Rule => ({ name: "", operator, value: "" });
+export const followUpRule = (followUp: FollowUp): Rule => ({ ...newRule(), name: "$campaign", followUp });
 export const isConditionList = (value: unknown): value is Condition[] => Array.isArray(value) && value.every(isObject);
 
 /** Shows a condition as rules, or as JSON if the builder cannot express it. */
@@ -43,6 +47,8 @@ export function toConditionForm(condition: Condition): ConditionForm {
 function toRules(condition: Condition): (Rule | null)[] {
   return Object.entries(condition).flatMap(([name, test]) => {
     if (name === "$and" && isConditionList(test)) return test.flatMap(toRules);
+    const followUp = name === "$campaign" && readFollowUp(test);
+    if (followUp) return [followUpRule(followUp)];
     if (name.startsWith("$") || name !== name.trim()) return [null];
     const parts = isObject(test) ? Object.entries(test).map(([key, operand]) => ({ [key]: operand })) : [];
     return (parts.length > 1 ? parts : [test]).map((stored) => {
@@ -94,6 +100,8 @@ export function buildCondition(form: ConditionForm, path = "", problems: Problem
   const { json } = form;
   if (json !== undefined) return tryParse(problems, path, () => parseCondition(json));
   const clauses = locateRules(form, path).flatMap(({ rule, namePath, valuePath }) => {
+    const { followUp } = rule;
+    if (followUp) return tryParse(problems, namePath, () => [{ name: rule.name, test: buildFollowUp(followUp) }]) ?? [];
     const name = tryParse(problems, namePath, () => parseName(rule));
     const test = rule.stored ?? tryParse(problems, valuePath, () => buildTest(findOperator(rule.operator), rule.value));
     return name === undefined || test === undefined ? [] : [{ name, test }];
@@ -131,9 +139,9 @@ export function buildTags(form: ConditionForm, path: string, problems: Problem[]
 export function namesIn(form: ConditionForm): string[] {
   const collect = (condition: Condition): string[] =>
     Object.entries(condition).flatMap(([name, test]) =>
-      name.startsWith("$") ? [test].flat().filter(isObject).flatMap(collect) : [name],
+      name.startsWith("$") && name !== "$campaign" ? [test].flat().filter(isObject).flatMap(collect) : [name],
     );
   const names =
     form.json === undefined ? form.rules.map(({ name }) => name.trim()) : collect(buildCondition(form) ?? {});
-  return [...new Set(names)].filter(Boolean);
+  return [...new Set(names)].filter((name) => name && name !== "$campaign");
 }

@@ -1,9 +1,12 @@
 // Describes conditions in plain English.
 
+import type { Campaign } from "@/api/types";
+import { answersOf, questionsOf } from "@/features/results/questions/model";
 import { formatList } from "@/lib/format";
 import { isObject, isSameJson } from "@/lib/json";
-import { describeDuration } from "../values";
+import { describeDuration, toMs } from "../values";
 import { type Condition, isConditionList, MATCH_NOTHING } from "./condition";
+import { ANSWERED, COMPARISONS, readFollowUp } from "./followUp";
 import { OPERATORS } from "./operators";
 
 interface Phrase {
@@ -17,7 +20,8 @@ const DATE_VERBS = new Map(
 );
 
 /** `plan is pro and seats is more than 5` */
-export const describeCondition = (condition: Condition): string => conditionPhrase(condition).text;
+export const describeCondition = (condition: Condition, followed: Campaign[] = []): string =>
+  conditionPhrase(condition, followed).text;
 
 /** Quotes text that could be mistaken for a number, a boolean or a part of the sentence. */
 export function describeValue(value: unknown): string {
@@ -26,15 +30,35 @@ export function describeValue(value: unknown): string {
   return /[\s,()[“]|^(yes|no|null|set)$/.test(value) || !Number.isNaN(Number(value)) ? `“${value}”` : value;
 }
 
-function conditionPhrase(condition: Condition): Phrase {
+function conditionPhrase(condition: Condition, followed: Campaign[]): Phrase {
   if (isSameJson(condition, MATCH_NOTHING)) return { text: "nothing matches" };
   const phrases = Object.entries(condition).map(([name, test]) => {
-    if (name === "$not" && isObject(test)) return { text: `not (${describeCondition(test)})` };
+    if (name === "$not" && isObject(test)) return { text: `not (${describeCondition(test, followed)})` };
+    if (name === "$campaign" && isObject(test)) return { text: `the user ${describeFollowUp(test, followed)}` };
     if ((name === "$and" || name === "$or") && isConditionList(test))
-      return join(test.map(conditionPhrase), name.slice(1));
+      return join(
+        test.map((part) => conditionPhrase(part, followed)),
+        name.slice(1),
+      );
     return testPhrase(describeValue(name), test);
   });
   return join(phrases, "and");
+}
+
+/** `answered “Recommend us?” in “NPS” with at most 6` */
+function describeFollowUp(operand: Record<string, unknown>, followed: Campaign[]): string {
+  const campaign = followed.find(({ id }) => id === operand.id);
+  const name = `“${campaign?.name ?? operand.id}”`;
+  const rule = readFollowUp(operand);
+  if (!rule) return `has a history with ${name} (${describeCondition(isObject(operand.match) ? operand.match : {})})`;
+  const ago = toMs(rule.wait) > 0 ? `, more than ${describeDuration(rule.wait)} ago` : "";
+  if (rule.verb !== ANSWERED) return `${rule.verb} ${name}${ago}`;
+  const question = questionsOf(campaign?.engagement?.payload).find(({ id }) => id === rule.question);
+  const choice = question?.type !== "rating" && new Map(answersOf(question)).get(rule.answer);
+  const answer = choice ? `“${choice}”` : describeValue(JSON.parse(rule.answer));
+  const comparison = rule.comparison === "is" ? "" : `${COMPARISONS[rule.comparison]} `;
+  if (question?.type === "buttons") return `clicked ${comparison}${answer} in ${name}${ago}`;
+  return `answered “${question?.title ?? rule.question}” in ${name} with ${comparison}${answer}${ago}`;
 }
 
 function testPhrase(name: string, test: unknown): Phrase {

@@ -1,0 +1,90 @@
+import type { ReactNode } from "react";
+import { ContentStep } from "@/features/content/ContentStep";
+import { type ContentForm, parseContent } from "@/features/content/form";
+import { contentOf } from "@/features/experiments/form";
+import { Checkbox, Segmented } from "@/ui/Field";
+import { Card } from "@/ui/Page";
+import type { EditorState } from "./useEditor";
+import { optionsOf, REMEMBER_MAX, type UserDataForm } from "./userData";
+
+/** Edits the main content or that of the selected variant. */
+export function ContentPanel({ editor }: { editor: EditorState }): ReactNode {
+  const { steps, edit, isLocked } = editor;
+  const { content, experiment } = editor.work.form;
+  const { variants } = experiment;
+  const variant = variants[steps.variant];
+  const tabs = variants.flatMap(({ id, shows }, index) =>
+    shows === "own" ? [[String(index), `Variant ${id}`] as const] : [],
+  );
+  function change(form: ContentForm): void {
+    const edited = { form, main: parseContent(content).payload ?? variant?.edited?.main };
+    if (variant)
+      edit({ experiment: { ...experiment, variants: variants.with(steps.variant, { ...variant, edited }) } });
+    else edit({ content: form });
+  }
+  return (
+    <>
+      {tabs.length > 0 && (
+        <div className="card stack">
+          <Segmented<string>
+            label="Content to edit"
+            options={[["-1", "Main content"], ...tabs]}
+            value={String(steps.variant)}
+            onChange={(index) => steps.selectVariant(Number(index))}
+          />
+          {typeof content !== "string" && (
+            <p className="muted small">
+              A variant follows the main content, except for the fields that you change in it. Add or remove steps,
+              choices and buttons in the main content.
+            </p>
+          )}
+        </div>
+      )}
+      <ContentStep
+        key={steps.variant}
+        form={variant ? contentOf(variant, content) : content}
+        isLocked={isLocked}
+        isVariant={variant !== undefined}
+        onChange={change}
+      >
+        <UserDataCards editor={editor} />
+      </ContentStep>
+    </>
+  );
+}
+
+function UserDataCards({ editor: { work, definition, edit } }: { editor: EditorState }): ReactNode {
+  const { content, userData } = work.form;
+  const options = optionsOf(definition, content);
+  function checkboxes(setting: keyof UserDataForm, verb: string, max = Infinity): ReactNode {
+    const names = definition[setting] ?? [];
+    return options[setting].map(({ key, name, label }) => (
+      <div key={key} data-path={setting} tabIndex={-1}>
+        <Checkbox
+          label={`${verb} “${label}”`}
+          value={names.includes(name)}
+          disabled={names.length >= max && !names.includes(name)}
+          onChange={(isOn) => edit({ userData: { ...userData, [setting]: { ...userData[setting], [key]: isOn } } })}
+        />
+      </div>
+    ));
+  }
+  return (
+    <>
+      <Card
+        title="Personalisation"
+        description="Type {{first_name|there}} in a text to show that attribute, or “there” if the user does not have it."
+      >
+        {checkboxes("personalize", "Fill in")}
+      </Card>
+      {options.remember.length > 0 && (
+        <Card
+          title="Follow-ups"
+          description={`Other campaigns can select users by up to ${REMEMBER_MAX} remembered answers.`}
+        >
+          {checkboxes("remember", "Remember", REMEMBER_MAX)}
+        </Card>
+      )}
+    </>
+  );
+}
