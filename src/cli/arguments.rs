@@ -6,7 +6,7 @@ use clap::{CommandFactory, Parser, Subcommand};
 
 use super::{
     audience, audit, backup, bench, campaign, check, check_history, completions, connect, demo, drain, join, manual, output, publish,
-    rebalance, remove, restore, serve, status, token, user,
+    rebalance, remove, restore, serve, status, token, user, webhook,
 };
 use crate::tools::history::HistoryError;
 
@@ -53,6 +53,8 @@ enum Verb {
     User(user::Users),
     /// Estimate the size of an audience, and list the attributes in use
     Audience(audience::Audiences),
+    /// Manage webhooks, including Slack and Teams notifications
+    Webhook(webhook::Webhooks),
     /// Show the audit log of administrative actions, newest first
     Audit(audit::Audit),
     /// Connect as a device and print server messages
@@ -106,6 +108,7 @@ pub fn run() -> ExitCode {
         Verb::Campaign(campaigns) => in_runtime(campaigns.run()),
         Verb::User(users) => in_runtime(users.run()),
         Verb::Audience(audiences) => in_runtime(audiences.run()),
+        Verb::Webhook(webhooks) => in_runtime(webhooks.run()),
         Verb::Audit(audit) => in_runtime(audit.run()),
         Verb::Connect(connect) => in_runtime(connect.run()),
         Verb::Demo(demo) => in_runtime(demo.run()),

@@ -34,6 +34,12 @@ pub(super) struct Bench {
     /// Run `page-views` without campaigns, then with this many campaigns that have conditions, and compare the CPU cost
     #[arg(long, value_name = "COUNT", value_parser = input::whole::<usize>(1..=10_000))]
     conditions: Option<usize>,
+    /// Run `absent` with a plain campaign, then with variants and a goal, and compare the bytes per user
+    #[arg(long)]
+    experiment: bool,
+    /// Run `campaign` without and with personalisation, and compare the times
+    #[arg(long)]
+    personalize: bool,
     /// Number of nodes to start [default: 3; absent, answers, events, attributes and estimates 1; growth up to 5]
     #[arg(long, value_parser = input::whole::<usize>(1..=9))]
     nodes: Option<usize>,
@@ -154,6 +160,8 @@ impl Bench {
         let progress = |stage: Stage| show(&mut display.borrow_mut(), stage);
         let report = match (options.job, self.conditions) {
             (Job::PageViews, Some(count)) => bench::run_conditions(&options, count, &progress).await?,
+            (Job::Absent, _) if self.experiment => bench::run_experiment(&options, &progress).await?,
+            (Job::Campaign, _) if self.personalize => bench::run_personalized(&options, &progress).await?,
             (Job::Answers, _) => bench::run_answers(&options, self.responses.unwrap_or(RESPONSES), &progress).await?,
             _ => bench::run(&options, &progress).await?,
         };
@@ -191,6 +199,12 @@ impl Bench {
         }
         if self.responses.is_some() && job != Job::Answers {
             bail!("{} does not support --responses; hint: use --responses with answers", job.name());
+        }
+        if self.experiment && job != Job::Absent {
+            bail!("{} does not support --experiment; hint: use --experiment with absent", job.name());
+        }
+        if self.personalize && job != Job::Campaign {
+            bail!("{} does not support --personalize; hint: use --personalize with campaign", job.name());
         }
         if self.conditions.is_some() && job != Job::PageViews {
             bail!("{} does not support --conditions; hint: use --conditions with page-views", job.name());

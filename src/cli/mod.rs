@@ -41,6 +41,7 @@ mod results;
 mod user;
 mod audience;
 mod audit;
+mod webhook;
 mod time_range;
 mod user_list;
 mod connect;

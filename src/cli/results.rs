@@ -64,7 +64,7 @@ pub(super) struct Summarize {
     /// Group by period, in UTC
     #[arg(long, value_parser = ["day", "week", "month", "quarter"])]
     interval: Option<String>,
-    /// Group by this attribute, such as plan, or by the survey's language with '$lang'
+    /// Group by this attribute, such as plan, by '$variant', or by the survey's language with '$lang'
     #[arg(long, value_name = "ATTRIBUTE", value_parser = value_parsers::text)]
     by: Option<String>,
     /// Print the response as JSON

@@ -7,7 +7,7 @@ use serde_json::value::RawValue;
 use serde_json::{Number, Value, json};
 
 use super::pieces::{DOWNLOAD_TIMEOUT, Pieces};
-use super::{Api, ApiError, ManyItem, SaveOptions, address};
+use super::{Api, ApiError, CampaignGoal, CampaignVariant, ManyItem, SaveOptions, address};
 
 /// A campaign's settings, state and totals.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -76,6 +76,16 @@ pub struct CampaignStatus {
     pub trigger: Option<CampaignTrigger>,
     /// The names of the attributes that are stored with each response.
     pub record: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub variants: Vec<CampaignVariant>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub goal: Option<CampaignGoal>,
+    /// The questions whose answers follow-ups can test.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub remember: Vec<String>,
+    /// The attributes that replace placeholders in the payload.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub personalize: Vec<String>,
     /// The API's `totals.missing`: the users who never found each step's target. Empty if there are none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<i64>,
@@ -124,6 +134,13 @@ impl<'de> Deserialize<'de> for CampaignStatus {
             trigger: Option<CampaignTrigger>,
             #[serde(default)]
             record: Vec<String>,
+            #[serde(default)]
+            variants: Vec<CampaignVariant>,
+            goal: Option<CampaignGoal>,
+            #[serde(default)]
+            remember: Vec<String>,
+            #[serde(default)]
+            personalize: Vec<String>,
             totals: RestOfTotals,
         }
         #[derive(Deserialize)]
@@ -133,10 +150,40 @@ impl<'de> Deserialize<'de> for CampaignStatus {
         }
         let json = Box::<RawValue>::deserialize(deserializer)?;
         let campaign = serde_json::from_str(json.get()).map_err(de::Error::custom)?;
-        let Rest { responses, blocked_by, deleted_at, name, draft, kind, percent, trigger, record, totals } =
-            serde_json::from_str(json.get()).map_err(de::Error::custom)?;
+        let Rest {
+            responses,
+            blocked_by,
+            deleted_at,
+            name,
+            draft,
+            kind,
+            percent,
+            trigger,
+            record,
+            variants,
+            goal,
+            remember,
+            personalize,
+            totals,
+        } = serde_json::from_str(json.get()).map_err(de::Error::custom)?;
         let missing = if totals.missing.iter().all(|count| *count == 0) { Vec::new() } else { totals.missing };
-        Ok(CampaignStatus { campaign, responses, blocked_by, deleted_at, name, draft, kind, percent, trigger, record, missing })
+        Ok(CampaignStatus {
+            campaign,
+            responses,
+            blocked_by,
+            deleted_at,
+            name,
+            draft,
+            kind,
+            percent,
+            trigger,
+            record,
+            variants,
+            goal,
+            remember,
+            personalize,
+            missing,
+        })
     }
 }
 
@@ -286,6 +333,15 @@ impl Api {
             percent: Option<&'a Number>,
             trigger: Option<&'a CampaignTrigger>,
             record: &'a [String],
+            // Older nodes reject these fields.
+            #[serde(skip_serializing_if = "<[_]>::is_empty")]
+            variants: &'a [CampaignVariant],
+            #[serde(skip_serializing_if = "Option::is_none")]
+            goal: Option<&'a CampaignGoal>,
+            #[serde(skip_serializing_if = "<[_]>::is_empty")]
+            remember: &'a [String],
+            #[serde(skip_serializing_if = "<[_]>::is_empty")]
+            personalize: &'a [String],
         }
         let campaign = &draft.campaign;
         let settings = Settings {
@@ -298,6 +354,10 @@ impl Api {
             percent: draft.percent.as_ref(),
             trigger: draft.trigger.as_ref(),
             record: &draft.record,
+            variants: &draft.variants,
+            goal: draft.goal.as_ref(),
+            remember: &draft.remember,
+            personalize: &draft.personalize,
         };
         self.one_campaign(self.request(Method::PUT, &path(&campaign.id)).json(&settings)).await
     }

@@ -46,7 +46,7 @@ pub struct SummaryQuery {
     pub range: TimeRange,
     /// `day`, `week`, `month` or `quarter`, in UTC.
     pub interval: Option<String>,
-    /// The attribute to group by, or `$lang`.
+    /// The attribute to group by, `$variant` or `$lang`.
     pub by: Option<String>,
 }
 

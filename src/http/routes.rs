@@ -101,6 +101,7 @@ const PUBLISHERS: Access = Access::Roles(&[Role::Publish]);
 const READERS: Access = Access::Roles(&[Role::Read]);
 const PUBLISHERS_AND_READERS: Access = Access::Roles(&[Role::Publish, Role::Read]);
 const PUBLISHERS_AND_EDITORS: Access = Access::Roles(&[Role::Publish, Role::Editor]);
+const EDITORS: Access = Access::Roles(&[Role::Editor]);
 const ADMINS: Access = Access::Roles(&[Role::Admin]);
 
 /// All API routes. Entries with the same path must be adjacent.
@@ -243,6 +244,12 @@ pub static ROUTES: &[ApiRoute] = &[
         handler: || web::delete().to(picker::withdraw),
     },
     ApiRoute {
+        path: "/v1/campaigns/{id}/experiment",
+        method: Method::GET,
+        access: READERS,
+        handler: || web::get().to(campaigns::experiment::get),
+    },
+    ApiRoute {
         path: "/v1/campaigns/{id}/answers",
         method: Method::GET,
         access: READERS,
@@ -269,12 +276,12 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: "/v1/outcomes/readers", method: Method::GET, access: READERS, handler: || web::get().to(readers::list) },
     ApiRoute { path: "/v1/outcomes/readers/{name}", method: Method::POST, access: READERS, handler: || web::post().to(readers::note) },
     ApiRoute { path: "/v1/outcomes/readers/{name}", method: Method::DELETE, access: READERS, handler: || web::delete().to(readers::end) },
-    ApiRoute { path: "/v1/webhooks", method: Method::GET, access: ADMINS, handler: || web::get().to(webhooks::list) },
-    ApiRoute { path: "/v1/webhooks/{name}", method: Method::GET, access: ADMINS, handler: || web::get().to(webhooks::get) },
-    ApiRoute { path: "/v1/webhooks/{name}", method: Method::PUT, access: ADMINS, handler: || web::put().to(webhooks::put) },
-    ApiRoute { path: "/v1/webhooks/{name}", method: Method::DELETE, access: ADMINS, handler: || web::delete().to(webhooks::delete) },
-    ApiRoute { path: "/v1/webhooks/{name}/test", method: Method::POST, access: ADMINS, handler: || web::post().to(webhooks::test) },
-    ApiRoute { path: "/v1/webhooks/{name}/replay", method: Method::POST, access: ADMINS, handler: || web::post().to(webhooks::replay) },
+    ApiRoute { path: "/v1/webhooks", method: Method::GET, access: EDITORS, handler: || web::get().to(webhooks::list) },
+    ApiRoute { path: "/v1/webhooks/{name}", method: Method::GET, access: EDITORS, handler: || web::get().to(webhooks::get) },
+    ApiRoute { path: "/v1/webhooks/{name}", method: Method::PUT, access: EDITORS, handler: || web::put().to(webhooks::put) },
+    ApiRoute { path: "/v1/webhooks/{name}", method: Method::DELETE, access: EDITORS, handler: || web::delete().to(webhooks::delete) },
+    ApiRoute { path: "/v1/webhooks/{name}/test", method: Method::POST, access: EDITORS, handler: || web::post().to(webhooks::test) },
+    ApiRoute { path: "/v1/webhooks/{name}/replay", method: Method::POST, access: EDITORS, handler: || web::post().to(webhooks::replay) },
     ApiRoute { path: "/v1/webhooks/{name}/rotate", method: Method::POST, access: ADMINS, handler: || web::post().to(webhooks::rotate) },
     ApiRoute { path: "/v1/cluster", method: Method::GET, access: ADMINS, handler: || web::get().to(cluster::cluster) },
     ApiRoute { path: "/v1/cluster/backup", method: Method::GET, access: ADMINS, handler: || web::get().to(backup::shard) },

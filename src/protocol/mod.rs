@@ -22,6 +22,7 @@ pub mod percent;
 pub mod origin;
 pub(crate) mod links;
 pub mod kinds;
+pub mod personalize;
 pub mod api;
 #[cfg(test)]
 #[path = "../../tests/fuzz/checks/protocol.rs"]

@@ -55,6 +55,7 @@ const GOOD = {
   "GET /v1/campaigns/{id}/answers": {},
   "GET /v1/campaigns/{id}/responses": {},
   "GET /v1/campaigns/{id}/summary": {},
+  "GET /v1/campaigns/{id}/experiment": {},
   "GET /v1/outcomes": {},
   "GET /v1/outcomes/readers": {},
   "POST /v1/outcomes/readers/{name}": { body: { cursor: "0-1.AQ" } },
@@ -236,7 +237,7 @@ test("what is told of campaigns is as described", async () => {
   const large = "x".repeat(300_000);
   const put = "PUT /v1/campaigns/{id}";
   const tags = { tags: { plan: ["pro"] } };
-  const wanted = { engagement: { payload: { q: 1 }, steps: 2, group: "survey", spacing: "7d", unseen_after: "5m" }, audience: tags, stop_after: { completed: 5 }, ends_at: 4e12 };
+  const wanted = { engagement: { payload: { q: 1 }, steps: 2, group: "survey", spacing: "7d", unseen_after: "5m" }, audience: tags, stop_after: { completed: 5 }, ends_at: 4e12, goal: { event: "export" }, variants: [{ id: "a", weight: 1 }, { id: "b", weight: 1, payload: { q: 2 } }] };
   await ask(put, { id: "nps", body: wanted }, 201);
   await ask(put, { id: "nps", body: { ...wanted, audience: "listed" } }, 200);
   // The number of steps can change until the first offer.
@@ -258,7 +259,7 @@ test("what is told of campaigns is as described", async () => {
   await ask(name, { id: "nps", body: { users: [large] } }, 413);
   await ask(name, { id: "nps", body: { users: [] }, headers: csv }, 415);
   await ask("GET /v1/campaigns", {}, 200);
-  for (const route of ["GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/campaigns/{id}/answers", "GET /v1/campaigns/{id}/responses", "GET /v1/campaigns/{id}/summary"]) {
+  for (const route of ["GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/campaigns/{id}/answers", "GET /v1/campaigns/{id}/responses", "GET /v1/campaigns/{id}/summary", "GET /v1/campaigns/{id}/experiment"]) {
     await ask(route, { id: "nps" }, 200);
     await ask(route, { id: "nobody" }, 404);
     await ask(route, { id: "%00" }, 400);
@@ -428,7 +429,7 @@ test("single sign-on routes match their descriptions", async (t) => {
 test("without a key, and with one of another role, every route refuses as described", async () => {
   for (const [route, good] of Object.entries(GOOD)) {
     await ask(route, { ...good, key: null }, 401);
-    const isForReaders = ["GET /v1/users", "GET /v1/attributes", "GET /v1/connections"].includes(route) || route.includes("outcomes") || /\/(answers|responses|summary)$/.test(route);
+    const isForReaders = ["GET /v1/users", "GET /v1/attributes", "GET /v1/connections"].includes(route) || route.includes("outcomes") || /\/(answers|responses|summary|experiment)$/.test(route);
     const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/campaigns", "GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/key"].includes(route);
     if (!isForBoth && route !== "POST /v1/audiences/estimate") await ask(route, { ...good, key: isForReaders ? PUBLISH_KEY : READ_KEY }, 403);
   }

@@ -1,4 +1,4 @@
-//! Runs the commands of the tutorial and the targeting guide, and compares their output with the pages.
+//! Runs the commands of the tutorial and two guides, and compares their output with the pages.
 //!
 //! Between `<!-- walk -->` and `<!-- /walk -->`, each code block tagged `console N` runs in terminal N:
 //!
@@ -35,6 +35,11 @@ fn tutorial_output_matches_the_page() {
 #[test]
 fn targeting_guide_output_matches_the_page() {
     run_page("docs/guides/targeting.md");
+}
+
+#[test]
+fn experiments_guide_output_matches_the_page() {
+    run_page("docs/guides/experiments.md");
 }
 
 fn run_page(path: &str) {

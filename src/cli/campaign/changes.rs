@@ -9,8 +9,22 @@ use serde_json::{Value, json};
 use crate::client::CampaignStatus;
 
 /// The fields of a campaign's status that a PUT sets.
-const SETTINGS: [&str; 10] =
-    ["name", "draft", "audience", "percent", "trigger", "starts_at", "ends_at", "stop_after", "record", "engagement"];
+const SETTINGS: [&str; 14] = [
+    "name",
+    "draft",
+    "audience",
+    "percent",
+    "trigger",
+    "starts_at",
+    "ends_at",
+    "stop_after",
+    "record",
+    "engagement",
+    "variants",
+    "goal",
+    "remember",
+    "personalize",
+];
 
 /// A field that differs. A missing value is `null`.
 #[derive(Debug, Serialize)]

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::cli::{escape, output};
-use crate::client::{Campaign, CampaignStatus, CampaignTrigger, ResponseStorage};
+use crate::client::{Campaign, CampaignGoal, CampaignStatus, CampaignTrigger, CampaignVariant, ResponseStorage};
 
 /// The percentage of the response store's limit at which `list` prints a warning.
 const STORAGE_WARNING_PERCENT: u64 = 80;
@@ -35,6 +35,15 @@ fn trigger(trigger: &CampaignTrigger) -> String {
     let CampaignTrigger { event, count, delay, expires, .. } = trigger;
     let matching = trigger.condition.as_ref().map(|condition| format!(" matching {condition}")).unwrap_or_default();
     format!("trigger {event}{matching}, count {count}, delay {delay}, expires {expires}")
+}
+
+fn goal(CampaignGoal { event, condition, within }: &CampaignGoal) -> String {
+    let matching = condition.as_ref().map(|condition| format!(" matching {condition}")).unwrap_or_default();
+    format!("goal {event}{matching}, within {within}")
+}
+
+fn variant(CampaignVariant { id, weight, control, .. }: &CampaignVariant) -> String {
+    format!("variant {id}, weight {weight}{}", if *control { ", control" } else { "" })
 }
 
 pub(super) fn storage_warning(storage: ResponseStorage) -> Option<String> {
@@ -74,7 +83,11 @@ pub(super) fn sentences(status: &CampaignStatus) -> String {
     let mut lines = vec![format!("{id}: {state}{ended_by}, revision {revision}, for {}", audience(status, usize::MAX))];
     lines.extend(status.name.as_ref().map(|name| format!("name {name}")));
     lines.extend(status.trigger.as_ref().map(trigger));
-    lines.extend((!status.record.is_empty()).then(|| format!("record {}", status.record.join(", "))));
+    lines.extend(status.variants.iter().map(variant));
+    lines.extend(status.goal.as_ref().map(goal));
+    for (label, names) in [("record", &status.record), ("remember", &status.remember), ("personalize", &status.personalize)] {
+        lines.extend((!names.is_empty()).then(|| format!("{label} {}", names.join(", "))));
+    }
     lines.push(format!(
         "offered {}, shown {}, steps {}, completed {}, dismissed {}",
         totals.offered,

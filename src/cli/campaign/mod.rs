@@ -2,6 +2,7 @@
 
 mod put;
 mod targeting;
+mod experiment;
 mod add;
 mod display;
 mod history;
@@ -71,6 +72,8 @@ enum CampaignVerb {
     Responses(Responses),
     /// Show counts and scores, optionally by period and attribute
     Summary(Summarize),
+    /// Show each variant's conversions, and whether it is better or worse than the baseline
+    Experiment(CampaignArgs),
 }
 
 #[derive(Debug, Args)]
@@ -89,6 +92,9 @@ struct Test {
     /// ID of the user who receives the test
     #[arg(allow_hyphen_values = true, value_parser = value_parsers::text)]
     user: String,
+    /// Show this variant
+    #[arg(long, value_name = "ID", value_parser = value_parsers::text)]
+    variant: Option<String>,
 }
 
 #[derive(Debug, Args)]
@@ -138,6 +144,7 @@ impl Campaigns {
             CampaignVerb::Answers(download) => download.answers().await,
             CampaignVerb::Responses(responses) => responses.run().await,
             CampaignVerb::Summary(summary) => summary.run().await,
+            CampaignVerb::Experiment(one) => one.experiment().await,
         }
     }
 }
@@ -183,7 +190,11 @@ impl OutputOptions {
 
 impl Test {
     async fn run(&self) -> anyhow::Result<()> {
-        let test = self.campaign.api()?.test_campaign(&self.campaign.id, &self.user).await?;
+        let (api, id) = (self.campaign.api()?, &self.campaign.id);
+        let test = match &self.variant {
+            Some(variant) => api.test_variant(id, &self.user, variant).await?,
+            None => api.test_campaign(id, &self.user).await?,
+        };
         if self.campaign.options.json {
             return output::json(&test);
         }

@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value, json};
 
+use super::experiment::{ExperimentBody, ExperimentOptions};
 use super::targeting::{Targeting, TargetingBody};
 use super::{OutputOptions, read_json};
 use crate::cli::input::{self, DateAs};
@@ -23,6 +24,7 @@ pub(super) struct Put {
     #[arg(long, value_name = "FILE", conflicts_with_all = [
         "payload", "everyone", "listed", "tag", "steps", "window", "priority", "group", "spacing", "show_on", "starts_at", "ends_at", "stop_after", "again",
         "name", "draft", "condition", "percent", "trigger", "trigger_match", "trigger_count", "trigger_delay", "trigger_expires", "record",
+        "control", "goal", "goal_match", "goal_within", "remember", "personalize",
     ])]
     file: Option<PathBuf>,
     /// Content to show, as any JSON value
@@ -39,6 +41,14 @@ pub(super) struct Put {
     /// User attribute to store with each response; can be repeated or comma-separated
     #[arg(long, value_name = "ATTRIBUTE", value_delimiter = ',', value_parser = value_parsers::text)]
     record: Vec<String>,
+    #[command(flatten)]
+    experiment: ExperimentOptions,
+    /// Question whose answer follow-ups can test; can be repeated or comma-separated
+    #[arg(long, value_name = "QUESTION", value_delimiter = ',', value_parser = value_parsers::text)]
+    remember: Vec<String>,
+    /// User attribute that replaces its placeholders in the payload; can be repeated or comma-separated
+    #[arg(long, value_name = "ATTRIBUTE", value_delimiter = ',', value_parser = value_parsers::text)]
+    personalize: Vec<String>,
     /// Number of steps [default: derived from a survey or tour payload, otherwise 1]
     #[arg(long, value_parser = input::whole::<u8>(1..=100))]
     steps: Option<u8>,
@@ -96,6 +106,12 @@ struct CampaignBody<'a> {
     draft: Option<bool>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     record: Vec<String>,
+    #[serde(flatten)]
+    experiment: ExperimentBody,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    remember: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    personalize: Vec<String>,
     starts_at: Option<u64>,
     ends_at: Option<u64>,
     stop_after: Option<Value>,
@@ -145,6 +161,9 @@ impl Put {
             name: self.name.as_deref(),
             draft: self.draft.then_some(true),
             record: self.record.clone(),
+            experiment: self.experiment.body(),
+            remember: self.remember.clone(),
+            personalize: self.personalize.clone(),
             starts_at: self.starts_at,
             ends_at: self.ends_at,
             stop_after: self.stop_after.map(|count| json!({ "completed": count })),

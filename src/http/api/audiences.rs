@@ -15,6 +15,7 @@ use crate::http::state::{Api, CallError};
 use crate::ledger::targeting::usage::ValueType;
 use crate::protocol::api::estimate::{self, EstimateRequest};
 use crate::services::audiences::{self, AttributeList, Estimate, ListedAttribute, SampleError};
+use crate::services::campaigns::Campaigns;
 
 /// The size of an audience.
 #[derive(Serialize, ToSchema)]
@@ -59,11 +60,17 @@ pub struct AttributeInUse {
     request_body(content = schemas::EstimateRequest, example = json!({"audience": {"match": {"plan": "pro"}}, "percent": 10})),
     responses((status = 200, description = "The estimate. It warns about each name that no sampled user has.", body = AudienceEstimate)),
 )]
-pub async fn estimate(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+pub async fn estimate(
+    api: web::Data<Api>,
+    campaigns: web::Data<Campaigns>,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, Problem> {
     let EstimateRequest { audience, rollout, warnings: faults } = estimate::read(&read(&api, &request, payload).await?)?;
     let Estimate { user_count, known, warnings: findings } =
         audiences::estimate(api.read.as_ref(), &audience, rollout).await.map_err(|error| to_problem(&api, error))?;
-    warnings::warn(&request, faults.iter().map(ToString::to_string).chain(findings).collect());
+    let follow_ups = campaigns.follow_up_warnings(&audience).await?;
+    warnings::warn(&request, faults.iter().map(ToString::to_string).chain(follow_ups).chain(findings).collect());
     Ok(HttpResponse::Ok().json(AudienceEstimate { users: user_count, known: known.count, exact: known.is_exact, warnings: Vec::new() }))
 }
 

@@ -5,7 +5,7 @@ use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 use crate::ledger::model::engagement::{Payload, Scope, Targets};
-use crate::ledger::model::ids::{DeviceId, EngagementId, UserId, WindowId};
+use crate::ledger::model::ids::{DeviceId, EngagementId, UserId, VariantId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::view::{DeliveryView, Waits};
 use crate::ledger::outcomes::outcome::{Outcome, Reason};
@@ -61,6 +61,9 @@ pub struct DeliveryBody {
     pub waits: Option<WaitsBody>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub settled_at: Option<u64>,
+    /// The user's variant. Present if the campaign has variants.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub variant: Option<String>,
 }
 
 /// Why a delivery is held back.
@@ -111,6 +114,7 @@ impl From<&DeliveryView> for DeliveryBody {
             waits_until: open.and_then(|open| open.waits_until).map(|at| at.0),
             waits: view.waits.map(WaitsBody::from),
             settled_at: view.settled_at.map(|at| at.0),
+            variant: view.variant.as_ref().map(ToString::to_string),
         }
     }
 }
@@ -188,6 +192,9 @@ pub struct OutcomeLine<'a> {
     /// The user's answers so far, or `null` if there are none.
     #[schema(schema_with = enums::any_json)]
     pub data: Option<Box<RawValue>>,
+    /// The user's variant. Present if the campaign has variants.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub variant: Option<&'a str>,
 }
 
 impl<'a> OutcomeLine<'a> {
@@ -205,6 +212,7 @@ impl<'a> OutcomeLine<'a> {
             step: outcome.step,
             reason: outcome.reason,
             data: outcome.data.as_ref().and_then(raw_json),
+            variant: outcome.variant.as_ref().map(VariantId::as_str),
         }
     }
 }

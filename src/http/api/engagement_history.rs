@@ -88,6 +88,7 @@ fn rebuild(mut timeline: Vec<Outcome>, remembered_since: LedgerTime) -> Option<E
         step: end.step,
         steps: u8::try_from(steps).unwrap_or(u8::MAX),
         open: None,
+        variant: end.variant.clone(),
         settled_at: Some(end.at),
         waits: None,
     };
@@ -117,7 +118,19 @@ mod tests {
     fn outcome(at: u64, what: OutcomeKind, window: &str) -> Outcome {
         let (user, id) = (UserId::parse("ann").unwrap(), EngagementId::parse("nps").unwrap());
         let window = window.parse().ok();
-        Outcome { at: LedgerTime(at), what, user, device: None, id, window, step: 0, reason: None, data: None, is_anonymous: false }
+        Outcome {
+            at: LedgerTime(at),
+            what,
+            user,
+            device: None,
+            id,
+            window,
+            step: 0,
+            reason: None,
+            data: None,
+            is_anonymous: false,
+            variant: None,
+        }
     }
 
     fn on(device: &str, outcome: Outcome) -> Outcome {

@@ -11,7 +11,7 @@ use futures_util::stream;
 
 use crate::interfaces::ReadError;
 use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::ids::DeviceId;
+use crate::ledger::model::ids::{DeviceId, VariantId};
 use crate::ledger::outcomes::outcome::{Outcome, Reason};
 use crate::protocol::api::cursor::Cursor;
 use crate::services::outcome_feed::pages::FeedError;
@@ -138,15 +138,22 @@ fn encode_events(page: &[(Cursor, Outcome)]) -> Bytes {
     Bytes::from(text)
 }
 
-const COLUMNS: [&str; 10] = ["cursor", "at", "outcome", "user", "device", "id", "window", "step", "reason", "data"];
+const COLUMNS: [&str; 11] = ["cursor", "at", "outcome", "user", "device", "id", "window", "step", "reason", "data", "variant"];
+
+/// The layout of the CSV. `variant` is optional, because existing imports rely on the number of columns.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Columns {
+    Standard,
+    WithVariant,
+}
 
 /// Streams all outcomes up to `newest` as CSV.
-pub(crate) fn table(mut reading: ServedReader, newest: &Cursor) -> HttpResponse {
+pub(crate) fn table(mut reading: ServedReader, newest: &Cursor, columns: Columns) -> HttpResponse {
     // Equals the reader's cursor if there are no new outcomes.
     let end = Cursor::new(reading.feed.cursor().shard(), newest.positions().to_vec());
     let cursor = end.to_string();
     reading.feed.end_at(end);
-    let chunks = stream::try_unfold((reading, Begin::Table, true), |(mut reading, begin, has_more)| async move {
+    let chunks = stream::try_unfold((reading, Begin::Table, true), move |(mut reading, begin, has_more)| async move {
         if !has_more || (begin == Begin::Rows && reading.watcher.is_closing()) {
             // The reader will resume from the end cursor, so an incomplete export must fail.
             return if reading.feed.has_ended() { Ok(None) } else { Err(FeedError::Read(ReadError)) };
@@ -154,7 +161,7 @@ pub(crate) fn table(mut reading: ServedReader, newest: &Cursor) -> HttpResponse 
         let mut failed_count = 0;
         loop {
             match reading.feed.page(ROWS, &reading.filter).await {
-                Ok(page) => return Ok(Some((rows(&page.outcomes, begin), (reading, Begin::Rows, page.has_more)))),
+                Ok(page) => return Ok(Some((rows(&page.outcomes, begin, columns), (reading, Begin::Rows, page.has_more)))),
                 Err(FeedError::Read(_)) if failed_count < FAILED_READS_MAX => {
                     failed_count += 1;
                     tokio::time::sleep(RETRY_PAUSE).await;
@@ -176,13 +183,15 @@ pub(crate) enum Begin {
 }
 
 /// Encodes outcomes as CSV rows.
-pub(crate) fn rows(page: &[(Cursor, Outcome)], begin: Begin) -> Bytes {
+pub(crate) fn rows(page: &[(Cursor, Outcome)], begin: Begin, columns: Columns) -> Bytes {
+    let count = COLUMNS.len() - usize::from(columns == Columns::Standard);
     let header = (begin == Begin::Table).then(|| COLUMNS.map(Cell::text));
-    table::encode(header.into_iter().chain(page.iter().map(|(cursor, outcome)| row(cursor, outcome))))
+    let rows = header.into_iter().chain(page.iter().map(|(cursor, outcome)| row(cursor, outcome)));
+    table::encode(rows.map(|row| row.into_iter().take(count)))
 }
 
 fn row(cursor: &Cursor, outcome: &Outcome) -> [Cell; COLUMNS.len()] {
-    let Outcome { at, what, user, device, id, window, step, reason, data, is_anonymous } = outcome;
+    let Outcome { at, what, user, device, id, window, step, reason, data, is_anonymous, variant } = outcome;
     [
         Cell::text(&cursor.to_string()),
         Cell::number(at.0),
@@ -194,6 +203,7 @@ fn row(cursor: &Cursor, outcome: &Outcome) -> [Cell; COLUMNS.len()] {
         Cell::number(*step),
         Cell::text(&reason.map_or_else(String::new, reason_name)),
         data.as_ref().map_or_else(Cell::default, |Payload(data)| Cell::json(data)),
+        Cell::text(variant.as_ref().map_or("", VariantId::as_str)),
     ]
 }
 

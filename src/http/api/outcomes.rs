@@ -20,12 +20,12 @@ use crate::services::outcome_feed::pages::{Feed, FeedError, Page, READ_DELAY};
 use crate::util::clock;
 
 use super::delivery_responses::OutcomeLine;
-use super::outcome_streams::{Begin, events, rows, table};
+use super::outcome_streams::{Begin, Columns, events, rows, table};
 use super::readers::reader_name;
 use crate::http::export::{self, json};
 use crate::http::problem::Problem;
 use crate::http::request::accept;
-use crate::http::request::input::Query;
+use crate::http::request::input::{self, Query};
 use crate::http::spec::openapi::schemas::{OutcomeEvent, OutcomeTable};
 use crate::http::state::Api;
 
@@ -58,13 +58,14 @@ const SEARCH_MAX: Duration = Duration::from_secs(5);
     get, path = "/v1/outcomes", tag = "outcomes", operation_id = "outcomes",
     params(
         ("after" = Option<String>, Query, description = "Cursor to read after. Defaults to the oldest retained outcome.", pattern = "^[0-9]+-[0-9]+[.][A-Za-z0-9_-]+$"),
-        ("reader" = Option<String>, Query, description = "Start at the saved cursor of this named reader. Cannot be combined with `after`."),
+        ("reader" = Option<String>, Query, description = "Start at the saved cursor of this named reader. Cannot be combined with `after`.", max_length = 64),
         ("limit" = Option<u64>, Query, description = "Maximum number of outcomes in the response. Defaults to 1000.", minimum = 1, maximum = 10000),
         ("wait" = Option<String>, Query, description = "How long to wait if no outcome is available, up to 60s.", example = "30s"),
         ("id" = Option<String>, Query, description = "Filter by engagement IDs, comma-separated."),
         ("campaign" = Option<String>, Query, description = "Filter by campaign IDs, comma-separated. A campaign's deliveries use the campaign's ID."),
         ("user" = Option<String>, Query, description = "Filter by user IDs, comma-separated."),
         ("outcome" = Option<String>, Query, description = "Filter by outcome types, comma-separated.", example = "completed,dismissed"),
+        ("columns" = Option<String>, Query, description = "`variant` appends that column to the CSV.", pattern = "^variant$"),
         ("Last-Event-ID" = Option<String>, Header, description = "Cursor to resume server-sent events from. Takes precedence over `after`."),
     ),
     responses(
@@ -76,7 +77,12 @@ const SEARCH_MAX: Duration = Duration::from_secs(5);
 )]
 pub async fn outcomes(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let permit = api.limits.feeds.enter()?;
-    let query = Query::read(&request, &["after", "reader", "limit", "wait", "id", "campaign", "user", "outcome"])?;
+    let query = Query::read(&request, &["after", "reader", "limit", "wait", "id", "campaign", "user", "outcome", "columns"])?;
+    let columns = match query.text("columns") {
+        None => Columns::Standard,
+        Some("variant") => Columns::WithVariant,
+        Some(_) => return Err(input::bad("columns", "must be variant")),
+    };
     let limit = query.number("limit", 1..=LIMIT_MAX)?.map(|limit| usize::try_from(limit).expect("LIMIT_MAX fits"));
     let wait = query.duration("wait", WAIT_MAX)?.unwrap_or_default();
     let filter = filter(&query)?;
@@ -94,7 +100,7 @@ pub async fn outcomes(api: web::Data<Api>, request: HttpRequest) -> Result<HttpR
         FeedForm::Events => return Ok(events(reading)),
         FeedForm::Table if limit.is_none() => {
             let newest = Feed::newest(Arc::clone(&api.read)).await?.cursor();
-            return Ok(table(reading, &newest));
+            return Ok(table(reading, &newest, columns));
         }
         FeedForm::Lines | FeedForm::Page | FeedForm::Table => {}
     }
@@ -110,7 +116,7 @@ pub async fn outcomes(api: web::Data<Api>, request: HttpRequest) -> Result<HttpR
             let outcomes = page.outcomes.iter().map(|(cursor, outcome)| OutcomeLine::new(cursor.to_string(), outcome)).collect();
             response.content_type("application/json").body(json::line(&OutcomePage { outcomes, cursor, more: page.has_more }))
         }
-        FeedForm::Table => response.content_type(export::table::CONTENT_TYPE).body(rows(&page.outcomes, Begin::Table)),
+        FeedForm::Table => response.content_type(export::table::CONTENT_TYPE).body(rows(&page.outcomes, Begin::Table, columns)),
         FeedForm::Lines | FeedForm::Events => response.content_type("application/x-ndjson").body(lines(&page.outcomes)),
     })
 }

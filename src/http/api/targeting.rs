@@ -21,7 +21,7 @@ use crate::ledger::{Command, Reply};
 use crate::protocol::api::fields::{BodyError, Fields};
 use crate::protocol::api::targeting;
 use crate::protocol::code::Code;
-use crate::services::campaigns::CampaignError;
+use crate::services::campaigns::{CampaignError, Campaigns};
 use crate::services::tracking::EventError;
 
 /// A user's stored attributes.
@@ -120,7 +120,7 @@ pub(crate) fn changed_attributes(api: &Api, reply: Reply) -> Result<Attributes, 
 
 /// Track an event
 ///
-/// Counts the event towards the triggers of running campaigns. Events are not stored, and one that matches no trigger is
+/// Counts the event towards the triggers and goals of campaigns. Events are not stored, and one that matches none is
 /// accepted and dropped. An event sent again with the same name and `id` within 24 hours counts once.
 #[utoipa::path(
     post, path = "/v1/users/{user}/events", tag = "users", operation_id = "trackEvent",
@@ -177,10 +177,27 @@ pub async fn explain(api: web::Data<Api>, request: HttpRequest) -> Result<HttpRe
         (status = 404, description = "`not_found`: the campaign does not exist or is deleted."),
     ),
 )]
-pub async fn test(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+pub async fn test(
+    api: web::Data<Api>,
+    campaigns: web::Data<Campaigns>,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, Problem> {
     let id = input::campaign(&request)?;
-    let user = Fields::read(&read(&api, &request, payload).await?, &["user"])?.id("user", UserId::parse)?;
-    match api.call(Command::Test { user: user.clone(), campaign: id.clone() }).await?.reply {
+    let body = read(&api, &request, payload).await?;
+    let fields = Fields::read(&body, &["user", "variant"])?;
+    let user = fields.id("user", UserId::parse)?;
+    let command = match fields.text("variant")? {
+        None => Command::Test { user: user.clone(), campaign: id.clone() },
+        Some(name) => {
+            let campaign = campaigns.settings(&id).await.map_err(|error| to_problem(&api, error))?;
+            let variant = campaign.spec().options.variants.iter().find(|variant| variant.id.as_str() == name && !variant.is_control);
+            let variant =
+                variant.ok_or_else(|| BodyError::bad("variant", "must be one of the campaign's variants, and not the control"))?;
+            Command::TestVariant { user: user.clone(), campaign: id.clone(), variant: variant.id.clone() }
+        }
+    };
+    match api.call(command).await?.reply {
         Reply::Test(TestReply::Started(state)) => {
             Ok(HttpResponse::Ok().json(StartedTest { user: user.to_string(), id: id.to_string(), state }))
         }

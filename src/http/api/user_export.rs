@@ -16,9 +16,10 @@ use utoipa::ToSchema;
 
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::model::reply::State;
 use crate::ledger::model::view::DeliveryView;
 use crate::ledger::outcomes::outcome::Outcome;
-use crate::ledger::privacy::export::UserState;
+use crate::ledger::privacy::export::{CampaignExport, UserState};
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ledger::responses::{Response, ResponseKey};
 use crate::protocol::api::cursor::Cursor;
@@ -56,6 +57,8 @@ pub struct UserExport<'a> {
     #[schema(schema_with = enums::stored_attributes)]
     pub attributes: Map<String, Value>,
     pub triggers: Vec<TriggerCount>,
+    pub experiments: Vec<ExportedAssignment>,
+    pub remembered: Vec<RememberedResult>,
     /// Tokens issued before this time are rejected.
     pub signed_out_before: Option<u64>,
     /// The campaigns that list the user.
@@ -83,6 +86,28 @@ pub struct UserExport<'a> {
 pub struct TriggerCount {
     pub campaign: String,
     pub count: u32,
+}
+
+/// The user's part in a campaign with variants or a goal.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct ExportedAssignment {
+    pub campaign: String,
+    /// `null` if the campaign has no variants.
+    pub variant: Option<String>,
+    pub assigned_at: u64,
+    pub converted: bool,
+}
+
+/// The user's result in a campaign, which is kept for follow-ups.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct RememberedResult {
+    pub campaign: String,
+    #[schema(schema_with = enums::state)]
+    pub state: State,
+    /// When the delivery settled.
+    pub at: Option<u64>,
+    /// The remembered answers by question ID.
+    pub answers: BTreeMap<String, Value>,
 }
 
 /// When an engagement of a group was shown.
@@ -194,7 +219,16 @@ impl<'a> UserExport<'a> {
             payloads,
             attributes,
             triggers,
+            campaigns,
         } = state;
+        let assignment = |export: &CampaignExport| {
+            let (campaign, variant) = (export.id.to_string(), export.variant.as_ref().map(ToString::to_string));
+            Some(ExportedAssignment { campaign, variant, assigned_at: export.assigned_at?.0, converted: export.is_converted })
+        };
+        let result = |export: &CampaignExport| {
+            let answers = export.answers.iter().map(|(question, answer)| (question.clone(), answer.to_json())).collect();
+            Some(RememberedResult { campaign: export.id.to_string(), state: export.state?, at: export.settled_at.map(|at| at.0), answers })
+        };
         let delivery = |view: &DeliveryView| {
             let payload = payloads.iter().find(|(id, _)| *id == view.id && !view.state.is_settled());
             ExportedDelivery { delivery: DeliveryBody::from(view), payload: payload.and_then(|(_, payload)| raw_json(payload)) }
@@ -207,6 +241,8 @@ impl<'a> UserExport<'a> {
             tags: tags.as_ref().and_then(raw_json).unwrap_or_else(empty_object),
             attributes: attributes.to_json(),
             triggers: triggers.into_iter().map(|(id, count)| TriggerCount { campaign: id.to_string(), count }).collect(),
+            experiments: campaigns.iter().filter_map(assignment).collect(),
+            remembered: campaigns.iter().filter_map(result).collect(),
             signed_out_before: signed_out_before.map(|seconds| seconds.saturating_mul(1_000)),
             listed_in,
             shown: shown

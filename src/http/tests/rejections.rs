@@ -77,7 +77,15 @@ async fn role_permissions_match_documentation() {
         "GET /v1/users/{user}/picker",
         "DELETE /v1/users/{user}/picker",
     ];
-    assert_eq!(may(Role::Editor), of_editors);
+    let webhooks = [
+        "GET /v1/webhooks",
+        "GET /v1/webhooks/{name}",
+        "PUT /v1/webhooks/{name}",
+        "DELETE /v1/webhooks/{name}",
+        "POST /v1/webhooks/{name}/test",
+        "POST /v1/webhooks/{name}/replay",
+    ];
+    assert_eq!(may(Role::Editor), [&of_editors[..], &webhooks].concat());
     let targeting = [
         "GET /v1/users/{user}/attributes",
         "PATCH /v1/users/{user}/attributes",
@@ -104,19 +112,18 @@ async fn role_permissions_match_documentation() {
         "GET /v1/attributes",
         targeting[4],
     ];
-    let results = ["GET /v1/campaigns/{id}/answers", "GET /v1/campaigns/{id}/responses", "GET /v1/campaigns/{id}/summary"];
+    let results = [
+        "GET /v1/campaigns/{id}/experiment",
+        "GET /v1/campaigns/{id}/answers",
+        "GET /v1/campaigns/{id}/responses",
+        "GET /v1/campaigns/{id}/summary",
+    ];
     assert_eq!(may(Role::Read), [&of_readers[..], &campaigns, &history, &results, &outcomes, &["GET /v1/connections"], &key].concat());
     assert_eq!(
         may(Role::Admin),
         [
             "DELETE /v1/users/{user}",
             "GET /v1/users/{user}/export",
-            "GET /v1/webhooks",
-            "GET /v1/webhooks/{name}",
-            "PUT /v1/webhooks/{name}",
-            "DELETE /v1/webhooks/{name}",
-            "POST /v1/webhooks/{name}/test",
-            "POST /v1/webhooks/{name}/replay",
             "POST /v1/webhooks/{name}/rotate",
             "GET /v1/cluster",
             "GET /v1/cluster/backup",

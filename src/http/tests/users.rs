@@ -24,6 +24,7 @@ fn device(name: &str) -> DeviceId {
 
 fn open_delivery(sequence: u64, id: &str) -> DeliveryView {
     DeliveryView {
+        variant: None,
         sequence,
         id: EngagementId::parse(id).unwrap(),
         window: "w1a".parse().unwrap(),

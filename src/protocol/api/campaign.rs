@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 
 use super::fields::{BodyError, Fields, new_id, text_of};
 use super::publish::{NOT_BEFORE, NOT_BEFORE_LEAST, Purpose, engagement_of, not_before};
-use super::targeting;
+use super::{experiment, targeting};
 use crate::ledger::campaign::{Audience, CampaignSpec, Change, Reached};
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{EngagementId, UserId};
@@ -16,8 +16,23 @@ use crate::ledger::model::time::LedgerTime;
 use crate::protocol::kinds::Fault;
 
 /// The fields of a campaign.
-pub const FIELDS: &[&str] =
-    &["engagement", "audience", "starts_at", "ends_at", "stop_after", "again", "name", "draft", "percent", "trigger", "record"];
+pub const FIELDS: &[&str] = &[
+    "engagement",
+    "audience",
+    "starts_at",
+    "ends_at",
+    "stop_after",
+    "again",
+    "name",
+    "draft",
+    "percent",
+    "trigger",
+    "record",
+    "variants",
+    "goal",
+    "remember",
+    "personalize",
+];
 /// The fields of a campaign's engagement. `scope` and `mode` accept only their defaults.
 pub const ENGAGEMENT_FIELDS: &[&str] = &[
     "payload",
@@ -103,6 +118,7 @@ pub(crate) fn read_with_schemes(body: &[u8], id: &EngagementId, link_schemes: &[
         options,
     };
     warnings.extend(targeting::warnings(&spec));
+    warnings.extend(experiment::check(&spec, link_schemes)?);
     Ok((spec, warnings))
 }
 
@@ -129,7 +145,7 @@ pub(super) fn audience_of(audience: &RawValue) -> Result<Audience, BodyError> {
         _ => {}
     }
     if let Some(condition) = Fields::read(audience.get().as_bytes(), &["match"]).ok().and_then(|fields| fields.raw("match")) {
-        return targeting::condition(condition).map(Audience::Match).map_err(|error| error.under("audience"));
+        return targeting::audience_condition(condition).map(Audience::Match).map_err(|error| error.under("audience"));
     }
     let bad = || BodyError::bad("audience", AUDIENCES);
     let audience: Value = serde_json::from_str(audience.get()).map_err(|_| bad())?;

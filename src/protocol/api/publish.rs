@@ -10,6 +10,7 @@ use serde_json::value::RawValue;
 use crate::ledger::model::engagement::{Engagement, PAYLOAD_MAX_BYTES, Payload, STEPS_MAX, Scope, SettleOn, Targets};
 use crate::ledger::model::ids::{EngagementId, GroupName};
 use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::targeting::condition::Condition;
 use crate::ledger::targeting::device::SHOW_ON_MAX_BYTES;
 use crate::ledger::user::profile::SPACING_MAX;
 use crate::protocol::duration::{self, DAY};
@@ -225,7 +226,10 @@ pub(super) fn engagement_of(
         group: group.transpose()?,
         spacing,
         unseen_after,
-        show_on: fields.value("show_on").map(|show_on| condition_field("show_on", show_on, SHOW_ON_MAX_BYTES)).transpose()?,
+        show_on: fields
+            .value("show_on")
+            .map(|show_on| condition_field("show_on", show_on, SHOW_ON_MAX_BYTES, Condition::parse))
+            .transpose()?,
         ..Engagement::new(id, payload)
     };
     engagement.fingerprint = fingerprint(&engagement, &meaning);
@@ -311,7 +315,7 @@ fn targets(fields: &Fields<'_>) -> Result<Targets, BodyError> {
 
 /// Returns the payload verbatim and parsed. Parsing catches lone surrogates and out-of-range numbers. The depth is
 /// limited like an ack's data, because an offer adds two levels and some parsers stop at 128.
-fn payload(raw: Option<&RawValue>) -> Result<(Payload, Value), BodyError> {
+pub(super) fn payload(raw: Option<&RawValue>) -> Result<(Payload, Value), BodyError> {
     let text = raw.ok_or_else(|| BodyError::bad("payload", "is required"))?.get();
     if text.len() > PAYLOAD_MAX_BYTES {
         let must = format!("has {} bytes of JSON, but the limit is {PAYLOAD_MAX_BYTES}", text.len());

@@ -6,13 +6,14 @@ use std::ops::RangeInclusive;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
+use super::experiment;
 use super::fields::{BodyError, Fields, text_of};
 use crate::ledger::campaign::options::{CampaignOptions, ROLLOUT_ALL};
 use crate::ledger::campaign::{Audience, CampaignSpec};
 use crate::ledger::model::ids::{EventId, EventName};
 use crate::ledger::model::time::Millis;
 use crate::ledger::targeting::attributes::{AttributePatch, Attributes, AttributesError, NAME_MAX_BYTES, is_name};
-use crate::ledger::targeting::condition::{CONDITION_MAX_BYTES, Condition, stray_space_warning};
+use crate::ledger::targeting::condition::{CONDITION_MAX_BYTES, Condition, ConditionError, stray_space_warning};
 use crate::ledger::targeting::trigger::{Event, Trigger};
 use crate::protocol::duration::DAY;
 use crate::protocol::kinds::Fault;
@@ -26,7 +27,7 @@ const DELAY: RangeInclusive<Millis> = Millis(0)..=Millis(30 * DAY);
 const EXPIRES: RangeInclusive<Millis> = Millis(1_000)..=Millis(30 * DAY);
 const EXPIRES_DEFAULT: Millis = Millis(3_600_000);
 
-/// Parses `name`, `draft`, `percent`, `trigger` and `record`.
+/// Parses a campaign's optional settings.
 pub(super) fn options(fields: &Fields<'_>) -> Result<CampaignOptions, BodyError> {
     let name = fields.text("name")?;
     if name.as_ref().is_some_and(|name| name.trim().is_empty() || name.chars().count() > NAME_MAX_CHARS || name.contains(char::is_control))
@@ -43,6 +44,10 @@ pub(super) fn options(fields: &Fields<'_>) -> Result<CampaignOptions, BodyError>
         rollout: fields.value("percent").map(rollout).transpose()?,
         trigger: fields.value("trigger").map(trigger).transpose().map_err(|error| error.under("trigger"))?,
         record: fields.list("record", RECORDED_MAX)?.into_iter().flatten().enumerate().map(recorded).collect::<Result<_, _>>()?,
+        variants: experiment::variants(fields)?,
+        goal: fields.value("goal").map(experiment::goal).transpose().map_err(|error| error.under("goal"))?,
+        remember: experiment::remembered(fields)?,
+        personalize: experiment::personalized(fields)?,
     })
 }
 
@@ -66,29 +71,48 @@ fn trigger(trigger: &RawValue) -> Result<Trigger, BodyError> {
 
 /// Parses the value of a `match` field.
 pub(super) fn condition(condition: &RawValue) -> Result<Condition, BodyError> {
-    condition_field("match", condition, CONDITION_MAX_BYTES)
+    condition_field("match", condition, CONDITION_MAX_BYTES, Condition::parse)
+}
+
+/// Like [`condition`], and also accepts `$campaign`.
+pub(super) fn audience_condition(condition: &RawValue) -> Result<Condition, BodyError> {
+    condition_field("match", condition, CONDITION_MAX_BYTES, Condition::parse_audience)
 }
 
 /// Parses the `match` parameter of a query.
 pub(crate) fn condition_parameter(text: &str) -> Result<Condition, BodyError> {
     let must = |error| format!(r#"must be JSON, such as {{"plan":"pro"}}: {error}; hint: percent-encode it in the URL"#);
-    condition(serde_json::from_str(text).map_err(|error: serde_json::Error| BodyError::bad("match", must(error)))?)
+    let condition = serde_json::from_str(text).map_err(|error: serde_json::Error| BodyError::bad("match", must(error)))?;
+    condition_field("match", condition, CONDITION_MAX_BYTES, Condition::parse_filter)
 }
 
 /// Parses the condition in the field `name`.
-pub(super) fn condition_field(name: &str, condition: &RawValue, max_bytes: usize) -> Result<Condition, BodyError> {
+pub(super) fn condition_field(
+    name: &str,
+    condition: &RawValue,
+    max_bytes: usize,
+    parse: fn(&str) -> Result<Condition, ConditionError>,
+) -> Result<Condition, BodyError> {
     if condition.get().len() > max_bytes {
         return Err(BodyError::TooLarge { field: name.to_owned(), must: format!("must not exceed {max_bytes} bytes") });
     }
-    Condition::parse(condition.get()).map_err(|error| BodyError::bad(format!("{name}{}", error.path), error.must))
+    parse(condition.get()).map_err(|error| BodyError::bad(format!("{name}{}", error.path), error.must))
 }
 
-/// Returns warnings for a campaign's audience, trigger, device condition and recorded attributes.
+/// Returns warnings for a campaign's audience, trigger, goal, device condition and recorded attributes.
 pub(super) fn warnings(spec: &CampaignSpec) -> Vec<Fault> {
     let mut warnings = audience_warnings(&spec.audience);
+    if matches!(&spec.audience, Audience::Match(condition) if condition.followed().iter().any(|(id, _)| **id == spec.engagement.id)) {
+        let must = "tests the campaign itself, so an offer can remove its user from the audience; hint: use `window` to limit repeats";
+        warnings.push(Fault { field: "audience.match".to_owned(), must: must.to_owned() });
+    }
     if let Some(trigger) = &spec.options.trigger {
         warnings.extend(space_warning("trigger.event".to_owned(), trigger.event.as_str()));
         warnings.extend(trigger.condition.iter().flat_map(|condition| condition_warnings("trigger.match", condition)));
+    }
+    if let Some(goal) = &spec.options.goal {
+        warnings.extend(space_warning("goal.event".to_owned(), goal.event.as_str()));
+        warnings.extend(goal.condition.iter().flat_map(|condition| condition_warnings("goal.match", condition)));
     }
     warnings.extend(spec.engagement.show_on.iter().flat_map(|condition| condition_warnings("engagement.show_on", condition)));
     warnings.extend(spec.options.record.iter().enumerate().filter_map(|(index, name)| space_warning(format!("record[{index}]"), name)));

@@ -9,8 +9,10 @@
 
 mod answers;
 mod feed_answers;
+mod follow_ups;
 mod history;
 mod responses;
+pub(crate) mod statistics;
 mod storage;
 mod summary;
 
@@ -35,6 +37,7 @@ use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::Owners;
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::Command;
+use crate::ledger::campaign::experiment::ArmCounts;
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView, KNOWN_MAX, TARGETING_MAX_BYTES};
 use crate::ledger::campaign::revisions::Edit;
 use crate::ledger::campaign::totals::Totals;
@@ -43,6 +46,7 @@ use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::{ListReply, Reply};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::responses::layouts::{LAYOUT_CHANGES_MAX, LAYOUTS_MAX};
+use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::telemetry::names;
 use crate::util::clock;
 
@@ -63,7 +67,7 @@ pub enum CampaignError {
     )]
     Ended,
     /// The field cannot change because users may be viewing the engagement.
-    #[error("`{}` cannot change after the campaign's first offer; hint: use another ID; a PATCH with `paused` or `ended` stops this campaign and keeps its results", field_of(*.0))]
+    #[error("`{}` {}; hint: use another ID; a PATCH with `paused` or `ended` stops this campaign and keeps its results", field_of(*.0), restriction_of(*.0))]
     Fixed(Fixed),
     #[error(
         "the limit of {} active campaigns is reached; hint: end an unused one with {{\"ended\":true}} or `engage campaign end --keep-results`",
@@ -105,6 +109,16 @@ pub fn field_of(fixed: Fixed) -> &'static str {
         Fixed::SettleOn => "engagement.settle_on",
         Fixed::Targets => "engagement.targets",
         Fixed::Draft => "draft",
+        Fixed::Variants => "variants",
+        Fixed::Goal => "goal",
+    }
+}
+
+fn restriction_of(fixed: Fixed) -> &'static str {
+    match fixed {
+        Fixed::Variants => "cannot change in IDs, order, weights or control after the campaign's first assignment or offer",
+        Fixed::Goal => "cannot change after the campaign's first assignment",
+        _ => "cannot change after the campaign's first offer or assignment",
     }
 }
 
@@ -181,8 +195,8 @@ impl Campaigns {
             Change::Edit(edit) => Some(Change::Edit(Box::new(Edit { is_replacement: true, ..*edit }))),
             _ => None,
         };
-        if let (Reply::Campaign(CampaignReply::Fixed(_)), Some(replacement)) = (&reply, replacement)
-            && self.get(id).await?.totals.offered == 0
+        if let (Reply::Campaign(CampaignReply::Fixed(fixed)), Some(replacement)) = (&reply, replacement)
+            && self.can_replace(id, *fixed).await?
         {
             reply = self.call_home(command(replacement), &mut mode).await?;
         }
@@ -201,6 +215,13 @@ impl Campaigns {
             // A concurrent request took the free slot.
             CampaignReply::TooManyStored => CallError::Overloaded.into(),
         })
+    }
+
+    /// Returns whether no user depends on a fixed field yet.
+    async fn can_replace(&self, id: &EngagementId, fixed: Fixed) -> Result<bool, CampaignError> {
+        let CampaignView { campaign, totals } = self.get(id).await?;
+        let has_assignments = campaign.is_experiment() && self.arms(&campaign).await?.iter().any(|arm| arm.assigned > 0);
+        Ok(!has_assignments && (fixed == Fixed::Goal || totals.offered == 0))
     }
 
     async fn replicate(&self, campaign: &Arc<Campaign>) -> Result<(), CallError> {
@@ -222,6 +243,17 @@ impl Campaigns {
         let shards = self.shards().map(|shard| self.parts.read.campaigns(shard, &which));
         let views = try_join_all(shards).await?.into_iter().flatten().filter(|view| view.campaign.number == campaign.number);
         Ok(views.fold(Totals::default(), |totals, view| totals.plus(&view.totals)))
+    }
+
+    /// Sums an experiment's counters across all shards. There is one arm per variant, or one if there are no variants.
+    pub(crate) async fn arms(&self, campaign: &Campaign) -> Result<Vec<ArmCounts>, ReadError> {
+        let query = TargetingQuery::Experiment(campaign.number);
+        let mut sums = vec![ArmCounts::default(); campaign.spec().options.variants.len().max(1)];
+        for reply in try_join_all(self.shards().map(|shard| self.parts.read.targeting(shard, &query))).await? {
+            let TargetingReply::Experiment(arms) = reply else { return Err(ReadError) };
+            sums.iter_mut().zip(&arms).for_each(|(sum, arm)| *sum = sum.plus(arm));
+        }
+        Ok(sums)
     }
 
     /// Returns a campaign with its payload.

@@ -65,7 +65,7 @@ async fn targeting_is_rejected_until_the_upgrade_is_finished() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn samples_are_rejected_while_an_older_node_owns_a_shard() {
+async fn samples_and_experiments_are_rejected_while_an_older_node_owns_a_shard() {
     let Some(released) = binary::released("3bbb3be") else { return };
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
     installations[1..].iter().for_each(|installation| installation.replace(&binary::current()));
@@ -74,4 +74,21 @@ async fn samples_are_rejected_while_an_older_node_owns_a_shard() {
     let api = cluster.member(1).admin();
     assert!(needs_upgrade(&send(&api, Method::POST, "/v1/audiences/estimate", &json!({"audience": "everyone"})).await));
     assert!(needs_upgrade(&send(&api, Method::GET, "/v1/attributes", &Value::Null).await));
+
+    let payload = json!({"kind": "banner", "title": "Hi", "buttons": [{"text": "OK"}]});
+    let plain = json!({"engagement": {"payload": payload}, "audience": "everyone", "name": "Plain"});
+    assert!(send(&api, Method::PUT, "/v1/campaigns/news", &plain).await.status < 300);
+    for (field, value) in [
+        ("variants", json!([{"id": "a", "weight": 1}, {"id": "b", "weight": 1}])),
+        ("goal", json!({"event": "export"})),
+        ("remember", json!(["button"])),
+        ("personalize", json!(["name"])),
+        ("audience", json!({"match": {"$campaign": {"id": "tour", "match": {"state": "completed"}}}})),
+    ] {
+        let mut campaign = plain.clone();
+        campaign[field] = value;
+        let response = send(&api, Method::PUT, "/v1/campaigns/news", &campaign).await;
+        assert!(needs_upgrade(&response), "{field}: {response:?}");
+    }
+    assert_eq!(send(&cluster.member(0).admin(), Method::GET, "/v1/campaigns/news", &Value::Null).await.ok(200)["revision"], 1);
 }

@@ -90,7 +90,7 @@ async fn editor_manages_campaigns_but_not_users_or_operations() {
     api.get("/v1/campaigns/nps/summary").await.ok(200);
     api.delete("/v1/campaigns/nps").await.ok(200);
     api.publish("ann", &json!({"id": "x", "payload": 1})).await.problem(403, "forbidden");
-    for path in ["/v1/audit", "/v1/webhooks", "/v1/cluster", "/v1/cluster/backup?shard=0", "/v1/users/ann/export"] {
+    for path in ["/v1/audit", "/v1/cluster", "/v1/cluster/backup?shard=0", "/v1/users/ann/export"] {
         api.get(path).await.problem(403, "forbidden");
     }
 }

@@ -4,5 +4,6 @@ mod acks;
 mod defer;
 mod expiry;
 mod offers;
+mod personalization;
 mod resume;
 mod windows;

@@ -7,6 +7,7 @@ use serde_json::value::RawValue;
 use serde_json::{Number, Value};
 use utoipa::ToSchema;
 
+use crate::ledger::campaign::experiment::{Goal, Variant};
 use crate::ledger::campaign::registry::CampaignView;
 use crate::ledger::campaign::totals::Totals;
 use crate::ledger::campaign::{Audience, CampaignEnd, CampaignSpec, CampaignState, Reached};
@@ -20,7 +21,7 @@ use crate::services::campaigns::Storage;
 use crate::util::clock;
 
 use crate::http::api::delivery_responses::raw_json;
-use crate::http::spec::openapi::enums;
+use crate::http::spec::openapi::{enums, schemas};
 
 /// A campaign and its progress.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -42,6 +43,19 @@ pub struct CampaignBody {
     pub trigger: Option<TriggerBody>,
     /// The stored attributes that are copied into each response.
     pub record: Vec<String>,
+    /// Lists omit the variants' payloads.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<schemas::CampaignVariant>)]
+    pub variants: Vec<VariantBody>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<schemas::CampaignGoal>)]
+    pub goal: Option<GoalBody>,
+    /// The questions whose answers follow-ups can test.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub remember: Vec<String>,
+    /// The attributes that replace placeholders in the payload.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub personalize: Vec<String>,
     pub draft: bool,
     /// The engagement delivered to each user. Omitted in lists.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -109,6 +123,43 @@ impl From<&Trigger> for TriggerBody {
             delay: duration::format(trigger.delay),
             expires: duration::format(trigger.expires),
         }
+    }
+}
+
+/// A variant, as in a PUT.
+#[derive(Clone, Debug, Serialize)]
+pub struct VariantBody {
+    id: String,
+    weight: u32,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    payload: Option<Box<RawValue>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    control: Option<bool>,
+}
+
+impl From<&Variant> for VariantBody {
+    fn from(Variant { id, weight, payload, is_control }: &Variant) -> VariantBody {
+        VariantBody {
+            id: id.to_string(),
+            weight: *weight,
+            payload: payload.as_ref().and_then(raw_json),
+            control: is_control.then_some(true),
+        }
+    }
+}
+
+/// A goal, as in a PUT.
+#[derive(Clone, Debug, Serialize)]
+pub struct GoalBody {
+    event: String,
+    #[serde(rename = "match", skip_serializing_if = "Option::is_none")]
+    condition: Option<Box<RawValue>>,
+    within: String,
+}
+
+impl From<&Goal> for GoalBody {
+    fn from(Goal { event, condition, within }: &Goal) -> GoalBody {
+        GoalBody { event: event.to_string(), condition: condition.as_ref().map(condition_json), within: duration::format(*within) }
     }
 }
 
@@ -257,6 +308,10 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         percent: spec.options.rollout.and_then(percent),
         trigger: campaign.trigger().map(TriggerBody::from),
         record: spec.options.record.clone(),
+        variants: spec.options.variants.iter().map(VariantBody::from).collect(),
+        goal: spec.options.goal.as_ref().map(GoalBody::from),
+        remember: spec.options.remember.clone(),
+        personalize: spec.options.personalize.clone(),
         draft: spec.options.is_draft,
         engagement: (detail == Detail::Whole).then(|| CampaignEngagement::of(&spec.engagement)),
         starts_at: spec.starts_at.map(|at| at.0),

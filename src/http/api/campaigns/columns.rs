@@ -2,7 +2,9 @@
 
 use bytes::Bytes;
 
+use crate::ledger::campaign::experiment::Variant;
 use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::VariantId;
 use crate::ledger::responses::question_map::{Origin, QuestionMap};
 use crate::ledger::responses::{Response, ResponseRecord};
 use crate::protocol::kinds;
@@ -86,17 +88,19 @@ impl AnswerColumns {
 pub(crate) struct ResponseColumns {
     questions: QuestionColumns,
     attributes: Vec<String>,
+    has_variants: bool,
 }
 
 impl ResponseColumns {
-    /// Returns the layout with one column per question, and one per attribute.
-    pub(crate) fn new(questions: QuestionColumns, attributes: impl IntoIterator<Item = String>) -> ResponseColumns {
-        ResponseColumns { questions, attributes: attributes.into_iter().collect() }
+    /// Returns the layout with one column per question, one per attribute, and `variant` if there are variants.
+    pub(crate) fn new(questions: QuestionColumns, attributes: impl IntoIterator<Item = String>, variants: &[Variant]) -> ResponseColumns {
+        ResponseColumns { questions, attributes: attributes.into_iter().collect(), has_variants: !variants.is_empty() }
     }
 
     /// Encodes the header row.
     pub(crate) fn header(&self) -> Bytes {
-        let first = ["user", "window", "state", "step", "revision", "started_at", "at"];
+        let mut first = vec!["user", "window", "state", "step", "revision", "started_at", "at"];
+        first.extend(self.has_variants.then_some("variant"));
         header(&first, &self.questions.names, &self.attributes, &["data", "attributes"])
     }
 
@@ -118,6 +122,7 @@ impl ResponseColumns {
             Cell::number(started_at.0),
             Cell::number(at.0),
         ];
+        row.extend(self.has_variants.then(|| Cell::text(record.variant.as_ref().map_or("", VariantId::as_str))));
         row.extend(self.questions.cells(record.into(), data));
         row.extend(Cell::fields(attributes, &self.attributes));
         row.extend([Cell::json(data), Cell::json(attributes)]);
@@ -155,7 +160,8 @@ mod tests {
     #[test]
     fn response_has_a_column_per_question_and_attribute() {
         let survey = payload(r#"{"kind":"survey","questions":[{"id":"delta","type":"text"},{"id":"window","type":"text"}]}"#);
-        let columns = ResponseColumns::new(QuestionColumns::new(&survey, QuestionMap::default()), ["a;=1".to_owned(), "plan".to_owned()]);
+        let columns =
+            ResponseColumns::new(QuestionColumns::new(&survey, QuestionMap::default()), ["a;=1".to_owned(), "plan".to_owned()], &[]);
         let header = "user,window,state,step,revision,started_at,at,delta,data.window,$lang,\"attributes.a;'=1\",attributes.plan,data,attributes\r\n";
         assert_eq!(columns.header(), header);
         let key = ResponseKey { campaign: 1, user: UserId::parse("-5").unwrap(), window: "w1".parse().unwrap() };
@@ -170,6 +176,7 @@ mod tests {
             changed_at: LedgerTime(30),
             is_superseded: false,
             is_late: false,
+            variant: None,
         };
         let row = r#"'-5,w1,completed,2,,10,20,-5,,,,'=pro,"{""delta"":-5}","{""plan"":""=pro""}""#;
         assert_eq!(columns.rows(&[Response { key, record }]), format!("{row}\r\n"));

@@ -16,7 +16,7 @@ use crate::protocol::api::publish::{FOREVER, campaign_defaults};
 use crate::protocol::code::Code;
 use crate::services::campaigns::Campaigns;
 
-use super::bodies::{AudienceBody, CampaignEngagement, TriggerBody, percent, stop_after};
+use super::bodies::{AudienceBody, CampaignEngagement, GoalBody, TriggerBody, VariantBody, percent, stop_after};
 use super::to_problem;
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
@@ -47,8 +47,16 @@ pub struct Definition {
     stop_after: Option<BTreeMap<&'static str, u64>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     record: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    remember: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    personalize: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    goal: Option<GoalBody>,
     /// Raw values keep the payload's text.
     engagement: BTreeMap<String, Box<RawValue>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    variants: Vec<VariantBody>,
 }
 
 /// A campaign's stored revisions.
@@ -91,6 +99,10 @@ impl From<&CampaignSpec> for Definition {
             ends_at: spec.ends_at.map(|at| at.0),
             stop_after: stop_after(spec),
             record: spec.options.record.clone(),
+            variants: spec.options.variants.iter().map(VariantBody::from).collect(),
+            goal: spec.options.goal.as_ref().map(GoalBody::from),
+            remember: spec.options.remember.clone(),
+            personalize: spec.options.personalize.clone(),
             engagement,
         }
     }

@@ -5,6 +5,7 @@ pub(crate) mod history;
 pub(crate) mod answers;
 pub(crate) mod responses;
 pub(crate) mod summary;
+pub(crate) mod experiment;
 mod bodies;
 mod columns;
 

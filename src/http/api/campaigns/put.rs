@@ -45,7 +45,7 @@ use crate::http::state::Api;
             headers(("ETag" = String, description = "Identifies the saved definition. A dry run has none."))),
         (status = 200, description = "The campaign was updated or already matched. Devices that are showing it receive the new payload.", body = CampaignBody,
             headers(("ETag" = String, description = "Identifies the saved definition. A dry run has none."))),
-        (status = 409, description = "`different_engagement`: `steps`, `settle_on` and `targets` cannot change after the first offer, nor can the campaign become a draft, and `field` names the one that differs. `too_many`: the limit on active or stored campaigns, or on the campaign's layouts, is reached. `campaign_ended`: the campaign was ended with PATCH and cannot be edited."),
+        (status = 409, description = "`different_engagement`: `steps`, `settle_on` and `targets` cannot change after the first offer, nor can the campaign become a draft. The `goal` and the variants' IDs and weights cannot change after the first assignment. `field` names the one that differs. `too_many`: the limit on active or stored campaigns, or on the campaign's layouts, is reached. `campaign_ended`: the campaign was ended with PATCH and cannot be edited."),
         (status = 412, description = "`precondition_failed`: the campaign has changed since `If-Match`, or exists despite `If-None-Match`."),
     ),
 )]
@@ -60,7 +60,8 @@ pub async fn put(
     let (spec, mut faults) = campaign::read_with_schemes(&body, &id, &api.link_schemes)?;
     let (is_launch, edit_faults) = compare(&campaigns, &request, &id, &spec).await.map_err(|error| to_problem(&api, error))?;
     faults.extend(edit_faults);
-    warnings::warn(&request, faults.iter().map(ToString::to_string).collect());
+    let follow_ups = campaigns.follow_up_warnings(&spec.audience).await?;
+    warnings::warn(&request, faults.iter().map(ToString::to_string).chain(follow_ups).collect());
     let author = request.extensions().get::<Caller>().map(|caller| caller.name.clone()).unwrap_or_default();
     let change = Change::Edit(Box::new(Edit { id: rng().random(), spec, author, precondition, is_replacement: false }));
     let (outcome, view) = match run {

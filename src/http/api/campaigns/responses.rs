@@ -61,6 +61,9 @@ pub struct ResponseLine {
     /// Present if the answers arrived after the delivery had settled.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub late: Option<bool>,
+    /// The user's variant. Present if the campaign has variants.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub variant: Option<String>,
 }
 
 impl From<&Response> for ResponseLine {
@@ -76,6 +79,7 @@ impl From<&Response> for ResponseLine {
             started_at: record.started_at.0,
             at: record.at.0,
             late: record.is_late.then_some(true),
+            variant: record.variant.as_ref().map(ToString::to_string),
         }
     }
 }
@@ -95,7 +99,7 @@ pub(crate) fn empty_object() -> Box<RawValue> {
         schemas::CampaignPath,
         schemas::TimeRangeQuery,
         ("limit" = Option<u64>, Query, description = "Return only this many of the newest responses, newest first.", minimum = 1, maximum = 1000),
-        ("after" = Option<String>, Query, description = "The `Engage-Cursor` of the previous page. Requires `limit`."),
+        ("after" = Option<String>, Query, description = "The `Engage-Cursor` of the previous page. Requires `limit`.", max_length = 64),
     ),
     responses(
         (status = 200, description = "The responses, in the format selected by `Accept`.", content((ResponseLine = "application/x-ndjson"), (schemas::ResponseTable = "text/csv")),
@@ -113,6 +117,7 @@ pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request:
     }
     let (campaign, selection) = select(&api, &campaigns, &request, &query).await?;
     let questions = || QuestionColumns::new(&campaign.spec().engagement.payload, selection.map.clone());
+    let variants = &campaign.spec().options.variants;
     let failed = |error| to_problem(&api, error);
     let mut response = format.response("responses");
     if let Some(limit) = limit {
@@ -124,14 +129,14 @@ pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request:
         if format == Format::Ndjson {
             return Ok(response.body(json::lines(responses.iter().map(ResponseLine::from))));
         }
-        let columns = ResponseColumns::new(questions(), attribute_names(&responses));
+        let columns = ResponseColumns::new(questions(), attribute_names(&responses), variants);
         return Ok(response.body([columns.header(), columns.rows(&responses)].concat()));
     }
     let columns = match format {
         Format::Ndjson => None,
         Format::Csv => {
             let tally = export::scan(async { campaigns.summary(&selection, None, None).await.map_err(failed) }).await?;
-            Some(ResponseColumns::new(questions(), tally.attributes))
+            Some(ResponseColumns::new(questions(), tally.attributes, variants))
         }
     };
     let responses = campaigns.responses(selection).await.map_err(failed)?;

@@ -15,6 +15,7 @@ use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ledger::targeting::usage::ValueType;
 use crate::protocol::code::Code;
+use crate::services::campaigns::statistics::Verdict;
 
 const STATES: [State; 9] = [
     State::Queued,
@@ -77,6 +78,7 @@ pub fn of_api() -> Vec<(&'static str, Object)> {
         ),
         ("ExplainReason", one_of("The main reason why a campaign is or is not shown to a user.", &Cause::ALL)),
         ("Condition", condition()),
+        ("Verdict", one_of("How a variant compares with the baseline.", &[Verdict::Better, Verdict::Worse, Verdict::Undecided])),
         (
             "ValueType",
             one_of("The type of an attribute's value.", &[ValueType::String, ValueType::Number, ValueType::Boolean, ValueType::List]),
@@ -175,6 +177,11 @@ pub fn explain_reason() -> Ref {
     Ref::from_schema_name("ExplainReason")
 }
 
+/// Schema of a variant's verdict.
+pub fn verdict() -> Ref {
+    Ref::from_schema_name("Verdict")
+}
+
 /// Schema of a user's tags, or of the attributes of a response.
 pub fn attributes() -> Object {
     let about = "The user's token tags, as strings. A response has the tags that the user had when it began, and the stored attributes that its campaign lists in `record`.";
@@ -208,7 +215,7 @@ fn scalar() -> ObjectBuilder {
 }
 
 fn condition() -> Object {
-    let about = "A condition in GrowthBook's format, such as `{\"seats\":{\"$gt\":5}}`, with up to 100 operators, 8 levels and 16 KiB. The operators are `$eq $ne $in $nin $gt $gte $lt $lte $exists $and $or $not`, `$contains $startsWith $endsWith` for text, `$veq $vne $vgt $vgte $vlt $vlte` for versions, and `$olderThan $newerThan` for dates. All except `$eq` and `$ne` compare by meaning, so `3` equals `\"3\"`.";
+    let about = "A condition in GrowthBook's format, such as `{\"seats\":{\"$gt\":5}}`, with up to 100 operators, 8 levels and 16 KiB. The operators are `$eq $ne $in $nin $gt $gte $lt $lte $exists $and $or $not`, `$contains $startsWith $endsWith` for text, `$veq $vne $vgt $vgte $vlt $vlte` for versions, and `$olderThan $newerThan` for dates. All except `$eq` and `$ne` compare by meaning, so `3` equals `\"3\"`. In an audience, `$campaign` has the `id` of a campaign and a `match` on the user's `state`, `at`, `variant` and `answer.<question>` in it.";
     ObjectBuilder::new()
         .schema_type(Type::Object)
         .additional_properties(Some(AdditionalProperties::FreeForm(true)))
@@ -273,7 +280,12 @@ pub fn outcome() -> Ref {
 
 /// Schema of a list of outcome types.
 pub fn outcomes() -> Array {
-    ArrayBuilder::new().items(outcome()).build()
+    ArrayBuilder::new().items(outcome()).max_items(Some(OutcomeKind::ALL.len())).build()
+}
+
+/// Schema of a webhook's optional condition.
+pub fn answers_condition_option() -> OneOfBuilder {
+    or_null("Condition", "A test of `answer.<question>`, up to 4 KiB. Outcomes without answers never match.")
 }
 
 /// Schema of a publish status.
@@ -298,7 +310,7 @@ pub fn any_json() -> Object {
 
 /// Schema of an engagement's payload.
 pub fn payload() -> Object {
-    let about = "Any JSON value, up to 16 KiB. Devices receive it unchanged.";
+    let about = "Any JSON value, up to 16 KiB. Devices receive it unchanged, unless a campaign has `personalize`.";
     ObjectBuilder::new().schema_type(SchemaType::AnyValue).description(Some(about)).build()
 }
 

@@ -12,6 +12,9 @@ pub fn connect() {}
 /// Open a connection over server-sent events
 ///
 /// For clients that cannot use a WebSocket. The data of each event is one server message or an array of messages.
+///
+/// An invalid entry of `acks` or `dismissals` does not reject the hello. The response is 200, and the welcome has an
+/// `error` in that entry's position.
 #[utoipa::path(
     post, path = "/v1/stream", tag = "clients", operation_id = "stream",
     request_body(content = ref("#/components/schemas/Hello")),

@@ -96,6 +96,47 @@ pub struct Campaign {
     /// The stored attributes to copy into each response.
     #[schema(max_items = 16)]
     record: Option<Vec<String>>,
+    /// Each user is assigned one variant. Only their payloads can change after the first assignment.
+    #[schema(min_items = 2, max_items = 8)]
+    variants: Option<Vec<CampaignVariant>>,
+    goal: Option<CampaignGoal>,
+    /// The ratings, single choices or `button` whose answers `$campaign` rules can test.
+    #[schema(max_items = 4)]
+    remember: Option<Vec<String>>,
+    /// The attributes that replace placeholders in the payload's text.
+    #[schema(max_items = 16)]
+    personalize: Option<Vec<String>>,
+}
+
+/// One version of a campaign, or its control group. A `payload` replaces the campaign's, and needs the same steps and
+/// question IDs.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CampaignVariant {
+    #[schema(min_length = 1, max_length = 64, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
+    id: String,
+    /// The share of users, relative to the other variants.
+    #[schema(minimum = 1, maximum = 10_000)]
+    weight: u32,
+    #[schema(schema_with = enums::payload)]
+    payload: Option<String>,
+    /// Whether the variant's users are offered nothing. At most one variant is the control.
+    control: Option<bool>,
+}
+
+/// The event that counts as a conversion, at most once per user.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CampaignGoal {
+    /// The event's name.
+    #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
+    event: String,
+    #[serde(rename = "match")]
+    #[schema(schema_with = enums::condition_option)]
+    condition: Option<String>,
+    /// How long after the user's assignment the event counts. 1s to 365d. Defaults to 3d.
+    #[schema(pattern = r"^(0|[1-9][0-9]*)(ms|s|m|h|d)$", examples("3d"))]
+    within: Option<String>,
 }
 
 /// The events after which a campaign is offered to a user.
@@ -127,7 +168,7 @@ pub struct UserEvent {
     /// The event's name.
     #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     event: String,
-    /// Values for a trigger's `match`, up to 32 KiB. Nested objects get dotted names.
+    /// Values for the `match` of a trigger or goal, up to 32 KiB. Nested objects get dotted names.
     properties: Option<BTreeMap<String, serde_json::Value>>,
     /// Makes it safe to send the event again within 24 hours.
     #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
@@ -151,6 +192,9 @@ pub struct EstimateRequest {
 pub struct CampaignTest {
     #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     user: String,
+    /// The variant to show. A test does not assign it to the user.
+    #[schema(min_length = 1, max_length = 64, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
+    variant: Option<String>,
 }
 
 /// The campaign is not offered to new users once any of these counts is reached.
@@ -234,9 +278,10 @@ pub struct TimeRangeQuery {
     /// Include only responses whose `at` is before this time, in milliseconds since the Unix epoch.
     #[param(minimum = 0, maximum = 9_007_199_254_740_991_i64)]
     to: Option<i64>,
-    /// Include only responses that pass this JSON condition on `answer.<question>` and attributes, such as
-    /// `{"answer.score":{"$lte":6},"plan":"pro"}`.
-    #[param(rename = "match", max_length = 16384)]
+    /// Include only responses that pass this JSON condition on `answer.<question>`, `$variant` and attributes, such as
+    /// `{"answer.score":{"$lte":6},"plan":"pro"}`. Any text of the maximum length fits the limit of 64 KiB for an
+    /// encoded URL. The server accepts up to 16 KiB in a URL that fits.
+    #[param(rename = "match", max_length = 4096)]
     condition: Option<String>,
 }
 
@@ -247,7 +292,7 @@ pub struct SummaryQuery {
     /// Group by `day`, ISO `week`, `month` or `quarter`, in UTC.
     #[param(pattern = "^(day|week|month|quarter)$")]
     interval: Option<String>,
-    /// Group by the attribute with this name, or by the language of the survey with `$lang`.
+    /// Group by the attribute with this name, by `$variant`, or by the language of the survey with `$lang`.
     #[param(min_length = 1, max_length = 1024)]
     by: Option<String>,
 }
@@ -255,6 +300,7 @@ pub struct SummaryQuery {
 /// Responses as CSV, with a header row. The columns are `user`, `window`, `state`, `step`, `revision`, `started_at` and
 /// `at`, one per question, `attributes.<name>` for up to 100 attributes, and `data` and `attributes` as JSON. Text that
 /// a spreadsheet could interpret as a formula is prefixed with an apostrophe. The JSON columns have the exact values.
+/// A campaign with variants has `variant` after `at`.
 #[derive(ToSchema)]
 #[schema(value_type = String)]
 pub struct ResponseTable(String);
@@ -388,6 +434,7 @@ pub struct ReplayFrom {
 #[serde(deny_unknown_fields)]
 pub struct Webhook {
     /// Must use HTTPS. HTTP is allowed only for loopback addresses, and only if the node itself listens on loopback.
+    /// To keep a Slack or Teams URL, send its masked form.
     #[schema(max_length = 2048, examples("https://app.example/hooks/engage"))]
     url: String,
     /// Outcome types to send. Defaults to all.
@@ -396,6 +443,10 @@ pub struct Webhook {
     /// Only send outcomes with these campaign or engagement IDs. By default there is no filter.
     #[schema(max_items = 100)]
     campaigns: Option<Vec<String>>,
+    #[schema(schema_with = enums::answers_condition_option)]
+    r#match: Option<String>,
+    /// Posts readable chat messages instead of signed JSON. `outcomes` then defaults to finished responses.
+    format: Option<crate::services::webhooks::ChatFormat>,
     /// Maximum number of outcomes per message. Defaults to 100.
     #[schema(minimum = 1, maximum = 1000)]
     batch: Option<u16>,

@@ -1,0 +1,84 @@
+//! Endpoints and types for a campaign's variants and goal.
+
+use reqwest::Method;
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
+
+use super::campaign::path;
+use super::{Api, ApiError, CampaignTest};
+
+/// One version of a campaign, or its control group.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct CampaignVariant {
+    pub id: String,
+    /// The share of users, relative to the other variants.
+    pub weight: u32,
+    /// `None` if the variant uses the campaign's payload, and in lists.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub payload: Option<Box<RawValue>>,
+    /// Whether the variant's users are offered nothing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub control: bool,
+}
+
+/// The event that counts as a conversion.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct CampaignGoal {
+    pub event: String,
+    /// The condition on the event's properties.
+    #[serde(rename = "match", skip_serializing_if = "Option::is_none")]
+    pub condition: Option<Value>,
+    /// How long after the assignment the event counts, such as `3d`.
+    pub within: String,
+}
+
+/// The result of [`Api::campaign_experiment`].
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Experiment {
+    /// The ID of the variant that the others are compared with.
+    pub baseline: String,
+    /// Whether the assignments differ from the weights by more than chance explains.
+    pub sample_ratio_mismatch: bool,
+    pub variants: Vec<VariantResult>,
+}
+
+/// The user counts of one variant, and its comparison with the baseline.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct VariantResult {
+    pub id: String,
+    pub assigned: u64,
+    pub shown: u64,
+    pub converted: u64,
+    /// Users whose time to convert has passed. The comparison uses only these users.
+    pub matured: u64,
+    pub matured_converted: u64,
+    /// The conversion rate minus the baseline's.
+    pub difference: Option<f64>,
+    /// A 95 % confidence sequence for `difference`. `None` until there are enough users.
+    pub interval: Option<[f64; 2]>,
+    /// `better`, `worse` or `undecided`.
+    pub verdict: String,
+}
+
+impl Api {
+    /// Returns the conversions of each variant: `GET /v1/campaigns/{id}/experiment`.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found`, also for a campaign with neither variants nor a goal.
+    pub async fn campaign_experiment(&self, id: &str) -> Result<Experiment, ApiError> {
+        self.json(self.request(Method::GET, &format!("{}/experiment", path(id)))).await
+    }
+
+    /// Like [`Api::test_campaign`], with the payload of one variant.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `bad_request` for an unknown variant or the control.
+    pub async fn test_variant(&self, id: &str, user: &str, variant: &str) -> Result<CampaignTest, ApiError> {
+        self.json(self.request(Method::POST, &format!("{}/test", path(id))).json(&json!({"user": user, "variant": variant}))).await
+    }
+}
