@@ -159,6 +159,10 @@ mutants! {
     StaleDataWins,
     /// A delivery is offered to a device that does not match its `show_on`.
     ShowOnIgnored,
+    /// A merge does not subtract the discarded assignment from the counters of its variant.
+    MergeCountsBothVariants,
+    /// Every goal event of a user counts as a conversion.
+    ConvertsTwice,
 }
 
 /// Environment variable that holds the name of the active mutant, or [`NONE`].

@@ -27,6 +27,7 @@
 //! | [`acks_first`] | `G9` |
 //! | [`withdrawn`] | `G10` |
 //! | [`responses`] | `G11`, `G12` |
+//! | [`variants`](rules::variants) | `G13` |
 //! | [`phantom`] | `phantom` |
 //! | [`live`] | `twice`, `in flight` |
 //! | [`offer_count`] | `max offers` |
@@ -41,7 +42,7 @@
 //! Inconsistent entries are reported under the rule `history`, because a malformed history proves nothing.
 //!
 //! `tests/planted.rs` shows that each rule detects violations, and `tests/unusual.rs` guards against false positives.
-//! `tests/responses.rs` and `tests/triggers.rs` have both kinds of cases for G11, G12 and triggers.
+//! `tests/responses.rs`, `tests/variants.rs` and `tests/triggers.rs` have both kinds for G11 to G13 and triggers.
 
 pub mod rules;
 #[cfg(test)]
@@ -113,8 +114,13 @@ const RULES: &[fn(&Facts<'_>) -> Vec<Violation>] = &[
 
 /// Rules that use user IDs as recorded. Before a merge, each ID has its own replay buffer, and neither ledger times nor
 /// outcomes are ordered across IDs.
-const RULES_OF_IDS: &[fn(&Facts<'_>) -> Vec<Violation>] =
-    &[rules::buffer::violations, rules::server_time::violations, rules::hooked::violations, rules::triggers::violations];
+const RULES_OF_IDS: &[fn(&Facts<'_>) -> Vec<Violation>] = &[
+    rules::buffer::violations,
+    rules::server_time::violations,
+    rules::hooked::violations,
+    rules::triggers::violations,
+    rules::variants::violations,
+];
 
 /// Checks a history against all rules.
 #[must_use]

@@ -14,6 +14,7 @@ use crate::caller::{Caller, get, parse_json, parse_json_lines};
 use crate::campaigns;
 use crate::context::{Context, Phase, is_for_each_device, sleep_ms};
 use crate::coverage;
+use crate::experiment;
 use crate::export;
 use crate::record::{number, text};
 use crate::webhook;
@@ -297,7 +298,7 @@ impl Inspector {
             let lines = parse_json_lines(&response.body);
             let Some(last) = lines.last() else { return };
             after = format!("&after={}", encode(text(last, "cursor")));
-            for line in &lines {
+            for line in lines.iter().filter(|line| line["id"] != experiment::ID) {
                 self.record_outcome(line);
             }
         }

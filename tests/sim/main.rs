@@ -25,6 +25,7 @@ mod coverage;
 mod device;
 mod device_state;
 mod engagements;
+mod experiment;
 mod export;
 mod fault_injector;
 mod final_checks;

@@ -25,6 +25,8 @@ use crate::population::Population;
 
 /// The maximum average interval between publishes in runs with a tight buffer.
 const TIGHT_EVERY_MS: u64 = 300;
+/// Selects the seeds with an experiment, and avoids the regression seeds that found their bug without one.
+const EXPERIMENT_REMAINDERS: [u64; 7] = [5, 6, 13, 20, 27, 28, 29];
 
 /// The inputs of a run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -34,6 +36,8 @@ pub struct Plan {
     pub population: Population,
     pub responses: ResponsePlan,
     pub trigger: Option<TriggerPlan>,
+    /// Whether an experiment runs. It replaces the campaigns for everyone, which would reach its participants too.
+    pub has_experiment: bool,
     /// The length of the safety phase, in which faults are injected. Afterwards all faults are healed, and every
     /// accepted delivery must settle.
     pub safety_ms: u64,
@@ -58,7 +62,9 @@ impl Plan {
         let population = draw_population(seed, &cluster);
         let responses = responses::draw(&mut stream(seed, "responses"), seed);
         let trigger = triggers::draw(&mut stream(seed, "triggers"), population.users, responses);
-        let plan = Plan { seed, cluster, population, responses, trigger, safety_ms, faults };
+        // A full response store stops offers, which reveal the variants.
+        let has_experiment = EXPERIMENT_REMAINDERS.contains(&(seed % 31)) && responses.store_bytes.is_none();
+        let plan = Plan { seed, cluster, population, responses, trigger, has_experiment, safety_ms, faults };
         if let Err(error) = rules::check(&plan) {
             panic!("the plan of seed {seed} breaks a rule: {error}");
         }

@@ -24,6 +24,7 @@ use crate::child;
 use crate::client_net::ClientNet;
 use crate::context::Context;
 use crate::coverage;
+use crate::experiment;
 use crate::fault_injector::FaultInjector;
 use crate::final_checks::{self, Checks, Findings};
 use crate::host::Host;
@@ -255,7 +256,8 @@ async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan) {
         tokio::task::spawn_local(webhook::run(context.clone(), seed ^ 0x686f_6f6b));
     }
     let mut workloads = publisher::start(&context, seed ^ 0x7075_626c);
-    workloads.push(campaigns::start(&context, seed ^ 0x6361_6d70));
+    let start_campaigns = if plan.has_experiment { experiment::start } else { campaigns::start };
+    workloads.push(start_campaigns(&context, seed ^ 0x6361_6d70));
     workloads.push(visitors::start(&context, seed ^ 0x7669_7369));
     if responses.has_survey {
         workloads.push(survey::start(&context, seed ^ 0x7375_7276));

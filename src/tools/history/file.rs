@@ -170,6 +170,8 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Trigger { .. }
         | Event::Track { .. }
         | Event::Tracked { .. }
+        | Event::Variant { .. }
+        | Event::Experiment { .. }
         | Event::Replica { .. } => {
             return Ok(());
         }

@@ -155,6 +155,14 @@ pub struct Window {
     pub closes_at: u64,
 }
 
+/// The counts that the API reports for one variant of an experiment.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct VariantCounts {
+    pub assigned: usize,
+    pub converted: usize,
+}
+
 /// The content of an [`Entry`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "e", rename_all = "snake_case", deny_unknown_fields)]
@@ -351,6 +359,19 @@ pub enum Event {
         user: String,
         id: String,
     },
+    Variant {
+        campaign: String,
+        user: String,
+        variant: String,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        window: Option<String>,
+    },
+    Experiment {
+        campaign: String,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        control: Option<String>,
+        variants: BTreeMap<String, VariantCounts>,
+    },
 }
 
 impl Event {
@@ -396,6 +417,8 @@ impl Event {
             Event::Trigger { .. } => "trigger",
             Event::Track { .. } => "track",
             Event::Tracked { .. } => "tracked",
+            Event::Variant { .. } => "variant",
+            Event::Experiment { .. } => "experiment",
         }
     }
 

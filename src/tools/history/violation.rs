@@ -83,7 +83,9 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
         | Event::Exported { id } => *id == key.id,
         Event::Erase { user } | Event::Erased { user } => *user == key.user,
         Event::Trigger { campaign, .. } => *campaign == key.id,
-        Event::Track { campaign, user, .. } | Event::Tracked { campaign, user, .. } => names(user, campaign),
+        Event::Track { campaign, user, .. } | Event::Tracked { campaign, user, .. } | Event::Variant { campaign, user, .. } => {
+            names(user, campaign)
+        }
         _ => false,
     };
     let is_relevant = |entry: &&Entry| {

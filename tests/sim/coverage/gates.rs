@@ -78,6 +78,12 @@ pub const PATHS: &[(&str, u64)] = &[
     ("trigger_reached", 1),
     ("trigger_one_short", 1),
     ("event_resent", 1),
+    // Experiments count each user once. About one seed in five has an experiment.
+    ("variant_offered", 10),
+    ("variant_control", 3),
+    ("participant_merged", 3),
+    ("participant_reset", 1),
+    ("goal_resent", 1),
     // Responses survive faults and a small feed, and erasures remove them.
     ("response_checked", 100),
     ("response_in_progress", 5),

@@ -61,6 +61,9 @@ pub(crate) fn without_erased(entries: &[Entry]) -> Option<Vec<Entry>> {
             Event::Publish(Publish { call, user, .. }) | Event::TakeBack { call, user, .. } if is_erased(user) => {
                 calls.insert(*call);
             }
+            Event::Variant { campaign, user, .. } if is_erased(user) => {
+                engagements.insert(campaign.as_str());
+            }
             Event::Welcome { session, .. } => was_connected |= sessions.contains(session),
             _ => {}
         }
@@ -69,7 +72,8 @@ pub(crate) fn without_erased(entries: &[Entry]) -> Option<Vec<Entry>> {
     let is_affected = |what: &Event| match what {
         // Totals still count an erased user. A connected user receives a campaign even without an offer.
         Event::Counted { id, .. } => was_connected || engagements.contains(id.as_str()),
-        Event::Track { user, .. } | Event::Tracked { user, .. } => is_erased(user),
+        Event::Experiment { campaign, .. } => engagements.contains(campaign.as_str()),
+        Event::Track { user, .. } | Event::Tracked { user, .. } | Event::Variant { user, .. } => is_erased(user),
         _ => {
             what.key().is_some_and(|key| is_erased(&key.user))
                 || session_of(what).is_some_and(|session| sessions.contains(&session))

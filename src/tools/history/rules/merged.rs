@@ -54,7 +54,7 @@ fn users(what: &mut Event) -> Vec<&mut String> {
         Event::Publish(Publish { user, .. }) | Event::TakeBack { user, .. } | Event::TakenBack { user, .. } | Event::Merge { user, .. } => {
             vec![user]
         }
-        Event::Track { user, .. } | Event::Tracked { user, .. } => vec![user],
+        Event::Track { user, .. } | Event::Tracked { user, .. } | Event::Variant { user, .. } => vec![user],
         Event::Hello { user, open, .. } => std::iter::once(user).chain(open.iter_mut().map(|key| &mut key.user)).collect(),
         Event::Published { key, .. } => key.iter_mut().map(|key| &mut key.user).collect(),
         Event::Offer { key, .. }

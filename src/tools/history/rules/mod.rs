@@ -24,4 +24,5 @@ pub mod merged;
 pub mod campaigns;
 pub mod responses;
 pub mod triggers;
+pub mod variants;
 pub(super) mod erased;

@@ -7,3 +7,4 @@ mod planted;
 mod responses;
 pub(super) mod samples;
 mod triggers;
+mod variants;
