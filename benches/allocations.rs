@@ -8,11 +8,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use engage::ledger::campaign::experiment::Goal;
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
 use engage::ledger::model::command::{Ack, Attach, By, Departure};
 use engage::ledger::model::effect::Action;
 use engage::ledger::model::engagement::{Engagement, Payload};
-use engage::ledger::model::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, UserId, WindowId};
+use engage::ledger::model::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, EventName, UserId, WindowId};
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::PublishReply;
 use engage::ledger::model::time::{LedgerTime, Millis};
@@ -182,11 +183,12 @@ fn ledger() {
     queued.report("ledger: publish to an offline user", 2.0);
 }
 
-/// Measures the memory retained for each user who has completed a campaign.
-fn completed_campaign_memory() {
+/// Measures the memory retained for each user who has completed a campaign, before and after the user is packed.
+fn completed_campaign_memory(what: &str, goal: Option<Goal>) -> [f64; 2] {
     let mut fixture = Fixture::new();
     let engagement = Engagement { window: Some(LIFETIME), is_forever: true, ..Engagement::new(nps(), Payload(Bytes::from_static(b"{}"))) };
-    let spec = CampaignSpec::new(engagement, Audience::Everyone);
+    let mut spec = CampaignSpec::new(engagement, Audience::Everyone);
+    spec.options.goal = goal;
     fixture.apply(Command::ChangeCampaign { id: nps(), change: Change::Put(Box::new(spec)) });
     let before = BYTES.get() - FREED.get();
     for number in 0..CAMPAIGN_USERS {
@@ -201,6 +203,7 @@ fn completed_campaign_memory() {
         fixture.apply(Command::Ack { user: user.clone(), by, ack });
         fixture.apply(Command::Detach { user, device: device(), connection: connection(number), departure: Departure::Closed });
     }
+    let held_hot = (BYTES.get() - FREED.get() - before) as f64 / CAMPAIGN_USERS as f64;
     // The ledger compacts a window's state when the window closes.
     let (later, started, mut longest) = (fixture.now + 3 * DAY, clock::monotonic(), Duration::ZERO);
     while let Some(due) = fixture.ledger.next_due().filter(|due| due.0 <= later) {
@@ -212,7 +215,8 @@ fn completed_campaign_memory() {
     let per_user = (clock::monotonic() - started) / u32::try_from(CAMPAIGN_USERS).expect("the count fits in a u32");
     println!("closing all windows: {per_user:.1?} per user; longest step: {longest:.1?}");
     let held = (BYTES.get() - FREED.get() - before) as f64 / CAMPAIGN_USERS as f64;
-    println!("{:<58} {:>6} {held:>8.0}", "retained per user after a completed campaign", "");
+    println!("{:<58} {:>6} {held:>8.0}", format!("retained per user after a completed {what}"), "");
+    [held_hot, held]
 }
 
 fn nps() -> EngagementId {
@@ -255,7 +259,11 @@ fn messages() {
 
 fn main() {
     println!("{:<58} {:>6} {:>8}", "path", "times", "bytes");
-    completed_campaign_memory();
+    let goal = Goal { event: EventName::parse("export").expect("a valid name"), condition: None, within: Millis(DAY) };
+    let (plain, assigned) = (completed_campaign_memory("campaign", None), completed_campaign_memory("experiment", Some(goal)));
+    let added = (assigned[0] - plain[0]).max(assigned[1] - plain[1]);
+    println!("{:<58} {:>6} {added:>8.0}", "added per user by an assignment", "");
+    assert!(added <= 48.0, "an assignment exceeds its budget of 48 bytes");
     ledger();
     log();
     messages();

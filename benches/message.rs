@@ -43,6 +43,8 @@ fn write(criterion: &mut Criterion) {
         stored: None,
     };
     let offer = Offer {
+        variant: None,
+        values: None,
         id,
         window,
         scope: Scope::User,

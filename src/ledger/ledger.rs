@@ -217,7 +217,10 @@ impl Ledger {
                 })
             }
             Command::Test { user, campaign } => {
-                Reply::Test(self.with_any_user(&user, effects, |user, context| user.start_test(context, &campaign)))
+                Reply::Test(self.with_any_user(&user, effects, |user, context| user.start_test(context, &campaign, None)))
+            }
+            Command::TestVariant { user, campaign, variant } => {
+                Reply::Test(self.with_any_user(&user, effects, |user, context| user.start_test(context, &campaign, Some(&variant))))
             }
             Command::StartPicker { user } => self.with_any_user(&user, effects, User::start_picker).map_or(Reply::Full, Reply::Picker),
             Command::WithdrawPicker { user } => Reply::Picker(self.with_user(&user, effects, User::withdraw_picker).flatten()),
@@ -786,7 +789,7 @@ impl Ledger {
     #[must_use]
     pub fn deliveries_at(&self, at: LedgerTime, user: &UserId, (after, limit): (u64, usize)) -> Vec<DeliveryView> {
         let Some(user) = self.user_with_campaign_changes(user) else { return Vec::new() };
-        let mut views = self.decodable(user.delivery_views(at.max(self.now)));
+        let mut views = self.decodable(user.delivery_views(&self.campaigns, at.max(self.now)));
         views.retain(|view| view.sequence > after);
         if let Some(last) = limit.checked_sub(1).and_then(|last| views.get(last)).map(|view| view.sequence) {
             views.retain(|view| view.sequence <= last);
@@ -798,7 +801,7 @@ impl Ledger {
     /// timeline can be slow, so it is left to the caller.
     #[must_use]
     pub fn engagement_parts(&self, user: &UserId, id: &EngagementId) -> Option<(Vec<DeliveryView>, OutcomeLog)> {
-        let deliveries = self.decodable(self.user_with_campaign_changes(user)?.engagement_views(id, self.now));
+        let deliveries = self.decodable(self.user_with_campaign_changes(user)?.engagement_views(&self.campaigns, id, self.now));
         if deliveries.is_empty() { None } else { Some((deliveries, self.outcomes.clone())) }
     }
 

@@ -22,6 +22,7 @@
 //! | Does a campaign select a user? | `Subject::exclusions` | `campaign/selection.rs` |
 //! | When is a campaign's offer withdrawn? | `User::withdraw_ineligible` | `campaign/eligibility.rs` |
 //! | When does an event trigger a campaign? | `User::track` | `targeting/progress.rs` |
+//! | Which variant does a user get, and who converts? | `User::assign`, `User::convert` | `campaign/assignment.rs` |
 //! | Which answers are stored? | `User::record` | `responses/record.rs` |
 //!
 //! # Layout
@@ -30,6 +31,7 @@
 //! - [`user`]: the state of one user and the delivery rules.
 //! - [`campaign`]: engagements that go to many users.
 //! - [`targeting`]: attributes, conditions, triggers and tests of campaigns.
+//! - [`personalize`]: substituting a user's values into a payload. Commands do not call it.
 //! - [`audit`]: the log of administrative requests.
 //! - [`capacity`]: which data a nearly full ledger still accepts.
 //! - [`merge`]: merging two user IDs.
@@ -69,6 +71,7 @@ pub mod storage;
 mod quiet;
 pub mod campaign;
 pub mod targeting;
+pub mod personalize;
 pub mod audit;
 pub mod capacity;
 pub mod merge;

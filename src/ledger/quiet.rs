@@ -48,7 +48,8 @@ impl Ledger {
     }
 
     fn has_campaign_for(&self, (id, user): (&UserId, Option<&User>), attach: &Attach, at: LedgerTime) -> bool {
-        let campaigns = self.campaigns.for_user(&Subject::connecting(id, user, &attach.tags, (at, self.settings.version)));
+        let subject = Subject::connecting((id, user), &attach.tags, &self.campaigns, (at, self.settings.version));
+        let campaigns = self.campaigns.for_user(&subject);
         let is_new = |id| user.is_none_or(|user| !user.has_received(&self.campaigns, (at, self.settings.version), id));
         campaigns.iter().any(|id| is_new(id) && self.campaigns.device_filter(id, at).accepts(&attach.context))
     }

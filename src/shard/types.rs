@@ -164,6 +164,7 @@ pub fn command_bytes(command: &Command) -> u64 {
         | Command::ResponseStore { .. }
         | Command::List { .. }
         | Command::Test { .. }
+        | Command::TestVariant { .. }
         | Command::StartPicker { .. }
         | Command::WithdrawPicker { .. }
         | Command::SignOut { .. }
@@ -187,7 +188,7 @@ fn campaign_bytes(spec: &CampaignSpec) -> usize {
         Audience::Tags(tags) => tags.iter().flat_map(|(key, values)| values.iter().chain([key])).map(String::len).sum(),
         Audience::Everyone | Audience::Listed | Audience::Match(_) => 0,
     };
-    256 + spec.engagement.payload.0.len() + tag_bytes + spec.targeting_bytes()
+    256 + spec.payload_bytes() + tag_bytes + spec.targeting_bytes()
 }
 
 fn ack_bytes(ack: &crate::ledger::model::command::Ack) -> usize {

@@ -348,6 +348,7 @@ fn line(action: &Action) -> String {
         Action::Close(CloseReason::Forgotten) => "close forgotten".to_string(),
         Action::Close(CloseReason::SignedOut) => "close signed out".to_string(),
         Action::Close(CloseReason::Merged) => "close merged".to_string(),
+        Action::PersonalUpdate { id, revision, values, .. } => format!("update {id} to {revision} with {values:?}"),
         Action::Update { id, revision, payload, .. } => format!("update {id} to {revision}: {}", String::from_utf8_lossy(&payload.0)),
     }
 }

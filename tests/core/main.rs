@@ -16,6 +16,8 @@ mod targeting;
 mod write_times;
 mod conditions;
 mod eligibility;
+mod experiments;
+mod follow_ups;
 mod samples;
 mod capacity;
 mod audit;

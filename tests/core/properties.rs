@@ -631,7 +631,7 @@ impl World {
                     self.screens.remove(&effect.connection);
                     self.live.retain(|_, connection| *connection != effect.connection);
                 }
-                Action::Update { id, window, .. } => {
+                Action::Update { id, window, .. } | Action::PersonalUpdate { id, window, .. } => {
                     // An update may reach a connection that is closing or has just settled the delivery. The edge drops
                     // it.
                     let screen = self.screens.get(&effect.connection);

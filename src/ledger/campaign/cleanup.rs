@@ -1,4 +1,5 @@
 //! Frees the leftovers of withdrawn campaigns: event counts, listings, and records of deliveries that were never offered.
+//! Assignments and remembered results stay until their campaign is deleted.
 //!
 //! The sweep skips cold users, who own most of this data. A separate, slower scan therefore visits all users after a
 //! campaign is ended or deleted.
@@ -77,6 +78,7 @@ impl User {
         let mut listings = self.profile.iter().flat_map(|profile| &profile.listed);
         counts.any(|progress| campaigns.is_gone(&progress.campaign, progress.campaign_number))
             || listings.any(|listing| campaigns.is_gone(&listing.id, listing.campaign_number))
+            || self.participations.iter().any(|own| campaigns.is_deleted(own.campaign_number))
             || self.settled.iter().any(|record| is_leftover(&record, campaigns))
     }
 
@@ -88,6 +90,7 @@ impl User {
                 targeting.progress.retain(|progress| !context.campaigns.is_gone(&progress.campaign, progress.campaign_number));
             }
         }
+        self.participations = self.participations.iter().filter(|own| !context.campaigns.is_deleted(own.campaign_number)).collect();
         let records: Vec<Settled> = self.settled.iter().filter(|record| is_leftover(record, context.campaigns)).collect();
         records.iter().for_each(|record| self.remove_record(context, record));
     }

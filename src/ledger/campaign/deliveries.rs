@@ -4,7 +4,7 @@
 //! and withdrawn when it is withdrawn.
 
 use super::registry::{Campaigns, Due, Listable};
-use crate::ledger::model::effect::Action;
+use crate::ledger::model::effect::{Action, PersonalValues};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::limits::Settings;
 use crate::ledger::model::reply::{ExceededLimit, ListReply, State};
@@ -12,6 +12,7 @@ use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ledger::storage::content::Content;
+use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::user::context::{Context, OutcomeSubject};
 use crate::ledger::user::delivery::{Delivery, Ending};
 use crate::ledger::user::profile::Listing;
@@ -33,9 +34,9 @@ impl User {
         let mut index = 0;
         while self.replay.copies_count() > 0 && index < self.replay.len() {
             let delivery = self.replay.get(index);
-            match context.campaigns.due_of(&delivery.content) {
+            match context.campaigns.due_of(delivery) {
                 // The first offer raced with an edit that assumed there was none, so the user starts again.
-                Some(due) if delivery.state > State::Queued && !has_same_flow(&delivery.content, &due.content) => {
+                Some(due) if !due.is_deliverable || delivery.state > State::Queued && !has_same_flow(&delivery.content, &due.content) => {
                     self.settle(context, index, Ending::because(State::Withdrawn, Reason::Reset));
                 }
                 Some(due) if delivery.is_of_campaign() && !is_up_to_date(delivery, &due, context.settings.window_length) => {
@@ -98,7 +99,7 @@ impl User {
     /// Returns whether any campaign delivery differs from the current state of its campaign.
     pub fn has_outdated_copies(&self, campaigns: &Campaigns, window_length: Millis) -> bool {
         let is_outdated = |delivery: &Delivery| {
-            delivery.is_of_campaign() && campaigns.due_of(&delivery.content).is_none_or(|due| !is_up_to_date(delivery, &due, window_length))
+            delivery.is_of_campaign() && campaigns.due_of(delivery).is_none_or(|due| !is_up_to_date(delivery, &due, window_length))
         };
         self.replay.copies_count() > 0 && self.replay.iter().any(is_outdated)
     }
@@ -117,7 +118,9 @@ impl User {
         if self.merge_wait_until(context.settings).is_some_and(|until| until > context.at) {
             return;
         }
-        for id in context.campaigns.for_user(&self.subject(context)) {
+        let (mut selected, bytes_before) = (context.campaigns.for_user(&self.subject(context)), self.participations.bytes());
+        selected.sort_by_key(|id| !context.campaigns.followed.contains(id));
+        for id in selected {
             if self.has_received(context.campaigns, (context.at, context.settings.version), &id) {
                 continue;
             }
@@ -131,11 +134,16 @@ impl User {
                 return;
             }
             self.create_campaign_delivery(context, &id);
+            // Another campaign may require or exclude the variant that was just assigned.
+            if self.participations.bytes() > bytes_before && context.campaigns.followed.contains(&id) {
+                return self.join_campaigns(context);
+            }
         }
+        self.schedule_follow_ups(context);
         self.evaluated_change = context.campaigns.changes();
     }
 
-    /// Returns whether an open delivery or a record of this ID blocks the campaign.
+    /// Returns whether an open delivery, a record of this ID or the control group blocks the campaign.
     pub(crate) fn has_received(&self, campaigns: &Campaigns, (at, version): (LedgerTime, Version), id: &EngagementId) -> bool {
         // A delivery that expired unseen before a postponed start does not count.
         let is_void = |record: &Settled| version.postponed_campaign_redelivers() && campaigns.expired_prematurely(id, record, version);
@@ -149,6 +157,7 @@ impl User {
         self.spreads.iter().any(|spread| spread.is_of(id))
             || self.replay.of(id).next().is_some()
             || self.settled.of(id).any(|record| is_blocking_campaign(&record))
+            || !self.participations.is_empty() && campaigns.get(id).is_some_and(|campaign| self.is_in_control(campaign))
     }
 
     /// Removes the record of a delivery that expired before the user's turn. Returns whether that delivery had been
@@ -167,8 +176,24 @@ impl User {
         early.turn.map(|turn| turn.was_offered)
     }
 
+    /// Ends a control user's wait for a campaign.
+    fn hold_back(&mut self, context: &mut Context<'_>, content: &Content) {
+        self.finish_trigger(content.campaign());
+        let mut listed = self.profile.iter_mut().flat_map(|profile| &mut profile.listed);
+        if let Some(listing) = listed.find(|listing| content.campaign() == Some(listing.campaign_number) && listing.is_waiting) {
+            listing.is_waiting = false;
+            context.campaigns.count(content, |totals| totals.waiting -= 1);
+        }
+    }
+
+    /// Assigns the user and creates the delivery. Control users pass the same checks first, so the arms are comparable.
     fn create_campaign_delivery(&mut self, context: &mut Context<'_>, id: &EngagementId) {
-        let Some(due) = context.campaigns.due(id) else { return };
+        let experiment = context.campaigns.get(id).filter(|campaign| campaign.is_experiment()).cloned();
+        let arm = experiment.and_then(|campaign| self.assign(context, &campaign));
+        let Some(due) = context.campaigns.due(id, arm) else { return };
+        if !due.is_deliverable {
+            return self.hold_back(context, &due.content);
+        }
         let ended_early = self.remove_premature_record(context, &due);
         self.last_sequence += 1;
         let window = context.next_window();
@@ -183,9 +208,9 @@ impl User {
             ended: None,
             content: due.content.clone(),
         };
-        self.replay.insert(spread.into_delivery());
+        self.replay.insert(Delivery { arm, ..spread.into_delivery() });
         self.mark_delivered(due.content.campaign());
-        context.report(OutcomeKind::Published, OutcomeSubject::engagement(id.clone(), Some(window)));
+        context.report(OutcomeKind::Published, OutcomeSubject { arm, ..OutcomeSubject::engagement(id.clone(), Some(window)) });
         let listing = self.profile.as_mut().and_then(|profile| {
             profile.listed.iter_mut().find(|listing| due.content.campaign() == Some(listing.campaign_number) && listing.is_waiting)
         });
@@ -262,7 +287,7 @@ impl User {
     pub fn send_update(&self, context: &mut Context<'_>, delivery: &mut Delivery) {
         let connections: Vec<_> = delivery.holders().iter().filter_map(|holder| self.devices.connection_of(&holder.device)).collect();
         for connection in connections.into_iter().filter(|_| !mutant!(UpdateNotSent)) {
-            context.send(connection, update_of(delivery));
+            context.send(connection, self.update_of(context.campaigns, delivery));
             delivery.mark_content_sent();
         }
     }
@@ -272,12 +297,24 @@ impl User {
         self.reserve_record(context)?;
         if context.bytes_left < crate::ledger::user::state::DELIVERY_BYTES { Err(ExceededLimit::Ledger) } else { Ok(()) }
     }
-}
 
-/// Builds the update message for a delivery whose payload changed.
-pub(crate) fn update_of(delivery: &Delivery) -> Action {
-    let content = &delivery.content;
-    Action::Update { id: content.id(), window: delivery.window, payload: content.payload(), revision: content.revision() }
+    /// Builds the update message for a delivery whose payload changed.
+    pub(crate) fn update_of(&self, campaigns: &Campaigns, delivery: &Delivery) -> Action {
+        let (id, window, payload, revision) = (delivery.id(), delivery.window, delivery.content.payload(), delivery.content.revision());
+        match self.personal_values(campaigns, delivery) {
+            Some(values) => Action::PersonalUpdate { id, window, payload, revision, values: Box::new(values) },
+            None => Action::Update { id, window, payload, revision },
+        }
+    }
+
+    /// Returns the user's values if the delivery's campaign is personalised. A token tag overrides an attribute.
+    pub(crate) fn personal_values(&self, campaigns: &Campaigns, delivery: &Delivery) -> Option<PersonalValues> {
+        let campaign = (delivery.is_of_campaign() || delivery.is_test).then(|| campaigns.get(&delivery.id()))??;
+        let names = Some(&campaign.spec().options.personalize).filter(|names| !names.is_empty())?;
+        let tags = self.profile.as_ref().and_then(|profile| profile.tags.as_ref()).map(Attributes::from_tags);
+        let value = |name: &str| tags.as_ref().and_then(|tags| tags.get(name)).or_else(|| self.targeting()?.attributes.get(name)).cloned();
+        Some(PersonalValues(names.iter().map(|name| (name.clone(), value(name))).collect()))
+    }
 }
 
 /// Returns `closes_at` and `expires_at` for a campaign delivery.

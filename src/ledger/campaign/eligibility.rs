@@ -19,8 +19,8 @@ impl Delivery {
 }
 
 impl User {
-    pub(super) fn subject<'a>(&'a self, context: &Context<'a>) -> Subject<'a> {
-        Subject::of(context.user, self, (context.at, context.settings.version))
+    pub(super) fn subject<'a>(&'a self, context: &'a Context<'_>) -> Subject<'a> {
+        Subject::of(context.user, self, context.campaigns, (context.at, context.settings.version))
     }
 
     /// Returns whether a delivery may still be offered. Once the user has seen it, the user may always finish it.

@@ -39,13 +39,17 @@ pub enum Cause {
     Open,
     Settled,
     Device,
+    Control,
 }
 
 impl Cause {
     /// All variants.
-    pub const ALL: [Cause; 15] = {
+    pub const ALL: [Cause; 16] = {
         use Cause::*;
-        [Draft, Scheduled, Paused, Ended, Storage, Audience, Percent, Trigger, Spacing, Group, Page, Offline, Open, Settled, Device]
+        [
+            Draft, Scheduled, Paused, Ended, Storage, Audience, Percent, Trigger, Spacing, Group, Page, Offline, Open, Settled, Device,
+            Control,
+        ]
     };
 }
 
@@ -80,7 +84,7 @@ impl Ledger {
     /// Explains every campaign that is not deleted, newest first.
     pub(crate) fn explain(&self, id: &UserId, at: LedgerTime) -> Vec<Explanation> {
         let user = self.user_with_campaign_changes(id).unwrap_or_default();
-        let inquiry = Inquiry { ledger: self, user: &user, subject: Subject::of(id, &user, (at, self.settings.version)) };
+        let inquiry = Inquiry { ledger: self, user: &user, subject: Subject::of(id, &user, &self.campaigns, (at, self.settings.version)) };
         let mut all: Vec<&StoredCampaign> =
             self.campaigns.by_id.values().filter(|stored| !stored.snapshot.campaign.is_taken_back()).collect();
         all.sort_by_key(|stored| Reverse(stored.snapshot.campaign.number));
@@ -105,11 +109,17 @@ impl Inquiry<'_> {
             let device = || self.no_matching_device(campaign).filter(|_| delivery.holders().is_empty());
             return finding.or_else(device).unwrap_or_else(|| self.open(delivery));
         }
+        if self.user.is_in_control(campaign) {
+            return (Cause::Control, "the user is in the control group, which is offered nothing".into());
+        }
         let finding = self.settled(campaign).or_else(storage).or_else(|| self.excluded(campaign));
         let finding = finding.or_else(|| self.untriggered(campaign).filter(|_| !self.subject.has_unused_trigger(campaign)));
         finding.or_else(|| self.no_matching_device(campaign)).unwrap_or(match self.subject.presence {
             _ if self.ledger.capacity() == Capacity::Full => LEDGER_FULL,
             Presence::Offline => NOT_CONNECTED,
+            Presence::Connected if !campaign.spec().options.variants.is_empty() => {
+                (Cause::Open, "the user matches and gets a variant by the next page view".into())
+            }
             Presence::Connected => (Cause::Open, "the user matches and is offered the campaign by the next page view".into()),
         })
     }

@@ -6,12 +6,18 @@
 //! `selection` decides which users a campaign reaches, and [`explain`] puts that decision into words.
 //! `eligibility` applies it again until a delivery is shown, and [`sample`] counts an audience.
 //! `cleanup` frees the data that a withdrawn campaign leaves behind, and [`revisions`] keeps the history of edits.
+//! [`experiment`] and `assignment` split users into variants, and [`follow_up`] lets an audience test earlier results.
+//! `participation` stores a user's data for both.
 
 pub mod registry;
 pub(super) mod cleanup;
 pub(super) mod collection;
 pub(super) mod deliveries;
 mod eligibility;
+pub mod experiment;
+mod assignment;
+pub mod follow_up;
+pub(super) mod participation;
 pub mod options;
 pub mod revisions;
 pub(super) mod selection;
@@ -24,6 +30,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use self::experiment::Variant;
 use self::options::{CampaignOptions, EncodedSpec};
 use self::registry::Moment;
 use self::revisions::Edit;
@@ -59,6 +66,13 @@ impl CampaignSpec {
     pub fn new(engagement: Engagement, audience: Audience) -> CampaignSpec {
         let options = CampaignOptions::default();
         CampaignSpec { engagement, audience, starts_at: None, ends_at: None, stop_after: Vec::new(), again: false, options }
+    }
+
+    /// Returns whether two specs show users the same content.
+    fn has_same_content(&self, other: &CampaignSpec) -> bool {
+        self.engagement.fingerprint == other.engagement.fingerprint
+            && self.options.variants == other.options.variants
+            && self.options.personalize == other.options.personalize
     }
 
     /// Returns whether two specs are equivalent apart from `again`, comparing engagements by fingerprint.
@@ -210,7 +224,7 @@ impl Campaign {
 
     /// Returns the `content_revision` that an edit to `spec` results in.
     fn content_revision_after(&self, spec: &CampaignSpec) -> u64 {
-        if spec.engagement.fingerprint == self.spec().engagement.fingerprint { self.content_revision } else { self.revision + 1 }
+        if spec.has_same_content(self.spec()) { self.content_revision } else { self.revision + 1 }
     }
 
     fn has_reached_goal(&self) -> bool {
@@ -293,7 +307,7 @@ pub enum CampaignReply {
     TooManyLayouts,
 }
 
-/// A field that cannot change after the campaign's first offer.
+/// A field that cannot change after the campaign's first offer or assignment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Fixed {
     Steps,
@@ -301,12 +315,17 @@ pub enum Fixed {
     Targets,
     /// A launched campaign cannot become a draft again.
     Draft,
+    /// The IDs, order, weights and control flags of the variants.
+    Variants,
+    Goal,
 }
 
 impl Fixed {
     /// Returns the first immutable field that differs.
     fn of(before: &CampaignSpec, after: &CampaignSpec) -> Option<Fixed> {
         let becomes_draft = after.options.is_draft && !before.options.is_draft;
+        let has_new_arms = before.options.variants.iter().map(Variant::design).ne(after.options.variants.iter().map(Variant::design));
+        let has_new_goal = before.options.goal != after.options.goal;
         let (before, after) = (&before.engagement, &after.engagement);
         if becomes_draft {
             Some(Fixed::Draft)
@@ -316,8 +335,11 @@ impl Fixed {
             Some(Fixed::SettleOn)
         } else if before.targets != after.targets {
             Some(Fixed::Targets)
+        } else if has_new_arms {
+            Some(Fixed::Variants)
         } else {
-            None
+            // This comes last, because the caller may replace a goal after the first offer.
+            has_new_goal.then_some(Fixed::Goal)
         }
     }
 }
@@ -367,16 +389,17 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
                 return CampaignReply::Fixed(fixed);
             }
             let revision = before.revision + 1;
-            let has_new_content = spec.engagement.fingerprint != before.spec().engagement.fingerprint;
             // Keep the existing text of an equivalent payload, because devices already show it.
-            let engagement = if has_new_content { spec.engagement.clone() } else { before.spec().engagement.clone() };
+            let content = if spec.has_same_content(before.spec()) { before.spec() } else { &*spec };
+            let engagement = content.engagement.clone();
+            let options = CampaignOptions { variants: content.options.variants.clone(), ..spec.options.clone() };
             Campaign {
                 revision,
                 content_revision: before.content_revision_after(&spec),
                 round: before.round + u32::from(spec.again),
                 // A changed `stop_after` may not have been reached yet, so the campaign reopens.
                 ended: before.ended.filter(|_| spec.stop_after == before.spec().stop_after),
-                wanted: CampaignSpec { engagement, ..*spec },
+                wanted: CampaignSpec { engagement, options, ..*spec },
                 ..next
             }
         }

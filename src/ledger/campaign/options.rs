@@ -1,10 +1,11 @@
-//! The campaign settings that rule version 7 added, and an encoding of [`CampaignSpec`] that older versions can read
+//! The campaign settings since rule version 7, and an encoding of [`CampaignSpec`] that older versions can read
 //! while none of them is used.
 
 use serde::{Deserialize, Serialize};
 
+use super::experiment::{Goal, Variant};
 use super::{Audience, CampaignSpec, Reached};
-use crate::ledger::model::engagement::Engagement;
+use crate::ledger::model::engagement::{Engagement, Payload};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::storage::extensible::impl_extensible;
@@ -27,8 +28,24 @@ pub struct CampaignOptions {
     pub trigger: Option<Trigger>,
     /// The stored attributes that are copied into each response.
     pub record: Vec<String>,
+    #[serde(default)]
+    pub variants: Vec<Variant>,
+    #[serde(default)]
+    pub goal: Option<Goal>,
+    /// The questions whose answers follow-ups can test.
+    #[serde(default)]
+    pub remember: Vec<String>,
+    /// The attributes that the payload's placeholders may name.
+    #[serde(default)]
+    pub personalize: Vec<String>,
 }
-impl_extensible!(CampaignOptions);
+impl_extensible!(CampaignOptions, released: 0, first: u64, as_released: |_| false, until 5: CampaignOptions::fits_5_fields);
+
+impl CampaignOptions {
+    fn fits_5_fields(&self) -> bool {
+        self.variants.is_empty() && self.goal.is_none() && self.remember.is_empty() && self.personalize.is_empty()
+    }
+}
 
 impl CampaignSpec {
     /// Returns the lowest rule version that can decode the spec.
@@ -36,19 +53,33 @@ impl CampaignSpec {
     pub fn version(&self) -> Version {
         let is_extended = self.options != CampaignOptions::default() || matches!(self.audience, Audience::Match(_));
         let version = self.engagement.version().max(if is_extended { Version::TARGETING } else { Version::EXTENDED_COMMANDS });
+        let version = if self.options.fits_5_fields() { version } else { version.max(Version::EXPERIMENTS) };
         self.conditions().map(Condition::version).fold(version, Version::max)
     }
 
     fn conditions(&self) -> impl Iterator<Item = &Condition> {
         let audience = if let Audience::Match(condition) = &self.audience { Some(condition) } else { None };
-        audience.into_iter().chain(self.options.trigger.iter().flat_map(|trigger| &trigger.condition)).chain(&self.engagement.show_on)
+        let trigger = self.options.trigger.iter().flat_map(|trigger| &trigger.condition);
+        let goal = self.options.goal.iter().flat_map(|goal| &goal.condition);
+        audience.into_iter().chain(trigger).chain(goal).chain(&self.engagement.show_on)
     }
 
-    /// Returns the size of the name, the conditions and the recorded attribute names.
+    /// Returns the campaign's payload and those of its variants.
+    pub(crate) fn payloads(&self) -> impl Iterator<Item = &Payload> {
+        [&self.engagement.payload].into_iter().chain(self.options.variants.iter().flat_map(|variant| &variant.payload))
+    }
+
+    pub(crate) fn payload_bytes(&self) -> usize {
+        self.payloads().map(|payload| payload.0.len()).sum()
+    }
+
+    /// Returns the size of the conditions and of the names in the options.
     #[must_use]
     pub fn targeting_bytes(&self) -> usize {
-        let CampaignOptions { name, record, .. } = &self.options;
-        name.iter().chain(record).map(String::len).sum::<usize>() + self.conditions().map(|condition| condition.text().len()).sum::<usize>()
+        let CampaignOptions { name, record, remember, personalize, variants, .. } = &self.options;
+        let names = name.iter().chain(record).chain(remember).chain(personalize).map(String::len);
+        names.chain(variants.iter().map(|variant| variant.id.as_bytes().len())).sum::<usize>()
+            + self.conditions().map(|condition| condition.text().len()).sum::<usize>()
     }
 }
 

@@ -5,22 +5,25 @@
 //! which visits users in batches.
 
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::collection::Collection;
+use super::experiment::{Arm, Counters, Variant};
 use super::selection::Subject;
 use super::totals::Totals;
 use super::{Audience, Campaign, CampaignEnd, CampaignReply, CampaignState, Change, changed};
-use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::engagement::{Engagement, Payload};
 use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::responses::questions::Question;
 use crate::ledger::storage::content::Content;
 use crate::ledger::targeting::condition::Condition;
 use crate::ledger::targeting::device::DeviceFilter;
+use crate::ledger::user::delivery::Delivery;
 use crate::ledger::user::settled::Settled;
 
 /// Maximum number of campaigns that have not ended.
@@ -42,9 +45,15 @@ pub(crate) struct Campaigns {
     pub(super) by_id: BTreeMap<EngagementId, StoredCampaign>,
     meta: CampaignsMeta,
     pub collection: Collection,
+    /// The counters of experiments, by campaign number.
+    pub experiments: BTreeMap<u64, Arc<Counters>>,
+    /// Derived: the ID of each campaign number.
+    ids: Arc<BTreeMap<u64, EngagementId>>,
+    /// Derived: the campaigns that a follow-up names, unless the follow-up is withdrawn.
+    pub(super) followed: BTreeSet<EngagementId>,
     /// The numbers of the campaigns that the current command removed. Empty between commands.
     removed: Vec<u64>,
-    /// Whether the current command withdrew a campaign, or removed one that was not withdrawn. False between commands.
+    /// Whether the current command ended or deleted a campaign. False between commands.
     has_withdrawn: bool,
     /// Derived: the creation time of the oldest campaign, if any.
     exist_since: Option<LedgerTime>,
@@ -76,6 +85,10 @@ pub(super) struct StoredCampaign {
     pub snapshot: CampaignSnapshot,
     /// Derived: the content shared by the campaign's deliveries.
     content: Content,
+    /// Derived: the content of each variant that has its own payload.
+    variant_contents: Vec<Option<Content>>,
+    /// Derived: [`Campaign::remembered_questions`], which parses the payloads.
+    pub remembered: Vec<Question>,
     /// Derived: [`Campaign::asks_for_responses`], which parses the payload.
     pub asks_for_responses: bool,
     /// Derived: [`Campaign::show_on`], which parses the payload.
@@ -124,6 +137,8 @@ pub(crate) enum Presence {
 pub(crate) struct Due {
     pub content: Content,
     pub ends_at: Option<LedgerTime>,
+    /// False for a control, and for a variant that the campaign does not have.
+    pub is_deliverable: bool,
 }
 
 impl Campaigns {
@@ -190,7 +205,7 @@ impl Campaigns {
         match known {
             Some(stored) if rank(&stored.snapshot.campaign) >= rank(&campaign) => return,
             Some(stored) if stored.snapshot.campaign.number == campaign.number => {
-                self.has_withdrawn |= campaign.is_withdrawn() && !stored.snapshot.campaign.is_withdrawn();
+                self.has_withdrawn |= campaign.is_withdrawn() && campaign.ended != stored.snapshot.campaign.ended;
                 stored.update(campaign, moment);
             }
             _ => {
@@ -199,10 +214,10 @@ impl Campaigns {
                 let has_started = has_started(&campaign, moment.at);
                 let snapshot = CampaignSnapshot { campaign, round_boundary: moment.last_window, totals, has_started };
                 self.remove(&id);
-                self.by_id.insert(id, StoredCampaign::new(snapshot));
+                self.insert(snapshot);
             }
         }
-        self.recompute_exist_since();
+        self.recompute_derived();
         self.start_sweep();
     }
 
@@ -214,12 +229,19 @@ impl Campaigns {
         }
     }
 
+    fn insert(&mut self, snapshot: CampaignSnapshot) {
+        Arc::make_mut(&mut self.ids).insert(snapshot.campaign.number, snapshot.campaign.id().clone());
+        self.by_id.insert(snapshot.campaign.id().clone(), StoredCampaign::new(snapshot));
+    }
+
     fn remove(&mut self, id: &EngagementId) {
         if let Some(removed) = self.by_id.remove(id) {
             self.collection.forget(removed.snapshot.campaign.number);
-            self.has_withdrawn |= !removed.snapshot.campaign.is_withdrawn();
+            self.has_withdrawn |= !removed.snapshot.campaign.is_taken_back();
+            self.experiments.remove(&removed.snapshot.campaign.number);
+            Arc::make_mut(&mut self.ids).remove(&removed.snapshot.campaign.number);
             self.removed.push(removed.snapshot.campaign.number);
-            self.recompute_exist_since();
+            self.recompute_derived();
         }
     }
 
@@ -233,8 +255,10 @@ impl Campaigns {
         std::mem::take(&mut self.has_withdrawn)
     }
 
-    fn recompute_exist_since(&mut self) {
+    fn recompute_derived(&mut self) {
         self.exist_since = self.by_id.values().map(|stored| stored.snapshot.campaign.created_at).min();
+        let current = self.iter().filter(|campaign| !campaign.is_withdrawn());
+        self.followed = current.flat_map(|campaign| campaign.spec().audience.followed()).cloned().collect();
     }
 
     /// Returns the time from which outcomes are retained while they fit, so that the history of every stored campaign
@@ -306,8 +330,8 @@ impl Campaigns {
     }
 
     /// Returns the current content and end time for a delivery, or `None` if its campaign was withdrawn.
-    pub fn due_of(&self, content: &Content) -> Option<Due> {
-        self.of(content).map(StoredCampaign::due)
+    pub fn due_of(&self, delivery: &Delivery) -> Option<Due> {
+        self.of(&delivery.content).map(|stored| stored.due(delivery.arm))
     }
 
     /// Returns the scheduled end of a delivery's campaign.
@@ -359,13 +383,22 @@ impl Campaigns {
         self.by_id.get(id).map(|stored| &stored.snapshot.campaign)
     }
 
+    pub fn by_number(&self, number: u64) -> Option<&Arc<Campaign>> {
+        self.get(self.ids.get(&number)?)
+    }
+
+    /// Returns whether the campaign was deleted. A campaign that has yet to reach this shard was not.
+    pub fn is_deleted(&self, number: u64) -> bool {
+        number <= self.meta.last_campaign_number && self.by_number(number).is_none_or(|campaign| campaign.is_taken_back())
+    }
+
     pub(super) fn iter(&self) -> impl Iterator<Item = &Arc<Campaign>> {
         self.by_id.values().map(|stored| &stored.snapshot.campaign)
     }
 
     /// Returns the content and end time for a new delivery of a campaign.
-    pub fn due(&self, id: &EngagementId) -> Option<Due> {
-        self.by_id.get(id).map(StoredCampaign::due)
+    pub fn due(&self, id: &EngagementId, arm: Option<Arm>) -> Option<Due> {
+        self.by_id.get(id).map(|stored| stored.due(arm))
     }
 
     /// Returns the current round of a delivery's campaign.
@@ -469,7 +502,9 @@ impl Campaigns {
             let CampaignSnapshot { campaign, totals, .. } = &stored.snapshot;
             let mut campaign = Arc::clone(campaign);
             if !matches!(which, CampaignFilter::Whole(_)) {
-                Arc::make_mut(&mut campaign).wanted.engagement.payload = stored.brief_payload.clone();
+                let spec = &mut Arc::make_mut(&mut campaign).wanted;
+                spec.engagement.payload = stored.brief_payload.clone();
+                spec.options.variants.iter_mut().for_each(|variant| variant.payload = None);
             }
             CampaignView { campaign, totals: totals.clone() }
         };
@@ -494,14 +529,15 @@ impl Campaigns {
     }
 
     pub fn restore(&mut self, snapshot: CampaignSnapshot) {
-        self.by_id.insert(snapshot.campaign.id().clone(), StoredCampaign::new(snapshot));
-        self.recompute_exist_since();
+        self.insert(snapshot);
+        self.recompute_derived();
     }
 
     /// Returns the campaign's shared copy of `content`, if the two are equal.
     pub fn share(&self, content: &Content) -> Option<Content> {
         content.campaign()?;
-        self.by_id.get(&content.id()).map(|stored| &stored.content).filter(|own| *own == content).cloned()
+        let stored = self.by_id.get(&content.id())?;
+        stored.variant_contents.iter().flatten().chain([&stored.content]).find(|own| *own == content).cloned()
     }
 }
 
@@ -510,6 +546,11 @@ fn brief_payload(payload: &Payload) -> Payload {
     let payload = serde_json::from_slice::<serde_json::Value>(&payload.0).unwrap_or_default();
     let kind = payload["kind"].as_str().filter(|kind| kind.len() <= KIND_MAX_BYTES);
     Payload(kind.map(|kind| serde_json::json!({"kind": kind}).to_string()).unwrap_or_default().into())
+}
+
+fn variant_contents(campaign: &Campaign) -> Vec<Option<Content>> {
+    let content = |variant: &Variant| Some(Content::of(&Engagement { payload: variant.payload.clone()?, ..campaign.engagement() }));
+    campaign.spec().options.variants.iter().map(content).collect()
 }
 
 fn has_started(campaign: &Campaign, at: LedgerTime) -> bool {
@@ -538,7 +579,16 @@ impl StoredCampaign {
     fn new(snapshot: CampaignSnapshot) -> StoredCampaign {
         let (content, asks_for_responses) = (Content::of(&snapshot.campaign.engagement()), snapshot.campaign.asks_for_responses());
         let brief_payload = brief_payload(&snapshot.campaign.spec().engagement.payload);
-        StoredCampaign { show_on: snapshot.campaign.show_on(), snapshot, content, asks_for_responses, brief_payload }
+        let (variant_contents, remembered) = (variant_contents(&snapshot.campaign), snapshot.campaign.remembered_questions());
+        StoredCampaign {
+            show_on: snapshot.campaign.show_on(),
+            snapshot,
+            content,
+            variant_contents,
+            remembered,
+            asks_for_responses,
+            brief_payload,
+        }
     }
 
     /// Updates the campaign to a later edition.
@@ -553,16 +603,19 @@ impl StoredCampaign {
         *stored_has_started = has_started(&campaign, moment.at);
         if campaign.content_revision != before.content_revision {
             self.content = Content::of(&campaign.engagement());
+            self.variant_contents = variant_contents(&campaign);
             self.asks_for_responses = campaign.asks_for_responses();
             self.show_on = campaign.show_on();
             self.brief_payload = brief_payload(&campaign.spec().engagement.payload);
             totals.steps.resize(usize::from(campaign.spec().engagement.steps), 0);
         }
+        self.remembered = campaign.remembered_questions();
         *before = campaign;
     }
 
-    fn due(&self) -> Due {
-        Due { content: self.content.clone(), ends_at: self.snapshot.campaign.spec().ends_at }
+    fn due(&self, arm: Option<Arm>) -> Due {
+        let content = arm.and_then(|arm| self.variant_contents.get(arm.index())?.as_ref()).unwrap_or(&self.content).clone();
+        Due { content, ends_at: self.snapshot.campaign.spec().ends_at, is_deliverable: self.snapshot.campaign.delivers_to(arm) }
     }
 }
 

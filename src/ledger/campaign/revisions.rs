@@ -20,7 +20,7 @@ pub const REVISIONS_MAX: usize = 100;
 /// Maximum size of all stored revisions.
 pub const REVISIONS_MAX_BYTES: usize = 16 * 1024 * 1024;
 /// The number of revisions in one reply, which keeps it within the size of a message between nodes.
-pub const REVISIONS_PER_REPLY: usize = 32;
+pub const REVISIONS_PER_REPLY: usize = 16;
 /// The size counted for the fixed fields of a revision.
 const REVISION_BYTES: usize = 512;
 
@@ -126,7 +126,7 @@ impl Revision {
     fn bytes(&self) -> usize {
         let tags = if let super::Audience::Tags(tags) = &self.spec.audience { Some(tags) } else { None };
         let tag_bytes: usize = tags.into_iter().flatten().flat_map(|(key, values)| values.iter().chain([key])).map(String::len).sum();
-        REVISION_BYTES + self.spec.engagement.payload.0.len() + self.spec.targeting_bytes() + tag_bytes
+        REVISION_BYTES + self.spec.payload_bytes() + self.spec.targeting_bytes() + tag_bytes
     }
 }
 

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::Audience;
-use super::registry::Presence;
+use super::registry::{Campaigns, Presence};
 use super::selection::{Criteria, Subject};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::ids::UserId;
@@ -63,6 +63,7 @@ pub struct AudienceCounts {
 /// A shard's users at one time. It shares its memory with the ledger, and is read without the ledger's lock.
 pub struct Population {
     users: Store,
+    campaigns: Campaigns,
     carry: Millis,
     at: LedgerTime,
 }
@@ -71,7 +72,7 @@ impl Ledger {
     /// Returns the users as of `at`, which may be later than the last command.
     #[must_use]
     pub fn population(&self, at: LedgerTime) -> Population {
-        Population { users: self.users.clone(), carry: self.settings.window_carry, at: at.max(self.now) }
+        Population { users: self.users.clone(), campaigns: self.campaigns.clone(), carry: self.settings.window_carry, at: at.max(self.now) }
     }
 }
 
@@ -84,7 +85,8 @@ impl Population {
                 let (criteria, names, mut counts) = (Criteria::of_audience(audience), audience.names(), AudienceCounts::default());
                 let sample = self.scan(query.size, |id, user| {
                     // Saving the campaign upgrades the rules.
-                    let subject = Subject::of(id, user, (self.at, Version::NEWEST)).limited_to(&names);
+                    let subject =
+                        Subject::of(id, user, &self.campaigns, (self.at, Version::NEWEST)).limited_to(&names, audience.followed());
                     counts.matching_count += u64::from(subject.is_eligible(criteria));
                     counts.offline_count += u64::from(subject.presence == Presence::Offline);
                     counts.record_names(&names, user);

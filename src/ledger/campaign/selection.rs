@@ -3,17 +3,19 @@
 //! Deliveries, offers, withdrawals, explanations and estimates all use [`Subject::exclusions`], so they cannot
 //! disagree.
 
+use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
+use super::experiment::Goal;
 use super::options::ROLLOUT_ALL;
 use super::registry::{Campaigns, Presence};
 use super::tags::Tags;
 use super::{Audience, Campaign, CampaignState};
-use crate::ledger::model::ids::UserId;
+use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::storage::content::Content;
@@ -59,36 +61,47 @@ pub(crate) struct Subject<'a> {
     pub presence: Presence,
     pub(super) tags: Option<&'a Tags>,
     profile: Option<&'a Profile>,
+    user: Option<&'a User>,
+    campaigns: &'a Campaigns,
     /// Prepared when the first condition needs them.
     inputs: OnceCell<Inputs>,
 }
 
 impl<'a> Subject<'a> {
-    pub fn of(id: &'a UserId, user: &'a User, (at, version): (LedgerTime, Version)) -> Subject<'a> {
+    pub fn of(id: &'a UserId, user: &'a User, campaigns: &'a Campaigns, (at, version): (LedgerTime, Version)) -> Subject<'a> {
         let presence = if user.devices.attached_count() > 0 { Presence::Connected } else { Presence::Offline };
         let profile = user.profile.as_deref();
-        Subject { id, at, version, presence, tags: profile.and_then(|profile| profile.tags.as_ref()), profile, inputs: OnceCell::new() }
+        let tags = profile.and_then(|profile| profile.tags.as_ref());
+        Subject { id, at, version, presence, tags, profile, user: Some(user), campaigns, inputs: OnceCell::new() }
     }
 
     /// Describes the user as they will be once a device has connected with these tags.
-    pub fn connecting(id: &'a UserId, user: Option<&'a User>, tags: &'a Tags, (at, version): (LedgerTime, Version)) -> Subject<'a> {
+    pub fn connecting(
+        (id, user): (&'a UserId, Option<&'a User>),
+        tags: &'a Tags,
+        campaigns: &'a Campaigns,
+        (at, version): (LedgerTime, Version),
+    ) -> Subject<'a> {
         let profile = user.and_then(|user| user.profile.as_deref());
-        Subject { id, at, version, presence: Presence::Connected, tags: Some(tags), profile, inputs: OnceCell::new() }
+        Subject { id, at, version, presence: Presence::Connected, tags: Some(tags), profile, user, campaigns, inputs: OnceCell::new() }
     }
 
-    /// Prepares only these tags and attributes, for a subject that is tested against a single audience.
-    pub fn limited_to(self, names: &BTreeSet<String>) -> Subject<'a> {
-        Subject { inputs: OnceCell::from(self.prepare(|name| names.contains(name))), ..self }
+    /// Prepares only these tags, attributes and histories, for a subject that is tested against a single audience.
+    pub fn limited_to(self, names: &BTreeSet<String>, followed: &[EngagementId]) -> Subject<'a> {
+        Subject { inputs: OnceCell::from(self.prepare(|name| names.contains(name), followed.iter())), ..self }
     }
 
     pub(super) fn inputs(&self) -> &Inputs {
-        self.inputs.get_or_init(|| self.prepare(|_| true))
+        self.inputs.get_or_init(|| self.prepare(|_| true, self.campaigns.followed.iter()))
     }
 
-    fn prepare(&self, is_needed: impl Fn(&str) -> bool) -> Inputs {
+    fn prepare<'b>(&self, is_needed: impl Fn(&str) -> bool, followed: impl Iterator<Item = &'b EngagementId>) -> Inputs {
+        let followed = followed.filter_map(|id| self.campaigns.get(id)).filter(|campaign| !campaign.is_taken_back());
+        let histories = followed.filter_map(|campaign| Some((campaign.id().clone(), self.user?.history(campaign, self.at))));
         let attributes = self.profile.and_then(|profile| profile.targeting.as_ref()).map(|targeting| &targeting.attributes);
         Inputs::selected(self.tags.map(Attributes::from_tags).as_ref(), attributes, self.at, is_needed)
             .compared(Comparison::of(self.version))
+            .with_histories(histories.collect())
     }
 
     /// Returns whether the audience can be checked. Token tags are unknown while the user is offline.
@@ -164,10 +177,12 @@ impl<'a> Subject<'a> {
 }
 
 impl Campaigns {
-    /// Returns the triggers of the campaigns that are running, or can start or resume without an edit.
-    pub fn triggers(&self, at: LedgerTime) -> impl Iterator<Item = &Trigger> {
+    /// Returns the triggers of the campaigns that are running, or can start or resume without an edit, and the
+    /// goals for which users can still convert.
+    pub fn triggers(&self, at: LedgerTime) -> impl Iterator<Item = Cow<'_, Trigger>> {
         let is_live = move |campaign: &&Arc<Campaign>| !matches!(campaign.state(at), CampaignState::Draft | CampaignState::Ended);
-        self.iter().filter(is_live).filter_map(|campaign| campaign.trigger())
+        let goals = self.iter().filter_map(move |campaign| campaign.active_goal(at)).map(Goal::to_trigger).map(Cow::Owned);
+        self.iter().filter(is_live).filter_map(|campaign| campaign.trigger()).map(Cow::Borrowed).chain(goals)
     }
 
     /// Returns the running campaigns whose trigger the event matches, or `None` if the event was not tested against one
@@ -176,10 +191,10 @@ impl Campaigns {
         let mut matching = Vec::new();
         for campaign in self.iter() {
             let names_event = campaign.trigger().filter(|trigger| trigger.event == track.event);
-            let Some(fingerprint) = names_event.filter(|_| campaign.state(at) == CampaignState::Running).map(Trigger::fingerprint) else {
+            let Some(trigger) = names_event.filter(|_| campaign.state(at) == CampaignState::Running) else {
                 continue;
             };
-            if track.evaluations.iter().find(|evaluation| evaluation.trigger == fingerprint)?.is_match {
+            if track.matches(trigger)? {
                 matching.push(Arc::clone(campaign));
             }
         }

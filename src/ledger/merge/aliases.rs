@@ -23,7 +23,7 @@ impl User {
     pub(crate) fn add_key_alias(&mut self, context: &Context<'_>, id: &EngagementId, (window, now): (WindowId, WindowId)) {
         // The next publish of this ID in the session window must not reuse the discarded key.
         if self.window.is_some_and(|session| session.id == window) {
-            self.reset_in = Some(window);
+            self.reset_in = window;
         }
         if window != now {
             let key = KeyAlias { id: id.clone(), window, now, at: context.at };

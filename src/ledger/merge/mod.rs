@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 use self::aliases::KeyAlias;
+use super::campaign::participation::Participation;
 use super::model::effect::{Action, CloseReason};
 use super::model::engagement::Scope;
 use super::model::ids::{DeviceId, EngagementId, UserId, WindowId};
@@ -91,6 +92,7 @@ impl Part {
             }
             Moved::Delivery(delivery) if !delivery.fits_16_fields() => Version::OFFLINE_ANSWERS,
             Moved::Settled(record) if record.data.is_some() => Version::OFFLINE_ANSWERS,
+            Moved::Participation { .. } | Moved::Settled(Settled { arm: Some(_), .. }) => Version::EXPERIMENTS,
             Moved::Targeting(targeting) => targeting.version(),
             Moved::Delivery(delivery) if delivery.was_snoozed || delivery.advanced_by != 0 => Version::EXTENDED_MERGE_PARTS,
             Moved::Settled(record) if record.turn.is_some() => Version::EXTENDED_MERGE_PARTS,
@@ -117,6 +119,11 @@ pub(crate) enum Moved {
     Key(KeyAlias),
     Merge(Merge),
     Targeting(Box<Targeting>),
+    /// `window` identifies the source's current delivery of the campaign.
+    Participation {
+        participation: Participation,
+        window: Option<WindowId>,
+    },
 }
 
 impl Moved {
@@ -127,7 +134,7 @@ impl Moved {
             Moved::Delivery(delivery) => delivery.content.text_bytes() + delivery.data().map_or(0, |data| data.0.len()),
             Moved::Spread(spread) => spread.content.text_bytes(),
             Moved::Targeting(targeting) => targeting.bytes() as usize,
-            Moved::Settled(_) | Moved::Listing(_) | Moved::Shown(_) | Moved::Key(_) | Moved::Merge(_) => 0,
+            Moved::Settled(_) | Moved::Listing(_) | Moved::Shown(_) | Moved::Key(_) | Moved::Merge(_) | Moved::Participation { .. } => 0,
         };
         ITEM_BYTES + texts
     }
@@ -283,6 +290,7 @@ impl User {
         let real = self.replay.iter().filter(|delivery| !delivery.is_test);
         let mut deliveries: Vec<Delivery> = real.map(|delivery| delivery.without_holders(self.off_screens_at(delivery))).collect();
         deliveries.sort_by_key(|delivery| delivery.sequence);
+        let participations = self.moved_participations(context);
         let User { settled, spreads, profile, .. } = std::mem::take(self);
         let Profile { listed, groups, signed_out, merges, key_aliases, targeting, .. } =
             profile.map(|profile| *profile).unwrap_or_default();
@@ -293,7 +301,7 @@ impl User {
             |record: Settled| if is_blocking_campaign(&record) { record } else { Settled { reason: Some(Reason::Reset), ..record } };
         let mut records: Vec<Settled> = settled.iter().map(void_if_stale).collect();
         records.sort_by_key(|record| record.sequence);
-        let moving = records.into_iter().map(Moved::Settled).chain(deliveries.into_iter().map(Moved::Delivery));
+        let moving = records.into_iter().map(Moved::Settled).chain(deliveries.into_iter().map(Moved::Delivery)).chain(participations);
         let moving = moving.chain(spreads.into_iter().map(Moved::Spread)).chain(listed.into_iter().map(Moved::Listing));
         let moving = moving.chain(groups.into_iter().map(Moved::Shown)).chain(key_aliases.into_iter().map(Moved::Key));
         let moving = moving.chain(merges.into_iter().map(Moved::Merge)).chain(targeting.map(Moved::Targeting)).collect();
@@ -310,6 +318,9 @@ impl User {
                 Moved::Spread(spread) => self.spreads.push(spread),
                 Moved::Listing(listing) => self.profile.get_or_insert_default().listed.push(listing),
                 Moved::Merge(merge) => self.profile.get_or_insert_default().merges.push(merge),
+                Moved::Participation { participation, .. } => {
+                    self.participations.update(participation.campaign_number, |own| *own = participation)
+                }
                 Moved::Settled(_) | Moved::Shown(_) | Moved::Key(_) | Moved::Targeting(_) => {}
             }
         }
@@ -352,6 +363,7 @@ impl User {
                 self.record_progress(context, &delivery, Cause::Server);
                 self.receive_delivery(context, delivery);
             }
+            Moved::Participation { participation, window } => self.receive_participation(context, participation, window),
             Moved::Spread(spread) => self.receive_spread(context, spread),
             Moved::Listing(listing) => self.receive_listing(context, listing),
             Moved::Shown(shown) => self.profile.get_or_insert_default().add_shown(shown),
@@ -507,7 +519,7 @@ impl User {
     }
 }
 
-fn is_done(state: State) -> bool {
+pub(super) fn is_done(state: State) -> bool {
     matches!(state, State::Completed | State::Dismissed)
 }
 

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 use super::engagement::{Engagement, Payload};
-use super::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, NoteName, ReaderName, UserId, WindowId};
+use super::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, NoteName, ReaderName, UserId, VariantId, WindowId};
 use super::limits::Settings;
 use super::time::Millis;
 use super::version::Version;
@@ -98,6 +98,8 @@ pub enum Command {
     StartPicker { user: UserId },
     /// Withdraws the user's element picker if it is open. Returns [`super::reply::Reply::Picker`].
     WithdrawPicker { user: UserId },
+    /// A `Test` of one variant, which must not be a control.
+    TestVariant { user: UserId, campaign: EngagementId, variant: VariantId },
 }
 
 impl Command {
@@ -129,6 +131,7 @@ impl Command {
             | Command::Identify { user, .. }
             | Command::Track { user, .. }
             | Command::Test { user, .. }
+            | Command::TestVariant { user, .. }
             | Command::StartPicker { user }
             | Command::WithdrawPicker { user }
             | Command::Reset { user, .. } => Some(user),
@@ -195,6 +198,7 @@ impl Command {
             Command::Identify { identify, .. } => Command::Identify { user, identify: Identify { identity: Identity::Merged, ..identify } },
             Command::Track { track, .. } => Command::Track { user, track: Track { issued_at: 0, is_anonymous: false, ..track } },
             Command::Test { campaign, .. } => Command::Test { user, campaign },
+            Command::TestVariant { campaign, variant, .. } => Command::TestVariant { user, campaign, variant },
             Command::StartPicker { .. } => Command::StartPicker { user },
             Command::WithdrawPicker { .. } => Command::WithdrawPicker { user },
             _ => return None,
@@ -212,6 +216,7 @@ impl Command {
             Command::Defer { defer, .. } if defer.missing_step > 0 => Version::MISSING_TARGETS,
             Command::Defer { .. } => Version::DEFERRALS,
             Command::StartPicker { .. } | Command::WithdrawPicker { .. } => Version::PICKER,
+            Command::TestVariant { .. } => Version::EXPERIMENTS,
             Command::Takeover { settings, .. } => settings.version,
             Command::Upgrade { settings } => settings.version.max(Version::EXTENDED_COMMANDS),
             Command::Merge { step: MergeStep::Take(part), .. } => part.version(),

@@ -3,10 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 use super::engagement::{Payload, Scope, SettleOn};
-use super::ids::{ConnectionId, EngagementId, UserId, WindowId};
+use super::ids::{ConnectionId, EngagementId, UserId, VariantId, WindowId};
 use super::time::{LedgerTime, Millis};
 use super::window::Window;
 use crate::ledger::storage::extensible::impl_extensible;
+use crate::ledger::targeting::attributes::Value;
 
 /// An action for one connection of one user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +36,18 @@ pub enum Action {
     Update { id: EngagementId, window: WindowId, payload: Payload, revision: u64 },
     /// The device's request to defer or resume a delivery has taken effect.
     Grant { id: EngagementId, window: WindowId, request: u32 },
+    /// An `Update` of a personalised campaign.
+    PersonalUpdate { id: EngagementId, window: WindowId, payload: Payload, revision: u64, values: Box<PersonalValues> },
+}
+
+/// Each name in a campaign's `personalize`, with the user's value. `Debug` prints only the count.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PersonalValues(pub Vec<(String, Option<Value>)>);
+
+impl std::fmt::Debug for PersonalValues {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "<{} values>", self.0.len())
+    }
 }
 
 /// An offer of a delivery to one device.
@@ -62,14 +75,27 @@ pub struct Offer {
     /// `None` if the device must not defer the delivery, because the rule version or a node does not support it.
     #[serde(default)]
     pub resume: Option<Resume>,
+    /// The user's variant, if the campaign has variants.
+    #[serde(default)]
+    pub variant: Option<VariantId>,
+    /// Set if the payload is a template, into which these values must be substituted.
+    #[serde(default)]
+    pub values: Option<PersonalValues>,
 }
 impl_extensible!(
     Offer,
     released: 12,
     first: &'de str,
-    as_released: |offer| offer.revision == 0 && offer.resume.is_none(),
-    until 13: |offer| offer.resume.is_none()
+    as_released: |offer| offer.revision == 0 && offer.resume.is_none() && offer.fits_14_fields(),
+    until 13: |offer| offer.resume.is_none() && offer.fits_14_fields(),
+    until 14: Offer::fits_14_fields
 );
+
+impl Offer {
+    fn fits_14_fields(&self) -> bool {
+        self.variant.is_none() && self.values.is_none()
+    }
+}
 
 /// When a device may show a delivery that it has deferred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -145,6 +145,10 @@ text_id!(
     /// The sender's ID for one event.
     EventId, 128);
 
+text_id!(
+    /// The publisher's ID for one variant of a campaign.
+    VariantId, 64);
+
 /// Identifies a window. It is never reused for a user.
 ///
 /// The ID is derived from ledger time plus a counter, so it stays unique even after a node with `storage = "memory"`

@@ -450,6 +450,9 @@ impl Version {
     /// The first version that decodes reports of missing targets, and their totals.
     pub(crate) const MISSING_TARGETS: Version = Version::EIGHTH;
 
+    /// The first version that decodes variants, goals, follow-ups and personalisation.
+    pub(crate) const EXPERIMENTS: Version = Version::EIGHTH;
+
     /// The first version that parses `$contains`, `$startsWith` and `$endsWith`.
     pub(crate) const TEXT_OPERATORS: Version = Version::EIGHTH;
 

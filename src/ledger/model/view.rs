@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::engagement::{Payload, Scope, Targets};
-use super::ids::{ConnectionId, DeviceId, EngagementId, NoteName, ReaderName, UserId, WindowId};
+use super::ids::{ConnectionId, DeviceId, EngagementId, NoteName, ReaderName, UserId, VariantId, WindowId};
 use super::reply::State;
 use super::time::LedgerTime;
 use super::window::Window;
@@ -97,8 +97,17 @@ pub struct DeliveryView {
     /// Why the delivery would not be offered now, even to a connected device.
     #[serde(default)]
     pub waits: Option<Waits>,
+    /// The user's variant, if the campaign has variants.
+    #[serde(default)]
+    pub variant: Option<VariantId>,
 }
-impl_extensible!(DeliveryView, released: 11, first: u64, as_released: |view| view.waits.is_none());
+impl_extensible!(
+    DeliveryView,
+    released: 11,
+    first: u64,
+    as_released: |view| view.waits.is_none() && view.variant.is_none(),
+    until 12: |view| view.variant.is_none()
+);
 
 /// The reason that a delivery is held back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::ids::{DeviceId, EngagementId, UserId, WindowId};
+use crate::ledger::model::ids::{DeviceId, EngagementId, UserId, VariantId, WindowId};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::storage::extensible::impl_extensible;
 
@@ -27,8 +27,17 @@ pub struct Outcome {
     /// Whether the user has been erased. If so, `user` is a placeholder.
     #[serde(default)]
     pub is_anonymous: bool,
+    /// The user's variant, if the campaign has variants.
+    #[serde(default)]
+    pub variant: Option<VariantId>,
 }
-impl_extensible!(Outcome, released: 8, first: u64, as_released: |outcome| outcome.data.is_none() && !outcome.is_anonymous && outcome.at.0 > 0);
+impl_extensible!(
+    Outcome,
+    released: 8,
+    first: u64,
+    as_released: |outcome| outcome.data.is_none() && !outcome.is_anonymous && outcome.at.0 > 0 && outcome.variant.is_none(),
+    until 10: |outcome| outcome.variant.is_none()
+);
 
 /// The type of an outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -11,7 +11,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::dictionary::Dictionary;
 use super::outcome::{Outcome, OutcomeKind, Reason};
 use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::ids::{DeviceId, EngagementId, UserId, WindowId};
+use crate::ledger::model::ids::{DeviceId, EngagementId, UserId, VariantId, WindowId};
 use crate::ledger::model::time::LedgerTime;
 
 /// A segment that claims a larger uncompressed size is corrupt.
@@ -23,6 +23,8 @@ const HAS_DEVICE: u8 = 1 << 4;
 const HAS_WINDOW: u8 = 1 << 5;
 const HAS_DATA: u8 = 1 << 6;
 const IS_ANONYMOUS: u8 = 1 << 7;
+/// Set in the `REASON` column if a variant follows the engagement ID in the `IDS` column.
+const HAS_VARIANT: u8 = 1 << 7;
 
 /// An immutable batch of packed outcomes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,7 +54,7 @@ fn in_memory() -> bool {
 impl Segment {
     /// Packs outcomes, oldest first.
     pub fn of(outcomes: &[Outcome]) -> Segment {
-        let mut columns = Columns::with_capacity(outcomes.len());
+        let mut columns = Columns::with_capacity(outcomes.len(), outcomes.iter().filter(|outcome| outcome.variant.is_some()).count());
         outcomes.iter().for_each(|outcome| columns.put(outcome));
         Segment {
             count: u32::try_from(outcomes.len()).expect("a segment's length fits in a u32"),
@@ -153,9 +155,9 @@ struct Columns<'a> {
 }
 
 impl<'a> Columns<'a> {
-    /// Allocates columns for `count` outcomes.
-    fn with_capacity(count: usize) -> Columns<'a> {
-        let text_count = TEXTS * count;
+    /// Allocates columns for `count` outcomes, of which `variant_count` have a variant.
+    fn with_capacity(count: usize, variant_count: usize) -> Columns<'a> {
+        let text_count = TEXTS * count + variant_count;
         Columns {
             // Most numbers take one or two bytes.
             columns: std::array::from_fn(|column| Vec::with_capacity(if column == DATA { 0 } else { 2 * count })),
@@ -169,7 +171,7 @@ impl<'a> Columns<'a> {
     }
 
     fn put(&mut self, outcome: &'a Outcome) {
-        let Outcome { at, what, user, device, id, window, step, reason, data, is_anonymous } = outcome;
+        let Outcome { at, what, user, device, id, window, step, reason, data, is_anonymous, variant } = outcome;
         let flag = |is_set: bool, flag: u8| if is_set { flag } else { 0 };
         let marks = *what as u8
             | flag(device.is_some(), HAS_DEVICE)
@@ -178,7 +180,7 @@ impl<'a> Columns<'a> {
             | flag(*is_anonymous, IS_ANONYMOUS);
         self.columns[MARKS].push(marks);
         let reason = reason.and_then(|reason| Reason::ALL.iter().position(|known| *known == reason)).map_or(0, |index| index + 1);
-        self.columns[REASON].push(reason as u8);
+        self.columns[REASON].push(reason as u8 | flag(variant.is_some(), HAS_VARIANT));
         put_number(&mut self.columns[TIMES], zigzag(at.0.wrapping_sub(self.at)));
         put_number(&mut self.columns[STEPS], u64::from(*step));
         let user = self.place(user.as_str());
@@ -197,6 +199,10 @@ impl<'a> Columns<'a> {
         }
         let id = self.place(id.as_str()) + 1;
         put_number(&mut self.columns[IDS], if id == self.id { 0 } else { id });
+        if let Some(variant) = variant {
+            let variant = self.place(variant.as_str());
+            put_number(&mut self.columns[IDS], variant);
+        }
         if let Some(Payload(data)) = data {
             put_number(&mut self.columns[DATA], data.len() as u64);
             self.columns[DATA].extend_from_slice(data);
@@ -280,6 +286,12 @@ impl<'a> ColumnReader<'a> {
             None
         };
         self.id = Some(self.number(IDS)?).filter(|id| *id > 0).unwrap_or(self.id);
+        let variant = if reason & HAS_VARIANT != 0 {
+            let index = self.number(IDS)?;
+            Some(VariantId::parse(self.text(index)?).ok()?)
+        } else {
+            None
+        };
         let data = if marks & HAS_DATA != 0 {
             let length = usize::try_from(self.number(DATA)?).ok()?;
             let data;
@@ -297,12 +309,13 @@ impl<'a> ColumnReader<'a> {
             id: EngagementId::parse(self.text(self.id.checked_sub(1)?)?).ok()?,
             window,
             step,
-            reason: usize::from(reason)
+            reason: usize::from(reason & !HAS_VARIANT)
                 .checked_sub(1)
                 .map(|index| Reason::ALL.get(index).copied())
                 .map_or(Some(None), |known| known.map(Some))?,
             data,
             is_anonymous: marks & IS_ANONYMOUS != 0,
+            variant,
         })
     }
 
@@ -370,6 +383,7 @@ mod tests {
             reason: has(5).then_some(Reason::ALL[number as usize % Reason::ALL.len()]),
             data: has(6).then(|| Payload(Bytes::from(format!("{{\"q\":{number}}}")))),
             is_anonymous: has(50),
+            variant: has(7).then(|| VariantId::parse("b").unwrap()),
         }
     }
 
@@ -407,6 +421,7 @@ mod tests {
             reason: None,
             data: None,
             is_anonymous: false,
+            variant: None,
             ..outcome(number)
         };
         let outcomes: Vec<Outcome> = (0..1024).map(event).collect();

@@ -2,16 +2,19 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::ledger::campaign::participation::Participation;
+use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::ids::{EngagementId, GroupName, UserId};
+use crate::ledger::model::ids::{EngagementId, GroupName, UserId, VariantId};
+use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::view::{DeliveryView, DeviceView};
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::storage::extensible::impl_extensible;
-use crate::ledger::targeting::attributes::Attributes;
+use crate::ledger::targeting::attributes::{Attributes, Value};
 use crate::ledger::user::state::User;
 
 /// Maximum number of outcomes in one page. Each has up to 4 KiB of data.
@@ -39,8 +42,38 @@ pub struct UserState {
     pub attributes: Attributes,
     /// The number of events counted towards each campaign's trigger.
     pub triggers: Vec<(EngagementId, u32)>,
+    #[serde(default)]
+    pub campaigns: Vec<CampaignExport>,
 }
-impl_extensible!(UserState);
+impl_extensible!(UserState, released: 0, first: u64, as_released: |_| false, until 11: |state| state.campaigns.is_empty());
+
+/// A user's assignment and remembered result in one campaign.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CampaignExport {
+    pub id: EngagementId,
+    pub variant: Option<VariantId>,
+    pub assigned_at: Option<LedgerTime>,
+    pub is_converted: bool,
+    pub state: Option<State>,
+    pub settled_at: Option<LedgerTime>,
+    /// By question ID.
+    pub answers: Vec<(String, Value)>,
+}
+
+impl CampaignExport {
+    fn of(Participation { campaign_number, assignment, result }: Participation, campaigns: &Campaigns) -> Option<CampaignExport> {
+        let id = campaigns.by_number(campaign_number)?.id();
+        Some(CampaignExport {
+            id: id.clone(),
+            variant: assignment.and_then(|assignment| campaigns.variant_id(id, assignment.arm)),
+            assigned_at: assignment.map(|assignment| assignment.at),
+            is_converted: assignment.is_some_and(|assignment| assignment.is_converted),
+            state: result.as_ref().map(|result| result.state),
+            settled_at: result.as_ref().map(|result| result.at),
+            answers: result.map(|result| result.answers).unwrap_or_default(),
+        })
+    }
+}
 
 /// One page of an export.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,12 +99,12 @@ impl Ledger {
     /// Returns a user's state, or `None` if the user is not in the ledger.
     #[must_use]
     pub fn user_state(&self, user: &UserId) -> Option<UserState> {
-        self.user_with_campaign_changes(user).as_deref().map(|user| user.export(self.now))
+        self.user_with_campaign_changes(user).as_deref().map(|user| user.export(&self.campaigns, self.now))
     }
 }
 
 impl User {
-    fn export(&self, at: LedgerTime) -> UserState {
+    fn export(&self, campaigns: &Campaigns, at: LedgerTime) -> UserState {
         let profile = self.profile.as_deref().cloned().unwrap_or_default();
         let contents =
             self.replay.iter().filter(|delivery| delivery.device().is_none() && !delivery.is_test).map(|delivery| &delivery.content);
@@ -84,7 +117,8 @@ impl User {
             listed_in: profile.listed.iter().map(|listing| listing.id.clone()).collect(),
             shown: profile.groups.iter().flat_map(|group| group.entries()).collect(),
             devices: self.view().devices,
-            deliveries: self.all_delivery_views(at),
+            deliveries: self.all_delivery_views(campaigns, at),
+            campaigns: self.participations.iter().filter_map(|own| CampaignExport::of(own, campaigns)).collect(),
             payloads: contents.filter(|content| content.campaign().is_none()).map(|content| (content.id(), content.payload())).collect(),
             attributes: self.targeting().map(|targeting| targeting.attributes.clone()).unwrap_or_default(),
             triggers: self

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use super::question_map::QuestionMap;
+use super::summary::BY_VARIANT;
 use super::{ResponseRecord, json};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::targeting::attributes::{Scalar, Value};
@@ -62,8 +63,11 @@ impl<'a> Matcher<'a> {
         let answers = data.as_deref().map(json::fields).unwrap_or_default();
         let attributes = record.attributes.as_ref().filter(|_| !self.names.iter().all(is_answer));
         let attributes = attributes.map(|attributes| json::fields(&attributes.0)).unwrap_or_default();
+        let variant = record.variant.as_ref().filter(|_| self.names.contains(&BY_VARIANT));
+        let variant = variant.and_then(|variant| serde_json::value::to_raw_value(variant).ok());
         let field = |name: &str| match name.strip_prefix(ANSWER_PREFIX) {
             Some(question) => json::field(&answers, question),
+            None if name == BY_VARIANT => variant.as_deref(),
             None => json::field(&attributes, name),
         };
 

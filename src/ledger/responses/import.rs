@@ -59,6 +59,7 @@ impl Import {
             changed_at: at,
             is_superseded,
             is_late: false,
+            variant: None,
         };
         let key = ResponseKey { campaign: campaign.campaign_number, user, window: window? };
         campaign.stores(&record).then_some((Response { key, record }, cause))

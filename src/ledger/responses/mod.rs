@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 
 use self::import::Import;
 use super::model::engagement::Payload;
-use super::model::ids::{UserId, WindowId};
+use super::model::ids::{UserId, VariantId, WindowId};
 use super::model::reply::State;
 use super::model::time::LedgerTime;
 use super::storage::extensible::impl_extensible;
@@ -90,8 +90,11 @@ pub struct ResponseRecord {
     /// Whether the data arrived after the delivery had settled (G12).
     #[serde(default)]
     pub is_late: bool,
+    /// The user's variant, if the campaign has variants.
+    #[serde(default)]
+    pub variant: Option<VariantId>,
 }
-impl_extensible!(ResponseRecord, released: 0, first: u64, as_released: |_| false, until 9: |record| !record.is_late);
+impl_extensible!(ResponseRecord, released: 0, first: u64, as_released: |_| false, until 9: |record| !record.is_late && record.variant.is_none());
 
 /// A response with its key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -125,6 +128,7 @@ impl ResponseRecord {
             changed_at: at,
             is_superseded: false,
             is_late: false,
+            variant: None,
         }
     }
 

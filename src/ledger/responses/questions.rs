@@ -1,14 +1,17 @@
 //! The questions of a built-in payload, and the rules that decide whether an answer fits its question.
 //!
-//! The ledger stores the result of [`Question::all_of`], so a change to it needs a new rule version.
+//! The ledger stores the results of [`Question::all_of`] and `valid_answers`, so changing them needs a new rule version.
+
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::json::Text;
+use super::json::{self, Text};
 use super::question_map::Answered;
 use crate::ledger::model::engagement::Payload;
+use crate::ledger::targeting::attributes;
 
 /// One question of a survey, or the buttons of a message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -110,6 +113,12 @@ impl Question {
         matches!(self.kind, QuestionKind::Number { score: None, .. })
     }
 
+    /// Returns whether a campaign's `remember` may name this question.
+    #[must_use]
+    pub fn can_be_remembered(&self) -> bool {
+        matches!(self.kind, QuestionKind::Number { .. } | QuestionKind::One(_))
+    }
+
     /// Returns the names under which answers are counted: ratings or choice IDs.
     #[must_use]
     pub fn labels(&self) -> Vec<String> {
@@ -178,6 +187,16 @@ impl Question {
         };
         self.branches.iter().find(matches).map(|branch| branch.to.as_str())
     }
+}
+
+/// Returns the answers in `data` that fit one of the questions, by question ID.
+pub(crate) fn valid_answers(questions: &[Question], data: &Payload) -> Vec<(String, attributes::Value)> {
+    let fields = json::fields(&data.0);
+    let answer = |question: &Question| {
+        let answer = json::field(&fields, &question.id).filter(|answer| matches!(question.check(answer), Answer::Valid(_)))?;
+        Some((question.id.clone(), attributes::Value::from_json(&serde_json::from_str(answer.get()).ok()?)?))
+    };
+    questions.iter().filter_map(answer).collect::<BTreeMap<_, _>>().into_iter().collect()
 }
 
 /// Follows the branches to the first question without an answer. Returns `None` if the user reached the end.

@@ -60,6 +60,7 @@ impl User {
             data: delivery.data().cloned(),
             revision: delivery.data_revision(),
             is_superseded,
+            variant: context.campaigns.variant_id(&delivery.id(), delivery.arm),
             ..ResponseRecord::new(state, context.at)
         };
         if collector.stores(&record) {
@@ -75,6 +76,7 @@ impl User {
             revision,
             is_superseded: settled.reason == Some(Reason::Merged),
             is_late: true,
+            variant: context.campaigns.variant_id(&settled.id, settled.arm),
             ..ResponseRecord::new(settled.state, context.at)
         };
         self.put_response(context, (&settled.id, settled.window), record, Cause::User);

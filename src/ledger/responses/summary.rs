@@ -21,6 +21,8 @@ use crate::ledger::model::time::LedgerTime;
 pub const ATTRIBUTES_MAX: usize = 100;
 /// The answer that holds the language of a survey. Unlike other answers, a summary can group by it.
 pub const BY_LANGUAGE: &str = "$lang";
+/// The name of a response's variant, for grouping and in filters.
+pub const BY_VARIANT: &str = "$variant";
 const DAY_MS: u64 = 86_400_000;
 
 /// What to count.
@@ -32,7 +34,7 @@ pub struct SummarySpec {
     pub range: TimeRange,
     pub filter: Option<ResponseFilter>,
     pub interval: Option<Interval>,
-    /// The attribute to group by, or [`BY_LANGUAGE`].
+    /// The attribute to group by, [`BY_LANGUAGE`] or [`BY_VARIANT`].
     pub by: Option<String>,
     /// If above 0, this many of the newest responses are returned and nothing is counted.
     pub newest: usize,
@@ -195,7 +197,11 @@ impl Tally {
         let attributes = record.attributes.as_ref().map_or_else(Vec::new, |attributes| json::fields(&attributes.0));
         attributes.iter().for_each(|(Text(name), _)| self.record_attribute(name));
         let period = spec.interval.map(|interval| interval.start_of(record.at));
-        for value in group_values(spec.by.as_ref().and_then(|name| json::field(if is_by_language { &data } else { &attributes }, name))) {
+        let values = match spec.by.as_deref() {
+            Some(BY_VARIANT) => vec![record.variant.as_ref().map(ToString::to_string)],
+            by => group_values(by.and_then(|name| json::field(if is_by_language { &data } else { &attributes }, name))),
+        };
+        for value in values {
             self.groups.entry(GroupKey { period, value }).or_default().count(&answers);
         }
     }

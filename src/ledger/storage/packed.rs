@@ -1,6 +1,7 @@
 //! The byte format of a settled record, about 50 bytes each. Records are length-prefixed and concatenated.
 //! `settled_records` decides their order and chunking.
 
+use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{EngagementId, WindowId};
 use crate::ledger::model::reply::State;
@@ -22,6 +23,7 @@ const DEVICE: u8 = 1 << 3;
 const MAY_BE_CARRIED: u8 = 1 << 4;
 const OF_CAMPAIGN: u8 = 1 << 5;
 /// The record ends with a campaign turn, then with facts about its data, if these bits are set.
+/// One further byte, if present, is the index of its variant.
 const TURN: u8 = 1 << 6;
 const DATA: u8 = 1 << 7;
 
@@ -67,6 +69,9 @@ impl Packed {
         if let Some(SettledData { hash, step, sent_revision, is_target_missing }) = record.data {
             let marked_hash = u64::from(is_target_missing) << 32 | u64::from(hash);
             [marked_hash, u64::from(step), sent_revision].into_iter().for_each(|number| packed.put_number(number));
+        }
+        if let Some(arm) = record.arm {
+            packed.put(&[arm.index() as u8]);
         }
         packed.bytes[0] = (packed.length - 1) as u8;
         packed
@@ -147,7 +152,7 @@ impl<'a> Slot<'a> {
     /// Decodes the record, except for the device, which the caller looks up in the name table.
     pub fn record(self) -> Settled {
         let id = EngagementId::checked(std::str::from_utf8(self.id_bytes()).expect("invariant: an id is UTF-8"));
-        let (marks, Tail { times, sequence, turn, data, .. }) = (self.marks(), self.tail());
+        let (marks, Tail { times, sequence, turn, data, arm, .. }) = (self.marks(), self.tail());
         Settled {
             id,
             window: self.window(),
@@ -163,6 +168,7 @@ impl<'a> Slot<'a> {
             is_of_campaign: marks[0] & OF_CAMPAIGN != 0,
             turn,
             data,
+            arm,
         }
     }
 
@@ -208,7 +214,8 @@ impl<'a> Slot<'a> {
                 is_target_missing: marked_hash >> 32 != 0,
             }
         });
-        Tail { times, sequence, name: name.checked_sub(1).map(|index| Name(index as u32)), turn, data }
+        let arm = rest.first().map(|index| Arm::at(usize::from(*index)));
+        Tail { times, sequence, name: name.checked_sub(1).map(|index| Name(index as u32)), turn, data, arm }
     }
 }
 
@@ -219,6 +226,7 @@ struct Tail {
     name: Option<Name>,
     turn: Option<Turn>,
     data: Option<SettledData>,
+    arm: Option<Arm>,
 }
 
 fn number(rest: &mut &[u8]) -> u64 {
@@ -261,6 +269,7 @@ mod tests {
                         step: 100,
                         steps: index as u8,
                         is_of_campaign: index % 2 == 1,
+                        arm: (index % 2 == 1).then(|| Arm::at(index)),
                         turn: (index % 2 == 1).then_some(Turn {
                             campaign_number: closes_at,
                             round: u32::MAX,
@@ -301,6 +310,7 @@ mod tests {
             step: 0,
             steps: 1,
             is_of_campaign: false,
+            arm: None,
             turn: None,
             data: None,
         };

@@ -1,7 +1,8 @@
 //! Writes a ledger as a sequence of chunks and restores it.
 //!
-//! A snapshot has a header, followed by campaigns, sign-outs of erased users, audit entries, revisions, layouts, users,
-//! outcome segments and unpacked outcomes. Equal ledgers give identical bytes. Derived state is not written.
+//! A snapshot has a header, followed by campaigns, sign-outs of erased users, audit entries, revisions, layouts,
+//! experiment counters, users, outcome segments and unpacked outcomes. Equal ledgers give identical bytes. Derived
+//! state is not written.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -13,6 +14,7 @@ use super::store::{KnownUser, Store};
 use crate::ledger::audit::AuditLog;
 use crate::ledger::campaign::cleanup::Cleanup;
 use crate::ledger::campaign::collection::Collection;
+use crate::ledger::campaign::participation::Participations;
 use crate::ledger::campaign::registry::{CampaignSnapshot, Campaigns, CampaignsMeta};
 use crate::ledger::campaign::revisions::History;
 use crate::ledger::ledger::{Ledger, UserTotals};
@@ -134,6 +136,7 @@ impl View {
                 cleanup: self.cleanup.clone(),
                 revision_count: self.history.revisions().len() as u64,
                 layouts_count: self.history.layouts.len() as u64,
+                experiment_count: self.campaigns.experiments.len() as u64,
             }));
         }
         let head = std::iter::once(head);
@@ -150,6 +153,7 @@ impl View {
             .chain(sign_outs)
             .chain(audit)
             .chain(history)
+            .chain(Chunked { items: self.campaigns.experiments.iter(), next: None })
             .chain(users)
             .chain(segments)
             .chain(Chunked { items: one_by_one, next: None })
@@ -183,13 +187,16 @@ struct HeadExtension {
     revision_count: u64,
     #[serde(default)]
     layouts_count: u64,
+    #[serde(default)]
+    experiment_count: u64,
 }
 impl_extensible!(
     HeadExtension,
     released: 0,
     first: u64,
     as_released: |_| false,
-    until 4: |head| head.history_since == LedgerTime(0) && head.cleanup.is_none() && head.revision_count == 0 && head.layouts_count == 0
+    until 4: |head| head.history_since == LedgerTime(0) && head.cleanup.is_none()
+        && [head.revision_count, head.layouts_count, head.experiment_count] == [0; 3]
 );
 
 /// Serializes a user with its ID, in the format of the given rule version.
@@ -208,30 +215,37 @@ pub(crate) struct UserExtension<'a>(pub &'a User, pub Version);
 
 impl Serialize for UserExtension<'_> {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let User { reset_in, evaluated_change, profile, tags_issued_at, next_turn_at, .. } = self.0;
+        let User { reset_in, evaluated_change, profile, tags_issued_at, next_turn_at, participations, .. } = self.0;
+        let reset_in = Some(*reset_in).filter(|window| *window != WindowId::default());
         match self.1 {
             version if version.uses_original_format() => serializer.serialize_unit(),
             version if !version.has_extended_user_snapshot() => (reset_in, evaluated_change, profile).serialize(serializer),
             version if version < Version::TARGETING => {
                 (reset_in, evaluated_change, profile, tags_issued_at, next_turn_at).serialize(serializer)
             }
-            _ => (reset_in, evaluated_change, profile, tags_issued_at, next_turn_at, self.0.targeting()).serialize(serializer),
+            version if version < Version::EXPERIMENTS => {
+                (reset_in, evaluated_change, profile, tags_issued_at, next_turn_at, self.0.targeting()).serialize(serializer)
+            }
+            _ => (reset_in, evaluated_change, profile, tags_issued_at, next_turn_at, self.0.targeting(), participations)
+                .serialize(serializer),
         }
     }
 }
 
 /// The decoded form of [`UserExtension`].
-pub(crate) type DecodedUserExtension = (Option<WindowId>, u64, Option<Box<Profile>>, u64, LedgerTime, Option<Box<Targeting>>);
+pub(crate) type DecodedUserExtension =
+    (Option<WindowId>, u64, Option<Box<Profile>>, u64, LedgerTime, Option<Box<Targeting>>, Participations);
 
 /// Decodes a [`DecodedUserExtension`] in the given snapshot format and returns the remaining bytes.
 fn read_newer(bytes: &[u8], format: u16) -> postcard::Result<(DecodedUserExtension, &[u8])> {
-    if format >= format_of(Version::TARGETING) {
+    if format >= format_of(Version::EXPERIMENTS) {
         return postcard::take_from_bytes(bytes);
     }
     let ((reset_in, evaluated_change, profile), rest) = postcard::take_from_bytes(bytes)?;
     let is_extended = format >= format_of(Version::EXTENDED_USER_SNAPSHOT);
     let ((tags_issued_at, next_turn_at), rest) = if is_extended { postcard::take_from_bytes(rest)? } else { (Default::default(), rest) };
-    Ok(((reset_in, evaluated_change, profile, tags_issued_at, next_turn_at, None), rest))
+    let (targeting, rest) = if format >= format_of(Version::TARGETING) { postcard::take_from_bytes(rest)? } else { (None, rest) };
+    Ok(((reset_in, evaluated_change, profile, tags_issued_at, next_turn_at, targeting, Participations::default()), rest))
 }
 
 fn format_of(version: Version) -> u16 {
@@ -303,6 +317,7 @@ pub struct Restore {
     audit_left: u64,
     revisions_left: u64,
     layouts_left: u64,
+    experiments_left: u64,
     users_left: u64,
     segments_left: u64,
     outcomes_left: u64,
@@ -325,6 +340,7 @@ impl Default for Restore {
             audit_left: 0,
             revisions_left: 0,
             layouts_left: 0,
+            experiments_left: 0,
             users_left: 0,
             segments_left: 0,
             outcomes_left: 0,
@@ -374,6 +390,12 @@ impl Restore {
                     postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("cannot decode a layout"))?;
                 self.ledger.history.layouts.insert(campaign, layouts);
                 self.layouts_left -= 1;
+                rest = left;
+            } else if self.experiments_left > 0 {
+                let ((campaign, counters), left) =
+                    postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("cannot decode an experiment"))?;
+                self.ledger.campaigns.experiments.insert(campaign, counters);
+                self.experiments_left -= 1;
                 rest = left;
             } else if self.users_left > 0 {
                 let damaged = |_| SnapshotError::Damaged("cannot decode a user");
@@ -437,6 +459,7 @@ impl Restore {
                 cleanup: self.ledger.cleanup,
                 revision_count: self.revisions_left,
                 layouts_count: self.layouts_left,
+                experiment_count: self.experiments_left,
             } = extension;
         }
         self.has_head = true;
@@ -474,6 +497,7 @@ impl Restore {
             self.audit_left,
             self.revisions_left,
             self.layouts_left,
+            self.experiments_left,
             self.users_left,
             self.segments_left,
             self.outcomes_left,
@@ -488,8 +512,9 @@ impl Restore {
 impl User {
     /// Sets the fields that are serialized separately, by [`UserExtension`].
     pub(crate) fn take_newer(&mut self, newer: DecodedUserExtension) {
-        let targeting;
-        (self.reset_in, self.evaluated_change, self.profile, self.tags_issued_at, self.next_turn_at, targeting) = newer;
+        let (reset_in, targeting);
+        (reset_in, self.evaluated_change, self.profile, self.tags_issued_at, self.next_turn_at, targeting, self.participations) = newer;
+        self.reset_in = reset_in.unwrap_or_default();
         if let Some(profile) = &mut self.profile {
             profile.targeting = targeting;
         }

@@ -57,7 +57,7 @@ impl User {
             show_on: Some(web_only()),
             ..Engagement::new(EngagementId::checked(ID), Payload(Bytes::from_static(PAYLOAD)))
         };
-        self.replace_test(context, engagement)?;
+        self.replace_test(context, engagement, None)?;
         Ok(self.picker())
     }
 

@@ -141,6 +141,9 @@ impl User {
         if self.targeting().is_some_and(|targeting| targeting.counted.contains(track.key)) && !mutant!(EventCountsTwice) {
             return TrackReply::Done;
         }
+        if self.convert(context, track) == TrackReply::Stale {
+            return TrackReply::Stale;
+        }
         let Some(mut campaigns) = context.campaigns.triggered_by(track, context.at) else { return TrackReply::Stale };
         if campaigns.is_empty() {
             return TrackReply::Done;

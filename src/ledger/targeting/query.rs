@@ -1,6 +1,8 @@
 //! Reads of triggers, attributes, explanations, capacity, revisions, samples, pickers and the audit log, which a
 //! shard's owner serves.
 
+use std::borrow::Cow;
+
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -8,6 +10,7 @@ use super::attributes::Attributes;
 use super::picker::PickerView;
 use super::trigger::Trigger;
 use crate::ledger::audit::AuditEntry;
+use crate::ledger::campaign::experiment::ArmCounts;
 use crate::ledger::campaign::explain::Explanation;
 use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply};
 use crate::ledger::campaign::sample::{Sample, SampleQuery};
@@ -20,7 +23,7 @@ use crate::ledger::model::version::Version;
 /// A read. Add new variants at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TargetingQuery {
-    /// The triggers of all launched campaigns that have not ended. `known` is the digest of the caller's copy.
+    /// The triggers and goals that can still count an event. `known` is the digest of the caller's copy.
     Triggers {
         known: u64,
     },
@@ -34,6 +37,8 @@ pub enum TargetingQuery {
     History(HistoryQuery),
     Sample(SampleQuery),
     Picker(UserId),
+    /// The counters of the campaign with this number.
+    Experiment(u64),
 }
 
 /// The result of a [`TargetingQuery`].
@@ -62,6 +67,8 @@ pub enum TargetingReply {
     },
     Sample(Sample),
     Picker(Option<PickerView>),
+    /// One entry per variant, or a single one without variants. Empty for an unknown campaign.
+    Experiment(Vec<ArmCounts>),
 }
 
 impl TargetingQuery {
@@ -73,6 +80,7 @@ impl TargetingQuery {
             TargetingQuery::Triggers { .. }
             | TargetingQuery::Audit { .. }
             | TargetingQuery::Capacity
+            | TargetingQuery::Experiment(_)
             | TargetingQuery::History(_)
             | TargetingQuery::Sample(_) => None,
         }
@@ -86,6 +94,7 @@ impl TargetingQuery {
             TargetingQuery::History(_) => Version::REVISIONS,
             TargetingQuery::Sample(_) => Version::SAMPLE_QUERY,
             TargetingQuery::Picker(_) => Version::PICKER,
+            TargetingQuery::Experiment(_) => Version::EXPERIMENTS,
             _ => Version::TARGETING,
         }
     }
@@ -99,10 +108,10 @@ impl Ledger {
         match query {
             TargetingQuery::Triggers { known } => {
                 let is_by_meaning = self.settings.version.compares_by_meaning();
-                let fold = |digest: u64, trigger: &Trigger| {
+                let fold = |digest: u64, trigger: Cow<'_, Trigger>| {
                     xxh3_64_with_seed(&trigger.fingerprint().to_le_bytes(), digest ^ u64::from(is_by_meaning))
                 };
-                let triggers = || self.campaigns.triggers(at).cloned().collect();
+                let triggers = || self.campaigns.triggers(at).map(Cow::into_owned).collect();
                 match self.campaigns.triggers(at).fold(0, fold) {
                     digest if digest == *known => TargetingReply::SameTriggers,
                     digest if is_by_meaning => TargetingReply::TriggersByMeaning { digest, triggers: triggers() },
@@ -115,6 +124,7 @@ impl Ledger {
             }
             TargetingQuery::Explain(user) => TargetingReply::Explanations(self.explain(user, at)),
             TargetingQuery::Picker(user) => TargetingReply::Picker(self.known(user).and_then(|user| user.picker())),
+            TargetingQuery::Experiment(number) => TargetingReply::Experiment(self.campaigns.arm_counts(*number, at)),
             TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
             TargetingQuery::History(query) => TargetingReply::History(self.query_history(query, at)),
             TargetingQuery::Sample(query) => TargetingReply::Sample(self.population(at).sample(query)),

@@ -4,9 +4,10 @@
 //! of outcomes, responses, status queries and deduplication.
 
 use super::picker::{PickerView, is_picker};
+use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::model::command::Key;
 use crate::ledger::model::engagement::Engagement;
-use crate::ledger::model::ids::{DeviceId, EngagementId};
+use crate::ledger::model::ids::{DeviceId, EngagementId, VariantId};
 use crate::ledger::model::limits::{BufferLimits, Overflow};
 use crate::ledger::model::reply::{ExceededLimit, State, TestReply};
 use crate::ledger::model::time::Millis;
@@ -25,16 +26,26 @@ const RECORDS_MAX: usize = 8;
 
 impl User {
     /// Creates a test of a campaign, in place of any open one.
-    pub(crate) fn start_test(&mut self, context: &mut Context<'_>, id: &EngagementId) -> TestReply {
+    pub(crate) fn start_test(&mut self, context: &mut Context<'_>, id: &EngagementId, variant: Option<&VariantId>) -> TestReply {
         let Some(campaign) = context.campaigns.get(id).filter(|campaign| !campaign.is_taken_back()) else { return TestReply::Unknown };
         let Engagement { ref payload, steps, settle_on, targets, priority, .. } = campaign.spec().engagement;
+        let arm = campaign.spec().options.variants.iter().position(|own| Some(&own.id) == variant && !own.is_control).map(Arm::at);
+        if variant.is_some() && arm.is_none() {
+            return TestReply::Unknown;
+        }
+        let payload = campaign.variant(arm).and_then(|variant| variant.payload.as_ref()).unwrap_or(payload);
         let show_on = campaign.show_on().filter(|_| context.settings.version >= Version::DEVICE_CONDITIONS);
         let engagement = Engagement { steps, settle_on, targets, priority, show_on, ..Engagement::new(id.clone(), payload.clone()) };
-        self.replace_test(context, engagement).map_or_else(TestReply::Full, TestReply::Started)
+        self.replace_test(context, engagement, arm).map_or_else(TestReply::Full, TestReply::Started)
     }
 
     /// Creates a test delivery in place of any open one with the same ID, and returns its state.
-    pub(super) fn replace_test(&mut self, context: &mut Context<'_>, mut engagement: Engagement) -> Result<State, ExceededLimit> {
+    pub(super) fn replace_test(
+        &mut self,
+        context: &mut Context<'_>,
+        mut engagement: Engagement,
+        arm: Option<Arm>,
+    ) -> Result<State, ExceededLimit> {
         engagement.window = Some(TEST_LIFETIME);
         let content = Content::of(&engagement);
         let is_this_test = |delivery: &Delivery| delivery.is_test && delivery.content.is_of(&engagement.id);
@@ -56,7 +67,7 @@ impl User {
             has_deliveries: false,
             ended: None,
         };
-        self.replay.insert(Delivery { is_test: true, ..spread.into_delivery() });
+        self.replay.insert(Delivery { is_test: true, arm, ..spread.into_delivery() });
         self.fill(context);
         Ok(self.replay.iter().find(|delivery| is_this_test(delivery)).map_or(State::Queued, |delivery| delivery.state))
     }

@@ -96,6 +96,12 @@ pub struct Track {
 impl_extensible!(Track, released: 0, first: u64, as_released: |_| false, until 4: Track::fits_4_fields);
 
 impl Track {
+    /// Returns whether the event matches a trigger, or `None` if it was not tested against that trigger.
+    pub(crate) fn matches(&self, trigger: &Trigger) -> Option<bool> {
+        let fingerprint = trigger.fingerprint();
+        self.evaluations.iter().find(|evaluation| evaluation.trigger == fingerprint).map(|evaluation| evaluation.is_match)
+    }
+
     /// Returns whether rule version 7 can represent the event.
     pub(crate) fn fits_4_fields(&self) -> bool {
         !self.is_anonymous && self.occurred_at.is_none()

@@ -83,6 +83,10 @@ impl User {
         // A snoozed delivery already counts as seen, and the group's spacing started then.
         if !was_seen {
             self.record_shown(context, &content, published_at);
+            self.count_shown(context, content.campaign(), self.replay.get(index).arm);
+        }
+        if state != state_before && content.campaign().is_some() {
+            self.reevaluate_follow_ups(context.campaigns, &ack.id);
         }
         if state.is_settled() {
             reply.yours = true;
@@ -133,6 +137,7 @@ impl User {
             // A dismissal implies that the user saw the delivery.
             context.campaigns.count(&content, |totals| totals.shown += i64::from(context.settings.version.dismiss_counts_as_seen()));
             self.record_shown(context, &content, published_at);
+            self.count_shown(context, content.campaign(), self.replay.get(index).arm);
         }
         let delivery = self.replay.get(index);
         match delivery.content.snooze() {

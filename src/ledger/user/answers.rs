@@ -127,7 +127,7 @@ impl User {
         let subject = OutcomeSubject::engagement(record.id.clone(), Some(record.window));
         context.report(
             OutcomeKind::Late,
-            OutcomeSubject { device: Some(device.clone()), step: ack.step, data: Some(data.clone()), ..subject },
+            OutcomeSubject { device: Some(device.clone()), step: ack.step, data: Some(data.clone()), arm: record.arm, ..subject },
         );
         self.remove_record(context, &record);
         // The answer proves that the user saw the delivery, so a postponed or triggered campaign must not repeat it.
@@ -135,6 +135,8 @@ impl User {
         let is_target_missing = record.data.is_some_and(|data| data.is_target_missing);
         let record = Settled { data: Some(SettledData { hash: hash_of(data), step, sent_revision, is_target_missing }), turn, ..record };
         self.remember(&record, context);
+        self.count_shown(context, turn.map(|turn| turn.campaign_number), record.arm);
+        self.remember_answers(context.campaigns, &record, Some(data));
         record
     }
 }

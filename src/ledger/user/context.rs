@@ -1,6 +1,7 @@
 //! The shard-level inputs and outputs that a command needs while it changes one user.
 
 use super::delivery::Delivery;
+use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::model::effect::{Action, Effect};
 use crate::ledger::model::engagement::Payload;
@@ -41,12 +42,13 @@ pub(crate) struct OutcomeSubject {
     pub data: Option<Payload>,
     /// A test reports no outcomes.
     pub is_test: bool,
+    pub arm: Option<Arm>,
 }
 
 impl OutcomeSubject {
     /// Describes an engagement without referring to a particular delivery.
     pub fn engagement(id: EngagementId, window: Option<WindowId>) -> OutcomeSubject {
-        OutcomeSubject { id, window, device: None, step: 0, reason: None, data: None, is_test: false }
+        OutcomeSubject { id, window, device: None, step: 0, reason: None, data: None, is_test: false, arm: None }
     }
 
     /// Describes a delivery at its current step, on `device` or else on the delivery's own device.
@@ -59,6 +61,7 @@ impl OutcomeSubject {
             reason: None,
             data: None,
             is_test: delivery.is_test,
+            arm: delivery.arm,
         }
     }
 }
@@ -71,12 +74,13 @@ impl Context<'_> {
 
     /// Appends an outcome to the log.
     pub fn report(&mut self, what: OutcomeKind, about: OutcomeSubject) {
-        let OutcomeSubject { id, window, device, step, reason, data, is_test } = about;
+        let OutcomeSubject { id, window, device, step, reason, data, is_test, arm } = about;
         if is_test {
             return;
         }
         let data = data.filter(|_| self.settings.version.outcomes_carry_data());
-        let outcome = Outcome { at: self.at, what, user: self.user.clone(), device, id, window, step, reason, data, is_anonymous: false };
+        let (at, user, variant) = (self.at, self.user.clone(), self.campaigns.variant_id(&id, arm));
+        let outcome = Outcome { at, what, user, device, id, window, step, reason, data, is_anonymous: false, variant };
         self.outcomes.push(outcome, self.settings, self.campaigns.exist_since());
     }
 

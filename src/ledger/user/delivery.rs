@@ -7,8 +7,9 @@ use super::answers::DataSource;
 use super::context::Context;
 use super::due::NEVER;
 use super::settled::{REVISED, Settled, Times, Turn};
+use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::model::command::{By, Key};
-use crate::ledger::model::effect::{Offer, Resume};
+use crate::ledger::model::effect::{Offer, PersonalValues, Resume};
 use crate::ledger::model::engagement::{Payload, Scope, SettleOn, Targets};
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::reply::State;
@@ -66,6 +67,9 @@ pub(crate) struct Delivery {
     /// Whether the campaign's totals count the current step's target as missing. It fits in the struct's padding.
     #[serde(default)]
     pub is_target_missing: bool,
+    /// The campaign's variant. It fits in the struct's padding.
+    #[serde(default)]
+    pub arm: Option<Arm>,
 }
 impl_extensible!(
     Delivery,
@@ -140,7 +144,7 @@ impl Delivery {
 
     /// Returns whether rule version 7 can decode the delivery's own fields.
     pub fn fits_16_fields(&self) -> bool {
-        self.outdated_revision == 0 && self.source.is_none() && !self.is_target_missing
+        self.outdated_revision == 0 && self.source.is_none() && !self.is_target_missing && self.arm.is_none()
     }
 
     /// Returns the revision that was last sent to a holder.
@@ -333,12 +337,12 @@ impl Delivery {
     }
 
     /// Records an offer to a device and returns the message.
-    pub fn offer_to(&mut self, device: &DeviceId, context: &Context<'_>) -> Offer {
+    pub fn offer_to(&mut self, device: &DeviceId, values: Option<PersonalValues>, context: &Context<'_>) -> Offer {
         self.offers = self.offers.saturating_add(1);
         self.state = self.state.max(State::Offered);
         self.hold(device, self.offers);
         self.mark_content_sent();
-        self.offer_message(self.offers, context)
+        self.offer_message(self.offers, values, context)
     }
 
     /// Makes the device a holder.
@@ -394,7 +398,7 @@ impl Delivery {
     }
 
     /// Builds the message for the offer with this number.
-    pub fn offer_message(&self, offer: u32, context: &Context<'_>) -> Offer {
+    pub fn offer_message(&self, offer: u32, values: Option<PersonalValues>, context: &Context<'_>) -> Offer {
         let at = context.at;
         let resume = if self.content.group_bytes().is_some() { Resume::AfterGrant } else { Resume::Immediately };
         Offer {
@@ -412,6 +416,8 @@ impl Delivery {
             at,
             revision: self.content.revision(),
             resume: context.settings.version.defers_deliveries().then_some(resume),
+            variant: self.arm.and_then(|_| context.campaigns.variant_id(&self.id(), self.arm)),
+            values,
         }
     }
 
@@ -489,6 +495,7 @@ impl Delivery {
             is_of_campaign: self.is_of_campaign(),
             turn,
             data: (needs_data && context.settings.version.keeps_offline_answers()).then(|| self.settled_data()),
+            arm: self.arm,
         }
     }
 }

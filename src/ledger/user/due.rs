@@ -40,6 +40,7 @@ impl User {
         self.process_due_turns(at);
         self.pass_triggers(context);
         if self.settled.forget_due().is_some_and(|due| due <= at) {
+            self.keep_followed_results(context);
             let extended = self.extended_records(context);
             self.settled.forget(at, context.settings.window_carry);
             extended.iter().for_each(|record| self.remember(record, context));

@@ -23,19 +23,24 @@ impl User {
     /// It first creates campaign and per-device deliveries, and withdraws offers from ineligible users and hidden
     /// devices.
     pub fn fill(&mut self, context: &mut Context<'_>) {
+        while self.fill_once(context) {}
+    }
+
+    /// Returns whether a campaign that a follow-up tests changed its state, so that another pass is needed.
+    fn fill_once(&mut self, context: &mut Context<'_>) -> bool {
         self.join_campaigns(context);
         self.expand_spreads(context);
         self.withdraw_ineligible(context);
         self.move_from_hidden(context);
         // Fast path: usually every open delivery already has its holder.
         if !self.replay.iter().any(|delivery| delivery.may_be_offered() || delivery.has_pending_request()) {
-            return;
+            return false;
         }
         let mut candidates = self.candidates();
         if candidates.is_empty() {
-            return;
+            return false;
         }
-        let mut index = 0;
+        let (mut index, mut is_history_changed) = (0, false);
         while index < self.replay.len() {
             self.grant(context, index);
             let delivery = self.replay.get(index);
@@ -44,22 +49,27 @@ impl User {
                 // The last permitted offer is still on screen, so wait for its result.
                 Some(_) if delivery.has_reached_max_offers() && !delivery.holders().is_empty() => index += 1,
                 Some(_) if delivery.has_reached_max_offers() => {
+                    is_history_changed |= self.reevaluate_follow_ups(context.campaigns, &delivery.id());
                     self.settle(context, index, Ending::because(State::Expired, Reason::MaxOffers))
                 }
                 Some(candidate) => {
+                    let is_first = delivery.state == State::Queued && delivery.is_of_campaign();
+                    is_history_changed |= is_first && self.reevaluate_follow_ups(context.campaigns, &delivery.id());
                     candidate.free_slots -= 1;
                     self.offer(context, index, candidate);
                 }
             }
         }
+        is_history_changed
     }
 
     fn offer(&mut self, context: &mut Context<'_>, index: usize, candidate: &Candidate) {
+        let values = self.personal_values(context.campaigns, self.replay.get(index));
         let delivery = self.replay.get_mut(index);
         if delivery.state == State::Queued {
             context.campaigns.count(&delivery.content, |totals| totals.moved(State::Queued, State::Offered));
         }
-        let offer = delivery.offer_to(&candidate.device, context);
+        let offer = delivery.offer_to(&candidate.device, values, context);
         context.report(OutcomeKind::Offered, OutcomeSubject::delivery(delivery, Some(&candidate.device)));
         context.send(candidate.connection, Action::Offer(Box::new(offer)));
     }

@@ -6,7 +6,6 @@ use super::attach::Arrival;
 use super::context::Context;
 use super::delivery::Delivery;
 use super::state::{User, withdraw_reason};
-use crate::ledger::campaign::deliveries::update_of;
 use crate::ledger::model::command::{Attach, Greeting, Key, Visibility};
 use crate::ledger::model::effect::{Action, WithdrawReason};
 use crate::ledger::model::ids::ConnectionId;
@@ -78,7 +77,7 @@ impl User {
                 held_count -= 1;
                 self.replay.get_mut(index).release(&attach.device);
             } else {
-                let offer = delivery.offer_message(holder.offer, context);
+                let offer = delivery.offer_message(holder.offer, self.personal_values(context.campaigns, delivery), context);
                 context.send(attach.connection, Action::Offer(Box::new(offer)));
             }
         }
@@ -115,7 +114,7 @@ impl User {
         let held = self.replay.find(key, &attach.device).map(|index| self.replay.get(index));
         if let Some(delivery) = held.filter(|delivery| delivery.is_held_by(&attach.device) && delivery.content.revision() > client_revision)
         {
-            context.send(attach.connection, update_of(delivery));
+            context.send(attach.connection, self.update_of(context.campaigns, delivery));
         }
     }
 

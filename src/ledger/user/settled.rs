@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::answers::SettledData;
+use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::model::command::Key;
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
@@ -40,14 +41,17 @@ pub(crate) struct Settled {
     /// `None` for a test, a completion without data, or if the delivery settled before rule version 8.
     #[serde(default)]
     pub data: Option<SettledData>,
+    /// The campaign's variant. Invariant: `None` for a direct publish.
+    #[serde(default)]
+    pub arm: Option<Arm>,
 }
 impl_extensible!(
     Settled,
     released: 11,
     first: &'de str,
-    as_released: |record| !record.is_of_campaign && record.data.is_none(),
-    until 12: |record| record.turn.is_none() && record.data.is_none(),
-    until 13: |record| record.data.is_none()
+    as_released: |record| !record.is_of_campaign && record.data.is_none() && record.arm.is_none(),
+    until 12: |record| record.turn.is_none() && record.data.is_none() && record.arm.is_none(),
+    until 13: |record| record.data.is_none() && record.arm.is_none()
 );
 
 /// A turn: one delivery of a campaign to one user.

@@ -75,6 +75,7 @@ impl Spread {
             outdated_revision: 0,
             source: None,
             is_target_missing: false,
+            arm: None,
         }
     }
 

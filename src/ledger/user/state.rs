@@ -9,6 +9,7 @@ use super::profile::{Profile, SignedOut};
 use super::replay::Replay;
 use super::settled::{REVISED, Settled};
 use super::spread::Spread;
+use crate::ledger::campaign::participation::Participations;
 use crate::ledger::merge::Merge;
 use crate::ledger::model::effect::{Action, CloseReason, WithdrawReason};
 use crate::ledger::model::engagement::{Engagement, Scope};
@@ -37,9 +38,9 @@ pub(crate) struct User {
     pub devices: Devices,
     pub last_sequence: u64,
     /// The session window in which an engagement was reset or replaced by a merge. Its ID may already be part of that
-    /// engagement's key, so later publishes get a new window ID.
+    /// engagement's key, so later publishes get a new window ID. 0 if there is none.
     #[serde(skip)]
-    pub reset_in: Option<WindowId>,
+    pub reset_in: WindowId,
     /// The campaign change count up to which the user has received all campaigns. Setting it to 0 forces a new
     /// evaluation. The count is stored bitwise inverted if a connected user was visited but a delivery had to wait.
     #[serde(skip)]
@@ -53,6 +54,8 @@ pub(crate) struct User {
     /// may repeat, or the audience of an unseen delivery changes with time.
     #[serde(skip)]
     pub next_turn_at: LedgerTime,
+    #[serde(skip)]
+    pub participations: Participations,
     /// The next due time, as stored in the shard's expiry index. Recomputed only when the user is processed.
     pub due: Option<LedgerTime>,
 }
@@ -79,7 +82,7 @@ impl User {
     /// Returns whether the user has no state and can be removed.
     pub fn is_empty(&self) -> bool {
         let has_nothing_open = self.replay.is_empty() && self.spreads.is_empty() && self.devices.is_empty();
-        has_nothing_open && self.window.is_none() && self.settled.is_empty() && self.profile.is_none()
+        has_nothing_open && self.window.is_none() && self.settled.is_empty() && self.profile.is_none() && self.participations.is_empty()
     }
 
     /// Returns whether the user is erased: only a sign-out, or merged IDs that still have to be erased, remain.
@@ -88,6 +91,7 @@ impl User {
         let is_otherwise_empty = |profile: &Profile| Profile { signed_out: None, merges: Vec::new(), ..profile.clone() }.is_empty();
         let has_merged = |profile: &Profile| profile.merges.iter().any(|merge| !merge.is_forgotten());
         !has_data
+            && self.participations.is_empty()
             && self.window.is_none()
             && self.profile.as_deref().is_some_and(|profile| is_otherwise_empty(profile) && !has_merged(profile))
     }
@@ -108,7 +112,7 @@ impl User {
         let spreads = self.spreads.iter().map(|spread| DELIVERY_BYTES + spread.bytes()).sum::<u64>();
         let profile = self.profile.as_ref().map_or(0, |profile| profile.bytes());
         let devices = self.devices.iter().map(|device| DEVICE_BYTES + device.context.bytes() as u64).sum::<u64>();
-        USER_BYTES + profile + deliveries + spreads + self.settled.len() as u64 * SETTLED_BYTES + devices
+        USER_BYTES + profile + deliveries + spreads + self.settled.len() as u64 * SETTLED_BYTES + devices + self.participations.bytes()
     }
 
     /// Counts unsettled direct publishes: deliveries in the replay buffer, and spreads that wait for a first device.
@@ -186,7 +190,7 @@ impl User {
                 // ID would allow the same key to be issued twice.
                 let outlives = context.settings.version.avoids_window_id_reuse()
                     && session.closes_at > context.at.plus(context.settings.window_length);
-                let id = if outlives || self.reset_in == Some(session.id) { context.next_window() } else { session.id };
+                let id = if outlives || self.reset_in == session.id { context.next_window() } else { session.id };
                 Window::open(id, context.at, context.settings.window_length)
             }
         };
@@ -357,7 +361,11 @@ impl User {
         let delivery = self.replay.remove(index);
         self.end(context, &delivery, &ending);
         let record = delivery.to_settled(&ending, context);
-        if delivery.is_test { self.remember_test(&delivery, record) } else { self.remember(&record, context) }
+        if delivery.is_test {
+            return self.remember_test(&delivery, record);
+        }
+        self.remember(&record, context);
+        self.remember_answers(context.campaigns, &record, delivery.data());
     }
 
     /// Stores the record of a settled delivery.
@@ -473,7 +481,10 @@ impl User {
             );
         }
         self.settled.forget_all_of(id, context.settings.window_carry);
-        self.reset_in = self.window.map(|window| window.id);
+        if let Some(campaign) = context.campaigns.get(id) {
+            self.participations.update(campaign.number, |own| own.result = None);
+        }
+        self.reset_in = self.window.map(|window| window.id).unwrap_or_default();
         // If the engagement belongs to a campaign, the user receives it again.
         self.evaluated_change = 0;
     }
@@ -529,6 +540,7 @@ impl User {
             context.report(OutcomeKind::Dropped, OutcomeSubject { reason: Some(Reason::UserForgotten), ..about });
         }
         self.leave_lists(context);
+        self.leave_experiments(context);
         let Profile { signed_out, mut merges, .. } = self.profile.take().map(|profile| *profile).unwrap_or_default();
         // Keep the merged IDs until they have been erased too.
         merges.iter_mut().for_each(Merge::forget);

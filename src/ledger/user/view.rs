@@ -5,6 +5,7 @@ use super::groups::GroupWait;
 use super::settled::Settled;
 use super::spread::Spread;
 use super::state::User;
+use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::model::command::Visibility;
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::EngagementId;
@@ -30,24 +31,33 @@ impl User {
     }
 
     /// Returns the deliveries in open windows, in publish order.
-    pub fn delivery_views(&self, at: LedgerTime) -> Vec<DeliveryView> {
-        self.views(at, |record| record.times.is_in_open_window(at), |_| true)
+    pub fn delivery_views(&self, campaigns: &Campaigns, at: LedgerTime) -> Vec<DeliveryView> {
+        self.views((campaigns, at), |record| record.times.is_in_open_window(at), |_| true)
     }
 
     /// Returns all stored deliveries, in publish order.
-    pub fn all_delivery_views(&self, at: LedgerTime) -> Vec<DeliveryView> {
-        self.views(at, |_| true, |_| true)
+    pub fn all_delivery_views(&self, campaigns: &Campaigns, at: LedgerTime) -> Vec<DeliveryView> {
+        self.views((campaigns, at), |_| true, |_| true)
     }
 
     /// Returns all stored deliveries of one engagement ID, in publish order.
-    pub fn engagement_views(&self, id: &EngagementId, at: LedgerTime) -> Vec<DeliveryView> {
-        self.views(at, |record| record.id == *id, |content| content.is_of(id))
+    pub fn engagement_views(&self, campaigns: &Campaigns, id: &EngagementId, at: LedgerTime) -> Vec<DeliveryView> {
+        self.views((campaigns, at), |record| record.id == *id, |content| content.is_of(id))
     }
 
-    fn views(&self, at: LedgerTime, of_settled: impl Fn(&Settled) -> bool, of_open: impl Fn(&Content) -> bool) -> Vec<DeliveryView> {
-        let settled = self.settled.iter().filter(|record| of_settled(record)).map(settled_view);
+    fn views(
+        &self,
+        (campaigns, at): (&Campaigns, LedgerTime),
+        of_settled: impl Fn(&Settled) -> bool,
+        of_open: impl Fn(&Content) -> bool,
+    ) -> Vec<DeliveryView> {
+        let settled = self.settled.iter().filter(|record| of_settled(record)).map(|record| settled_view(record, campaigns));
         let open = self.replay.iter().filter(|delivery| !delivery.is_test && of_open(&delivery.content));
-        let open = open.map(|delivery| DeliveryView { waits: self.waits(delivery, at), ..open_view(delivery, at) });
+        let open = open.map(|delivery| DeliveryView {
+            waits: self.waits(delivery, at),
+            variant: campaigns.variant_id(&delivery.id(), delivery.arm),
+            ..open_view(delivery, at)
+        });
         // A spread is listed itself until a device gets a delivery of it.
         let spreads =
             self.spreads.iter().filter(|spread| !spread.has_deliveries && of_open(&spread.content)).map(|spread| spread_view(spread, at));
@@ -74,7 +84,9 @@ impl User {
     }
 }
 
-fn settled_view(record: Settled) -> DeliveryView {
+fn settled_view(record: Settled, campaigns: &Campaigns) -> DeliveryView {
+    // A later campaign with the same ID has other variants.
+    let variant = record.turn.and_then(|turn| campaigns.by_number(turn.campaign_number)?.variant(record.arm));
     DeliveryView {
         sequence: record.sequence,
         id: record.id,
@@ -88,6 +100,7 @@ fn settled_view(record: Settled) -> DeliveryView {
         open: None,
         settled_at: Some(record.times.settled_at),
         waits: None,
+        variant: variant.map(|variant| variant.id.clone()),
     }
 }
 
@@ -114,6 +127,7 @@ fn open_view(delivery: &Delivery, at: LedgerTime) -> DeliveryView {
         }),
         settled_at: None,
         waits: None,
+        variant: None,
     }
 }
 

@@ -30,6 +30,7 @@ fn response(at: u64, data: &Value) -> Response {
         changed_at: at,
         is_superseded: false,
         is_late: false,
+        variant: None,
     };
     Response { key: ResponseKey { campaign: 1, user: UserId::checked("ann"), window: WindowId(at.0) }, record }
 }

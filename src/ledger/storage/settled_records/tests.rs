@@ -22,6 +22,7 @@ fn record(number: u64, settled_at: u64) -> Settled {
         reason: None,
         step: 1,
         steps: 1,
+        arm: None,
         is_of_campaign: number.is_multiple_of(5),
         turn: number.is_multiple_of(5).then_some(Turn {
             campaign_number: number,

@@ -38,6 +38,7 @@ fn settled_user(number: u64) -> User {
         reason: None,
         step: 1,
         steps: 1,
+        arm: None,
         is_of_campaign: true,
         turn: None,
         data: None,

@@ -23,7 +23,7 @@ impl Condition {
             return None;
         }
         let mut causes = Vec::new();
-        self.root.find_causes(inputs, Required::Match, &mut causes);
+        self.root.node.find_causes(inputs, Required::Match, &mut causes);
         Some(if causes.is_empty() { "the campaign's condition matches no user".to_owned() } else { causes.join(". Alternatively, ") })
     }
 }
@@ -42,6 +42,14 @@ impl Node {
                 }
             }
             (Node::All(nodes) | Node::Any(nodes), _) => nodes.iter().for_each(|node| node.find_causes(inputs, required, causes)),
+            (Node::Campaign(id, node), _) => {
+                let first = causes.len();
+                inputs.in_history(id, |history| node.find_causes(history, required, causes));
+                for cause in &mut causes[first..] {
+                    // Explanations use "not set" only for values that a token tag could supply.
+                    *cause = format!("in the user's history with {id}, {}", cause.replacen(" is not set;", " is missing;", 1));
+                }
+            }
             (Node::Attribute(name, test), _) => {
                 let actual = inputs.get(name).map_or_else(|| "not set".to_owned(), |input| test.describe_value(input, inputs));
                 causes.push(format!("{} is {actual}; the campaign requires {}", name.text, test.requirement(required)));

@@ -4,11 +4,13 @@
 //! parsed as a number, a date or a version at most once.
 
 use std::cell::OnceCell;
+use std::collections::BTreeMap;
 
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::meaning::Meaning;
 use super::{as_text, formats, spelling};
+use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::targeting::attributes::{Attributes, Scalar, Value};
@@ -54,6 +56,8 @@ impl Comparison {
 pub struct Inputs {
     /// Invariant: sorted by hash, without duplicates.
     by_hash: Vec<Input>,
+    /// The fields that `$campaign` tests, by campaign.
+    histories: BTreeMap<EngagementId, Inputs>,
     pub(super) now: LedgerTime,
     pub(super) comparison: Comparison,
 }
@@ -102,13 +106,23 @@ impl Inputs {
         // The sort is stable, so the tag comes first and is kept.
         by_hash.sort_by_key(|input| input.hash);
         by_hash.dedup_by_key(|input| input.hash);
-        Inputs { by_hash, now, comparison: Comparison::default() }
+        Inputs { by_hash, histories: BTreeMap::new(), now, comparison: Comparison::default() }
     }
 
     /// Selects the rules. Call it before the first evaluation, because parsed values are cached.
     #[must_use]
     pub(crate) fn compared(self, comparison: Comparison) -> Inputs {
         Inputs { comparison, ..self }
+    }
+
+    #[must_use]
+    pub(crate) fn with_histories(self, histories: BTreeMap<EngagementId, Inputs>) -> Inputs {
+        Inputs { histories, ..self }
+    }
+
+    /// Calls `read` with the user's history with a campaign. An unknown campaign has no fields.
+    pub(super) fn in_history<R>(&self, campaign: &EngagementId, read: impl FnOnce(&Inputs) -> R) -> R {
+        read(self.histories.get(campaign).unwrap_or(&Inputs::sorted(Vec::new(), self.now)))
     }
 
     pub(super) fn get(&self, name: &Name) -> Option<&Input> {

@@ -27,6 +27,7 @@ pub use self::parse::{CONDITION_MAX_BYTES, ConditionError};
 pub use self::warnings::stray_space_warning;
 use super::attributes::{Scalar, Value};
 use super::number::Number;
+use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 
@@ -34,10 +35,17 @@ use crate::ledger::model::version::Version;
 #[derive(Clone, Debug)]
 pub struct Condition {
     text: Arc<str>,
-    root: Arc<Node>,
+    root: Arc<Root>,
     fingerprint: u64,
     version: Version,
     depends_on_time: bool,
+}
+
+#[derive(Debug)]
+struct Root {
+    node: Node,
+    /// The campaigns that `$campaign` names.
+    followed: Vec<EngagementId>,
 }
 
 #[derive(Debug)]
@@ -48,6 +56,8 @@ enum Node {
     Any(Vec<Node>),
     Not(Box<Node>),
     Attribute(Name, Test),
+    /// A test of the user's history with a campaign.
+    Campaign(EngagementId, Box<Node>),
 }
 
 /// A test of one attribute. A missing attribute fails every test.
@@ -114,19 +124,29 @@ impl Condition {
     /// Returns whether the condition has no rules, and so matches everything.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        matches!(&*self.root, Node::All(nodes) if nodes.is_empty())
+        matches!(&self.root.node, Node::All(nodes) if nodes.is_empty())
     }
 
     /// Evaluates the condition.
     #[must_use]
     pub fn matches(&self, inputs: &Inputs) -> bool {
-        self.root.matches(inputs)
+        self.root.node.matches(inputs)
     }
 
     /// Returns the names that the condition tests.
     #[must_use]
     pub fn names(&self) -> BTreeSet<&str> {
-        self.root.names()
+        self.root.node.names()
+    }
+
+    /// Returns the campaign of each `$campaign`, with the fields that it tests.
+    #[must_use]
+    pub fn followed(&self) -> Vec<(&EngagementId, BTreeSet<&str>)> {
+        self.root.node.followed()
+    }
+
+    pub(crate) fn followed_ids(&self) -> &[EngagementId] {
+        &self.root.followed
     }
 
     /// Returns the lowest rule version that can parse the condition.
@@ -142,15 +162,25 @@ impl Condition {
 
     /// Returns the next time at which an `$olderThan` or `$newerThan` changes its result for these inputs.
     pub(crate) fn next_change(&self, inputs: &Inputs) -> Option<LedgerTime> {
-        self.root.next_change(inputs)
+        self.root.node.next_change(inputs)
     }
 }
 
 impl Node {
+    fn followed(&self) -> Vec<(&EngagementId, BTreeSet<&str>)> {
+        match self {
+            Node::All(nodes) | Node::Any(nodes) => nodes.iter().flat_map(Node::followed).collect(),
+            Node::Not(node) => node.followed(),
+            Node::Campaign(id, node) => vec![(id, node.names())],
+            Node::Attribute(..) => Vec::new(),
+        }
+    }
+
     fn names(&self) -> BTreeSet<&str> {
         match self {
             Node::All(nodes) | Node::Any(nodes) => nodes.iter().flat_map(Node::names).collect(),
             Node::Not(node) => node.names(),
+            Node::Campaign(..) => BTreeSet::new(),
             Node::Attribute(name, _) => BTreeSet::from([&*name.text]),
         }
     }
@@ -160,6 +190,7 @@ impl Node {
             Node::All(nodes) => nodes.iter().all(|node| node.matches(inputs)),
             Node::Any(nodes) => nodes.iter().any(|node| node.matches(inputs)),
             Node::Not(node) => !node.matches(inputs),
+            Node::Campaign(id, node) => inputs.in_history(id, |history| node.matches(history)),
             Node::Attribute(name, test) => inputs.get(name).is_some_and(|input| match inputs.comparison {
                 Comparison::ByMeaning => test.passes(input, inputs),
                 Comparison::BySpelling => test.passes_by_spelling(input, inputs),
@@ -171,6 +202,7 @@ impl Node {
         let (name, changes_at_age_ms) = match self {
             Node::All(nodes) | Node::Any(nodes) => return nodes.iter().filter_map(|node| node.next_change(inputs)).min(),
             Node::Not(node) => return node.next_change(inputs),
+            Node::Campaign(id, node) => return inputs.in_history(id, |history| node.next_change(history)),
             Node::Attribute(name, Test::OlderThan(span)) => (name, i128::from(span.0) + 1),
             Node::Attribute(name, Test::NewerThan(span)) => (name, i128::from(span.0)),
             Node::Attribute(..) => return None,
@@ -284,6 +316,6 @@ impl Serialize for Condition {
 
 impl<'de> Deserialize<'de> for Condition {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Condition, D::Error> {
-        Condition::parse(&String::deserialize(deserializer)?).map_err(serde::de::Error::custom)
+        Condition::parse_for(&String::deserialize(deserializer)?, parse::Purpose::Stored).map_err(serde::de::Error::custom)
     }
 }

@@ -7,9 +7,12 @@ use std::sync::Arc;
 use serde_json::{Map, Value as Json};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{Condition, Meaning, Name, Node, Operand, Position, Relation, Test, formats, spelling};
+use super::{Condition, Meaning, Name, Node, Operand, Position, Relation, Root, Test, formats, spelling};
 use crate::ledger::model::duration;
+use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::version::Version;
+use crate::ledger::responses::filter::ANSWER_PREFIX;
+use crate::ledger::responses::summary::BY_VARIANT;
 use crate::ledger::targeting::attributes::{NAME_MAX_BYTES, Scalar, Value, is_name};
 
 /// Maximum size of a condition's JSON text.
@@ -31,6 +34,18 @@ pub struct ConditionError {
     pub must: String,
 }
 
+/// The use of a condition, which decides the names that it may have.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    Plain,
+    Audience,
+    Filter,
+    /// The `match` of a `$campaign`.
+    History,
+    /// A condition that was validated before it was stored.
+    Stored,
+}
+
 type Parsed<T> = Result<T, ConditionError>;
 
 fn invalid(must: impl Into<String>) -> ConditionError {
@@ -49,10 +64,30 @@ impl Condition {
     /// # Errors
     /// [`ConditionError`] for an unknown operator, an operand of the wrong type, or too many operators or levels.
     pub fn parse(text: &str) -> Result<Condition, ConditionError> {
+        Condition::parse_for(text, Purpose::Plain)
+    }
+
+    /// Parses an audience, which may also test `$campaign`.
+    ///
+    /// # Errors
+    /// See [`Condition::parse`].
+    pub fn parse_audience(text: &str) -> Result<Condition, ConditionError> {
+        Condition::parse_for(text, Purpose::Audience)
+    }
+
+    /// Parses a filter of responses, which may also test `$variant`.
+    ///
+    /// # Errors
+    /// See [`Condition::parse`].
+    pub fn parse_filter(text: &str) -> Result<Condition, ConditionError> {
+        Condition::parse_for(text, Purpose::Filter)
+    }
+
+    pub(super) fn parse_for(text: &str, purpose: Purpose) -> Parsed<Condition> {
         let json: Json =
             serde_json::from_str(text).map_err(|error| invalid(format!("must be JSON with at most {LEVELS_MAX} levels: {error}")))?;
-        let mut parser = Parser { operator_count: 0, version: Version::TARGETING, depends_on_time: false };
-        let root = parser.condition(&json, 1)?;
+        let mut parser = Parser { purpose, operator_count: 0, version: Version::TARGETING, depends_on_time: false };
+        let node = parser.condition(&json, 1)?;
         if parser.operator_count > OPERATORS_MAX {
             return Err(invalid(format!(
                 "has {} operators, but the limit is {OPERATORS_MAX}; hint: use `$in` for lists",
@@ -60,11 +95,13 @@ impl Condition {
             )));
         }
         let (fingerprint, Parser { version, depends_on_time, .. }) = (xxh3_64(json.to_string().as_bytes()), parser);
+        let root = Root { followed: node.followed().into_iter().map(|(id, _)| id.clone()).collect(), node };
         Ok(Condition { text: text.into(), root: Arc::new(root), fingerprint, version, depends_on_time })
     }
 }
 
 struct Parser {
+    purpose: Purpose,
     operator_count: usize,
     version: Version,
     depends_on_time: bool,
@@ -84,10 +121,35 @@ impl Parser {
             // As in GrowthBook, an empty `$or` matches everything.
             "$or" => self.list(json, level).map(|nodes| if nodes.is_empty() { Node::All(nodes) } else { Node::Any(nodes) }),
             "$not" => self.condition(json, level + 1).map(not),
+            _ if self.purpose == Purpose::History && !is_history_field(key) => {
+                Err(invalid("is not a field of a campaign's history; hint: use state, at, variant or answer.<question>"))
+            }
+            "$campaign" if matches!(self.purpose, Purpose::Audience | Purpose::Stored) => self.campaign(json, level),
+            "$campaign" => Err(invalid("is allowed only in a campaign's audience")),
+            BY_VARIANT if matches!(self.purpose, Purpose::Filter | Purpose::Stored) => {
+                self.version = Version::EXPERIMENTS;
+                self.attribute(key, json, level)
+            }
             _ if key.starts_with('$') => Err(invalid("is not an operator that combines conditions; hint: use $and, $or or $not")),
             _ if !is_name(key) => Err(invalid(format!("must be a name of 1 to {NAME_MAX_BYTES} bytes without control characters"))),
             name => self.attribute(name, json, level),
         }
+    }
+
+    fn campaign(&mut self, json: &Json, level: usize) -> Parsed<Node> {
+        let is_known = |key: &String| key == "id" || key == "match";
+        if !json.as_object().is_some_and(|object| object.keys().all(is_known)) {
+            return Err(invalid(r#"must have only `id` and `match`, as in {"id":"nps","match":{"state":"completed"}}"#));
+        }
+        let id = json["id"].as_str().and_then(|id| EngagementId::parse(id).ok());
+        let id = under("id", id.ok_or_else(|| invalid("must be the ID of a campaign")))?;
+        if json["match"].as_object().is_none_or(Map::is_empty) {
+            return under("match", Err(invalid(r#"must test a field, as in {"state":"completed"}"#)));
+        }
+        let outer = std::mem::replace(&mut self.purpose, Purpose::History);
+        let node = under("match", self.condition(&json["match"], level + 1))?;
+        (self.purpose, self.version) = (outer, Version::EXPERIMENTS);
+        Ok(Node::Campaign(id, Box::new(node)))
     }
 
     fn list(&mut self, json: &Json, level: usize) -> Parsed<Vec<Node>> {
@@ -132,6 +194,10 @@ impl Parser {
         };
         operators.iter().map(node).collect::<Parsed<_>>().map(all)
     }
+}
+
+fn is_history_field(name: &str) -> bool {
+    matches!(name, "state" | "at" | "variant") || name.strip_prefix(ANSWER_PREFIX).is_some_and(|question| !question.is_empty())
 }
 
 fn check_level(level: usize) -> Parsed<()> {

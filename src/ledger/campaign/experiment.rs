@@ -1,0 +1,210 @@
+//! A campaign's variants and goal, and one shard's counters for them. `assignment` decides what is counted.
+
+use std::collections::BTreeMap;
+use std::num::NonZeroU8;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::assignment::Assignment;
+use super::registry::Campaigns;
+use super::{Campaign, CampaignEnd};
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::{EngagementId, EventName, UserId, VariantId};
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::storage::extensible::impl_extensible;
+use crate::ledger::targeting::condition::Condition;
+use crate::ledger::targeting::trigger::Trigger;
+
+/// Maximum number of variants in a campaign.
+pub const VARIANTS_MAX: usize = 8;
+/// The longest `within` of a goal, which limits the number of maturity buckets.
+pub const WITHIN_MAX: Millis = Millis(365 * DAY_MS);
+const DAY_MS: u64 = 86_400_000;
+/// A goal's `within` is split into this many buckets, or into days if those are shorter.
+const BUCKETS_MIN: u64 = 16;
+
+/// One arm of an experiment.
+#[derive(Clone, Debug, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub struct Variant {
+    pub id: VariantId,
+    /// The share of users, relative to the sum of all weights.
+    pub weight: u32,
+    /// `None` uses the campaign's payload.
+    pub payload: Option<Payload>,
+    /// Control users are offered nothing.
+    pub is_control: bool,
+}
+impl_extensible!(Variant);
+
+impl Variant {
+    /// Returns the fields that assignments depend on.
+    pub(super) fn design(&self) -> (&VariantId, u32, bool) {
+        (&self.id, self.weight, self.is_control)
+    }
+}
+
+/// Payloads are compared as JSON, so that formatting does not count as an edit.
+impl PartialEq for Variant {
+    fn eq(&self, other: &Variant) -> bool {
+        let json = |variant: &Variant| serde_json::from_slice::<serde_json::Value>(&variant.payload.as_ref()?.0).ok();
+        self.design() == other.design() && (self.payload == other.payload || json(self).is_some_and(|own| Some(own) == json(other)))
+    }
+}
+
+/// The position of a variant in its campaign. An `Option<Arm>` takes one byte.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Arm(NonZeroU8);
+
+impl Arm {
+    pub fn at(index: usize) -> Arm {
+        Arm(NonZeroU8::MIN.saturating_add(index as u8))
+    }
+
+    pub fn index(self) -> usize {
+        usize::from(self.0.get() - 1)
+    }
+}
+
+/// The event that counts as a conversion.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub struct Goal {
+    pub event: EventName,
+    /// A test of the event's properties.
+    pub condition: Option<Condition>,
+    /// How long after the assignment an event converts.
+    pub within: Millis,
+}
+impl_extensible!(Goal);
+
+impl Goal {
+    /// Returns a trigger that matches the same events. Nodes test events against goals in this form.
+    #[must_use]
+    pub fn to_trigger(&self) -> Trigger {
+        Trigger { event: self.event.clone(), condition: self.condition.clone(), count: 1, delay: Millis(0), expires: self.within }
+    }
+
+    /// Returns the end of the bucket in which an assignment's `within` passes.
+    fn matures_at(&self, assigned_at: LedgerTime) -> LedgerTime {
+        let bucket_ms = (self.within.0 / BUCKETS_MIN).clamp(1, DAY_MS);
+        LedgerTime(assigned_at.plus(self.within).0.div_ceil(bucket_ms).saturating_mul(bucket_ms))
+    }
+}
+
+/// The users of one arm. One shard's counts can be negative, because a merge moves assignments between shards.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ArmCounts {
+    pub assigned: i64,
+    pub shown: i64,
+    pub converted: i64,
+    /// Users whose `within` has passed.
+    pub matured: i64,
+    pub matured_converted: i64,
+}
+
+impl ArmCounts {
+    /// Adds the counts of another shard.
+    #[must_use]
+    pub fn plus(self, other: &ArmCounts) -> ArmCounts {
+        ArmCounts {
+            assigned: self.assigned + other.assigned,
+            shown: self.shown + other.shown,
+            converted: self.converted + other.converted,
+            matured: self.matured + other.matured,
+            matured_converted: self.matured_converted + other.matured_converted,
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct Tally {
+    assigned: i64,
+    shown: i64,
+    converted: i64,
+}
+
+/// One shard's counters for one campaign.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Counters {
+    all: [Tally; VARIANTS_MAX],
+    /// The users who had not matured at the last change, by the time at which they do.
+    recent: BTreeMap<LedgerTime, [Tally; VARIANTS_MAX]>,
+}
+
+impl Campaign {
+    /// Returns whether the campaign assigns its users, because it has variants or a goal.
+    #[must_use]
+    pub fn is_experiment(&self) -> bool {
+        !self.spec().options.variants.is_empty() || self.spec().options.goal.is_some()
+    }
+
+    pub(crate) fn variant(&self, arm: Option<Arm>) -> Option<&Variant> {
+        self.spec().options.variants.get(arm?.index())
+    }
+
+    /// Returns whether users of this arm get a delivery. `None` is the only arm of a campaign without variants.
+    pub(super) fn delivers_to(&self, arm: Option<Arm>) -> bool {
+        self.variant(arm).map_or(arm.is_none() && self.spec().options.variants.is_empty(), |variant| !variant.is_control)
+    }
+
+    /// Chooses a user's variant. The hash is seeded differently from the rollout's, so the two are independent.
+    pub(super) fn choose_arm(&self, user: &UserId) -> Option<Arm> {
+        let weights = || self.spec().options.variants.iter().map(|variant| u64::from(variant.weight));
+        let seed = xxh3_64_with_seed(self.id().as_bytes(), self.number);
+        let (position, mut end) = (xxh3_64_with_seed(user.as_bytes(), seed).checked_rem(weights().sum())?, 0);
+        let index = weights().position(|weight| {
+            end += weight;
+            position < end
+        });
+        index.map(Arm::at)
+    }
+
+    /// Returns the goal from the launch until `within` after the campaign's end.
+    pub(super) fn active_goal(&self, at: LedgerTime) -> Option<&Goal> {
+        let goal = self.spec().options.goal.as_ref().filter(|_| !self.spec().options.is_draft)?;
+        let ended_at = match self.ended {
+            Some(CampaignEnd::TakenBack(_)) => return None,
+            Some(CampaignEnd::Reached(ended_at) | CampaignEnd::Stopped(ended_at)) => Some(ended_at),
+            None => self.spec().ends_at,
+        };
+        ended_at.is_none_or(|ended_at| at <= ended_at.plus(goal.within)).then_some(goal)
+    }
+}
+
+impl Campaigns {
+    pub fn variant_id(&self, campaign: &EngagementId, arm: Option<Arm>) -> Option<VariantId> {
+        arm.and_then(|_| self.get(campaign)?.variant(arm)).map(|variant| variant.id.clone())
+    }
+
+    /// Adds an assignment to the counters if `sign` is 1, or subtracts it if `sign` is -1.
+    pub(super) fn count_assignment(&mut self, number: u64, assignment: Assignment, sign: i64, at: LedgerTime) {
+        let Some(campaign) = self.by_number(number) else { return };
+        let matures_at = campaign.spec().options.goal.as_ref().map(|goal| goal.matures_at(assignment.at));
+        let Counters { all, recent } = Arc::make_mut(self.experiments.entry(number).or_default());
+        while let Some(matured) = recent.first_entry().filter(|bucket| *bucket.key() <= at) {
+            matured.remove();
+        }
+        let bucket = matures_at.filter(|matures_at| *matures_at > at).map(|matures_at| recent.entry(matures_at).or_default());
+        for tally in bucket.into_iter().chain([all]).filter_map(|arms| arms.get_mut(assignment.arm.map_or(0, Arm::index))) {
+            tally.assigned += sign;
+            tally.shown += sign * i64::from(assignment.is_shown);
+            tally.converted += sign * i64::from(assignment.is_converted);
+        }
+    }
+
+    /// Returns the counts of each arm as of `at`. A campaign without variants has one arm.
+    pub fn arm_counts(&self, number: u64, at: LedgerTime) -> Vec<ArmCounts> {
+        let arm_count = self.by_number(number).map_or(0, |campaign| campaign.spec().options.variants.len().max(1));
+        let counters = self.experiments.get(&number).cloned().unwrap_or_default();
+        let counts = |(index, &Tally { assigned, shown, converted }): (usize, &Tally)| {
+            let recent = || counters.recent.range(at.plus(Millis(1))..).map(|(_, arms)| arms[index]);
+            let matured = assigned - recent().map(|tally| tally.assigned).sum::<i64>();
+            let matured_converted = converted - recent().map(|tally| tally.converted).sum::<i64>();
+            ArmCounts { assigned, shown, converted, matured, matured_converted }
+        };
+        counters.all.iter().enumerate().take(arm_count).map(counts).collect()
+    }
+}

@@ -1,0 +1,142 @@
+//! A user's history with a campaign, which the `$campaign` condition of a follow-up tests.
+//!
+//! The history comes from deliveries and records. A result is stored separately only if the campaign remembers answers,
+//! or if a follow-up names the campaign when the record expires.
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use time::OffsetDateTime;
+
+use super::participation::Participation;
+use super::registry::Campaigns;
+use super::{Audience, Campaign, CampaignState};
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::reply::State;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::responses::filter::ANSWER_PREFIX;
+use crate::ledger::responses::questions::{Question, valid_answers};
+use crate::ledger::targeting::attributes::Value;
+use crate::ledger::targeting::condition::Inputs;
+use crate::ledger::user::context::Context;
+use crate::ledger::user::settled::Settled;
+use crate::ledger::user::state::User;
+
+/// Maximum number of questions whose answers a campaign remembers.
+pub const REMEMBER_MAX: usize = 4;
+
+/// How a delivery ended.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CampaignResult {
+    pub state: State,
+    pub at: LedgerTime,
+    /// Ratings, button positions and choice IDs, by question ID.
+    pub answers: Vec<(String, Value)>,
+}
+
+impl CampaignResult {
+    /// Returns `None` if the delivery was never offered, was reset, or belongs to an earlier campaign with the same ID.
+    fn of(record: &Settled, campaign: &Campaign) -> Option<CampaignResult> {
+        let is_received = record.turn.is_none_or(|turn| turn.campaign_number == campaign.number && (turn.was_offered || turn.was_seen));
+        let is_reset = record.state == State::Withdrawn && record.reason == Some(Reason::Reset);
+        (is_received && !is_reset).then(|| CampaignResult { state: record.state, at: record.times.settled_at, answers: Vec::new() })
+    }
+
+    fn has_user_input(&self) -> bool {
+        matches!(self.state, State::Completed | State::Dismissed) || !self.answers.is_empty()
+    }
+}
+
+impl Participation {
+    /// Keeps the later result, except that a round which the user ignored does not replace one with input.
+    pub(super) fn add_result(&mut self, result: Option<CampaignResult>) {
+        let both = self.result.take().into_iter().chain(result);
+        self.result = both.max_by_key(|result| (result.has_user_input(), result.at, !result.answers.is_empty()));
+    }
+}
+
+impl Audience {
+    /// Returns the campaigns whose history the audience tests.
+    pub(super) fn followed(&self) -> &[EngagementId] {
+        if let Audience::Match(condition) = self { condition.followed_ids() } else { &[] }
+    }
+}
+
+impl Campaign {
+    /// Returns the questions that `remember` names, once for each payload.
+    pub(super) fn remembered_questions(&self) -> Vec<Question> {
+        let ids = &self.spec().options.remember;
+        let questions = self.spec().payloads().filter(|_| !ids.is_empty()).flat_map(Question::all_of);
+        questions.filter(|question| question.can_be_remembered() && ids.contains(&question.id)).collect()
+    }
+}
+
+impl User {
+    /// Stores the result of a settled delivery if its campaign remembers answers.
+    pub(crate) fn remember_answers(&mut self, campaigns: &Campaigns, record: &Settled, data: Option<&Payload>) {
+        self.reevaluate_follow_ups(campaigns, &record.id);
+        if let Some(stored) = campaigns.by_id.get(&record.id).filter(|stored| !stored.remembered.is_empty()) {
+            self.store_result(campaigns, record, data.map(|data| valid_answers(&stored.remembered, data)).unwrap_or_default());
+        }
+    }
+
+    /// Stores the results that follow-ups need from the records that expire now.
+    pub(crate) fn keep_followed_results(&mut self, context: &Context<'_>) {
+        let records = context.campaigns.followed.iter().flat_map(|id| self.settled.of(id));
+        let expiring: Vec<Settled> = records.filter(|record| record.times.forget_at(context.settings.window_carry) <= context.at).collect();
+        expiring.iter().for_each(|record| self.store_result(context.campaigns, record, Vec::new()));
+    }
+
+    fn store_result(&mut self, campaigns: &Campaigns, record: &Settled, answers: Vec<(String, Value)>) {
+        if let Some(campaign) = campaigns.get(&record.id).filter(|campaign| !campaign.is_taken_back()) {
+            let result = CampaignResult::of(record, campaign).map(|result| CampaignResult { answers, ..result });
+            self.participations.update(campaign.number, |own| own.add_result(result));
+        }
+    }
+
+    /// Forces a new evaluation of the campaigns if a follow-up tests this one. Returns whether one does.
+    pub(crate) fn reevaluate_follow_ups(&mut self, campaigns: &Campaigns, id: &EngagementId) -> bool {
+        let is_followed = campaigns.followed.contains(id);
+        if is_followed {
+            self.evaluated_change = 0;
+        }
+        is_followed
+    }
+
+    /// Schedules an evaluation for the time at which a follow-up's delay, such as `"$olderThan": "2d"`, passes.
+    pub(super) fn schedule_follow_ups(&mut self, context: &Context<'_>) {
+        if context.campaigns.followed.is_empty() {
+            return;
+        }
+        let subject = self.subject(context);
+        let follow_ups = context.campaigns.iter().filter(|campaign| !campaign.spec().audience.followed().is_empty());
+        let running = follow_ups.filter(|campaign| campaign.state(context.at) == CampaignState::Running);
+        if let Some(at) = running.filter_map(|campaign| subject.next_audience_change(campaign)).min() {
+            self.evaluate_campaigns_at(at);
+        }
+    }
+
+    /// Returns the fields that `$campaign` can test.
+    pub(super) fn history(&self, campaign: &Campaign, at: LedgerTime) -> Inputs {
+        let mut own = self.participations.get(campaign.number);
+        self.settled.of(campaign.id()).for_each(|record| own.add_result(CampaignResult::of(&record, campaign)));
+        let open = self.replay.of(campaign.id()).map(|delivery| delivery.state).find(|state| *state > State::Queued);
+        let result = own.result.filter(|result| result.has_user_input() || open.is_none());
+        let fields = [
+            ("state", json!(result.as_ref().map(|result| result.state).or(open))),
+            ("at", json!(result.as_ref().and_then(|result| timestamp(result.at)))),
+            ("variant", json!(own.assignment.and_then(|assignment| campaign.variant(assignment.arm)).map(|variant| &variant.id))),
+        ];
+        let answers = result.into_iter().flat_map(|result| result.answers);
+        let (names, values): (Vec<String>, Vec<Value>) = answers.map(|(id, value)| (format!("{ANSWER_PREFIX}{id}"), value)).unzip();
+        let fields = fields.iter().filter_map(|(name, json)| Some((*name, Value::from_json(json)?)));
+        Inputs::of_values(fields.chain(names.iter().map(String::as_str).zip(values)), at)
+    }
+}
+
+/// Formats a time as RFC 3339, which explanations can quote.
+fn timestamp(at: LedgerTime) -> Option<String> {
+    let time = OffsetDateTime::from_unix_timestamp(i64::try_from(at.0 / 1_000).ok()?).ok()?;
+    Some(format!("{}T{:02}:{:02}:{:02}.{:03}Z", time.date(), time.hour(), time.minute(), time.second(), at.0 % 1_000))
+}
