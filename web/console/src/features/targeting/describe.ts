@@ -5,7 +5,7 @@ import { describeGoal, describeVariants } from "@/features/experiments/variants"
 import { questionsOf } from "@/features/results/questions/model";
 import { formatList, formatNumber, humanize, plural } from "@/lib/format";
 import { defaultDevices, findDevicePreset } from "./devices";
-import { describeCondition, describeValue } from "./rules/sentences";
+import { describeCondition, describeUsers, describeValue } from "./rules/sentences";
 import { describeDuration, toMs } from "./values";
 
 /** Sentences by label. A setting that is not in use has a falsy value. */
@@ -53,12 +53,7 @@ export function describeSettings(definition: Definition, followed: Campaign[] = 
 
 export function describeAudience(audience: Definition["audience"], followed: Campaign[] = []): string {
   if (typeof audience === "string") return audience === "listed" ? "A list of users" : humanize(audience);
-  if ("match" in audience) {
-    const text = describeCondition(audience.match, followed);
-    return Object.keys(audience.match).join() === "$campaign"
-      ? text.replace("the user", "Every user who")
-      : `Users where ${text}`;
-  }
+  if ("match" in audience) return describeUsers(audience.match, followed);
   const tests = Object.entries(audience.tags).map(([name, values]) => [name, { $in: [values].flat() }]);
   return `Users with token tags where ${describeCondition(Object.fromEntries(tests))}`;
 }

@@ -32,7 +32,7 @@ export const NEW_FOLLOW_UP: FollowUp = { id: "", verb: "has completed", wait: "d
 export const isSettled = (verb: string): boolean => !isObject(STATES[verb]);
 
 /** Returns the operand of `$campaign`. Throws if the rule is incomplete. */
-export function buildFollowUp({ id, verb, question, comparison, answer, wait }: FollowUp): unknown {
+export function buildFollowUp({ id, verb, question, comparison, answer, wait }: FollowUp): Record<string, unknown> {
   if (!id) throw new Error("Choose a campaign.");
   const age = isSettled(verb) && parseDuration(wait, { min: "0s", max: "36500d" });
   const at = age ? { at: { $olderThan: age } } : {};

@@ -5,8 +5,8 @@ import { answersOf, questionsOf } from "@/features/results/questions/model";
 import { formatList } from "@/lib/format";
 import { isObject, isSameJson } from "@/lib/json";
 import { describeDuration, toMs } from "../values";
-import { type Condition, isConditionList, MATCH_NOTHING } from "./condition";
-import { ANSWERED, COMPARISONS, readFollowUp } from "./followUp";
+import { type Condition, isConditionList, MATCH_NOTHING, toConditionForm } from "./condition";
+import { ANSWERED, buildFollowUp, COMPARISONS, readFollowUp } from "./followUp";
 import { OPERATORS } from "./operators";
 
 interface Phrase {
@@ -22,6 +22,17 @@ const DATE_VERBS = new Map(
 /** `plan is pro and seats is more than 5` */
 export const describeCondition = (condition: Condition, followed: Campaign[] = []): string =>
   conditionPhrase(condition, followed).text;
+
+/** `Users where plan is pro`, or `Every user who has completed “Tour”` if all rules are about campaigns. */
+export function describeUsers(condition: Condition, followed: Campaign[]): string {
+  const form = toConditionForm(condition);
+  const parts = form.rules.flatMap(({ followUp }) =>
+    followUp ? describeFollowUp(buildFollowUp(followUp), followed) : [],
+  );
+  if (parts.length === 0 || parts.length < form.rules.length)
+    return `Users where ${describeCondition(condition, followed)}`;
+  return `Every user who ${formatList(parts, form.join === "all" ? "and" : "or", Infinity)}`;
+}
 
 /** Quotes text that could be mistaken for a number, a boolean or a part of the sentence. */
 export function describeValue(value: unknown): string {
