@@ -84,6 +84,8 @@ pub mod names {
     pub const WEBHOOK_OUTCOMES_TOTAL: &str = "engage_webhook_outcomes_total";
     /// Number of failed webhook requests.
     pub const WEBHOOK_FAILURES_TOTAL: &str = "engage_webhook_failures_total";
+    /// Number of Slack and Teams messages that were rejected and skipped.
+    pub const WEBHOOK_REJECTED_TOTAL: &str = "engage_webhook_rejected_total";
     /// 1 for the current state of each webhook and 0 for its other states. Only the owner of shard 0 reports a 1.
     /// {webhook, state}
     pub const WEBHOOK_STATE: &str = "engage_webhook_state";

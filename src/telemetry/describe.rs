@@ -112,6 +112,7 @@ pub(super) const HELP: &[(&str, &str)] = &[
     (names::JWKS_STALE, "1 if the last fetch of auth.jwks_url failed or returned no usable key, otherwise 0."),
     (names::WEBHOOK_OUTCOMES_TOTAL, "Number of outcomes accepted by webhook receivers."),
     (names::WEBHOOK_FAILURES_TOTAL, "Number of failed webhook requests."),
+    (names::WEBHOOK_REJECTED_TOTAL, "Number of Slack and Teams messages that were rejected and skipped."),
     (
         names::WEBHOOK_STATE,
         "1 for the current state of each webhook, otherwise 0: active, failing, throttled (Retry-After of an hour or more) or ended (410). The owner of shard 0 reports it.",

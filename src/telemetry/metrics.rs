@@ -15,10 +15,11 @@ pub const SECONDS_BUCKETS: [f64; 17] =
 const COMMANDS_BUCKETS: [f64; 10] = [1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0];
 
 /// Counters without labels.
-const WITHOUT_LABELS: [&str; 16] = [
+const WITHOUT_LABELS: [&str; 17] = [
     names::OUTCOMES_EVICTED_TOTAL,
     names::WEBHOOK_OUTCOMES_TOTAL,
     names::WEBHOOK_FAILURES_TOTAL,
+    names::WEBHOOK_REJECTED_TOTAL,
     names::SPANS_LOST_TOTAL,
     names::OFFERS_TOTAL,
     names::REDELIVERY_AFTER_ACK_TOTAL,

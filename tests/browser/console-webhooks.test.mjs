@@ -6,7 +6,17 @@ import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { openBrowser } from "./lib/browser.mjs";
-import { button, checkPage, expectText, field, link, MARKUP, openConsole, region } from "./lib/console.mjs";
+import {
+  button,
+  checkPage,
+  expectText,
+  field,
+  link,
+  MARKUP,
+  openConsole,
+  putCampaign,
+  region,
+} from "./lib/console.mjs";
 import { startNode } from "./lib/node.mjs";
 import { ADMIN_KEY } from "./lib/tokens.mjs";
 import { until } from "./lib/wait.mjs";
@@ -111,6 +121,35 @@ test("a failing receiver shows in tests, in the list and in the overview", async
   await link(page, "Operations").click();
   await expectText(region(page, "Further warnings"), /Only one node stores data.*Webhook warehouse is failing/);
   await expectText(region(page, "Cluster health"), "Healthy");
+});
+
+test("an editor adds and tests a Slack notification, and edits keep its URL and condition", async (t) => {
+  const { url } = await startReceiver(t, "Detractors");
+  const questions = [{ id: "score", type: "rating", score: "nps", title: "Would you recommend us?" }];
+  await putCampaign(node.api, "nps", { kind: "survey", questions });
+  const page = await openConsole(t, browser, node, { path: "/campaigns/nps" });
+  await link(page, "Notifications").click();
+  await button(page, "Add notification").click();
+  await field(page, "Name").fill("Detractors");
+  await field(page, "Webhook URL").fill(`${url}/credential`);
+  await field(page, "Send").selectOption({ label: await page.getByRole("option", { name: /Detractors/ }).innerText() });
+  await checkPage(page, "notification-new");
+  await button(page, "Save").click();
+  const card = region(page, "Detractors");
+  await expectText(card, /Service Slack .* Answers Detractors/);
+  const { body: saved } = await node.api.call("GET", pathOf("Detractors"));
+  assert.deepEqual([saved.campaigns, saved.match], [["nps"], { $and: [{ "answer.score": { $gte: 0, $lte: 6 } }] }]);
+
+  for (const editing of [page, await open(t)]) {
+    await button(region(editing, "Detractors"), "Edit").click();
+    await button(editing, "Save").click();
+    await editing.getByRole("dialog").waitFor({ state: "detached" });
+  }
+  assert.deepEqual((await node.api.call("GET", pathOf("Detractors"))).body, saved);
+  await button(card, "Send test").click();
+  await expectText(card, "The test succeeded");
+  assert.ok(!(await page.content()).includes("credential"));
+  await checkPage(page, "notifications");
 });
 
 test("a new webhook does not overwrite one that a colleague just created", async (t) => {

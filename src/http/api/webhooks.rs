@@ -1,18 +1,22 @@
 //! Webhook routes. [`crate::services::webhooks`] stores webhooks and delivers their messages.
 
-use actix_web::{HttpRequest, HttpResponse, web};
+use actix_web::{HttpMessage, HttpRequest, HttpResponse, web};
 use serde::Serialize;
+use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-use crate::config::Secret;
+use crate::config::{Role, Secret};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::outcomes::outcome::OutcomeKind;
+use crate::ledger::responses::filter::ANSWER_PREFIX;
+use crate::ledger::targeting::condition::Condition;
 use crate::protocol::api::fields::{BodyError, Fields, new_id};
 use crate::protocol::code::Code;
-use crate::services::webhooks::{HookError, HookStatus, Hooks, WebhookSpec};
+use crate::services::webhooks::{ChatFormat, HookError, HookStatus, Hooks, Rights, WebhookSpec};
 
 use super::outcomes::{cursor, unknown_outcome};
 use super::readers::to_problem;
+use crate::http::middleware::auth::Caller;
 use crate::http::problem::Problem;
 use crate::http::request::{body, input};
 use crate::http::spec::openapi::schemas;
@@ -22,14 +26,24 @@ const BATCH: i64 = 100;
 const BATCH_MAX: i64 = 1_000;
 /// Limit on campaigns in a webhook's filter.
 const CAMPAIGNS_MAX: usize = 100;
+/// Limit on `match`. The sender commits the whole webhook after each batch.
+const MATCH_MAX_BYTES: usize = 4_096;
 
 /// A webhook and its delivery status.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = WebhookAnswer)]
 pub struct WebhookBody {
     pub name: String,
+    /// A Slack or Teams URL is masked after its host.
     pub url: String,
-    /// Outcome types to send. Empty means all.
+    /// Omitted if the webhook sends signed JSON.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub format: Option<ChatFormat>,
+    /// The condition on answers, if there is one.
+    #[serde(rename = "match", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Object>)]
+    pub condition: Option<Box<RawValue>>,
+    /// Outcome types to send. Empty means all, or finished responses for Slack and Teams.
     pub outcomes: Vec<String>,
     /// Campaigns to send outcomes for. Empty means no filter.
     pub campaigns: Vec<String>,
@@ -49,6 +63,11 @@ pub struct WebhookBody {
     /// Error of the last attempt.
     pub error: Option<String>,
     pub next_try_at: Option<u64>,
+    /// Number of chat messages that were rejected and skipped.
+    pub rejected: u64,
+    pub last_rejected_at: Option<u64>,
+    /// Error of the last rejected message.
+    pub last_rejection: Option<String>,
     /// The signing secret. Returned only by the request that creates the webhook.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
@@ -77,6 +96,8 @@ impl WebhookBody {
         WebhookBody {
             name,
             url: hook.url,
+            format: hook.format,
+            condition: hook.condition.and_then(|condition| RawValue::from_string(condition.text().to_owned()).ok()),
             outcomes: hook.outcomes,
             campaigns: hook.campaigns.iter().map(ToString::to_string).collect(),
             batch: hook.batch,
@@ -89,6 +110,9 @@ impl WebhookBody {
             tries: failure.map_or(0, |failure| failure.tries),
             error: failure.map(|failure| failure.error.clone()),
             next_try_at: failure.filter(|_| !hook.is_ended).map(|failure| failure.next_try_at),
+            rejected: hook.rejections.as_ref().map_or(0, |rejections| rejections.count),
+            last_rejected_at: hook.rejections.as_ref().map(|rejections| rejections.last_at),
+            last_rejection: hook.rejections.map(|rejections| rejections.last_error),
             secret: secret.map(NewSecret),
         }
     }
@@ -124,21 +148,29 @@ pub struct RotateBody {
 
 fn problem(api: &Api, error: HookError) -> Problem {
     match error {
-        HookError::NotFound => Problem::new(Code::NotFound, error.to_string()),
+        HookError::NotFound | HookError::Hidden => Problem::new(Code::NotFound, error.to_string()),
+        HookError::Forbidden { field, .. } => Problem::new(Code::Forbidden, error.to_string()).field(field),
         HookError::Bad { field, .. } => Problem::new(Code::BadRequest, error.to_string()).field(field),
         HookError::Note(error) => to_problem(api, error),
         HookError::Feed(error) => error.into(),
     }
 }
 
+fn rights(request: &HttpRequest) -> Rights {
+    if request.extensions().get::<Caller>().is_some_and(|caller| caller.role == Role::Admin) { Rights::All } else { Rights::ChatOnly }
+}
+
 /// List webhooks
+///
+/// An editor gets only Slack and Teams webhooks.
 #[utoipa::path(
     get, path = "/v1/webhooks", tag = "webhooks", operation_id = "listWebhooks",
     responses((status = 200, description = "All webhooks, ordered by name.", body = WebhooksBody)),
 )]
-pub async fn list(api: web::Data<Api>, hooks: web::Data<Hooks>) -> Result<HttpResponse, Problem> {
+pub async fn list(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let all = hooks.all().await.map_err(|error| problem(&api, error))?;
-    let webhooks = all.into_iter().map(|status| WebhookBody::new(status, None)).collect();
+    let webhooks =
+        all.into_iter().filter(|status| rights(&request).cover(&status.hook)).map(|status| WebhookBody::new(status, None)).collect();
     Ok(HttpResponse::Ok().json(WebhooksBody { webhooks }))
 }
 
@@ -153,13 +185,17 @@ pub async fn list(api: web::Data<Api>, hooks: web::Data<Hooks>) -> Result<HttpRe
 )]
 pub async fn get(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let status = hooks.get(&input::webhook(&request)?).await.map_err(|error| problem(&api, error))?;
+    if !rights(&request).cover(&status.hook) {
+        return Err(problem(&api, HookError::Hidden));
+    }
     Ok(HttpResponse::Ok().json(WebhookBody::new(status, None)))
 }
 
 /// Create or update a webhook
 ///
 /// The webhook receives the outcomes that occur after its creation, in the Standard Webhooks format. The signing secret
-/// is returned only by the request that creates the webhook.
+/// is returned only by the request that creates the webhook. With `format`, it posts readable messages to Slack or Teams
+/// instead. An editor must set `format` and use a URL of that service.
 #[utoipa::path(
     put, path = "/v1/webhooks/{name}", tag = "webhooks", operation_id = "putWebhook",
     params(schemas::WebhookPath),
@@ -177,7 +213,7 @@ pub async fn put(
 ) -> Result<HttpResponse, Problem> {
     let name = input::webhook(&request)?;
     let spec = parse_spec(&read(&api, &request, payload).await?)?;
-    let (status, secret) = hooks.put(&name, spec).await.map_err(|error| problem(&api, error))?;
+    let (status, secret) = hooks.put(&name, spec, rights(&request)).await.map_err(|error| problem(&api, error))?;
     Ok(HttpResponse::Ok().json(WebhookBody::new(status, secret)))
 }
 
@@ -187,19 +223,38 @@ async fn read(api: &Api, request: &HttpRequest, payload: web::Payload) -> Result
 }
 
 /// Fields accepted in a webhook request body.
-pub(crate) const FIELDS: &[&str] = &["url", "outcomes", "campaigns", "batch", "secret"];
+pub(crate) const FIELDS: &[&str] = &["url", "outcomes", "campaigns", "batch", "secret", "match", "format"];
 
 fn parse_spec(body: &[u8]) -> Result<WebhookSpec, BodyError> {
     let fields = Fields::read(body, FIELDS)?;
     let what = |text: &str| OutcomeKind::ALL.iter().find(|what| what.as_str() == text).copied().ok_or_else(|| unknown_outcome(text));
     let batch = fields.integer("batch", 1..=BATCH_MAX)?.unwrap_or(BATCH);
+    let format = fields.word("format", &[("slack", ChatFormat::Slack), ("teams", ChatFormat::Teams)])?;
+    let secret = fields.text("secret")?.map(Secret::new);
+    if format.is_some() && secret.is_some() {
+        return Err(BodyError::bad("secret", "cannot be combined with `format`, because chat messages are not signed"));
+    }
     Ok(WebhookSpec {
         url: fields.text("url")?.ok_or_else(|| BodyError::bad("url", "is required"))?.trim().to_owned(),
         outcomes: parse_list(&fields, "outcomes", OutcomeKind::ALL.len(), what)?,
         campaigns: parse_list(&fields, "campaigns", CAMPAIGNS_MAX, |text| new_id(text, EngagementId::parse))?,
         batch: u16::try_from(batch).expect("BATCH_MAX fits"),
-        secret: fields.text("secret")?.map(Secret::new),
+        condition: parse_condition(&fields)?,
+        format,
+        secret,
     })
+}
+
+fn parse_condition(fields: &Fields<'_>) -> Result<Option<Condition>, BodyError> {
+    let Some(text) = fields.raw("match").map(RawValue::get).filter(|text| *text != "null") else { return Ok(None) };
+    if text.len() > MATCH_MAX_BYTES {
+        return Err(BodyError::bad("match", format!("must not exceed {MATCH_MAX_BYTES} bytes")));
+    }
+    let condition = Condition::parse(text).map_err(|error| BodyError::bad(format!("match{}", error.path), error.must))?;
+    if let Some(name) = condition.names().into_iter().find(|name| name.strip_prefix(ANSWER_PREFIX).is_none_or(str::is_empty)) {
+        return Err(BodyError::bad("match", format!("can only test answers, not `{name}`; hint: use `answer.<question>`")));
+    }
+    Ok(Some(condition).filter(|condition| !condition.is_empty()))
 }
 
 fn parse_list<T>(
@@ -209,9 +264,7 @@ fn parse_list<T>(
     parse: impl Fn(&str) -> Result<T, String>,
 ) -> Result<Vec<T>, BodyError> {
     let list = fields.list(name, max_count)?.unwrap_or_default();
-    let word = |value: &&serde_json::value::RawValue| {
-        serde_json::from_str::<String>(value.get()).map_err(|_| "must contain only strings".to_owned())
-    };
+    let word = |value: &&RawValue| serde_json::from_str::<String>(value.get()).map_err(|_| "must contain only strings".to_owned());
     list.iter().map(|value| word(value).and_then(|text| parse(&text)).map_err(|must| BodyError::bad(name, must))).collect()
 }
 
@@ -225,7 +278,7 @@ fn parse_list<T>(
     ),
 )]
 pub async fn delete(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
-    hooks.end(&input::webhook(&request)?).await.map_err(|error| problem(&api, error))?;
+    hooks.end(&input::webhook(&request)?, rights(&request)).await.map_err(|error| problem(&api, error))?;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -241,7 +294,7 @@ pub async fn delete(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpR
     ),
 )]
 pub async fn test(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
-    let tried = hooks.test(&input::webhook(&request)?).await.map_err(|error| problem(&api, error))?;
+    let tried = hooks.test(&input::webhook(&request)?, rights(&request)).await.map_err(|error| problem(&api, error))?;
     let took_ms = u64::try_from(tried.took.as_millis()).unwrap_or(u64::MAX);
     Ok(HttpResponse::Ok().json(TestBody { delivered: tried.error.is_none(), status: tried.status, error: tried.error, took_ms }))
 }
@@ -268,7 +321,7 @@ pub async fn replay(
     let fields = Fields::read(&body, &["after"])?;
     let text = fields.text("after")?.ok_or_else(|| BodyError::bad("after", "is required"))?;
     let after = cursor(&text).map_err(|problem| problem.field("after"))?;
-    let status = hooks.replay(&name, &after).await.map_err(|error| problem(&api, error))?;
+    let status = hooks.replay(&name, &after, rights(&request)).await.map_err(|error| problem(&api, error))?;
     Ok(HttpResponse::Ok().json(WebhookBody::new(status, None)))
 }
 

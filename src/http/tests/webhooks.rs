@@ -21,7 +21,7 @@ use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, NoteName, ReaderName, ShardId, UserId};
 use crate::ledger::{Applied, Command};
 use crate::protocol::api::cursor::Cursor;
-use crate::services::webhooks::{self, Hooks, HooksParts, Outgoing, Post, Received, Sealer, WebhookSpec};
+use crate::services::webhooks::{self, Hooks, HooksParts, Outgoing, Post, Received, Rights, Sealer, WebhookSpec};
 
 /// A webhook message and the channel for its response.
 type Message = (Outgoing, oneshot::Sender<Received>);
@@ -131,14 +131,22 @@ fn crm() -> NoteName {
 /// Returns a webhook filtered to `campaigns`. An empty list means no filter.
 fn spec(campaigns: &[&str]) -> WebhookSpec {
     let campaigns = campaigns.iter().map(|id| EngagementId::parse(id).unwrap()).collect();
-    WebhookSpec { url: "https://crm.example/engage".to_owned(), outcomes: Vec::new(), campaigns, batch: 100, secret: None }
+    WebhookSpec {
+        url: "https://crm.example/engage".to_owned(),
+        outcomes: Vec::new(),
+        campaigns,
+        batch: 100,
+        secret: None,
+        format: None,
+        condition: None,
+    }
 }
 
 #[tokio::test(start_paused = true)]
 async fn replay_skips_expired_outcomes() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
-    hooks.put(&crm(), spec(&[])).await.unwrap();
+    hooks.put(&crm(), spec(&[]), Rights::All).await.unwrap();
     tokio::spawn(Arc::clone(&hooks).run_maintenance());
     // After this long, the webhook also saves its reader position after each send.
     sleep(Duration::from_secs(40)).await;
@@ -148,7 +156,7 @@ async fn replay_skips_expired_outcomes() {
     assert_eq!(receiver.take().await, ["a1", "a2", "a3", "a4", "b1", "b2"]);
     sleep(Duration::from_secs(1)).await;
 
-    hooks.replay(&crm(), &Cursor::new(ShardId(1), vec![0, 1, 1])).await.unwrap();
+    hooks.replay(&crm(), &Cursor::new(ShardId(1), vec![0, 1, 1]), Rights::All).await.unwrap();
     let state = node.read.feed_state(ShardId(1)).await.unwrap();
     let reader = state.reader(&ReaderName::parse(crm().as_str()).unwrap()).expect("the webhook has a reader");
     assert_eq!(reader.after, 1, "outcomes to replay are retained");
@@ -164,7 +172,7 @@ async fn replay_skips_expired_outcomes() {
 async fn rejected_batch_blocks_only_until_it_expires() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
-    hooks.put(&crm(), WebhookSpec { batch: 1, ..spec(&[]) }).await.unwrap();
+    hooks.put(&crm(), WebhookSpec { batch: 1, ..spec(&[]) }, Rights::All).await.unwrap();
     tokio::spawn(Arc::clone(&hooks).run_maintenance());
     node.read.happened("a", "refused", 1);
     node.read.happened("a", "next", 2);
@@ -183,7 +191,7 @@ async fn rejected_batch_blocks_only_until_it_expires() {
 async fn retry_omits_erased_user() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
-    hooks.put(&crm(), spec(&["nps"])).await.unwrap();
+    hooks.put(&crm(), spec(&["nps"]), Rights::All).await.unwrap();
     tokio::spawn(hooks.run_maintenance());
     node.read.happened("a", "other", 1);
     node.read.happened("a", "nps", 2);
@@ -202,7 +210,7 @@ async fn retry_omits_erased_user() {
 async fn message_id_survives_failover_but_not_replay() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
-    hooks.put(&crm(), spec(&["nps"])).await.unwrap();
+    hooks.put(&crm(), spec(&["nps"]), Rights::All).await.unwrap();
     let sending = tokio::spawn(hooks.run_maintenance());
     sleep(Duration::from_secs(2)).await;
     // The webhook skips this outcome and commits that position later.
@@ -216,7 +224,7 @@ async fn message_id_survives_failover_but_not_replay() {
     tokio::spawn(Arc::clone(&hooks).run_maintenance());
     let (second, _answer) = receiver.next().await;
     assert_eq!((second.id.as_str(), &second.body), (first.id.as_str(), &first.body));
-    hooks.replay(&crm(), &Cursor::new(ShardId(0), vec![0, 0, 0])).await.unwrap();
+    hooks.replay(&crm(), &Cursor::new(ShardId(0), vec![0, 0, 0]), Rights::All).await.unwrap();
     let (again, _answer) = receiver.next().await;
     assert_ne!(again.id, first.id);
 }
@@ -226,7 +234,7 @@ async fn concurrent_creates_return_one_valid_secret() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
     let name = crm();
-    let (one, other) = tokio::join!(hooks.put(&name, spec(&[])), hooks.put(&name, spec(&[])));
+    let (one, other) = tokio::join!(hooks.put(&name, spec(&[]), Rights::All), hooks.put(&name, spec(&[]), Rights::All));
     let secrets: Vec<Secret> = [one, other].into_iter().filter_map(|created| created.unwrap().1).collect();
     let [secret] = &secrets[..] else { panic!("{} callers received a secret", secrets.len()) };
     assert_signs(secret, hooks, &mut receiver).await;
@@ -234,7 +242,7 @@ async fn concurrent_creates_return_one_valid_secret() {
 
 /// Checks that the webhook signs with this secret.
 async fn assert_signs(secret: &Secret, hooks: Arc<Hooks>, receiver: &mut Receiver) {
-    tokio::spawn(async move { hooks.test(&crm()).await });
+    tokio::spawn(async move { hooks.test(&crm(), Rights::All).await });
     let (outgoing, _answer) = receiver.next().await;
     let key = STANDARD.decode(secret.expose().strip_prefix("whsec_").unwrap()).unwrap();
     let mut mac = Hmac::<Sha256>::new_from_slice(&key).unwrap();
@@ -256,11 +264,11 @@ async fn create_returns_secret_if_shard_fails_after_commit() {
     for then in [lose_reply, fail_reads] {
         let users = Interrupted { users: node.users.clone(), then: Mutex::new(Some(then)) };
         let (hooks, mut receiver) = hooks_by(&node, Arc::new(users));
-        let (status, secret) = hooks.put(&crm(), spec(&[])).await.unwrap();
+        let (status, secret) = hooks.put(&crm(), spec(&[]), Rights::All).await.unwrap();
         assert_eq!((status.name.as_str(), status.behind), ("crm", 0));
         node.read.change(|facts| facts.is_down = false);
         assert_signs(&secret.expect("the creator receives the secret"), Arc::clone(&hooks), &mut receiver).await;
-        hooks.end(&crm()).await.unwrap();
+        hooks.end(&crm(), Rights::All).await.unwrap();
     }
 }
 
@@ -268,7 +276,7 @@ async fn create_returns_secret_if_shard_fails_after_commit() {
 async fn filtered_webhook_batches_reads() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
-    hooks.put(&crm(), spec(&["nps"])).await.unwrap();
+    hooks.put(&crm(), spec(&["nps"]), Rights::All).await.unwrap();
     tokio::spawn(hooks.run_maintenance());
     sleep(Duration::from_secs(2)).await;
     let reads = node.read.reads_of_a_busy_second().await;
@@ -284,10 +292,10 @@ async fn put_during_delete_creates_new_webhook() {
     let node = node();
     let (hooks, _receiver) = hooks_of(&node);
     let name = crm();
-    hooks.put(&name, spec(&[])).await.unwrap();
+    hooks.put(&name, spec(&[]), Rights::All).await.unwrap();
     node.read.happened("a", "before", 1);
     // `join` polls the delete first at each step.
-    let (ended, created) = futures_util::future::join(hooks.end(&name), hooks.put(&name, spec(&[]))).await;
+    let (ended, created) = futures_util::future::join(hooks.end(&name, Rights::All), hooks.put(&name, spec(&[]), Rights::All)).await;
     ended.unwrap();
     let (status, secret) = created.unwrap();
     assert!(secret.is_some(), "the creator receives the secret");
@@ -320,7 +328,7 @@ async fn any_owner_delivers_during_cluster_secret_rotation() {
 async fn retry_keeps_id_during_cluster_secret_rotation() {
     let node = node();
     let (hooks, mut receiver) = hooks_with(&node, node.users.clone(), &["old"]);
-    hooks.put(&crm(), spec(&[])).await.unwrap();
+    hooks.put(&crm(), spec(&[]), Rights::All).await.unwrap();
     tokio::spawn(Arc::clone(&hooks).run_maintenance());
     node.read.happened("a", "nps", 1);
     let (first, respond) = receiver.next().await;
@@ -344,7 +352,7 @@ async fn undecryptable_secret_is_reported_and_recovers() {
     sleep(Duration::from_secs(100)).await;
     let failure = hooks.get(&crm()).await.unwrap().hook.failure.expect("the webhook is failing");
     assert!(failure.error.contains("cluster.secret") && failure.tries == 0, "{failure:?}");
-    assert_eq!(hooks.test(&crm()).await.unwrap().error, Some(failure.error));
+    assert_eq!(hooks.test(&crm(), Rights::All).await.unwrap().error, Some(failure.error));
     hooks.take_cluster_secrets(&all(&["new", "old"]));
     assert_eq!(timeout(Duration::from_secs(3), receiver.take()).await.expect("delivery resumes without backoff"), ["nps"]);
 }

@@ -2,23 +2,35 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::chat::{self, ChatFormat};
+use super::entry;
 use crate::config::Secret;
 use crate::ledger::model::ids::EngagementId;
-use crate::ledger::outcomes::outcome::OutcomeKind;
+use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind};
+use crate::ledger::responses::filter::ANSWER_PREFIX;
+use crate::ledger::targeting::attributes::Value;
+use crate::ledger::targeting::condition::{Condition, Inputs};
 use crate::services::outcome_feed::filter::Filter;
 
 /// A webhook.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hook {
+    /// Masked if the webhook has a chat format.
     pub url: String,
-    /// Outcome kinds to send. Empty means all.
+    /// `None` sends signed JSON.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub format: Option<ChatFormat>,
+    /// A test of an outcome's answers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub condition: Option<Condition>,
+    /// Outcome kinds to send. Empty means all, or finished responses for a chat format.
     #[serde(default)]
     pub outcomes: Vec<String>,
     /// Campaigns whose outcomes are sent. Empty means no restriction.
     #[serde(default)]
     pub campaigns: Vec<EngagementId>,
     pub batch: u16,
-    /// Newest first. Never shown.
+    /// The signing keys, newest first, or the full URL of a chat webhook. Never shown.
     pub secrets: Vec<SealedKey>,
     /// Incremented by every requested change. Starts at the creation time, so that a recreated webhook is not mistaken
     /// for its predecessor.
@@ -36,9 +48,19 @@ pub struct Hook {
     /// Whether the receiver responded with 410.
     #[serde(default)]
     pub is_ended: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rejections: Option<Rejections>,
 }
 
-/// An encrypted signing secret.
+/// The chat messages that were rejected and skipped.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rejections {
+    pub count: u64,
+    pub last_at: u64,
+    pub last_error: String,
+}
+
+/// An encrypted signing secret or chat URL.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SealedKey {
     pub sealed: String,
@@ -73,6 +95,8 @@ pub struct Failure {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WebhookSpec {
     pub url: String,
+    pub format: Option<ChatFormat>,
+    pub condition: Option<Condition>,
     pub outcomes: Vec<OutcomeKind>,
     pub campaigns: Vec<EngagementId>,
     pub batch: u16,
@@ -85,6 +109,8 @@ impl Hook {
     pub(super) fn new(cursor: String, now: u64) -> Hook {
         Hook {
             url: String::new(),
+            format: None,
+            condition: None,
             outcomes: Vec::new(),
             campaigns: Vec::new(),
             batch: 1,
@@ -95,12 +121,14 @@ impl Hook {
             last_sent_at: None,
             failure: None,
             is_ended: false,
+            rejections: None,
         }
     }
 
     pub(super) fn apply_spec(&mut self, spec: &WebhookSpec) {
-        let WebhookSpec { url, outcomes, campaigns, batch, secret: _ } = spec;
-        (self.url, self.batch) = (url.clone(), *batch);
+        let WebhookSpec { url, format, condition, outcomes, campaigns, batch, secret: _ } = spec;
+        self.url = if format.is_some() { chat::mask(url) } else { url.clone() };
+        (self.format, self.condition, self.batch) = (*format, condition.clone(), *batch);
         self.outcomes = outcomes.iter().map(|what| what.as_str().to_owned()).collect();
         self.campaigns.clone_from(campaigns);
         (self.failure, self.is_ended) = (None, false);
@@ -124,6 +152,33 @@ impl Hook {
         let outcomes = self.outcomes.iter().filter_map(known).collect();
         Filter { campaigns: self.campaigns.clone(), outcomes, ..Filter::default() }
     }
+
+    /// Returns whether [`Hook::selects`] can exclude an outcome.
+    pub(super) fn filters_by_answers(&self) -> bool {
+        self.format.is_some() || self.condition.is_some()
+    }
+
+    /// Returns whether to send an outcome that has passed [`Hook::filter`].
+    pub(super) fn selects(&self, outcome: &Outcome) -> bool {
+        let is_selected = self.format.is_none() || !self.outcomes.is_empty() || is_finished_response(outcome);
+        is_selected && self.condition.as_ref().is_none_or(|condition| outcome.data.is_some() && answers_match(condition, outcome))
+    }
+}
+
+/// Partial answers count too, because many users give a score and then close the survey.
+fn is_finished_response(outcome: &Outcome) -> bool {
+    match outcome.what {
+        OutcomeKind::Completed => true,
+        OutcomeKind::Dismissed | OutcomeKind::Expired | OutcomeKind::Late => outcome.data.is_some(),
+        _ => false,
+    }
+}
+
+fn answers_match(condition: &Condition, outcome: &Outcome) -> bool {
+    let data = entry::parse(outcome.data.as_ref());
+    let value = |name: &str| Value::from_json(data.get(name.strip_prefix(ANSWER_PREFIX)?)?);
+    let values = condition.names().into_iter().filter_map(|name| Some((name, value(name)?)));
+    condition.matches(&Inputs::of_values(values, outcome.at))
 }
 
 #[cfg(test)]

@@ -6,8 +6,11 @@
 //! Start with [`Hooks`], which manages webhooks from any node, then read the delivery loop in `send`.
 
 mod addresses;
+mod chat;
+mod entry;
 mod gauges;
 mod hook;
+mod pacer;
 mod post;
 mod secret;
 mod send;
@@ -22,7 +25,8 @@ use tokio::task::JoinHandle;
 use tracing::{info, warn};
 
 pub use addresses::{Addresses, Lookup, SystemLookup};
-pub use hook::{Failure, Hook, WebhookSpec};
+pub use chat::{ChatFormat, Listener};
+pub use hook::{Failure, Hook, Rejections, WebhookSpec};
 pub use post::{HttpPost, Outgoing, Post, Received};
 pub use secret::Sealer;
 
@@ -31,7 +35,7 @@ use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::Owners;
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::ids::{NoteName, ReaderName, ShardId};
+use crate::ledger::model::ids::{NoteName, ReaderName, ShardId, UserId};
 use crate::ledger::model::view::FeedState;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::storage::notes::{Note, NoteReply};
@@ -61,17 +65,25 @@ const ATTEMPTS_MAX: usize = 8;
 const UNKNOWN_RETRIES_MAX: usize = 2;
 /// How long the previous secret keeps signing after a rotation.
 const ROTATION_OVERLAP_MS: u64 = 24 * 3_600_000;
+/// How long a test waits for the rate limit of a chat URL.
+const TEST_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// The error reported while a webhook's secret cannot be decrypted.
 const UNDECRYPTABLE_SECRET: &str = "the webhook's secret is encrypted with a cluster.secret that this node does not have; \
     hint: give all nodes the same secrets, with the old one below the new one; \
-    if the old one is lost, PUT the webhook with the secret that its receiver uses";
+    if the old one is lost, PUT the webhook with the secret that its receiver uses, or with its full chat URL";
 
 /// An error from a webhook operation.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum HookError {
     #[error("webhook not found")]
     NotFound,
+    /// The webhook exists, but the caller may not see it.
+    #[error("webhook not found")]
+    Hidden,
+    /// Only an admin may use this value.
+    #[error("`{field}` {must}; hint: ask an admin")]
+    Forbidden { field: &'static str, must: String },
     /// A field is invalid.
     #[error("`{field}` {must}")]
     Bad { field: &'static str, must: String },
@@ -93,6 +105,28 @@ impl From<ReadError> for HookError {
     }
 }
 
+/// The webhooks that a caller may see and change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rights {
+    All,
+    /// An editor's rights: Slack and Teams webhooks, with new URLs only on those services' hosts.
+    ChatOnly,
+}
+
+impl Rights {
+    /// Returns whether the caller may see and change `hook`.
+    #[must_use]
+    pub fn cover(self, hook: &Hook) -> bool {
+        self == Rights::All || hook.format.is_some()
+    }
+
+    /// Returns the webhook if it exists and the caller may manage it.
+    fn require(self, hook: Option<Hook>) -> Result<Hook, HookError> {
+        let hook = hook.ok_or(HookError::NotFound)?;
+        if self.cover(&hook) { Ok(hook) } else { Err(HookError::Hidden) }
+    }
+}
+
 /// Dependencies of [`Hooks`].
 pub struct HooksParts {
     pub users: Arc<dyn Users>,
@@ -109,6 +143,7 @@ pub struct Hooks {
     parts: HooksParts,
     /// Wakes [`Hooks::run_maintenance`] after a local change.
     changed: Notify,
+    pacer: pacer::Pacer,
 }
 
 /// A webhook and its progress.
@@ -154,6 +189,16 @@ pub fn restored_note(name: &NoteName, text: &Payload, moved_by: &[u64]) -> Optio
     Some(text_of(&hook))
 }
 
+/// Returns whether a PUT keeps the stored signing keys or chat URL.
+fn keeps_secret(stored: Option<&Hook>, spec: &WebhookSpec) -> Result<bool, HookError> {
+    let stored = stored.filter(|stored| stored.format == spec.format);
+    let is_masked = spec.url.ends_with(chat::MASK);
+    if is_masked && stored.is_none_or(|stored| stored.url != spec.url) {
+        return Err(HookError::Bad { field: "url", must: "is masked; hint: a new webhook, host or format needs the full URL".to_owned() });
+    }
+    Ok(if spec.format.is_some() { is_masked } else { stored.is_some() && spec.secret.is_none() })
+}
+
 fn text_of(hook: &Hook) -> Payload {
     Payload(serde_json::to_vec(hook).expect("a webhook contains only strings and numbers").into())
 }
@@ -166,7 +211,7 @@ impl Hooks {
     /// Creates the service. Nothing is sent unless [`Hooks::run_maintenance`] runs.
     #[must_use]
     pub fn new(parts: HooksParts) -> Arc<Hooks> {
-        Arc::new(Hooks { parts, changed: Notify::new() })
+        Arc::new(Hooks { parts, changed: Notify::new(), pacer: pacer::Pacer::default() })
     }
 
     /// Returns all webhooks, sorted by name.
@@ -192,17 +237,26 @@ impl Hooks {
     ///
     /// # Errors
     /// [`HookError`].
-    pub async fn put(&self, name: &NoteName, spec: WebhookSpec) -> Result<(HookStatus, Option<Secret>), HookError> {
-        self.parts.post.check(&spec.url).map_err(|must| HookError::Bad { field: "url", must })?;
+    pub async fn put(&self, name: &NoteName, spec: WebhookSpec, rights: Rights) -> Result<(HookStatus, Option<Secret>), HookError> {
+        self.check(&spec, rights).await?;
         let read = |text: &Secret| secret::read(text.expose()).map_err(|must| HookError::Bad { field: "secret", must });
-        let key = spec.secret.as_ref().map_or_else(|| Ok(secret::generate()), read)?;
+        let key = match spec.format {
+            Some(_) => secret::Key::new(spec.url.clone().into_bytes()),
+            None => spec.secret.as_ref().map_or_else(|| Ok(secret::generate()), read)?,
+        };
         let sealed = self.parts.sealer.seal(name, &key);
         // Read before writing, so that a failed read cannot keep a committed secret from the caller.
         let states = states(self.parts.read.as_ref()).await?;
         let (mut start, mut unknown_count): (Option<String>, usize) = (None, 0);
         let written = loop {
             let change = |hook: Option<Hook>| {
-                let keeps_secret = hook.is_some() && spec.secret.is_none();
+                if hook.as_ref().is_some_and(|hook| !rights.cover(hook)) {
+                    return Err(HookError::Forbidden {
+                        field: "name",
+                        must: "belongs to a webhook that an editor cannot change".to_owned(),
+                    });
+                }
+                let keeps_secret = keeps_secret(hook.as_ref(), &spec)?;
                 let create = || start.clone().map(|start| Hook::new(start, clock::cluster_ms()));
                 let mut hook = hook.or_else(create).ok_or(HookError::NotFound)?;
                 hook.apply_spec(&spec);
@@ -221,8 +275,30 @@ impl Hooks {
             }
         };
         // When two calls create the webhook concurrently, the second updates it and may keep the first one's secret.
-        let has_new_secret = written.secrets.contains(&sealed);
+        let has_new_secret = spec.format.is_none() && written.secrets.contains(&sealed);
         Ok((status_of(name, written, &states), has_new_secret.then(|| secret::encode(&key))))
+    }
+
+    /// Checks that the caller may use these settings, and that the cluster supports them.
+    async fn check(&self, spec: &WebhookSpec, rights: Rights) -> Result<(), HookError> {
+        if rights == Rights::ChatOnly {
+            let must = "must be `slack` or `teams` for an editor".to_owned();
+            let format = spec.format.ok_or(HookError::Forbidden { field: "format", must })?;
+            // A masked URL is never stored as a destination. `keeps_secret` checks it.
+            if !spec.url.ends_with(chat::MASK) && !format.allows_editor(&spec.url, self.parts.post.listener()) {
+                let must = format!("must be an HTTPS URL on {} for an editor", format.hosts().join(" or "));
+                return Err(HookError::Forbidden { field: "url", must });
+            }
+        }
+        self.parts.post.check(&spec.url).map_err(|must| HookError::Bad { field: "url", must })?;
+        if spec.format.is_some() || spec.condition.is_some() {
+            // An older sender would ignore both fields, and writing a note never upgrades the rules. This command changes
+            // nothing but needs rules 8, so it either upgrades the shard or fails with `TooNew`.
+            let mut ids = (0..u32::MAX).filter_map(|number| UserId::parse(&format!("{PREFIX}{number}")).ok());
+            let user = ids.find(|user| self.parts.read.shard_of(user) == WEBHOOK_SHARD).expect("IDs are spread over all shards");
+            self.parts.users.call(Command::WithdrawPicker { user }).await?;
+        }
+        Ok(())
     }
 
     /// Registers a new webhook's reader at the end of the feed and returns that cursor.
@@ -237,8 +313,8 @@ impl Hooks {
     ///
     /// # Errors
     /// [`HookError`].
-    pub async fn end(&self, name: &NoteName) -> Result<(), HookError> {
-        let ended = self.change(name, |hook| hook.map(|_| None).ok_or(HookError::NotFound)).await.map(drop);
+    pub async fn end(&self, name: &NoteName, rights: Rights) -> Result<(), HookError> {
+        let ended = self.change(name, |hook| rights.require(hook).map(|_| None)).await.map(drop);
         // Even if the webhook is gone, an interrupted call may have left its reader, which retains outcomes.
         if matches!(ended, Ok(()) | Err(HookError::NotFound)) {
             readers::end(self.parts.users.as_ref(), &reader_of(name), self.parts.read.shard_count()).await?;
@@ -250,13 +326,13 @@ impl Hooks {
     ///
     /// # Errors
     /// [`HookError`].
-    pub async fn replay(&self, name: &NoteName, after: &Cursor) -> Result<HookStatus, HookError> {
+    pub async fn replay(&self, name: &NoteName, after: &Cursor, rights: Rights) -> Result<HookStatus, HookError> {
         let after = &Feed::after(Arc::clone(&self.parts.read), after).await?.cursor();
-        self.find(name).await?.ok_or(HookError::NotFound)?;
+        rights.require(self.find(name).await?.map(|(_, hook)| hook))?;
         // Move the reader first, so that the outcomes to resend are retained.
         readers::store_position(self.parts.users.as_ref(), &reader_of(name), after).await?;
         self.change(name, |hook| {
-            let mut hook = hook.ok_or(HookError::NotFound)?;
+            let mut hook = rights.require(hook)?;
             // A webhook that its receiver ended stays ended. It resumes from this cursor on the next PUT.
             (hook.cursor, hook.failure) = (after.to_string(), hook.failure.filter(|_| hook.is_ended));
             Ok(Some(hook))
@@ -275,6 +351,10 @@ impl Hooks {
         let now = clock::cluster_ms();
         self.change(name, |hook| {
             let mut hook = hook.ok_or(HookError::NotFound)?;
+            if hook.format.is_some() {
+                let must = "refers to a chat webhook, which has no signing secret; hint: PUT a new URL".to_owned();
+                return Err(HookError::Bad { field: "name", must });
+            }
             hook.rotate(sealed.clone(), now, now + ROTATION_OVERLAP_MS);
             Ok(Some(hook))
         })
@@ -282,30 +362,48 @@ impl Hooks {
         Ok((secret::encode(&key), now + ROTATION_OVERLAP_MS))
     }
 
-    /// Sends a `test` message immediately, without retries.
+    /// Sends a `test` message without retries.
     ///
     /// # Errors
     /// [`HookError`].
-    pub async fn test(&self, name: &NoteName) -> Result<TestResult, HookError> {
-        let hook = self.find(name).await?.ok_or(HookError::NotFound)?.1;
+    pub async fn test(&self, name: &NoteName, rights: Rights) -> Result<TestResult, HookError> {
+        let hook = rights.require(self.find(name).await?.map(|(_, hook)| hook))?;
         let (started, now) = (clock::monotonic(), clock::cluster_ms());
-        let body = send::body("test", now, &[]);
+        let body = match hook.format.map(chat::Message::new) {
+            Some(mut message) => {
+                let answers = vec![("Webhook".to_owned(), name.as_str()[PREFIX.len()..].to_owned())];
+                message.push(&entry::Entry { heading: "This is a test message from Engage.".to_owned(), answers });
+                message.body()
+            }
+            None => send::body("test", now, &[]),
+        };
         let received = match self.outgoing(name, &hook, &format!("test_{now}"), body) {
-            Some(outgoing) => self.parts.post.post(outgoing).await,
+            Some(outgoing) => self.post(&hook, outgoing, TEST_WAIT_MAX).await,
             None => Err(UNDECRYPTABLE_SECRET.to_owned()),
         };
         let took = clock::monotonic().saturating_duration_since(started);
         Ok(TestResult { status: received.as_ref().ok().map(|received| received.status), error: send::failure_reason(&received), took })
     }
 
-    /// Builds a signed message. Returns `None` if no secret can be decrypted.
-    fn outgoing(&self, name: &NoteName, hook: &Hook, id: &str, body: String) -> Option<Outgoing> {
-        let (keys, seconds) = (self.keys(name, hook), clock::cluster_ms() / 1_000);
-        let signature = secret::signature(&keys, id, seconds, &body);
-        (!keys.is_empty()).then(|| Outgoing { url: hook.url.clone(), id: id.to_owned(), seconds, signature, body: body.into() })
+    /// Sends a message once. A chat message first waits up to `wait_max` for the rate limit of its URL.
+    async fn post(&self, hook: &Hook, outgoing: Outgoing, wait_max: Duration) -> Result<Received, String> {
+        if hook.format.is_some() && !self.pacer.wait(&outgoing.url, wait_max).await {
+            return Err("too many messages are waiting for this URL; hint: try again in a few seconds".to_owned());
+        }
+        self.parts.post.post(outgoing).await
     }
 
-    /// Returns the active signing keys that this node can decrypt.
+    /// Signs a message, or decrypts its chat URL. Returns `None` if no secret can be decrypted.
+    fn outgoing(&self, name: &NoteName, hook: &Hook, id: &str, body: String) -> Option<Outgoing> {
+        let (keys, seconds) = (self.keys(name, hook), clock::cluster_ms() / 1_000);
+        let (url, signature) = match (hook.format, keys.first()?) {
+            (Some(_), url) => (String::from_utf8_lossy(url).into_owned(), String::new()),
+            (None, _) => (hook.url.clone(), secret::signature(&keys, id, seconds, &body)),
+        };
+        Some(Outgoing { url, id: id.to_owned(), seconds, signature, body: body.into() })
+    }
+
+    /// Returns the active secrets that this node can decrypt.
     fn keys(&self, name: &NoteName, hook: &Hook) -> Vec<secret::Key> {
         hook.keys(clock::cluster_ms()).filter_map(|key| self.parts.sealer.open(name, key)).collect()
     }

@@ -7,24 +7,28 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use reqwest::header::CONTENT_TYPE;
 use reqwest::redirect::Policy;
-use reqwest::{Client, Proxy, Url};
+use reqwest::{Client, Proxy, Response, Url};
 use tracing::info;
 
 use super::addresses::{Addresses, is_loopback};
+use super::chat::Listener;
 use crate::config::ProxyUrl;
 use crate::util::outbound::{retry_after, with_causes};
 
 /// Time limit for a whole request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// How much of a chat service's response is searched for an error.
+const RESPONSE_MAX_BYTES: usize = 1_024;
 
-/// A signed message.
+/// A message. Never log it, because a chat URL is a credential.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outgoing {
     pub url: String,
     pub id: String,
     /// Seconds since the epoch.
     pub seconds: u64,
+    /// Empty for a chat message.
     pub signature: String,
     pub body: Bytes,
 }
@@ -44,6 +48,10 @@ pub trait Post: Send + Sync {
     /// # Errors
     /// Returns the reason that the URL is rejected.
     fn check(&self, url: &str) -> Result<(), String>;
+    /// Returns where this node listens.
+    fn listener(&self) -> Listener {
+        Listener::Network
+    }
     /// Sends a message once.
     ///
     /// # Errors
@@ -142,6 +150,10 @@ impl Post for HttpPost {
         self.addresses.check(url).map(drop)
     }
 
+    fn listener(&self) -> Listener {
+        if self.addresses.is_local { Listener::Loopback } else { Listener::Network }
+    }
+
     async fn post(&self, outgoing: Outgoing) -> Result<Received, String> {
         let Outgoing { url, id, seconds, signature, body } = outgoing;
         let url = self.addresses.check(&url).map_err(|must| format!("the URL {must}"))?;
@@ -150,11 +162,27 @@ impl Post for HttpPost {
             self.addresses.check_for_proxy(&url, proxy.with_credentials()).await?;
         }
         let client = self.client(&url, proxy).map_err(|error| self.describe(error, proxy))?;
-        let request = client.post(url).header(CONTENT_TYPE, "application/json").header("webhook-id", id);
-        let request = request.header("webhook-timestamp", seconds).header("webhook-signature", signature).body(body);
+        let is_chat = signature.is_empty();
+        let mut request = client.post(url).header(CONTENT_TYPE, "application/json").body(body);
+        if !is_chat {
+            request = request.header("webhook-id", id).header("webhook-timestamp", seconds).header("webhook-signature", signature);
+        }
         let response = request.send().await.map_err(|error| self.describe(error, proxy))?;
-        Ok(Received { status: response.status().as_u16(), retry_after: retry_after(response.headers()) })
+        let (status, retry_after) = (response.status().as_u16(), retry_after(response.headers()));
+        let status = if is_chat && status == 200 { status_in_body(response).await.unwrap_or(status) } else { status };
+        Ok(Received { status, retry_after })
     }
+}
+
+/// Returns the error status that a Teams connector reports in the body of a 200 response.
+async fn status_in_body(mut response: Response) -> Option<u16> {
+    let mut body = Vec::new();
+    while body.len() < RESPONSE_MAX_BYTES
+        && let Ok(Some(chunk)) = response.chunk().await
+    {
+        body.extend(chunk.into_iter().take(RESPONSE_MAX_BYTES));
+    }
+    String::from_utf8_lossy(&body).split_once("endpoint returned HTTP error ")?.1.get(..3)?.parse().ok()
 }
 
 #[cfg(test)]

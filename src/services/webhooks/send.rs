@@ -1,8 +1,10 @@
 //! The delivery loop of one webhook.
 //!
 //! A batch is sent only after the previous one was delivered and its cursor committed. No outcome is skipped, and first
-//! deliveries are in order per user, even if two nodes briefly send concurrently.
+//! deliveries are in order per user, even if two nodes briefly send concurrently. The exception is a chat message
+//! that its service rejects, which is counted and skipped.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::{Duration, Instant, UNIX_EPOCH};
@@ -12,14 +14,19 @@ use rand::RngExt as _;
 use tracing::{info, warn};
 use xxhash_rust::xxh3::xxh3_128;
 
+use super::chat::{ChatFormat, Message};
+use super::entry::Entry;
+use super::pacer::CHAT_INTERVAL;
 use super::post::Received;
-use super::{Failure, Hook, Hooks, POLL_INTERVAL, UNDECRYPTABLE_SECRET, reader_of};
+use super::{Failure, Hook, Hooks, POLL_INTERVAL, Rejections, UNDECRYPTABLE_SECRET, WEBHOOK_SHARD, reader_of};
+use crate::interfaces::ReadError;
+use crate::ledger::campaign::registry::CampaignFilter;
 use crate::ledger::model::ids::NoteName;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::storage::notes::NoteReply;
 use crate::protocol::api::cursor::Cursor;
 use crate::services::outcome_feed::filter::Filter;
-use crate::services::outcome_feed::pages::{Feed, FeedError, READ_DELAY};
+use crate::services::outcome_feed::pages::{Feed, FeedError, Page, READ_DELAY};
 use crate::services::outcome_feed::readers;
 use crate::telemetry::names;
 use crate::util::clock;
@@ -35,6 +42,8 @@ const RETRY_PAUSE: Duration = Duration::from_millis(500);
 const SAVE_INTERVAL: Duration = Duration::from_secs(30);
 /// A batch ends with the outcome that reaches this size, because receivers and proxies limit request bodies.
 const BODY_BYTES: usize = 64 * 1024;
+/// Number of outcomes that are read to fill one batch of a webhook that filters by answers.
+const CANDIDATES_MAX: usize = 1_000;
 /// Stored errors are truncated to this length.
 const ERROR_CHARACTERS_MAX: usize = 300;
 
@@ -78,6 +87,13 @@ async fn open(hooks: &Hooks, name: &NoteName, hook: &Hook) -> Result<Feed, FeedE
     }
 }
 
+/// Reads up to one batch of the outcomes that `hook` sends. The feed may advance beyond them.
+async fn read_page(feed: &mut Feed, hook: &Hook, filter: &Filter) -> Result<Page, FeedError> {
+    let batch = usize::from(hook.batch);
+    let page = feed.page(if hook.filters_by_answers() { CANDIDATES_MAX } else { batch }, filter).await?;
+    Ok(Page { outcomes: page.outcomes.into_iter().filter(|(_, outcome)| hook.selects(outcome)).take(batch).collect(), ..page })
+}
+
 struct Sender {
     hooks: Arc<Hooks>,
     name: NoteName,
@@ -93,21 +109,19 @@ struct Sender {
 struct Batch {
     /// Stable across retries and nodes. A requested replay gets a different ID.
     id: String,
-    /// The outcomes, encoded as JSON.
-    lines: Vec<String>,
+    body: String,
+    outcome_count: usize,
     /// The position just before the first outcome.
     start: Cursor,
     /// The position after the last outcome.
     end: Cursor,
-    /// Time of the last outcome, in ms since the epoch. Using it keeps the body identical across retries.
-    at: u64,
 }
 
 impl Sender {
     /// Sends the next batch or waits for one. Returns `false` if this sender must stop.
     async fn send_next(&mut self) -> bool {
         let mut changed = self.hooks.parts.read.outcomes_changed();
-        let page = match self.feed.page(usize::from(self.hook.batch), &self.filter).await {
+        let page = match read_page(&mut self.feed, &self.hook, &self.filter).await {
             Ok(page) => page,
             Err(FeedError::Read(_)) => {
                 tokio::time::sleep(RETRY_PAUSE).await;
@@ -117,6 +131,10 @@ impl Sender {
             Err(FeedError::Expired(_)) => return false,
         };
         if page.outcomes.is_empty() {
+            // An erasure can remove the answers for which a failed batch was selected, leaving nothing to retry.
+            if !page.has_more && self.hook.filters_by_answers() && self.hook.failure.take().is_some() {
+                return self.save().await;
+            }
             let is_save_due = clock::monotonic().saturating_duration_since(self.saved_at) >= SAVE_INTERVAL;
             if is_save_due && self.feed.cursor().to_string() != self.hook.cursor {
                 self.hook.cursor = self.feed.cursor().to_string();
@@ -129,69 +147,105 @@ impl Sender {
             }
             return true;
         }
-        let batch = self.batch(&page.outcomes);
-        self.deliver(batch).await
+        // The restarted sender reads these outcomes again.
+        let Ok(batch) = self.batch(&page.outcomes).await else { return false };
+        let can_continue = self.deliver(batch).await;
+        if self.hook.format.is_some() {
+            // Waiting before the next read lets the outcomes of this interval share a message.
+            tokio::time::sleep(CHAT_INTERVAL).await;
+        }
+        can_continue
     }
 
     /// Builds a batch from as many outcomes as fit in one message.
-    fn batch(&self, page: &[(Cursor, Outcome)]) -> Batch {
-        let mut bytes = 0;
-        let mut lines = Vec::with_capacity(page.len());
+    async fn batch(&self, page: &[(Cursor, Outcome)]) -> Result<Batch, ReadError> {
+        let (body, outcome_count) = match self.hook.format {
+            Some(format) => self.chat_body(format, page).await?,
+            None => self.json_body(page),
+        };
         // Hash only what identifies the outcomes. Scan positions in other shards differ between senders.
         let mut names = format!("{}\n{}", self.name, self.hook.edition);
-        for (cursor, outcome) in page {
-            let line = (self.hooks.parts.line)(cursor, outcome);
-            bytes += line.len();
-            lines.push(line);
+        for (cursor, _) in &page[..outcome_count] {
             write!(names, "\n{}-{}", cursor.shard(), cursor.positions()[usize::from(cursor.shard().0)])
                 .expect("writing to a string cannot fail");
-            if bytes >= BODY_BYTES {
-                break;
-            }
         }
         let (first, _) = &page[0];
         let mut before = first.positions().to_vec();
         before[usize::from(first.shard().0)] -= 1;
         let start = Cursor::new(first.shard(), before);
-        let (end, last) = &page[lines.len() - 1];
-        Batch { id: format!("msg_{:032x}", xxh3_128(names.as_bytes())), lines, start, end: end.clone(), at: last.at.0 }
+        let end = page[outcome_count - 1].0.clone();
+        Ok(Batch { id: format!("msg_{:032x}", xxh3_128(names.as_bytes())), body, outcome_count, start, end })
+    }
+
+    /// Returns the JSON message for the start of `page`, and its number of outcomes.
+    fn json_body(&self, page: &[(Cursor, Outcome)]) -> (String, usize) {
+        let mut bytes = 0;
+        let mut lines = Vec::with_capacity(page.len());
+        for (cursor, outcome) in page {
+            let line = (self.hooks.parts.line)(cursor, outcome);
+            bytes += line.len();
+            lines.push(line);
+            if bytes >= BODY_BYTES {
+                break;
+            }
+        }
+        // The time of the last outcome keeps the body identical across retries.
+        let (_, last) = &page[lines.len() - 1];
+        (body("outcomes", last.at.0, &lines), lines.len())
+    }
+
+    /// Returns the chat message for the start of `page`, and its number of outcomes.
+    async fn chat_body(&self, format: ChatFormat, page: &[(Cursor, Outcome)]) -> Result<(String, usize), ReadError> {
+        let mut campaigns = BTreeMap::new();
+        let mut message = Message::new(format);
+        for (_, outcome) in page {
+            if !campaigns.contains_key(&outcome.id) {
+                let views = self.hooks.parts.read.campaigns(WEBHOOK_SHARD, &CampaignFilter::Whole(outcome.id.clone())).await?;
+                campaigns.insert(outcome.id.clone(), views);
+            }
+            if !message.push(&Entry::new(outcome, campaigns[&outcome.id].first().map(|view| view.campaign.spec()))) {
+                break;
+            }
+        }
+        Ok((message.body(), message.entry_count()))
     }
 
     /// Reads a batch again before a retry, because outcomes may have been dropped or users erased.
-    async fn read_again(&self, batch: &Batch) -> Result<Vec<(Cursor, Outcome)>, FeedError> {
+    async fn read_again(&self, batch: &Batch) -> Result<Option<Batch>, FeedError> {
         let mut feed = Feed::after(Arc::clone(&self.hooks.parts.read), &batch.start).await?;
         feed.end_at(batch.end.clone());
-        Ok(feed.page(batch.lines.len(), &self.filter).await?.outcomes)
+        let retained = read_page(&mut feed, &self.hook, &self.filter).await?.outcomes;
+        Ok(if retained.is_empty() { None } else { Some(self.batch(&retained).await?) })
     }
 
-    /// Retries a batch until it is delivered or no longer retained. Returns `false` if this sender must stop.
+    /// Retries a batch until it is delivered, skipped or no longer retained. Returns `false` if this sender must stop.
     async fn deliver(&mut self, mut batch: Batch) -> bool {
         loop {
             if let Some(failure) = &self.hook.failure {
                 tokio::time::sleep(Duration::from_millis(failure.next_try_at.saturating_sub(clock::cluster_ms()))).await;
                 match self.read_again(&batch).await {
-                    Ok(retained) if !retained.is_empty() => batch = self.batch(&retained),
+                    Ok(Some(retained)) => batch = retained,
                     Err(FeedError::Read(_)) => {
                         tokio::time::sleep(RETRY_PAUSE).await;
                         continue;
                     }
                     // The restarted sender resumes at the oldest retained outcome.
-                    Ok(_) | Err(FeedError::Expired(_)) => return false,
+                    Ok(None) | Err(FeedError::Expired(_)) => return false,
                 }
             }
-            let Batch { id, lines, end, at, .. } = &batch;
+            let Batch { id, body, outcome_count, end, .. } = &batch;
             self.feed.go_back_to(end);
-            let Some(outgoing) = self.hooks.outgoing(&self.name, &self.hook, id, body("outcomes", *at, lines)) else {
+            let Some(outgoing) = self.hooks.outgoing(&self.name, &self.hook, id, body.clone()) else {
                 if !self.wait_for_secret().await {
                     return false;
                 }
                 continue;
             };
-            let received = self.hooks.parts.post.post(outgoing).await;
+            let received = self.hooks.post(&self.hook, outgoing, RETRY_DELAY_MAX).await;
             let now = clock::cluster_ms();
             let Some(error) = failure_reason(&received).filter(|_| !mutant!(RefusedCountsAsSent)) else {
-                counter!(names::WEBHOOK_OUTCOMES_TOTAL).increment(lines.len() as u64);
-                self.hook.sent += lines.len() as u64;
+                counter!(names::WEBHOOK_OUTCOMES_TOTAL).increment(*outcome_count as u64);
+                self.hook.sent += *outcome_count as u64;
                 (self.hook.last_sent_at, self.hook.failure) = (Some(now), None);
                 self.hook.cursor = end.to_string();
                 return self.save().await;
@@ -203,12 +257,25 @@ impl Sender {
                 let _ = self.save().await;
                 return false;
             }
+            if self.hook.format.is_some() && received.as_ref().is_ok_and(is_rejection) {
+                return self.skip(&batch, error).await;
+            }
             let retry_after = received.ok().and_then(|received| received.retry_after).unwrap_or_default();
             self.hook.failure = Some(self.failure(error, now, retry_after));
             if !self.save().await {
                 return false;
             }
         }
+    }
+
+    /// Counts a rejected chat message and continues after it. Returns `false` if [`Sender::save`] does.
+    async fn skip(&mut self, batch: &Batch, error: String) -> bool {
+        counter!(names::WEBHOOK_REJECTED_TOTAL).increment(1);
+        warn!(hook = self.name.as_str(), outcomes = batch.outcome_count, error, "chat message was rejected and skipped");
+        let count = self.hook.rejections.as_ref().map_or(0, |rejections| rejections.count) + 1;
+        self.hook.rejections = Some(Rejections { count, last_at: clock::cluster_ms(), last_error: error });
+        (self.hook.cursor, self.hook.failure) = (batch.end.to_string(), None);
+        self.save().await
     }
 
     /// Records that no secret can be decrypted and waits for one. Returns `false` if [`Sender::save`] does.
@@ -268,7 +335,12 @@ impl Sender {
     }
 }
 
-/// The body of a message.
+/// Returns whether a retry would get the same response. Proxy authentication, timeouts and rate limits are temporary.
+fn is_rejection(received: &Received) -> bool {
+    (400..500).contains(&received.status) && !matches!(received.status, 407 | 408 | 429)
+}
+
+/// The body of a JSON message.
 pub(super) fn body(kind: &str, now: u64, lines: &[String]) -> String {
     let timestamp = humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(now));
     format!("{{\"type\":\"{kind}\",\"timestamp\":\"{timestamp}\",\"data\":[{}]}}", lines.join(","))

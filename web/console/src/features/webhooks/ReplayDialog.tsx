@@ -28,7 +28,10 @@ export function ReplayDialog({ webhook, onClose }: { webhook: Webhook; onClose: 
   }
   return (
     <Dialog title={title} onClose={onClose} mutation={replay} action={{ label: "Start replay", run: replay.mutate }}>
-      <p>The webhook resends past outcomes, then continues with new ones. Their cursors identify duplicates.</p>
+      <p>
+        The webhook resends past outcomes, then continues with new ones.{" "}
+        {webhook.format ? "They appear in the channel again." : "Their cursors identify duplicates."}
+      </p>
       <Select label="Start from" value={start} onChange={setStart} options={STARTS} />
       {start === "cursor" && <TextField label="Cursor" required value={cursor} onChange={setCursor} />}
     </Dialog>

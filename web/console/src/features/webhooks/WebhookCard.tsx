@@ -8,18 +8,22 @@ import { Menu } from "@/ui/Menu";
 import { Badge, ErrorNotice, Notice } from "@/ui/Notice";
 import { Card, Facts } from "@/ui/Page";
 import type { Webhook } from "./queries";
+import { CHAT_SERVICES } from "./settings";
 import { outcomeLabel } from "./WebhookDialog";
 
 export type WebhookAction = "edit" | "replay" | "rotate" | "delete";
 
 export function WebhookCard({
   webhook,
+  matchLabel,
   onAction,
 }: {
   webhook: Webhook;
+  /** Replaces the JSON of the condition. */
+  matchLabel?: string;
   onAction: (action: WebhookAction) => void;
 }): ReactNode {
-  const { name, state, failing_since: failingSince } = webhook;
+  const { name, state, format, failing_since: failingSince } = webhook;
   const test = useMutation({
     mutationFn: () => bodyOf(api.POST("/v1/webhooks/{name}/test", { params: { path: { name } } })),
   });
@@ -33,7 +37,7 @@ export function WebhookCard({
         label="More"
         items={[
           { label: "Replay", run: () => onAction("replay") },
-          { label: "Rotate secret", run: () => onAction("rotate") },
+          ...(format ? [] : [{ label: "Rotate secret", run: () => onAction("rotate") }]),
           { label: "Delete", run: () => onAction("delete"), isDangerous: true },
         ]}
       />
@@ -52,11 +56,19 @@ export function WebhookCard({
           "Last error": webhook.error && <span className="text-danger">{webhook.error}</span>,
           "Failing since": failingSince && `${formatTimestamp(failingSince)} (${plural(webhook.tries, "attempt")})`,
           "Next retry": webhook.next_try_at && formatTimestamp(webhook.next_try_at),
-          Outcomes: webhook.outcomes.map(outcomeLabel).join(", ") || "All",
+          Service: format && CHAT_SERVICES[format],
+          Outcomes: webhook.outcomes.map(outcomeLabel).join(", ") || (format ? "Finished responses" : "All"),
           "Only for": webhook.campaigns.length > 0 && formatList(webhook.campaigns),
+          Answers: webhook.match && (matchLabel ?? <code>{JSON.stringify(webhook.match)}</code>),
           Backlog: webhook.behind === 0 ? "None" : plural(webhook.behind, "outcome"),
           Sent: plural(webhook.sent, "outcome"),
           "Last sent": webhook.last_sent_at && formatTimestamp(webhook.last_sent_at),
+          "Rejected and skipped": webhook.last_rejected_at && (
+            <span className="text-danger">
+              {plural(webhook.rejected, "message")}, last on {formatTimestamp(webhook.last_rejected_at)} (
+              {webhook.last_rejection})
+            </span>
+          ),
         }}
       />
       {test.isPending && <Notice>Sending a test…</Notice>}

@@ -1,13 +1,14 @@
 import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
-import { api, bodyOf } from "@/api/client";
 import type { Schemas } from "@/api/types";
 import { OUTCOME_LABELS } from "@/features/outcomes/labels";
 import { humanize } from "@/lib/format";
 import { Dialog } from "@/ui/Dialog";
-import { Checkbox, TextArea, TextField } from "@/ui/Field";
+import { Checkbox, Select, TextArea, TextField } from "@/ui/Field";
+import { matchText } from "./answerFilters";
 import { refreshWebhooks, type Webhook } from "./queries";
 import { SecretDialog } from "./SecretDialog";
+import { CHAT_SERVICES, type ChatFormat, createWebhook, parseMatch, putWebhook, urlHint } from "./settings";
 
 type Outcome = Schemas["Outcome"];
 
@@ -18,6 +19,8 @@ export const outcomeLabel = (type: string): string => OUTCOME_LABELS[type as Out
 export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose: () => void }): ReactNode {
   const [name, setName] = useState("");
   const [url, setUrl] = useState(webhook?.url ?? "");
+  const [format, setFormat] = useState<ChatFormat | "">(webhook?.format ?? "");
+  const [match, setMatch] = useState(matchText(webhook));
   const [outcomes, setOutcomes] = useState(webhook?.outcomes ?? []);
   const [ids, setIds] = useState(webhook?.campaigns.join("\n") ?? "");
   const [batch, setBatch] = useState(String(webhook?.batch ?? 100));
@@ -26,8 +29,15 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
       // A stored ID can start or end with a space.
       const lines = ids.split("\n").map((line) => (webhook?.campaigns.includes(line) ? line : line.trim()));
       const campaigns = [...new Set(lines.filter(Boolean))];
-      const body = { url, outcomes: outcomes as Outcome[], campaigns, batch: Number(batch) };
-      return webhook ? put(webhook.name, body) : create(name.trim(), body);
+      const body = {
+        url,
+        outcomes: outcomes as Outcome[],
+        campaigns,
+        batch: Number(batch),
+        format: format || undefined,
+        match: parseMatch(match),
+      };
+      return webhook ? putWebhook(webhook.name, body) : createWebhook(name.trim(), body);
     },
     onSuccess: async ({ secret }) => {
       await refreshWebhooks();
@@ -38,7 +48,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
   if (save.data?.secret) {
     return (
       <SecretDialog secret={save.data.secret} warnings={save.data.warnings} onClose={onClose}>
-        The webhook {save.data.name} was created. Use this secret to verify the signatures of its requests.
+        The webhook {save.data.name} was saved. Use this secret to verify the signatures of its requests.
       </SecretDialog>
     );
   }
@@ -50,11 +60,25 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
       action={{ label: webhook ? "Save" : "Create", run: save.mutate }}
     >
       {webhook ? (
-        <p>The webhook keeps its secret and its position in the outcome feed.</p>
+        <p>The webhook keeps {!format && !webhook.format && "its secret and "}its position in the outcome feed.</p>
       ) : (
         <TextField label="Name" required maxLength={56} placeholder="warehouse" value={name} onChange={setName} />
       )}
-      <TextField label="URL" type="url" required placeholder="https://" value={url} onChange={setUrl} />
+      <Select<ChatFormat | "">
+        label="Format"
+        value={format}
+        onChange={setFormat}
+        options={{ "": "Signed JSON", ...CHAT_SERVICES }}
+      />
+      <TextField
+        label="URL"
+        hint={format && urlHint(format, webhook)}
+        type="url"
+        required
+        placeholder="https://"
+        value={url}
+        onChange={setUrl}
+      />
       <fieldset>
         <legend>Outcomes</legend>
         <div className="outcome-types">
@@ -67,7 +91,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
             />
           ))}
         </div>
-        <p className="muted small">Select none to send all.</p>
+        <p className="muted small">Select none to send {format ? "finished responses" : "all"}.</p>
       </fieldset>
       <TextArea
         label="Campaign or engagement IDs"
@@ -77,6 +101,12 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
       />
       <details onInvalidCapture={(event) => event.currentTarget.setAttribute("open", "")}>
         <summary>Advanced</summary>
+        <TextArea
+          label="Answer condition"
+          hint={'Optional. For example: {"answer.score": {"$lte": 6}}'}
+          value={match}
+          onChange={setMatch}
+        />
         <TextField
           label="Batch size"
           hint="The maximum number of outcomes in one request."
@@ -90,19 +120,4 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
       </details>
     </Dialog>
   );
-}
-
-function put(name: string, body: Schemas["Webhook"]): Promise<Webhook> {
-  return bodyOf(api.PUT("/v1/webhooks/{name}", { params: { path: { name } }, body }));
-}
-
-/** The API has no conditional PUT, so this checks the name first, and reports a race that it lost. */
-async function create(name: string, body: Schemas["Webhook"]): Promise<Webhook> {
-  // These names cannot be a segment of a URL.
-  if (["", ".", ".."].includes(name)) throw new Error("Enter a name with letters or digits.");
-  const { webhooks } = await bodyOf(api.GET("/v1/webhooks"));
-  if (webhooks.some((other) => other.name === name)) throw new Error(`A webhook named ${name} already exists.`);
-  const created = await put(name, body);
-  if (!created.secret) throw new Error(`Someone else just created ${name}, and your settings have replaced theirs.`);
-  return created;
 }

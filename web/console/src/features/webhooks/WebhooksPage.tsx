@@ -29,7 +29,7 @@ export default function WebhooksPage(): ReactNode {
   return (
     <Page
       title="Webhooks"
-      description="A webhook sends outcomes to your URL in signed requests, and retries those that fail."
+      description="A webhook sends outcomes to your URL in signed requests, or posts them to Slack or Microsoft Teams."
       actions={
         <Button ref={newButton} variant="primary" onClick={() => setDialog({ action: "create" })}>
           <Plus /> New webhook

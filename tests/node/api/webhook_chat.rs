@@ -1,0 +1,158 @@
+//! Slack and Teams webhooks, and `match`, with mock receivers on loopback.
+
+use std::path::Path;
+
+use reqwest::Method;
+use serde_json::{Value, json};
+use tokio::net::TcpListener;
+
+use crate::nodes::{common, dedicated};
+use crate::support::api::{Api, ApiResponse};
+use crate::support::node::ADMIN_KEY;
+use crate::support::received::Received;
+use crate::support::runner::run;
+use crate::support::survey::Survey;
+use crate::support::{fresh, wait};
+
+const EDITOR_KEY: &str = "key-of-the-editor-0123456789abcdef012";
+const CREDENTIAL: &str = "Zq7Xw3Kp9Vb2Jm5Ty8Rn";
+
+/// A mock incoming webhook.
+struct Channel {
+    listener: TcpListener,
+    url: String,
+}
+
+impl Channel {
+    async fn start() -> Channel {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+        Channel { url: format!("http://{}/{CREDENTIAL}", listener.local_addr().expect("a bound address")), listener }
+    }
+
+    async fn receive(&self) -> Received {
+        let received = Received::read(wait::within("a message", self.listener.accept()).await.expect("a connection").0).await;
+        assert!(received.head.contains(CREDENTIAL), "{}", received.head);
+        received
+    }
+
+    /// Accepts the next message and returns it.
+    async fn accept(&self) -> Value {
+        let mut received = self.receive().await;
+        received.respond(200).await;
+        serde_json::from_slice(&received.body).expect("valid JSON")
+    }
+}
+
+async fn put(api: &Api, path: &str, body: &Value) -> ApiResponse {
+    api.send(api.request(Method::PUT, path).json(body)).await
+}
+
+async fn until_field(api: &Api, path: &str, field: &str, value: u64) -> Value {
+    wait::until(&format!("{field} is {value}"), || async { Some(api.get(path).await.ok(200)).filter(|hook| hook[field] == value) }).await
+}
+
+fn files_contain(path: &Path, text: &str) -> bool {
+    match std::fs::read_dir(path) {
+        Ok(entries) => entries.flatten().any(|entry| files_contain(&entry.path(), text)),
+        Err(_) => String::from_utf8_lossy(&std::fs::read(path).expect("a readable file")).contains(text),
+    }
+}
+
+#[tokio::test]
+async fn slack_skips_a_rejected_message_and_batches_matching_answers() {
+    let (api, channel, path) = (Api::admin(common()), Channel::start().await, format!("/v1/webhooks/{}", fresh("hook")));
+    let survey = Survey::start(common().address_of(), &fresh("survey")).await;
+    let hook = json!({"url": channel.url, "format": "slack", "campaigns": [survey.id], "match": {"answer.nps": {"$lte": 6}}});
+    assert_eq!(put(&api, &path, &hook).await.ok(200)["match"], hook["match"]);
+    let [first, promoter, ann, bob] = ["first", "promoter", "ann", "bob"].map(|name| survey.user(&fresh(name)));
+    survey.respond(&first, 2, &json!({"nps": 0})).await;
+    let mut held = channel.receive().await;
+    survey.respond(&promoter, 2, &json!({"nps": 10})).await;
+    survey.respond(&ann, 2, &json!({"nps": 3, "why": "<!channel>\n*slow* & more", "$lang": "en"})).await;
+    let (mut device, offer) = survey.offer_to(&bob).await;
+    device.ack_with_data(&offer, 1, &json!({"nps": 6})).await;
+    device.dismiss(&offer).await;
+    held.respond(400).await;
+
+    let (id, title) = (&survey.id, "Would you recommend version 1?");
+    let texts = [
+        format!("{id} · completed · {}\n• {title} 3\n• Why? &lt;!channel&gt; *slow* &amp; more", ann.id),
+        format!("{id} · dismissed · {}\n• {title} 6", bob.id),
+    ];
+    let blocks = texts.map(|text| json!({"type": "section", "text": {"type": "plain_text", "text": text, "emoji": false}}));
+    assert_eq!(channel.accept().await["blocks"], json!(blocks));
+    let status = until_field(&api, &path, "sent", 2).await;
+    assert_eq!((&status["rejected"], &status["last_rejection"]), (&json!(1), &json!("receiver responded with 400")));
+    assert!(api.metric("engage_webhook_rejected_total").await >= 1.0);
+    assert_eq!(api.delete(&path).await.status, 204);
+}
+
+#[tokio::test]
+async fn throttled_teams_message_survives_a_restart_without_exposing_its_url() {
+    let (mut node, channel, path) = (dedicated(&[]), Channel::start().await, "/v1/webhooks/team");
+    let (api, survey) = (Api::admin(&node), Survey::start(node.address_of(), "survey").await);
+    let choices = json!([{"id": "a", "text": "Speed"}, {"id": "b", "text": "Price"}]);
+    let questions = json!([
+        {"id": "gaps", "type": "some", "title": {"de": "Lücken", "en": "Gaps"}, "choices": choices, "other": true},
+        {"id": "why", "type": "text", "title": "Why?", "optional": true},
+    ]);
+    survey.put_payload(&json!({"kind": "survey", "lang": "en", "questions": questions})).await;
+    let created = put(&api, path, &json!({"url": channel.url, "format": "teams"})).await.ok(200);
+    assert_eq!((&created["url"], &created["secret"]), (&json!(channel.url.replace(CREDENTIAL, "…")), &Value::Null));
+    survey.respond(&survey.user("ann"), 2, &json!({"gaps": ["b", "other"], "gaps.other": "<at>", "why": null})).await;
+    channel.receive().await.respond_with(200, "retry-after: 600\r\n", b"Microsoft Teams endpoint returned HTTP error 429").await;
+    let status = until_field(&api, path, "tries", 1).await;
+    assert_eq!(status["next_try_at"].as_u64(), status["failing_since"].as_u64().map(|since| since + 600_000));
+
+    node.kill();
+    assert!(!files_contain(&node.data_dir(), CREDENTIAL) && !node.log().contains(CREDENTIAL));
+    node.start_again_async().await;
+    let api = Api::admin(&node);
+    put(&api, path, &json!({"url": created["url"]})).await.problem(400, "bad_request");
+    put(&api, path, &json!({"url": created["url"], "format": "teams"})).await.ok(200);
+    let runs = json!([{"type": "TextRun", "text": "Gaps: ", "isSubtle": true}, {"type": "TextRun", "text": "Price, Other (<\u{200b}at>)"}]);
+    assert_eq!(channel.accept().await["attachments"][0]["content"]["body"][0]["items"][1]["inlines"], runs);
+
+    let empty = json!({});
+    let (failed, ()) = tokio::join!(api.post("/v1/webhooks/team/test", &empty), async { drop(channel.receive().await) });
+    assert_eq!(failed.ok(200)["delivered"], false);
+    for text in [failed.text, api.get("/v1/audit").await.text, api.get("/v1/webhooks").await.text, node.log()] {
+        assert!(!text.contains(CREDENTIAL), "{text}");
+    }
+}
+
+#[tokio::test]
+async fn editor_manages_only_chat_webhooks() {
+    let node = dedicated(&[("auth.api_keys", &format!("admin:{ADMIN_KEY}:admin,maria:{EDITOR_KEY}:editor"))]);
+    let (admin, editor, channel) = (Api::admin(&node), Api::with_key(&node, Some(EDITOR_KEY)), Channel::start().await);
+    let (signed, path) = (json!({"url": channel.url, "outcomes": ["completed"], "match": {"answer.nps": 9}}), "/v1/webhooks/crm");
+    let cursor = put(&admin, path, &signed).await.ok(200)["cursor"].clone();
+    put(&admin, path, &json!({"url": channel.url, "match": {"plan": "pro"}})).await.problem(400, "bad_request");
+    put(&editor, "/v1/webhooks/new", &signed).await.problem(403, "forbidden");
+    put(&editor, path, &json!({"url": channel.url, "format": "slack"})).await.problem(403, "forbidden");
+    editor.get(path).await.problem(404, "not_found");
+    editor.delete(path).await.problem(404, "not_found");
+    for action in ["test", "replay"] {
+        editor.post(&format!("{path}/{action}"), &json!({"after": cursor})).await.problem(404, "not_found");
+    }
+    let survey = Survey::start(node.address_of(), "survey").await;
+    survey.respond(&survey.user("ann"), 2, &json!({"nps": 3})).await;
+    survey.respond(&survey.user("bob"), 2, &json!({"nps": 9})).await;
+    assert_eq!(channel.accept().await["data"][0]["user"], "bob");
+
+    let cli = |line: &str| {
+        let (line, url) = (format!("webhook {line} --json --url {}", node.url()), channel.url.clone());
+        tokio::task::spawn_blocking(move || {
+            let output = run(&line.split(' ').collect::<Vec<_>>(), &[("ENGAGE_API_KEY", EDITOR_KEY), ("WEBHOOK_URL", &url)]);
+            output.succeeds();
+            serde_json::from_str::<Value>(&output.stdout).expect("valid JSON")
+        })
+    };
+    let created = cli(r#"put team --format slack --campaign survey --match {"answer.nps":1}"#).await.unwrap();
+    assert_eq!(cli("list").await.unwrap(), json!([created]));
+    let (result, message) = tokio::join!(cli("test team"), channel.accept());
+    assert!(result.unwrap()["delivered"] == true && message["blocks"].to_string().contains("test message"));
+    admin.post("/v1/webhooks/team/rotate", &json!({})).await.problem(400, "bad_request");
+    cli("delete team").await.unwrap();
+    assert_eq!(editor.get("/v1/webhooks").await.ok(200)["webhooks"], json!([]));
+}

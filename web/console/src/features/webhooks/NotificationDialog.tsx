@@ -1,0 +1,65 @@
+import { useMutation } from "@tanstack/react-query";
+import { type ReactNode, useState } from "react";
+import type { Schemas } from "@/api/types";
+import { Dialog } from "@/ui/Dialog";
+import { Select, TextField } from "@/ui/Field";
+import { Notice } from "@/ui/Notice";
+import { type AnswerFilters, matchText } from "./answerFilters";
+import { refreshWebhooks, type Webhook } from "./queries";
+import { CHAT_SERVICES, createWebhook, parseMatch, putWebhook, urlHint } from "./settings";
+
+interface NotificationDialogProps {
+  campaignId: string;
+  filters: AnswerFilters;
+  webhook?: Webhook;
+  onClose: () => void;
+}
+
+/** Edits a chat webhook, or creates one for a campaign. */
+export function NotificationDialog({ campaignId, filters, webhook, onClose }: NotificationDialogProps): ReactNode {
+  const stored = matchText(webhook);
+  const [name, setName] = useState("");
+  const [format, setFormat] = useState(webhook?.format ?? "slack");
+  const [url, setUrl] = useState(webhook?.url ?? "");
+  const [match, setMatch] = useState(stored);
+  const save = useMutation({
+    mutationFn: () => {
+      const body = { url, format, match: parseMatch(match) };
+      if (!webhook) return createWebhook(name.trim(), { ...body, campaigns: [campaignId] });
+      const { campaigns, batch, outcomes } = webhook;
+      return putWebhook(webhook.name, { ...body, campaigns, batch, outcomes: outcomes as Schemas["Outcome"][] });
+    },
+    onSuccess: () => refreshWebhooks().then(onClose),
+    gcTime: 0,
+  });
+  return (
+    <Dialog
+      title={webhook ? `Edit ${webhook.name}` : "Add notification"}
+      onClose={onClose}
+      mutation={save}
+      action={{ label: "Save", run: save.mutate }}
+    >
+      {webhook ? (
+        webhook.campaigns.length !== 1 && <Notice tone="warning">Other campaigns also use this notification.</Notice>
+      ) : (
+        <TextField label="Name" required maxLength={56} placeholder="NPS detractors" value={name} onChange={setName} />
+      )}
+      <Select label="Service" value={format} onChange={setFormat} options={CHAT_SERVICES} />
+      <TextField
+        label="Webhook URL"
+        hint={urlHint(format, webhook)}
+        type="url"
+        required
+        value={url}
+        onChange={setUrl}
+      />
+      <Select
+        label="Send"
+        hint="Everyone in the channel sees the user's ID and answers."
+        value={match}
+        onChange={setMatch}
+        options={filters.has(stored) ? [...filters] : [...filters, [stored, "Custom condition"]]}
+      />
+    </Dialog>
+  );
+}
