@@ -303,6 +303,22 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/campaigns/{id}/experiment": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get: operations["campaignExperiment"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/campaigns/{id}/responses": {
         parameters: {
             query?: never;
@@ -1042,12 +1058,16 @@ export interface components {
             draft?: boolean | null;
             ends_at?: number | null;
             engagement: components["schemas"]["EngagementOfCampaign"];
+            goal?: components["schemas"]["CampaignGoal"] | null;
             name?: string | null;
             percent?: number | null;
+            personalize?: string[] | null;
             record?: string[] | null;
+            remember?: string[] | null;
             starts_at?: number | null;
             stop_after?: components["schemas"]["Goals"] | null;
             trigger?: components["schemas"]["Trigger"] | null;
+            variants?: components["schemas"]["CampaignVariant"][] | null;
             warnings?: string[];
         };
         CampaignAnswer: {
@@ -1066,11 +1086,14 @@ export interface components {
             ended_by?: string | null;
             ends_at?: number | null;
             engagement?: components["schemas"]["CampaignEngagement"] | null;
+            goal?: components["schemas"]["CampaignGoal"] | null;
             id: string;
             kind?: string | null;
             name?: string | null;
             percent?: number | null;
+            personalize?: string[];
             record: string[];
+            remember?: string[];
             responses?: number | null;
             revision: number;
             starts_at?: number | null;
@@ -1080,6 +1103,7 @@ export interface components {
             } | null;
             totals: components["schemas"]["TotalsAnswer"];
             trigger?: components["schemas"]["TriggerAnswer"] | null;
+            variants?: components["schemas"]["CampaignVariant"][];
             warnings?: string[];
         };
         CampaignEngagement: {
@@ -1098,6 +1122,11 @@ export interface components {
             unseen_after?: string | null;
             window: string;
         };
+        CampaignGoal: {
+            event: string;
+            match?: components["schemas"]["Condition"] | null;
+            within?: string | null;
+        };
         CampaignPause: {
             ended?: boolean | null;
             paused?: boolean | null;
@@ -1105,9 +1134,16 @@ export interface components {
         CampaignState: "scheduled" | "running" | "paused" | "ended" | "draft";
         CampaignTest: {
             user: string;
+            variant?: string | null;
         };
         CampaignUsers: {
             users: string[];
+        };
+        CampaignVariant: {
+            control?: boolean | null;
+            id: string;
+            payload?: unknown;
+            weight: number;
         };
         CampaignsAnswer: {
             campaigns: components["schemas"]["CampaignAnswer"][];
@@ -1122,6 +1158,7 @@ export interface components {
             state: components["schemas"]["NodeState"];
             warnings?: string[];
         };
+        ChatFormat: "slack" | "teams";
         ClientCode: "bad_message" | "unauthorized" | "token_expired" | "forbidden" | "unknown_delivery" | "step_out_of_range" | "too_large" | "rate_limited" | "too_many_connections" | "hello_timeout" | "replaced" | "merged" | "slow_consumer" | "draining" | "unavailable" | "internal";
         ClientEvent: {
             data: string;
@@ -1210,6 +1247,7 @@ export interface components {
             step: number;
             steps: number;
             targets?: components["schemas"]["Targets"];
+            variant?: string | null;
             waits?: components["schemas"]["WaitsAnswer"] | null;
             waits_until?: number | null;
             window: string;
@@ -1281,7 +1319,13 @@ export interface components {
             reason?: components["schemas"]["Reason"] | null;
             step: number;
         };
-        ExplainReason: "draft" | "scheduled" | "paused" | "ended" | "storage" | "audience" | "percent" | "trigger" | "spacing" | "group" | "page" | "offline" | "open" | "settled" | "device";
+        ExperimentAnswer: {
+            baseline: string;
+            sample_ratio_mismatch: boolean;
+            variants: components["schemas"]["VariantResult"][];
+            warnings?: string[];
+        };
+        ExplainReason: "draft" | "scheduled" | "paused" | "ended" | "storage" | "audience" | "percent" | "trigger" | "spacing" | "group" | "page" | "offline" | "open" | "settled" | "device" | "control";
         ExplainedCampaign: {
             detail: string;
             id: string;
@@ -1291,6 +1335,12 @@ export interface components {
         ExplainedCampaigns: {
             campaigns: components["schemas"]["ExplainedCampaign"][];
             warnings?: string[];
+        };
+        ExportedAssignment: {
+            assigned_at: number;
+            campaign: string;
+            converted: boolean;
+            variant?: string | null;
         };
         ExportedDelivery: components["schemas"]["DeliveryAnswer"] & {
             payload?: unknown;
@@ -1499,6 +1549,7 @@ export interface components {
             step: number;
             steps: number;
             type: "offer";
+            variant?: string;
             window: string;
         };
         Outcome: "published" | "offered" | "shown" | "step" | "completed" | "dismissed" | "expired" | "withdrawn" | "dropped" | "notice_sent" | "notice_seen" | "unseen" | "late";
@@ -1517,6 +1568,7 @@ export interface components {
             reason?: components["schemas"]["Reason"] | null;
             step: number;
             user?: string | null;
+            variant?: string | null;
             window?: string | null;
         };
         OutcomePage: {
@@ -1655,6 +1707,14 @@ export interface components {
             warnings?: string[];
         };
         Reason: "window_closed" | "ttl" | "max_offers" | "buffer_full" | "publisher" | "user_forgotten" | "reset" | "campaign_ended" | "spacing" | "merged";
+        RememberedResult: {
+            answers: {
+                [key: string]: unknown;
+            };
+            at?: number | null;
+            campaign: string;
+            state: components["schemas"]["State"];
+        };
         ReplayFrom: {
             after: string;
         };
@@ -1680,6 +1740,7 @@ export interface components {
             state: components["schemas"]["State"];
             step: number;
             user: string;
+            variant?: string | null;
             window: string;
         };
         ResponseTable: string;
@@ -1873,11 +1934,13 @@ export interface components {
             };
             deliveries: components["schemas"]["ExportedDelivery"][];
             devices: components["schemas"]["DeviceAnswer"][];
+            experiments: components["schemas"]["ExportedAssignment"][];
             exported_at: number;
             listed_in: string[];
             merged_ids: string[];
             merged_into?: string | null;
             outcomes: components["schemas"]["OutcomeLine"][];
+            remembered: components["schemas"]["RememberedResult"][];
             responses: components["schemas"]["ExportedResponse"][];
             shown: components["schemas"]["ShownInGroup"][];
             signed_out_before?: number | null;
@@ -1895,6 +1958,18 @@ export interface components {
             warnings?: string[];
         };
         ValueType: "string" | "number" | "boolean" | "list";
+        VariantResult: {
+            assigned: number;
+            converted: number;
+            difference?: number | null;
+            id: string;
+            interval?: number[] | null;
+            matured: number;
+            matured_converted: number;
+            shown: number;
+            verdict: components["schemas"]["Verdict"];
+        };
+        Verdict: "better" | "worse" | "undecided";
         Visible: {
             type: "visible";
             visible: boolean;
@@ -1925,6 +2000,8 @@ export interface components {
         Webhook: {
             batch?: number | null;
             campaigns?: string[] | null;
+            format?: components["schemas"]["ChatFormat"] | null;
+            match?: components["schemas"]["Condition"] | null;
             outcomes?: components["schemas"]["Outcome"][];
             secret?: string | null;
             url: string;
@@ -1936,10 +2013,15 @@ export interface components {
             cursor: string;
             error?: string | null;
             failing_since?: number | null;
+            format?: components["schemas"]["ChatFormat"] | null;
+            last_rejected_at?: number | null;
+            last_rejection?: string | null;
             last_sent_at?: number | null;
+            match?: Record<string, unknown> | null;
             name: string;
             next_try_at?: number | null;
             outcomes: string[];
+            rejected: number;
             secret?: string | null;
             sent: number;
             state: string;
@@ -3168,6 +3250,83 @@ export interface operations {
                 };
             };
             401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            404: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    campaignExperiment: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ExperimentAnswer"];
+                };
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
                 headers: {
                     "X-Request-Id": components["headers"]["RequestId"];
                     [name: string]: unknown;
@@ -4446,6 +4605,7 @@ export interface operations {
                 campaign?: string;
                 user?: string;
                 outcome?: string;
+                columns?: string;
             };
             header?: {
                 "Last-Event-ID"?: string | null;

@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-BIfemNCd.js";import{Q as t,dn as n}from"./index-B_XOVz-u.js";var r=n();function i(){return r.jsx(t,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};
