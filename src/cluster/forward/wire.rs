@@ -144,6 +144,7 @@ mod tests {
             reason: None,
             data: None,
             is_anonymous: false,
+            variant: None,
         };
         let view = EngagementView { deliveries: Vec::new(), timeline: (0..40_000).map(outcome).collect() };
         let bytes = encode_response(Ok(OwnerResponse::Engagement(Some(view))));

@@ -307,7 +307,7 @@ async fn put_during_delete_creates_new_webhook() {
 async fn any_owner_delivers_during_cluster_secret_rotation() {
     let node = node();
     let of_member = |secrets: &[&str]| hooks_with(&node, node.users.clone(), secrets);
-    let (_, secret) = of_member(&["old"]).0.put(&crm(), spec(&[])).await.unwrap();
+    let (_, secret) = of_member(&["old"]).0.put(&crm(), spec(&[]), Rights::All).await.unwrap();
     let secret = secret.expect("the webhook is new");
     let owners: [&[&str]; 6] = [&["old"], &["new", "old"], &["old"], &["old", "new"], &["new"], &["new", "old"]];
     for (at, secrets) in (1..).zip(owners) {
@@ -344,7 +344,7 @@ async fn retry_keeps_id_during_cluster_secret_rotation() {
 #[tokio::test(start_paused = true)]
 async fn undecryptable_secret_is_reported_and_recovers() {
     let node = node();
-    hooks_with(&node, node.users.clone(), &["old"]).0.put(&crm(), spec(&[])).await.unwrap();
+    hooks_with(&node, node.users.clone(), &["old"]).0.put(&crm(), spec(&[]), Rights::All).await.unwrap();
     let (hooks, mut receiver) = hooks_with(&node, node.users.clone(), &["new"]);
     tokio::spawn(Arc::clone(&hooks).run_maintenance());
     node.read.happened("a", "nps", 1);

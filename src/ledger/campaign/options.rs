@@ -96,6 +96,7 @@ pub(super) struct EncodedSpec {
 
 /// Older versions end the spec with the boolean `again`. The first two variants have the same encoding as its values.
 #[derive(Serialize, Deserialize)]
+#[expect(clippy::large_enum_variant, reason = "exists only during encoding and decoding")]
 enum Tail {
     Once,
     Again,
