@@ -18,6 +18,10 @@ const BYTES_MAX: usize = 8 * 1024;
 /// A smaller chunk is merged with its neighbours the next time that its bucket is packed.
 const COUNT_MIN: usize = COUNT_MAX / 4;
 
+/// Limits on the uncompressed tail of a chunk. An import recompresses a chunk once per tail, instead of once per user.
+const TAIL_COUNT_MAX: u8 = 8;
+const TAIL_BYTES_MAX: usize = 2 * 1024;
+
 /// One serialized user.
 #[derive(Clone, Debug)]
 pub(crate) struct ColdUser {
@@ -32,7 +36,13 @@ pub(crate) struct ColdUser {
 struct EncodedUser<'a> {
     id: &'a str,
     due: Option<LedgerTime>,
+    #[serde(serialize_with = "serialize_bytes")]
     user: &'a [u8],
+}
+
+/// Serde would write a slice one byte at a time.
+fn serialize_bytes<S: serde::Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_bytes(bytes)
 }
 
 impl<'a> EncodedUser<'a> {
@@ -51,7 +61,8 @@ impl<'a> EncodedUser<'a> {
 impl ColdUser {
     pub fn of(id: &UserId, mut user: User) -> ColdUser {
         let due = user.due.take();
-        let packed = postcard::to_allocvec(&(&user, UserExtension(&user, Version::NEWEST))).expect("ledger types always serialize");
+        let packed = postcard::to_extend(&(&user, UserExtension(&user, Version::NEWEST)), Vec::with_capacity(256))
+            .expect("ledger types always serialize");
         ColdUser { id: id.clone(), due, user: packed.into() }
     }
 
@@ -69,20 +80,33 @@ impl ColdUser {
         Some((self.due?, self.id.clone()))
     }
 
+    /// Appends the user's entry to `bytes`.
+    fn write(&self, bytes: Vec<u8>) -> Vec<u8> {
+        let entry = EncodedUser { id: self.id.as_str(), due: self.due, user: &self.user };
+        postcard::to_extend(&entry, bytes).expect("ledger types always serialize")
+    }
+
     fn bytes(&self) -> usize {
         self.id.as_bytes().len() + self.user.len()
     }
 }
 
-/// A compressed chunk of cold users. Invariant: sorted by ID, with at least one user remaining.
+/// A compressed chunk of cold users. Invariant: at least one user remains.
 #[derive(Clone, Debug)]
 pub(crate) struct ColdUsers {
+    /// No ID in the chunk is lower.
     pub first: UserId,
     /// A hash of each ID, which avoids decompressing the chunk for most absent users.
     hashes: Box<[u16]>,
     /// One bit for each user that has been taken out of the chunk.
     removed: u64,
+    /// The earliest due time of the remaining users.
+    due: Option<LedgerTime>,
+    /// Compressed entries, sorted by ID.
     packed: Bytes,
+    /// Later entries, in the order of their arrival.
+    tail: Box<[u8]>,
+    tail_count: u8,
 }
 
 /// Uses the low bits, because all users of a shard share the top bits.
@@ -117,25 +141,38 @@ pub(crate) fn split(cold_users: &[ColdUser]) -> impl Iterator<Item = &[ColdUser]
 impl ColdUsers {
     /// Compresses users into one chunk.
     pub fn of(cold_users: &[ColdUser]) -> ColdUsers {
-        let mut bytes = Vec::new();
-        for ColdUser { id, due, user } in cold_users {
-            let written = EncodedUser { id: id.as_str(), due: *due, user };
-            bytes = postcard::to_extend(&written, bytes).expect("ledger types always serialize");
-        }
+        let bytes = cold_users.iter().fold(Vec::with_capacity(BYTES_MAX), |bytes, cold_user| cold_user.write(bytes));
         ColdUsers {
             first: cold_users[0].id.clone(),
             hashes: cold_users.iter().map(|cold_user| short_hash(&cold_user.id)).collect(),
             removed: 0,
+            due: cold_users.iter().filter_map(|cold_user| cold_user.due).min(),
             // The output buffer is sized for incompressible input, and mimalloc does not free the unused part of a block
             // that shrinks by less than half. A copy has the exact size.
             packed: Bytes::copy_from_slice(&lz4_flex::compress_prepend_size(&bytes)),
+            tail: Box::default(),
+            tail_count: 0,
         }
+    }
+
+    /// Returns whether a user can be appended. The chunk's entry in the expiry index must stay the same.
+    pub fn can_append(&self, due: Option<LedgerTime>) -> bool {
+        let has_capacity = self.hashes.len() < COUNT_MAX && self.tail_count < TAIL_COUNT_MAX && self.tail.len() < TAIL_BYTES_MAX;
+        has_capacity && due.is_none_or(|due| self.due.is_some_and(|earliest| earliest < due))
+    }
+
+    /// Adds a user without compressing the chunk again. Requires [`ColdUsers::can_append`].
+    pub fn append(&mut self, cold_user: &ColdUser) {
+        self.first = (&self.first).min(&cold_user.id).clone();
+        self.hashes = [&*self.hashes, &[short_hash(&cold_user.id)]].concat().into();
+        self.tail = [&*self.tail, &cold_user.write(Vec::with_capacity(cold_user.bytes() + 16))].concat().into();
+        self.tail_count += 1;
     }
 
     /// Returns the memory use.
     #[cfg(test)]
     pub fn bytes(&self) -> usize {
-        size_of::<ColdUsers>() + size_of_val(&*self.hashes) + self.packed.len()
+        size_of::<ColdUsers>() + size_of_val(&*self.hashes) + self.packed.len() + self.tail.len()
     }
 
     /// Returns the number of users remaining.
@@ -153,16 +190,19 @@ impl ColdUsers {
     }
 
     fn unpack(&self) -> Bytes {
-        lz4_flex::decompress_size_prepended(&self.packed).expect("invariant: the chunk is valid LZ4").into()
+        let mut bytes = lz4_flex::decompress_size_prepended(&self.packed).expect("invariant: the chunk is valid LZ4");
+        bytes.extend_from_slice(&self.tail);
+        bytes.into()
     }
 
-    /// Iterates over the remaining users.
+    /// Iterates over the remaining users, sorted by ID.
     pub fn iter(&self) -> impl Iterator<Item = ColdUser> + use<'_> {
-        let (unpacked, mut offset) = (self.unpack(), 0);
-        (0..self.hashes.len()).filter_map(move |index| {
-            let written = EncodedUser::read(&unpacked, &mut offset);
-            if self.is_removed(index) { None } else { Some(written.cold_user(&unpacked)) }
-        })
+        let unpacked = self.unpack();
+        let mut cold_users: Vec<_> = self.written(&unpacked).map(|(_, written)| written.cold_user(&unpacked)).collect();
+        if self.tail_count > 0 {
+            cold_users.sort_by(|one, other| one.id.cmp(&other.id));
+        }
+        cold_users.into_iter()
     }
 
     /// Iterates over the remaining entries with their indexes.
@@ -195,7 +235,9 @@ impl ColdUsers {
         let unpacked = self.unpack();
         let (index, found) = self.written(&unpacked).find(|(_, written)| written.id == id.as_str())?;
         self.removed |= 1 << index;
-        Some((found.cold_user(&unpacked), self.first_due_of(&unpacked)))
+        let next = self.first_due_of(&unpacked);
+        self.due = next.as_ref().map(|(due, _)| *due);
+        Some((found.cold_user(&unpacked), next))
     }
 
     /// Returns the expiry index entry of the remaining user that is due first.

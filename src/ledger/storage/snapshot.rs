@@ -280,7 +280,8 @@ where
 }
 
 fn encode(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_allocvec(value).expect("ledger types always serialize")
+    // The capacity fits a typical user.
+    postcard::to_extend(value, Vec::with_capacity(256)).expect("ledger types always serialize")
 }
 
 /// Why a snapshot cannot be restored.

@@ -189,10 +189,12 @@ impl Store {
         dues
     }
 
-    /// Packs the idle users of the bucket that `user` belongs to, if there are enough of them.
+    /// Appends an idle user to its chunk. If that is full, packs the user's bucket once it has enough idle users.
     pub fn pack_bucket_of(&mut self, user: &UserId) -> Dues {
         let (mut dues, bucket) = (Dues::default(), &mut self.buckets[bucket_of(user)]);
-        if bucket.needs_packing() {
+        if bucket.packable > 0 && Arc::make_mut(bucket).append(user, &mut dues).is_some() {
+            self.packable -= 1;
+        } else if bucket.needs_packing() {
             self.packable -= bucket.packable;
             Arc::make_mut(bucket).pack(&mut dues);
         }
@@ -280,6 +282,17 @@ impl Bucket {
             (None, _) => cold.next(),
             _ => hot.next(),
         })
+    }
+
+    /// Moves an idle user to the tail of its chunk, if possible.
+    fn append(&mut self, id: &UserId, dues: &mut Dues) -> Option<()> {
+        let (user, index) = (self.hot.get(id)?, self.chunks_up_to(id).saturating_sub(1));
+        let chunk = self.cold.get_mut(index).filter(|chunk| user.is_packable() && chunk.can_append(user.due))?;
+        let cold_user = ColdUser::of(id, Arc::unwrap_or_clone(self.hot.remove(id)?));
+        chunk.append(&cold_user);
+        dues.over.extend(cold_user.due_entry());
+        self.packable -= 1;
+        Some(())
     }
 
     /// Packs all idle users, and repacks the chunks that they sort into.

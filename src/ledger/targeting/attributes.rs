@@ -45,7 +45,7 @@ impl Scalar {
     pub(super) fn to_json(&self) -> Json {
         match self {
             Scalar::Bool(value) => Json::Bool(*value),
-            Scalar::Number(number) => number.to_string().parse().unwrap_or_default(),
+            Scalar::Number(number) => number.to_integer().map_or_else(|| number.to_string().parse().unwrap_or_default(), Json::from),
             Scalar::Text(text) => Json::from(&**text),
         }
     }
@@ -131,13 +131,18 @@ pub(super) fn is_within_limits(count: usize, bytes: usize) -> bool {
 
 /// Returns the size of one attribute in compact JSON, including its separator.
 pub(super) fn json_bytes(name: &str, value: &Value) -> usize {
-    name.len() + value.to_json().to_string().len() + r#""":,"#.len()
+    let needs_escape = |byte: u8| byte < b' ' || byte == b'"' || byte == b'\\';
+    let value_bytes = match value {
+        Value::One(Scalar::Text(text)) if !text.bytes().any(needs_escape) => text.len() + 2,
+        _ => value.to_json().to_string().len(),
+    };
+    name.len() + value_bytes + r#""":,"#.len()
 }
 
 /// Flattens nested objects to dotted names. Skips invalid names, and lists that contain more than scalars.
 fn flatten(prefix: &str, object: &Map<String, Json>, into: &mut BTreeMap<Box<str>, Option<Value>>) {
     for (key, json) in object {
-        let name = format!("{prefix}{key}");
+        let name = [prefix, key].concat();
         match (json, Value::from_json(json)) {
             _ if !is_name(&name) => {}
             (Json::Object(inner), _) => flatten(&format!("{name}."), inner, into),

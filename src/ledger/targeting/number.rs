@@ -54,6 +54,11 @@ impl Number {
         if exponent < 0 { Some(factor.map_or(0, |factor| self.digits / factor)) } else { self.digits.checked_mul(factor?) }
     }
 
+    /// Returns the number if it is an integer that fits.
+    pub(super) fn to_integer(self) -> Option<i64> {
+        self.scaled(0).filter(|_| self.exponent >= 0)
+    }
+
     /// Returns a key that orders absolute values: the position of the first digit, then the left-aligned digits.
     fn magnitude(self) -> (i64, u64) {
         let digits = self.digits.unsigned_abs();

@@ -139,6 +139,22 @@ fn hot_and_cold_users_are_found_in_order() {
 }
 
 #[test]
+fn imported_users_are_appended_to_their_chunks() {
+    let (numbers, mut shard) = (numbers(1_200), Shard::of(std::iter::empty()));
+    // Descending IDs sort before each chunk. The second pass takes users out of chunks and tails.
+    for &number in numbers.iter().rev().chain(numbers.iter().step_by(3)) {
+        if shard.load(number).is_none() {
+            *shard.store.get_or_insert(&id(number)) = settled_user(number);
+            shard.expiry.change(&id(number), None, settled_user(number).due);
+        }
+        shard.store.mark_packable(&id(number));
+        shard.expiry.follow(Some(shard.store.pack_bucket_of(&id(number))));
+    }
+    assert!(shard.cold_count() > numbers.len() * 9 / 10);
+    shard.check(&numbers);
+}
+
+#[test]
 fn iter_after_resumes_at_the_next_user() {
     let shard = Shard::of(numbers(1_200).into_iter());
     let all: Vec<_> = shard.store.iter().map(|stored| stored.id().clone()).collect();
