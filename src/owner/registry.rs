@@ -25,11 +25,11 @@ use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::Owners;
 use crate::interfaces::peers::NodeId;
 use crate::interfaces::session::{DeviceMessage, Item, ToOwner};
-use crate::interfaces::{EffectSink, Propose, Read};
+use crate::interfaces::{EffectSink, Propose, ProposeError, Read};
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
-use crate::ledger::{Applied, Command};
+use crate::ledger::{Applied, Command, Reply};
 use crate::telemetry::names;
 use crate::util::clock;
 use crate::util::in_flight::InProgress;
@@ -201,6 +201,27 @@ impl Registry {
         Ok(view.is_some_and(|view| view.devices.iter().any(|device| device.lease_until.is_some())))
     }
 
+    /// Proposes a command directly. An import would otherwise start an actor for each of millions of offline users.
+    async fn call_without_actor(&self, command: Command) -> Result<Applied, CallError> {
+        let ((responder, response), me) = (oneshot::channel(), self.me.clone());
+        let done = move |mut result: Result<Applied, ProposeError>| {
+            // The user may have connected since. Results arrive in log order, so these effects keep their place.
+            if let Ok(Applied { effects, .. }) = &mut result
+                && !effects.is_empty()
+                && let Some(registry) = me.upgrade()
+            {
+                registry.carry_out(std::mem::take(effects));
+            }
+            // The caller may be gone.
+            drop(responder.send(result));
+        };
+        self.shared.propose.propose(command, Box::new(done));
+        match response.await.unwrap_or(Err(ProposeError::Unknown))? {
+            Applied { reply: Reply::NotYet, .. } => Err(CallError::Unavailable),
+            applied => Ok(applied),
+        }
+    }
+
     fn send(&self, user: &UserId, message: ToUser) -> Result<(), CallError> {
         self.start_and_send(user, message, Mailbox::try_send)
     }
@@ -295,6 +316,9 @@ impl Users for Registry {
     async fn call(&self, command: Command) -> Result<Applied, CallError> {
         // Shard commands must use `call_shard`.
         let Some(user) = command.user().cloned() else { return Err(CallError::Unavailable) };
+        if matches!(command, Command::SetAttributes { .. } | Command::Identify { .. }) && !self.mailboxes.contains_key(&user) {
+            return self.call_without_actor(command).await;
+        }
         let (responder, response) = oneshot::channel();
         self.send(&user, ToUser::Call(Box::new(Call { command, answer: responder })))?;
         response.await.unwrap_or(Err(CallError::Unknown))

@@ -1,6 +1,6 @@
 //! The actor of one user, on the node that owns the user.
 //!
-//! It alone proposes the user's commands and relays ledger results to the user's connections, on any node. It proposes
+//! It proposes the user's commands and relays ledger results to the user's connections, on any node. It proposes
 //! commands in order, with a limit on the number in flight. For each result it responds to the requester and then runs
 //! the effects, before it handles another message.
 //!
@@ -64,9 +64,6 @@ pub struct User {
     last_at: LedgerTime,
     has_idle_timer: bool,
     was_active: bool,
-    /// While this is true, the actor stops without waiting for the idle timeout. An import of millions of users would
-    /// otherwise use up `limits.users`.
-    has_only_set_attributes: bool,
 }
 
 impl Actor for User {
@@ -83,10 +80,6 @@ impl Handler<ToUser> for User {
     fn handle(&mut self, message: ToUser, context: &mut Self::Context) {
         self.mailbox.entered();
         self.was_active = true;
-        self.has_only_set_attributes &= match &message {
-            ToUser::Call(call) => matches!(call.command, Command::SetAttributes { .. } | Command::Identify { .. }),
-            message => matches!(message, ToUser::Decided(_)),
-        };
         match message {
             ToUser::Attach(request) => self.handle_attach(*request),
             ToUser::Said { attempt, said: messages } => self.handle_messages(attempt, messages),
@@ -106,7 +99,7 @@ impl Handler<ToUser> for User {
         }
         self.retry_reattaches(context);
         self.propose_queued();
-        if self.has_only_set_attributes && self.try_unregister() { context.stop() } else { self.stop_when_idle(context) }
+        self.stop_when_idle(context);
     }
 }
 
@@ -129,7 +122,6 @@ impl User {
             last_at: LedgerTime(0),
             has_idle_timer: false,
             was_active: false,
-            has_only_set_attributes: true,
         }
     }
 

@@ -34,7 +34,7 @@ use crate::telemetry::names::{ATTRIBUTES_DROPPED_TOTAL, EVENTS_TOTAL};
 use crate::util::clock;
 
 /// Limit on the users that one request processes concurrently.
-const USERS_IN_FLIGHT_MAX: usize = 256;
+const USERS_IN_FLIGHT_MAX: usize = 1_024;
 /// Limit on the flattened traits of those users.
 const PATCHES_IN_FLIGHT_MAX_BYTES: usize = 4 * 1024 * 1024;
 
