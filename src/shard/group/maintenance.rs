@@ -26,6 +26,10 @@ use crate::util::clock;
 const SENDING_MAX: Duration = Duration::from_secs(600);
 /// Maximum wait for a snapshot to be built, so that other groups get their turn.
 const SNAPSHOT_WAIT: Duration = Duration::from_secs(300);
+/// Estimated replay time of the log that triggers a snapshot. Small commands can be expensive, so bytes do not limit it.
+const REPLAY_MAX: Duration = Duration::from_millis(400);
+/// A replay may also take this many times as long as the last snapshot, so that a large shard does not snapshot constantly.
+const REPLAY_PER_SNAPSHOT: u32 = 3;
 
 /// A group's maintenance task.
 pub struct Maintenance {
@@ -50,6 +54,7 @@ impl Maintenance {
         // Stagger the snapshots of groups that start together.
         let stagger = Duration::from_millis(self.tuning.snapshot_interval_ms / 64) * u32::from(self.machine.shard().0 % 64);
         let mut last_snapshot = clock::monotonic() + stagger;
+        let mut replay_max = REPLAY_MAX;
         loop {
             runtime::pause(Duration::from_millis(self.tuning.maintenance_interval_ms)).await;
             if self.has_failed() || self.is_log_stuck().await {
@@ -57,9 +62,12 @@ impl Maintenance {
                 return;
             }
             self.finish_rejoin().await;
-            if self.is_snapshot_due(last_snapshot) && !self.must_wait(last_snapshot) {
+            if self.is_snapshot_due(last_snapshot, replay_max) && !self.must_wait(last_snapshot) {
+                let Ok(_turn) = self.turns.acquire().await else { return };
+                let started = clock::monotonic();
                 self.snapshot().await;
                 last_snapshot = clock::monotonic();
+                replay_max = REPLAY_MAX.max((last_snapshot - started) * REPLAY_PER_SNAPSHOT);
             }
             self.give_up_on_laggards();
         }
@@ -115,17 +123,17 @@ impl Maintenance {
         self.raft.metrics().borrow_watched().snapshot.map(|snapshot| snapshot.index)
     }
 
-    fn is_snapshot_due(&self, last_snapshot: Instant) -> bool {
+    fn is_snapshot_due(&self, last_snapshot: Instant, replay_max: Duration) -> bool {
         let snapshot_index = self.snapshot_index();
         let has_grown = self.machine.applied_index() > snapshot_index.unwrap_or(0);
         let age = clock::monotonic().saturating_duration_since(last_snapshot);
         let is_old = age >= Duration::from_millis(self.tuning.snapshot_interval_ms);
-        has_grown && (is_old || self.log.bytes_after(snapshot_index) >= self.tuning.snapshot_log_bytes)
+        let is_slow_to_replay = self.machine.replay_time() >= replay_max;
+        has_grown && (is_old || is_slow_to_replay || self.log.bytes_after(snapshot_index) >= self.tuning.snapshot_log_bytes)
     }
 
     /// Builds a snapshot, then purges the log that it covers.
     async fn snapshot(&self) {
-        let Ok(_turn) = self.turns.acquire().await else { return };
         let applied_index = self.machine.applied_index();
         if self.raft.trigger().snapshot().await.is_err() {
             return;

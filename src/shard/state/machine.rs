@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 use futures_util::{Stream, StreamExt};
 use metrics::{Histogram, counter, histogram};
@@ -50,6 +51,8 @@ struct Marks {
     membership: Membership,
     /// The content is being changed and may be ahead of `last_applied`.
     is_applying: bool,
+    /// The time spent on applying the entries after the last snapshot. A restart has to repeat that work.
+    replay_time: Duration,
 }
 
 impl Machine {
@@ -82,7 +85,7 @@ impl Machine {
 
 impl Marks {
     fn of(meta: SnapshotMeta) -> Marks {
-        Marks { last_applied: meta.last_log_id, membership: meta.last_membership, is_applying: false }
+        Marks { last_applied: meta.last_log_id, membership: meta.last_membership, ..Marks::default() }
     }
 
     fn applied(&self) -> Applied {
@@ -105,6 +108,11 @@ impl MachineShared {
         self.marks().membership.log_id().map(|id| id.index)
     }
 
+    /// Estimates how long a restart would take to replay the log.
+    pub fn replay_time(&self) -> Duration {
+        self.marks().replay_time
+    }
+
     pub fn watch_applied(&self) -> watch::Receiver<Applied> {
         self.applied.subscribe()
     }
@@ -119,6 +127,7 @@ impl MachineShared {
     }
 
     fn apply(&self, entry: Entry, proposed: Proposed) -> io::Result<Replies> {
+        let started = clock::monotonic();
         let replies = match entry.payload {
             EntryPayload::Blank => Replies::None,
             EntryPayload::Normal(data) => {
@@ -132,6 +141,7 @@ impl MachineShared {
         };
         let mut marks = self.marks();
         (marks.last_applied, marks.is_applying) = (Some(entry.log_id), false);
+        marks.replay_time += clock::monotonic().saturating_duration_since(started);
         Ok(replies)
     }
 
@@ -193,6 +203,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
 
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {
         let (meta, view) = self.shared.freeze();
+        self.shared.marks().replay_time = Duration::ZERO;
         SnapshotBuilder { shard: self.shared.shard, meta, view: Some(view), snapshots: self.snapshots.clone() }
     }
 

@@ -53,6 +53,20 @@ async fn restart_recovers_from_snapshot_and_log() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn replay_time_triggers_a_snapshot() {
+    let mut config = config(None);
+    (config.shard_count, config.tuning.snapshot_log_bytes) = (1, u64::MAX / 4);
+    let (shards, mut round) = (start(config).await.unwrap(), 0);
+    eventually("the shard has a snapshot", async || {
+        round += 1;
+        try_join_all((0..1_000).map(|number| propose(&shards, publish(&format!("u{round}-{number}"), "e")))).await.unwrap();
+        shards.status()[0].snapshot_index > 0
+    })
+    .await;
+    shards.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn snapshots_limit_the_in_memory_log() {
     let shards = start(small(None)).await.unwrap();
     publish_to_all(&shards, 0..40).await;
