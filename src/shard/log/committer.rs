@@ -1,32 +1,31 @@
-//! The thread that writes the logs of all groups (group commit).
+//! Writes the logs of all groups (group commit).
 //!
-//! It collects pending requests, writes them as one batch, syncs once and notifies each group. Writes are strictly
-//! ordered: a vote or entry never reaches the disk before an earlier request. In the single-threaded simulation, the
-//! committer is a task.
+//! A task collects pending requests into one batch, a thread writes and syncs it, and the task notifies each group. A
+//! batch thus costs one wake-up in each direction. Writes are strictly ordered: a vote or entry never reaches the disk
+//! before an earlier request. The single-threaded simulation has only the task.
 //!
 //! After one failed write, all later writes fail. The state of the disk is unknown, so the node must exit.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::ops::Range;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::thread::JoinHandle;
 use std::time::Duration;
-use std::{io, thread};
 
 use metrics::histogram;
 use openraft::storage::IOFlushed;
 use tokio::sync::{mpsc, oneshot};
+use tokio::task::JoinHandle;
 use tracing::error;
 
+use super::disk_thread::DiskThread;
 use super::raft_log::LogShared;
 use super::store::{Change, Durability, LogStore, Mark, Write};
 use crate::ledger::model::ids::ShardId;
 use crate::shard::error::ShardError;
 use crate::shard::types::{Entry, LogId, TypeConfig, Vote};
 use crate::telemetry::names;
-use crate::util::blocking;
 use crate::util::clock;
 
 /// Maximum number of pending requests. A group waits while the queue is full.
@@ -96,10 +95,7 @@ pub struct Committer {
 }
 
 /// The committer's join handle.
-pub enum CommitterThread {
-    Thread(JoinHandle<()>),
-    Task(tokio::task::JoinHandle<()>),
-}
+pub struct CommitterThread(JoinHandle<Option<()>>);
 
 impl Committer {
     /// Syncs once and starts the thread. The initial sync raises the sync count above any value that other nodes have
@@ -121,15 +117,7 @@ impl Committer {
             rewrite: None,
             failure: None,
         };
-        if clock::is_simulated() {
-            return Ok((committer, CommitterThread::Task(tokio::spawn(worker.run_as_task()))));
-        }
-        let thread = thread::Builder::new().name("engage-log".to_owned()).spawn(move || worker.run()).map_err(|source| ShardError::Io {
-            what: "starting the log writer thread",
-            path: PathBuf::new(),
-            source,
-        })?;
-        Ok((committer, CommitterThread::Thread(thread)))
+        Ok((committer, CommitterThread(tokio::spawn(worker.run(DiskThread::start()?)))))
     }
 
     /// The number of completed syncs over the lifetime of the log.
@@ -154,11 +142,7 @@ impl Committer {
 impl CommitterThread {
     /// Waits for the thread to exit after a [`Request::Stop`].
     pub async fn join(self) {
-        let exited_cleanly = match self {
-            CommitterThread::Thread(thread) => matches!(blocking::run(|| thread.join()).await, Ok(Ok(()))),
-            CommitterThread::Task(task) => task.await.is_ok(),
-        };
-        if !exited_cleanly {
+        if !matches!(self.0.await, Ok(Some(()))) {
             error!("log writer thread panicked");
         }
     }
@@ -205,45 +189,35 @@ struct OpenBatch {
 }
 
 impl Worker {
-    fn run(mut self) {
-        let mut is_stopping = false;
+    /// Returns `None` if a write panics.
+    async fn run(mut self, disk: DiskThread) -> Option<()> {
+        let (mut is_stopping, mut is_busy) = (false, false);
         while !is_stopping {
             let mut batch = OpenBatch::default();
-            // Do not block on an empty queue while deletions are pending.
-            let next = match self.deletions.is_empty() {
-                true => Some(self.receiver.blocking_recv().unwrap_or(Request::Stop)),
-                false => self.receiver.try_recv().ok(),
-            };
-            is_stopping = self.gather(&mut batch, next);
-            self.busy_since_ms.store(clock::monotonic_ms().max(1), Ordering::Relaxed);
-            thread::sleep(self.store.pause());
-            let waiting = self.write(batch);
-            self.complete_all(waiting);
-            self.rewrite_if_ready();
-            self.busy_since_ms.store(0, Ordering::Relaxed);
-        }
-    }
-
-    /// The non-blocking equivalent of `run`, for the simulation. A write takes effect halfway through its simulated
-    /// latency.
-    async fn run_as_task(mut self) {
-        let mut is_stopping = false;
-        while !is_stopping {
-            let mut batch = OpenBatch::default();
+            // Do not wait on an empty queue while deletions are pending.
             let next = match self.deletions.is_empty() {
                 true => Some(self.receiver.recv().await.unwrap_or(Request::Stop)),
                 false => self.receiver.try_recv().ok(),
             };
+            if is_busy || !self.receiver.is_empty() {
+                // The other groups of a round are about to append too.
+                tokio::task::yield_now().await;
+            }
             is_stopping = self.gather(&mut batch, next);
             self.busy_since_ms.store(clock::monotonic_ms().max(1), Ordering::Relaxed);
-            let half = self.store.pause() / 2;
-            tokio::time::sleep(half).await;
-            let waiting = self.write(batch);
-            tokio::time::sleep(half).await;
+            is_busy = batch.waiting.len() > 1;
+            let (waiting, worker) = disk.run(self.store.pause(), move || (self.write(batch), self)).await?;
+            self = worker;
             self.complete_all(waiting);
-            self.rewrite_if_ready();
+            if let Some(done) = self.rewrite.take_if(|_| self.deletions.is_empty()) {
+                let (store, failure) = (Arc::clone(&self.store), self.failure.clone());
+                let rewrite = move || failure.map_or_else(|| Ok(store.rewrite()?), |reason| Err(io::Error::other(reason)));
+                // The receiver is gone if the node is stopping.
+                done.send(disk.run(Duration::ZERO, rewrite).await?).ok();
+            }
             self.busy_since_ms.store(0, Ordering::Relaxed);
         }
+        Some(())
     }
 
     /// Adds pending requests to the batch, starting with `next`. Returns whether a stop was requested.
@@ -354,14 +328,6 @@ impl Worker {
         let ends = batch.ends.into_iter().collect();
         self.store(Write { entries, marks, ends, durability, sync_count: None });
         batch.waiting
-    }
-
-    fn rewrite_if_ready(&mut self) {
-        if let Some(done) = self.rewrite.take_if(|_| self.deletions.is_empty()) {
-            let result = self.failure.clone().map_or_else(|| Ok(self.store.rewrite()?), |reason| Err(io::Error::other(reason)));
-            // The receiver is gone if the node is stopping.
-            done.send(result).ok();
-        }
     }
 
     fn complete_all(&self, waiting: Vec<AwaitsSync>) {

@@ -20,3 +20,4 @@ pub(super) mod store;
 pub(super) mod swap;
 pub(super) mod tail;
 pub(super) mod high_water;
+mod disk_thread;
