@@ -20,6 +20,7 @@ use super::error::ShardError;
 use super::group::groups::{Groups, Slot};
 use super::group::meta_group::MetaGroup;
 use super::group::raft_group::{Common, raft_config};
+use super::group::rounds::Rounds;
 use super::group::shard_group::{Group, StartState};
 use super::hash;
 use super::healing::{self, scrub};
@@ -279,6 +280,8 @@ async fn open(config: ShardsConfig, home: &Home, ports: ShardPorts, identity: &I
     let ShardPorts { peers, effects, meta } = ports;
     let common = Arc::new(Common {
         advances: InProgress::default(),
+        sweeps_paused_until_ms: Arc::default(),
+        rounds: Rounds::start(),
         raft: raft_config(&config.tuning)?,
         me: identity.node_id,
         is_founding: home.is_founding(),

@@ -13,5 +13,6 @@ mod truncate;
 pub(super) mod ownership;
 pub(super) mod proposer;
 pub(super) mod queue;
+pub(super) mod rounds;
 pub(super) mod in_flight;
 pub(super) mod read;

@@ -5,9 +5,11 @@
 //! due. It is the only source of ownership notifications for the actors.
 
 use std::iter::{repeat_n, repeat_with};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
+use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::impls::ProgressResponder;
 use rand::RngExt as _;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -15,6 +17,7 @@ use tracing::{debug, info, warn};
 
 use super::in_flight::{InFlight, OwnResult, Waiter};
 use super::queue::{Queue, Queued};
+use super::rounds::{Rounds, Ticket};
 use crate::interfaces::peers::Peers;
 use crate::interfaces::{EffectSink, ProposeError};
 use crate::ledger::model::effect::Effect;
@@ -50,6 +53,12 @@ const YIELD_MAX: Duration = Duration::from_millis(100);
 /// steps per entry, and other shards take one.
 const UNDISTURBED_AFTER: Duration = Duration::from_secs(10);
 const UNDISTURBED_SWEEP_STEPS: usize = 8;
+/// The offers and acks of a sweep cost far more than its commits, mostly on other nodes. After a step with this many
+/// effects on a shard that also has publishes, the node's sweeps therefore pause for a multiple of the step's commit time.
+const LARGE_STEP_EFFECTS: usize = 12;
+const SWEEP_PAUSE_FACTOR: u32 = 6;
+/// The longest wait of a sweeping shard for such pauses. Its timers wait too.
+const SWEEP_PAUSE_MAX: Duration = Duration::from_millis(500);
 /// Range of the random initial outcome number of a new shard. It is small because a cursor contains one number per
 /// shard. Restored shards start far above it.
 const OUTCOMES_BEHIND: std::ops::Range<u64> = 1 << 14..1 << 21;
@@ -84,6 +93,8 @@ pub struct ProposerParts {
     pub ownership_changed: Arc<watch::Sender<u64>>,
     /// The `Advance` commands that the shards of this node have in flight.
     pub advances: InProgress,
+    pub sweeps_paused_until_ms: Arc<AtomicU64>,
+    pub rounds: Rounds,
     /// Requests to pause proposing.
     pub holds: mpsc::Receiver<Hold>,
 }
@@ -105,6 +116,10 @@ pub struct Proposer {
     /// Ledger time is ahead of cluster time, and that has been reported.
     is_ahead: bool,
     in_flight: InFlight,
+    /// Held until the oldest entry in flight has its result.
+    ticket: Option<Ticket>,
+    /// When the last `Advance` was proposed, if it was a single sweep step.
+    sweep_step_at: Option<Instant>,
     advance_in_flight: Option<InProgressGuard>,
     /// Earliest time for the next `Advance`, unless a reader requests one.
     advance_not_before: Instant,
@@ -179,6 +194,8 @@ impl Proposer {
             jumps: ClockJumps::default(),
             is_ahead: false,
             in_flight,
+            ticket: None,
+            sweep_step_at: None,
             advance_in_flight: None,
             advance_not_before: clock::monotonic(),
             yielding_since: None,
@@ -357,8 +374,19 @@ impl Proposer {
             // The takeover keeps failing, so stop making callers wait for it.
             Stage::Elected { delay, .. } if delay >= TAKEOVER_RETRY_MAX => self.parts.queue.reject_all(),
             Stage::Elected { .. } | Stage::TakingOver { .. } => {}
-            Stage::Serving { term } => while self.has_capacity() && self.propose_one(term).await {},
+            Stage::Serving { term } => {
+                if self.in_flight.len() == 0 && self.holding.is_none() && self.parts.queue.is_due() && self.is_replicated() {
+                    self.ticket = self.parts.rounds.join(&self.parts.queue).await;
+                }
+                while self.has_capacity() && self.propose_one(term).await {}
+                self.ticket.take_if(|_| self.in_flight.len() == 0);
+            }
         }
+    }
+
+    /// Without other replicas, an entry is too cheap to wait for a round.
+    fn is_replicated(&self) -> bool {
+        self.parts.raft.metrics().borrow_watched().membership_config.nodes().nth(1).is_some()
     }
 
     /// Returns the timestamp for the next entry.
@@ -445,6 +473,7 @@ impl Proposer {
         // Last, so that a sweep makes no offer to a connection whose detach was waiting.
         if let Some(readers) = advance {
             self.advance_in_flight = Some(self.parts.advances.enter());
+            self.sweep_step_at = (advance_count == 1 && self.parts.ledger.read(Ledger::is_sweeping)).then(clock::monotonic);
             commands.extend(repeat_n(Command::Advance, advance_count));
             waiters.extend(repeat_with(|| Waiter::Advance(Vec::new())).take(advance_count - 1));
             waiters.push(Waiter::Advance(readers));
@@ -524,8 +553,19 @@ impl Proposer {
     /// Whether a due `Advance` should wait for the node's other work.
     fn yields(&mut self, now: Instant) -> bool {
         let is_busy = self.parts.advances.is_busy() || self.parts.effects.has_backlog();
-        self.yielding_since = self.yielding_since.or(Some(now)).filter(|since| is_busy && now < *since + YIELD_MAX);
+        let (now_ms, paused_until_ms) = (clock::monotonic_ms(), self.parts.sweeps_paused_until_ms.load(Ordering::Relaxed));
+        // The longer limit also covers the other shards' steps between two pauses.
+        let is_paced = paused_until_ms > now_ms.saturating_sub(Millis::from(YIELD_MAX).0) && self.parts.ledger.read(Ledger::is_sweeping);
+        let (must_wait, limit) = if is_paced { (is_busy || now_ms < paused_until_ms, SWEEP_PAUSE_MAX) } else { (is_busy, YIELD_MAX) };
+        self.yielding_since = self.yielding_since.or(Some(now)).filter(|since| must_wait && now < *since + limit);
         self.yielding_since.is_some()
+    }
+
+    fn pause_sweeps_after(&self, effects: &[Effect]) {
+        if let Some(proposed_at) = self.sweep_step_at.filter(|_| effects.len() >= LARGE_STEP_EFFECTS) {
+            let pause = ((clock::monotonic() - proposed_at) * SWEEP_PAUSE_FACTOR).min(SWEEP_PAUSE_MAX);
+            self.parts.sweeps_paused_until_ms.store(clock::monotonic_ms() + Millis::from(pause).0, Ordering::Relaxed);
+        }
     }
 
     async fn propose(&mut self, (term, at): (u64, LedgerTime), commands: Vec<Command>, mut waiters: Vec<Waiter>) {
@@ -557,9 +597,11 @@ impl Proposer {
     }
 
     fn finish(&mut self, result: Result<Replies, ProposeError>) {
+        self.ticket = None;
         for own_result in self.in_flight.finish(result) {
             match (own_result, self.stage) {
                 (OwnResult::Advanced { effects, readers }, stage) => {
+                    self.pause_sweeps_after(&effects);
                     self.advance_in_flight = None;
                     // Discard the effects if ownership was lost, because the connections were lost with it.
                     if matches!(stage, Stage::Serving { .. }) {

@@ -131,6 +131,12 @@ impl Queue {
         waiting.held_until.filter(|_| !waiting.commands.is_empty())
     }
 
+    /// Whether there are commands that need not wait for a deadline.
+    pub fn is_due(&self) -> bool {
+        let waiting = self.waiting();
+        !waiting.commands.is_empty() && waiting.held_until.is_none_or(|until| until <= clock::monotonic())
+    }
+
     /// Requests an `Advance`. The receiver completes when it is applied, and gets an error if it fails.
     pub fn request_advance(&self) -> oneshot::Receiver<()> {
         let (done, is_done) = oneshot::channel();

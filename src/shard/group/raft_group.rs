@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -15,6 +15,7 @@ use tokio::task::JoinHandle;
 use tracing::warn;
 
 use super::maintenance::Maintenance;
+use super::rounds::Rounds;
 use crate::interfaces::EffectSink;
 use crate::interfaces::peers::{NodeId, Peers};
 use crate::ledger::model::ids::ShardId;
@@ -55,6 +56,9 @@ pub struct Common {
     pub ownership_changed: Arc<watch::Sender<u64>>,
     /// The `Advance` commands that the shards have in flight.
     pub advances: InProgress,
+    /// The monotonic time before which no shard of this node takes a sweep step.
+    pub sweeps_paused_until_ms: Arc<AtomicU64>,
+    pub rounds: Rounds,
     pub snapshot_turns: Arc<Semaphore>,
     pub version_mismatch_log: Arc<LogThrottle>,
     pub erasures: Arc<Erasures>,

@@ -16,6 +16,7 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::ShardError;
 use crate::shard::alone::NoPeers;
 use crate::shard::group::raft_group::{Common, raft_config};
+use crate::shard::group::rounds::Rounds;
 use crate::shard::group::shard_group::{Group, StartState};
 use crate::shard::log::committer::{Committer, CommitterThread, Request};
 use crate::shard::log::disk::Disk;
@@ -91,6 +92,8 @@ impl Held {
         config.tuning.stop_timeout_ms = SHORT.as_millis() as u64;
         let common = Arc::new(Common {
             advances: InProgress::default(),
+            sweeps_paused_until_ms: Arc::default(),
+            rounds: Rounds::start(),
             raft: raft_config(&config.tuning).unwrap(),
             me: NodeId(1),
             is_founding: true,
