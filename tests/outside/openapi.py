@@ -51,7 +51,7 @@ class Life:
             with contextlib.suppress(OSError):
                 self.to.call("POST", f"/v1/users/{FAVOURITE}/engagements", {"id": FAVOURITE, "payload": {"text": "hello"}})
                 self.to.call("DELETE", f"/v1/users/{USER}")
-                self.to.call("PUT", f"/v1/campaigns/{FAVOURITE}", {"audience": "listed", "engagement": {"payload": {"text": "hello"}}})
+                self.to.call("PUT", f"/v1/campaigns/{FAVOURITE}", {"audience": "listed", "goal": {"event": "export"}, "engagement": {"payload": {"text": "hello"}}})
             time.sleep(0.02)
 
     def __enter__(self):
