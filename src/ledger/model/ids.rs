@@ -1,9 +1,9 @@
 //! ID types. Text IDs are validated once, when parsed. The ledger generates only [`WindowId`]s, from ledger time.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use smol_str::SmolStr;
 use std::{fmt, str::FromStr};
 
-use super::text::Text;
 use super::time::LedgerTime;
 
 /// Why a string is not a valid ID.
@@ -40,7 +40,7 @@ macro_rules! text_id {
     ($(#[$doc:meta])* $name:ident, $max:expr) => {
         $(#[$doc])*
         #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub struct $name(Text);
+        pub struct $name(SmolStr);
 
         impl $name {
             /// Maximum length of this ID, in bytes of UTF-8.
@@ -52,13 +52,13 @@ macro_rules! text_id {
             /// Returns [`IdError`] if `text` is empty, too long, or contains a control character.
             pub fn parse(text: &str) -> Result<Self, IdError> {
                 check(text, Self::MAX_BYTES)?;
-                Ok(Self(Text::new(text)))
+                Ok(Self(SmolStr::new(text)))
             }
 
             /// Wraps text that was already validated.
             #[allow(dead_code, reason = "only some ID types are decoded from packed bytes")]
             pub(crate) fn checked(text: &str) -> Self {
-                Self(Text::new(text))
+                Self(SmolStr::new(text))
             }
 
             /// Returns the ID as UTF-8 bytes.

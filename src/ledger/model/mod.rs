@@ -14,4 +14,3 @@ pub mod duration;
 pub mod version;
 pub mod view;
 pub mod window;
-pub(super) mod text;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
+use smol_str::SmolStr;
 
 use super::number::Number;
 use crate::ledger::campaign::tags::Tags;
@@ -16,13 +17,17 @@ pub const ATTRIBUTES_MAX: usize = 64;
 pub const ATTRIBUTES_MAX_BYTES: usize = 4 * 1024;
 /// Maximum length of an attribute's name.
 pub const NAME_MAX_BYTES: usize = 128;
+/// The sizes of an attribute and of a list item, without their texts. They are constants because replicas of different
+/// releases must count the same bytes.
+const ATTRIBUTE_BYTES: usize = 40;
+const ITEM_BYTES: usize = 24;
 
 /// A single value.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Scalar {
     Bool(bool),
     Number(Number),
-    Text(Box<str>),
+    Text(SmolStr),
 }
 
 /// The value of an attribute.
@@ -78,17 +83,17 @@ impl Value {
 
     fn heap_bytes(&self) -> usize {
         let texts: usize = self.items().iter().map(|item| if let Scalar::Text(text) = item { text.len() } else { 0 }).sum();
-        texts + if let Value::List(items) = self { size_of_val(&**items) } else { 0 }
+        texts + if let Value::List(items) = self { items.len() * ITEM_BYTES } else { 0 }
     }
 }
 
 /// Values by name. Clones share memory, and `Debug` prints only the count. Invariant: sorted by name.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Attributes(Arc<[(Box<str>, Value)]>);
+pub struct Attributes(Arc<[(SmolStr, Value)]>);
 
 /// Changes to a user's attributes. A name without a value is removed. `Debug` prints only the count.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AttributePatch(Arc<[(Box<str>, Option<Value>)]>);
+pub struct AttributePatch(Arc<[(SmolStr, Option<Value>)]>);
 
 /// Why a JSON object is not a valid patch.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -140,13 +145,13 @@ pub(super) fn json_bytes(name: &str, value: &Value) -> usize {
 }
 
 /// Flattens nested objects to dotted names. Skips invalid names, and lists that contain more than scalars.
-fn flatten(prefix: &str, object: &Map<String, Json>, into: &mut BTreeMap<Box<str>, Option<Value>>) {
+fn flatten(prefix: &str, object: &Map<String, Json>, into: &mut BTreeMap<SmolStr, Option<Value>>) {
     for (key, json) in object {
-        let name = [prefix, key].concat();
+        let name = if prefix.is_empty() { SmolStr::new(key) } else { [prefix, key].concat().into() };
         match (json, Value::from_json(json)) {
             _ if !is_name(&name) => {}
             (Json::Object(inner), _) => flatten(&format!("{name}."), inner, into),
-            (Json::Null, value) | (_, value @ Some(_)) => drop(into.insert(name.into(), value)),
+            (Json::Null, value) | (_, value @ Some(_)) => drop(into.insert(name, value)),
             (_, None) => {}
         }
     }
@@ -197,8 +202,8 @@ impl AttributePatch {
     /// Returns the approximate memory use in addition to [`AttributePatch::bytes`].
     #[must_use]
     pub fn overhead_bytes(&self) -> usize {
-        // The allocator rounds up each name and text.
-        const PADDING_BYTES: usize = 32;
+        // A long name or text has its own allocation.
+        const PADDING_BYTES: usize = 24;
         size_of_val(&*self.0) + self.0.len() * PADDING_BYTES
     }
 }
@@ -248,7 +253,7 @@ impl Attributes {
 
     /// Returns the approximate memory use.
     pub(super) fn bytes(&self) -> usize {
-        size_of_val(&*self.0) + self.0.iter().map(|(name, value)| name.len() + value.heap_bytes()).sum::<usize>()
+        self.0.iter().map(|(name, value)| ATTRIBUTE_BYTES + name.len() + value.heap_bytes()).sum()
     }
 
     /// Returns the result of a patch under rule version 7, or `None` if it exceeds a limit.
@@ -285,5 +290,18 @@ impl fmt::Debug for Attributes {
 impl fmt::Debug for AttributePatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "<{} changes>", self.0.len())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn counted_bytes_are_those_of_released_versions() {
+        let attributes = Attributes::from_properties(json!({"plan": "pro", "teams": ["a", 2]}).as_object().unwrap());
+        assert_eq!(attributes.bytes(), 141);
     }
 }

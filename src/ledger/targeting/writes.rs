@@ -119,7 +119,9 @@ impl<'a> Editor<'a> {
     /// Returns whether the attribute was written after `at_s`, or is missing and was removed after it.
     fn has_newer(&self, name: &str, at_s: u64) -> bool {
         let is_removed_later = |path: &str| self.removals.get(&xxh3_64(path.as_bytes())).is_some_and(|removed_s| *removed_s > at_s);
-        self.entries.get(name).map_or_else(|| paths(name).any(is_removed_later), |entry| entry.written_s > at_s)
+        self.entries
+            .get(name)
+            .map_or_else(|| !self.removals.is_empty() && paths(name).any(is_removed_later), |entry| entry.written_s > at_s)
     }
 
     /// Stores a value, or returns `false` if it does not fit.
