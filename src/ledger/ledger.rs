@@ -280,7 +280,7 @@ impl Ledger {
         let capacity = self.targeting_capacity();
         let reply = self.with_any_user(id, effects, |user, context| write(user, context, capacity));
         // An import creates users faster than `Advance` packs them.
-        self.expiry.follow(Some(self.users.pack_bucket_of(id)));
+        self.expiry.follow(self.users.pack_user(id));
         reply
     }
 

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::snapshot::{DecodedUserExtension, UserExtension};
+use super::snapshot::{DecodedUserExtension, UserExtension, append, encode};
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
@@ -14,13 +14,18 @@ use crate::ledger::user::state::User;
 
 /// Limits on a chunk, which keep the time to load one user at a few microseconds.
 const COUNT_MAX: usize = 64;
-const BYTES_MAX: usize = 8 * 1024;
+const BYTES_MAX: usize = 16 * 1024;
 /// A smaller chunk is merged with its neighbours the next time that its bucket is packed.
 const COUNT_MIN: usize = COUNT_MAX / 4;
 
 /// Limits on the uncompressed tail of a chunk. An import recompresses a chunk once per tail, instead of once per user.
 const TAIL_COUNT_MAX: u8 = 8;
-const TAIL_BYTES_MAX: usize = 2 * 1024;
+const TAIL_BYTES_MAX: usize = 1024;
+
+/// The encoded size of `None`.
+const NONE_BYTES: usize = 1;
+/// Enough for the lengths and the due time in an entry.
+const ENTRY_OVERHEAD_BYTES: usize = 24;
 
 /// One serialized user.
 #[derive(Clone, Debug)]
@@ -28,7 +33,10 @@ pub(crate) struct ColdUser {
     pub id: UserId,
     /// The user's next due time.
     pub due: Option<LedgerTime>,
+    /// The [`User`], whose last field `due` is `None`, and then its [`UserExtension`].
     user: Bytes,
+    /// The position of that field in `user`.
+    due_offset: usize,
 }
 
 /// The encoding of a [`ColdUser`] inside a chunk.
@@ -38,6 +46,7 @@ struct EncodedUser<'a> {
     due: Option<LedgerTime>,
     #[serde(serialize_with = "serialize_bytes")]
     user: &'a [u8],
+    due_offset: usize,
 }
 
 /// Serde would write a slice one byte at a time.
@@ -46,7 +55,7 @@ fn serialize_bytes<S: serde::Serializer>(bytes: &[u8], serializer: S) -> Result<
 }
 
 impl<'a> EncodedUser<'a> {
-    /// Decodes the entry at `place` and advances `place` to the next entry.
+    /// Decodes the entry at `offset` and advances `offset` to the next entry.
     fn read(unpacked: &'a [u8], offset: &mut usize) -> EncodedUser<'a> {
         let (written, rest) = postcard::take_from_bytes(&unpacked[*offset..]).expect("invariant: a chunk contains valid entries");
         *offset = unpacked.len() - rest.len();
@@ -54,16 +63,25 @@ impl<'a> EncodedUser<'a> {
     }
 
     fn cold_user(&self, unpacked: &Bytes) -> ColdUser {
-        ColdUser { id: UserId::checked(self.id), due: self.due, user: unpacked.slice_ref(self.user) }
+        ColdUser { id: UserId::checked(self.id), due: self.due, user: unpacked.slice_ref(self.user), due_offset: self.due_offset }
     }
 }
 
 impl ColdUser {
     pub fn of(id: &UserId, mut user: User) -> ColdUser {
         let due = user.due.take();
-        let packed = postcard::to_extend(&(&user, UserExtension(&user, Version::NEWEST)), Vec::with_capacity(256))
-            .expect("ledger types always serialize");
-        ColdUser { id: id.clone(), due, user: packed.into() }
+        let bytes = encode(&user);
+        let due_offset = bytes.len() - NONE_BYTES;
+        ColdUser { id: id.clone(), due, user: append(&UserExtension(&user, Version::NEWEST), bytes).into(), due_offset }
+    }
+
+    /// Returns the user's entry in a snapshot of the newest format, without deserializing the user.
+    pub fn snapshot_entry(&self) -> Vec<u8> {
+        let mut bytes = append(&self.id, Vec::with_capacity(self.bytes() + ENTRY_OVERHEAD_BYTES));
+        bytes.extend_from_slice(&self.user[..self.due_offset]);
+        let mut bytes = append(&self.due, bytes);
+        bytes.extend_from_slice(&self.user[self.due_offset + NONE_BYTES..]);
+        bytes
     }
 
     /// Deserializes the user, and computes record expiry times from `carry`.
@@ -82,8 +100,7 @@ impl ColdUser {
 
     /// Appends the user's entry to `bytes`.
     fn write(&self, bytes: Vec<u8>) -> Vec<u8> {
-        let entry = EncodedUser { id: self.id.as_str(), due: self.due, user: &self.user };
-        postcard::to_extend(&entry, bytes).expect("ledger types always serialize")
+        append(&EncodedUser { id: self.id.as_str(), due: self.due, user: &self.user, due_offset: self.due_offset }, bytes)
     }
 
     fn bytes(&self) -> usize {
@@ -120,9 +137,10 @@ pub(crate) fn first_due(cold_users: &[ColdUser]) -> Option<(LedgerTime, UserId)>
     first.and_then(ColdUser::due_entry)
 }
 
-/// Splits users into slices that fit the chunk limits.
+/// Splits users into slices of similar size that fit the chunk limits.
 pub(crate) fn split(cold_users: &[ColdUser]) -> impl Iterator<Item = &[ColdUser]> {
-    let chunk_count = cold_users.len().div_ceil(COUNT_MAX).max(1);
+    let total_bytes: usize = cold_users.iter().map(ColdUser::bytes).sum();
+    let chunk_count = cold_users.len().div_ceil(COUNT_MAX).max(total_bytes.div_ceil(BYTES_MAX)).max(1);
     let count_max = cold_users.len().div_ceil(chunk_count);
     let mut rest = cold_users;
     std::iter::from_fn(move || {
@@ -165,7 +183,7 @@ impl ColdUsers {
     pub fn append(&mut self, cold_user: &ColdUser) {
         self.first = (&self.first).min(&cold_user.id).clone();
         self.hashes = [&*self.hashes, &[short_hash(&cold_user.id)]].concat().into();
-        self.tail = [&*self.tail, &cold_user.write(Vec::with_capacity(cold_user.bytes() + 16))].concat().into();
+        self.tail = [&*self.tail, &cold_user.write(Vec::with_capacity(cold_user.bytes() + ENTRY_OVERHEAD_BYTES))].concat().into();
         self.tail_count += 1;
     }
 

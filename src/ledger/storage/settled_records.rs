@@ -8,7 +8,7 @@ use std::fmt;
 use super::device_names::Names;
 use super::packed::{Packed, Slot, Slots};
 use crate::ledger::model::command::Key;
-use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
+use crate::ledger::model::ids::{DeviceId, EngagementId};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::user::settled::Settled;
 
@@ -91,12 +91,14 @@ impl SettledRecords {
     }
 
     pub fn insert(&mut self, record: &Settled, carry: Millis) {
-        let order = (record.id.as_bytes(), record.window, record.device.as_ref());
-        let after = self.chunks.partition_point(|chunk| chunk.slots().next().is_some_and(|slot| self.order(slot) <= order));
+        // Decoding a record's device is slow, and rarely needed for the order.
+        let precedes = |slot: &Slot<'_>| {
+            let by_key = (slot.id_bytes(), slot.window()).cmp(&(record.id.as_bytes(), record.window));
+            by_key.then_with(|| slot.name().map(|name| self.names.get(name)).cmp(&record.device.as_ref())).is_le()
+        };
+        let after = self.chunks.partition_point(|chunk| chunk.slots().next().is_some_and(|slot| precedes(&slot)));
         let before_bytes: usize = match after.checked_sub(1) {
-            Some(chunk_index) => {
-                self.chunks[chunk_index].slots().take_while(|slot| self.order(*slot) <= order).map(|slot| slot.as_bytes().len()).sum()
-            }
+            Some(chunk_index) => self.chunks[chunk_index].slots().take_while(precedes).map(|slot| slot.as_bytes().len()).sum(),
             None => 0,
         };
         let packed = Packed::of(record, record.device.as_ref().map(|device| self.names.take(device)));
@@ -218,10 +220,6 @@ impl SettledRecords {
 
     fn slots(&self) -> impl Iterator<Item = Slot<'_>> {
         self.chunks.iter().flat_map(RecordChunk::slots)
-    }
-
-    fn order<'a>(&'a self, slot: Slot<'a>) -> (&'a [u8], WindowId, Option<&'a DeviceId>) {
-        (slot.id_bytes(), slot.window(), slot.name().map(|name| self.names.get(name)))
     }
 
     fn record(&self, slot: Slot<'_>) -> Settled {

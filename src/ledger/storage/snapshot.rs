@@ -140,23 +140,22 @@ impl View {
             }));
         }
         let head = std::iter::once(head);
-        let sign_outs = Chunked { items: self.erased_sign_outs.iter(), next: None };
-        let campaigns = Chunked { items: self.campaigns.snapshots().filter(move |_| !is_released), next: None };
-        let users = Chunked { items: self.users.iter().map(move |user| SnapshotUser(user, version)), next: None };
-        let segments = Chunked { items: self.outcomes.segments().filter(move |_| !is_released), next: None };
+        let sign_outs = chunked(self.erased_sign_outs.iter());
+        let campaigns = chunked(self.campaigns.snapshots().filter(move |_| !is_released));
+        let users = Chunked { items: self.users.iter().map(move |user| user_entry(&user, version)), next: None };
+        let segments = chunked(self.outcomes.segments().filter(move |_| !is_released));
         let one_by_one: Box<dyn Iterator<Item = Outcome>> =
             if is_released { Box::new(self.outcomes.iter()) } else { Box::new(self.outcomes.open().cloned()) };
-        let audit = Chunked { items: self.audit.iter(), next: None };
-        let history =
-            Chunked { items: self.history.revisions(), next: None }.chain(Chunked { items: self.history.layouts.iter(), next: None });
+        let audit = chunked(self.audit.iter());
+        let history = chunked(self.history.revisions()).chain(chunked(self.history.layouts.iter()));
         head.chain(campaigns)
             .chain(sign_outs)
             .chain(audit)
             .chain(history)
-            .chain(Chunked { items: self.campaigns.experiments.iter(), next: None })
+            .chain(chunked(self.campaigns.experiments.iter()))
             .chain(users)
             .chain(segments)
-            .chain(Chunked { items: one_by_one, next: None })
+            .chain(chunked(one_by_one))
     }
 }
 
@@ -199,14 +198,15 @@ impl_extensible!(
         && [head.revision_count, head.layouts_count, head.experiment_count] == [0; 3]
 );
 
-/// Serializes a user with its ID, in the format of the given rule version.
-struct SnapshotUser<'a>(KnownUser<'a>, Version);
-
-impl Serialize for SnapshotUser<'_> {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        // Record expiry times are not written, so any carry will do.
-        let user = self.0.user(Millis(0));
-        (self.0.id(), &*user, UserExtension(&user, self.1)).serialize(serializer)
+/// Encodes a user with its ID, in the format of the given rule version.
+fn user_entry(known: &KnownUser<'_>, version: Version) -> Vec<u8> {
+    match known {
+        KnownUser::Cold(cold_user) if version == Version::NEWEST => cold_user.snapshot_entry(),
+        known => {
+            // Record expiry times are not written, so any carry will do.
+            let user = known.user(Millis(0));
+            encode(&(known.id(), &*user, UserExtension(&user, version)))
+        }
     }
 }
 
@@ -253,22 +253,22 @@ fn format_of(version: Version) -> u16 {
 }
 
 /// Concatenates encoded items into chunks of about [`CHUNK_BYTES`].
-struct Chunked<I: Iterator> {
+struct Chunked<I> {
     items: I,
     /// An item that did not fit into the previous chunk.
     next: Option<Vec<u8>>,
 }
 
-impl<I: Iterator> Iterator for Chunked<I>
-where
-    I::Item: Serialize,
-{
+fn chunked(items: impl Iterator<Item: Serialize>) -> impl Iterator<Item = Vec<u8>> {
+    Chunked { items: items.map(|item| encode(&item)), next: None }
+}
+
+impl<I: Iterator<Item = Vec<u8>>> Iterator for Chunked<I> {
     type Item = Vec<u8>;
 
     fn next(&mut self) -> Option<Vec<u8>> {
         let mut chunk = self.next.take().unwrap_or_default();
-        for item in self.items.by_ref() {
-            let bytes = encode(&item);
+        for bytes in self.items.by_ref() {
             if !chunk.is_empty() && chunk.len() + bytes.len() > CHUNK_BYTES {
                 self.next = Some(bytes);
                 break;
@@ -279,9 +279,13 @@ where
     }
 }
 
-fn encode(value: &impl Serialize) -> Vec<u8> {
+pub(super) fn encode(value: &impl Serialize) -> Vec<u8> {
     // The capacity fits a typical user.
-    postcard::to_extend(value, Vec::with_capacity(256)).expect("ledger types always serialize")
+    append(value, Vec::with_capacity(256))
+}
+
+pub(super) fn append(value: &impl Serialize, bytes: Vec<u8>) -> Vec<u8> {
+    postcard::to_extend(value, bytes).expect("ledger types always serialize")
 }
 
 /// Why a snapshot cannot be restored.

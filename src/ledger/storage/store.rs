@@ -189,16 +189,19 @@ impl Store {
         dues
     }
 
-    /// Appends an idle user to its chunk. If that is full, packs the user's bucket once it has enough idle users.
-    pub fn pack_bucket_of(&mut self, user: &UserId) -> Dues {
-        let (mut dues, bucket) = (Dues::default(), &mut self.buckets[bucket_of(user)]);
-        if bucket.packable > 0 && Arc::make_mut(bucket).append(user, &mut dues).is_some() {
-            self.packable -= 1;
-        } else if bucket.needs_packing() {
-            self.packable -= bucket.packable;
-            Arc::make_mut(bucket).pack(&mut dues);
+    /// Packs one user immediately, if it is idle. The caller must have marked it with [`Store::mark_packable`].
+    pub fn pack_user(&mut self, id: &UserId) -> Option<Dues> {
+        let bucket = &mut self.buckets[bucket_of(id)];
+        bucket.hot.get(id).filter(|user| user.is_packable())?;
+        let bucket = Arc::make_mut(bucket);
+        let cold_user = ColdUser::of(id, Arc::unwrap_or_clone(bucket.hot.remove(id)?));
+        if bucket.hot.is_empty() {
+            // An emptied map keeps its root node.
+            bucket.hot = BTreeMap::new();
         }
-        dues
+        bucket.packable -= 1;
+        self.packable -= 1;
+        Some(bucket.insert_cold(cold_user))
     }
 
     /// Applies `change` to every user, hot or cold.
@@ -284,15 +287,22 @@ impl Bucket {
         })
     }
 
-    /// Moves an idle user to the tail of its chunk, if possible.
-    fn append(&mut self, id: &UserId, dues: &mut Dues) -> Option<()> {
-        let (user, index) = (self.hot.get(id)?, self.chunks_up_to(id).saturating_sub(1));
-        let chunk = self.cold.get_mut(index).filter(|chunk| user.is_packable() && chunk.can_append(user.due))?;
-        let cold_user = ColdUser::of(id, Arc::unwrap_or_clone(self.hot.remove(id)?));
-        chunk.append(&cold_user);
-        dues.over.extend(cold_user.due_entry());
-        self.packable -= 1;
-        Some(())
+    /// Adds a user to the tail of its chunk, or else compresses that chunk again.
+    fn insert_cold(&mut self, cold_user: ColdUser) -> Dues {
+        let mut dues = Dues { over: cold_user.due_entry().into_iter().collect(), new: Vec::new() };
+        let index = self.chunks_up_to(&cold_user.id).saturating_sub(1);
+        if let Some(chunk) = self.cold.get_mut(index).filter(|chunk| chunk.can_append(cold_user.due)) {
+            chunk.append(&cold_user);
+            return dues;
+        }
+        let mut later = self.cold.split_off(index).into_iter();
+        let mut loose: Vec<ColdUser> = later.next().map_or_else(Vec::new, |chunk| chunk.iter().collect());
+        dues.over.extend(first_due(&loose));
+        loose.push(cold_user);
+        self.close(&mut loose, &mut dues);
+        self.cold.extend(later);
+        self.cold.shrink_to_fit();
+        dues
     }
 
     /// Packs all idle users, and repacks the chunks that they sort into.

@@ -57,6 +57,7 @@ pub(crate) struct User {
     #[serde(skip)]
     pub participations: Participations,
     /// The next due time, as stored in the shard's expiry index. Recomputed only when the user is processed.
+    /// It must stay the last serialized field, see `ColdUser`.
     pub due: Option<LedgerTime>,
 }
 

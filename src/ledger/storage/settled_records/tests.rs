@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::ledger::model::engagement::Scope;
+use crate::ledger::model::ids::WindowId;
 use crate::ledger::model::reply::State;
 use crate::ledger::user::answers::SettledData;
 use crate::ledger::user::settled::{Times, Turn};

@@ -8,6 +8,8 @@ use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
+use crate::ledger::storage::snapshot::{UserExtension, encode};
 use crate::ledger::user::due::Expiry;
 use crate::ledger::user::settled::{Settled, Times};
 
@@ -148,10 +150,19 @@ fn imported_users_are_appended_to_their_chunks() {
             shard.expiry.change(&id(number), None, settled_user(number).due);
         }
         shard.store.mark_packable(&id(number));
-        shard.expiry.follow(Some(shard.store.pack_bucket_of(&id(number))));
+        shard.expiry.follow(shard.store.pack_user(&id(number)));
     }
-    assert!(shard.cold_count() > numbers.len() * 9 / 10);
+    assert_eq!(shard.cold_count(), numbers.len());
     shard.check(&numbers);
+}
+
+#[test]
+fn cold_user_has_the_snapshot_entry_of_a_hot_one() {
+    for due in [None, Some(LedgerTime(1_900_000_000_000))] {
+        let user = User { due, evaluated_change: 7, ..settled_user(1) };
+        let chunk = ColdUsers::of(&[ColdUser::of(&id(1), user.clone())]);
+        assert_eq!(chunk.get(&id(1)).unwrap().snapshot_entry(), encode(&(id(1), &user, UserExtension(&user, Version::NEWEST))));
+    }
 }
 
 #[test]
