@@ -1,6 +1,7 @@
 //! Test doubles for this module, including an in-memory network.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
@@ -109,6 +110,9 @@ type Services = BTreeMap<(NodeId, u8), Arc<dyn Serve>>;
 pub struct Net {
     services: Mutex<Services>,
     cut: Mutex<BTreeSet<(NodeId, NodeId)>>,
+    /// Whether the versions of all members are known. By default, one member has never been linked.
+    pub knows_all_versions: AtomicBool,
+    pub message_count: AtomicUsize,
 }
 
 impl Net {
@@ -138,6 +142,7 @@ impl FakePeers {
         if net.cut.lock().unwrap().contains(&(self.me, to)) {
             return Err(PeerError::NotSent);
         }
+        net.message_count.fetch_add(1, Ordering::Relaxed);
         let served = net.services.lock().unwrap().get(&(to, service as u8)).cloned();
         served.ok_or(PeerError::NotSent)
     }
@@ -145,9 +150,9 @@ impl FakePeers {
 
 #[async_trait]
 impl Peers for FakePeers {
-    /// Behaves as if one member had never been linked.
     fn version(&self) -> Version {
-        Version::RELEASED
+        let knows_all = self.net.upgrade().is_some_and(|net| net.knows_all_versions.load(Ordering::Relaxed));
+        if knows_all { Version::NEWEST } else { Version::RELEASED }
     }
 
     fn version_of(&self, _: NodeId) -> Version {

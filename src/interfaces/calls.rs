@@ -1,6 +1,7 @@
 //! Sends commands and notices to a user, on whichever node owns that user.
 
 use async_trait::async_trait;
+use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
 use super::ProposeError;
@@ -40,6 +41,12 @@ impl From<ProposeError> for CallError {
 pub trait Users: Send + Sync {
     /// Submits a user's command, and waits until it is applied and its effects are dispatched.
     async fn call(&self, command: Command) -> Result<Applied, CallError>;
+    /// Submits the commands of different users of one shard together, and returns the result of each in order. A
+    /// command may be applied twice, so it must be idempotent.
+    async fn call_many(&self, commands: Vec<Command>) -> Vec<Result<Applied, CallError>> {
+        join_all(commands.into_iter().map(|command| self.call(command))).await
+    }
+
     /// Submits a command that addresses a shard, and waits until it is applied.
     async fn call_shard(&self, shard: ShardId, command: Command) -> Result<Applied, CallError>;
     /// Sends a notice once to a user's connected devices. Returns the number of devices.

@@ -7,6 +7,7 @@ use actix::{Addr, Context};
 use actix_rt::{Arbiter, ArbiterHandle};
 use async_trait::async_trait;
 use dashmap::{DashMap, Entry};
+use futures_util::{StreamExt as _, stream};
 use metrics::gauge;
 use std::collections::HashMap;
 use std::sync::atomic::Ordering::Relaxed;
@@ -201,25 +202,36 @@ impl Registry {
         Ok(view.is_some_and(|view| view.devices.iter().any(|device| device.lease_until.is_some())))
     }
 
+    /// Submits a user's command without waiting for its result.
+    fn submit(&self, command: Command) -> Result<PendingResult, CallError> {
+        // Shard commands must use `call_shard`.
+        let user = command.user().cloned().ok_or(CallError::Unavailable)?;
+        let (responder, response) = oneshot::channel();
+        if matches!(command, Command::SetAttributes { .. } | Command::Identify { .. }) && !self.mailboxes.contains_key(&user) {
+            self.propose_without_actor(command, responder);
+        } else {
+            self.send(&user, ToUser::Call(Box::new(Call { command, answer: responder })))?;
+        }
+        Ok(response)
+    }
+
     /// Proposes a command directly. An import would otherwise start an actor for each of millions of offline users.
-    async fn call_without_actor(&self, command: Command) -> Result<Applied, CallError> {
-        let ((responder, response), me) = (oneshot::channel(), self.me.clone());
-        let done = move |mut result: Result<Applied, ProposeError>| {
-            // The user may have connected since. Results arrive in log order, so these effects keep their place.
-            if let Ok(Applied { effects, .. }) = &mut result
-                && !effects.is_empty()
-                && let Some(registry) = me.upgrade()
-            {
-                registry.carry_out(std::mem::take(effects));
-            }
+    fn propose_without_actor(&self, command: Command, responder: oneshot::Sender<Result<Applied, CallError>>) {
+        let me = self.me.clone();
+        let done = move |result: Result<Applied, ProposeError>| {
+            let result = result.map_err(CallError::from).and_then(|mut applied| {
+                // The user may have connected since. Results arrive in log order, so these effects keep their place.
+                if !applied.effects.is_empty()
+                    && let Some(registry) = me.upgrade()
+                {
+                    registry.carry_out(std::mem::take(&mut applied.effects));
+                }
+                if matches!(applied.reply, Reply::NotYet) { Err(CallError::Unavailable) } else { Ok(applied) }
+            });
             // The caller may be gone.
             drop(responder.send(result));
         };
         self.shared.propose.propose(command, Box::new(done));
-        match response.await.unwrap_or(Err(ProposeError::Unknown))? {
-            Applied { reply: Reply::NotYet, .. } => Err(CallError::Unavailable),
-            applied => Ok(applied),
-        }
     }
 
     fn send(&self, user: &UserId, message: ToUser) -> Result<(), CallError> {
@@ -311,17 +323,21 @@ impl Registry {
     }
 }
 
+type PendingResult = oneshot::Receiver<Result<Applied, CallError>>;
+
+async fn result_of(submitted: Result<PendingResult, CallError>) -> Result<Applied, CallError> {
+    submitted?.await.unwrap_or(Err(CallError::Unknown))
+}
+
 #[async_trait]
 impl Users for Registry {
     async fn call(&self, command: Command) -> Result<Applied, CallError> {
-        // Shard commands must use `call_shard`.
-        let Some(user) = command.user().cloned() else { return Err(CallError::Unavailable) };
-        if matches!(command, Command::SetAttributes { .. } | Command::Identify { .. }) && !self.mailboxes.contains_key(&user) {
-            return self.call_without_actor(command).await;
-        }
-        let (responder, response) = oneshot::channel();
-        self.send(&user, ToUser::Call(Box::new(Call { command, answer: responder })))?;
-        response.await.unwrap_or(Err(CallError::Unknown))
+        result_of(self.submit(command)).await
+    }
+
+    async fn call_many(&self, commands: Vec<Command>) -> Vec<Result<Applied, CallError>> {
+        let submitted: Vec<_> = commands.into_iter().map(|command| self.submit(command)).collect();
+        stream::iter(submitted).then(result_of).collect().await
     }
 
     async fn call_shard(&self, shard: ShardId, command: Command) -> Result<Applied, CallError> {

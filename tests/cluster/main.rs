@@ -21,6 +21,7 @@ mod responses;
 mod repair;
 mod triggers;
 mod audiences;
+mod imports;
 mod experiments;
 mod formation;
 mod kills;

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use futures_util::future::join_all;
 use tokio::sync::watch;
 
 use self::wire::{Call, DELIVERIES_MAX, OUTCOMES_MAX, OutcomesOrOldest, OwnerRequest, OwnerResponse};
@@ -274,6 +275,29 @@ impl Users for Router {
             command = *redirected;
         }
         Err(CallError::Unavailable)
+    }
+
+    /// Forwards the commands in one request. Those that fail there or name a merged ID are then routed individually.
+    async fn call_many(&self, commands: Vec<Command>) -> Vec<Result<Applied, CallError>> {
+        // All members count, because the shard may move to any of them between two attempts.
+        let Some(user) = commands.first().and_then(Command::user).filter(|_| self.parts.peers.version() >= Version::BATCHED_CALLS) else {
+            return join_all(commands.into_iter().map(|command| self.call(command))).await;
+        };
+        let request = RoutedCall {
+            shard: self.shard_of(user),
+            build_request: &|| OwnerRequest::Commands(commands.clone()),
+            retry: RetryPolicy::Always,
+            extract: |response| if let OwnerResponse::Results(results) = response { Some(results) } else { None },
+        };
+        let mut results = match self.route(request, || async { Ok(self.parts.users.call_many(commands.clone()).await) }).await {
+            Ok(results) if results.len() == commands.len() => results,
+            Ok(_) => return vec![Err(CallError::Unknown); commands.len()],
+            Err(error) => return vec![Err(error); commands.len()],
+        };
+        let needs_routing = |result: &Result<Applied, CallError>| matches!(result, Err(_) | Ok(Applied { reply: Reply::Merged(_), .. }));
+        let remaining = results.iter_mut().zip(commands).filter(|(result, _)| needs_routing(result));
+        join_all(remaining.map(|(result, command)| async move { *result = self.call(command).await })).await;
+        results
     }
 
     async fn call_shard(&self, shard: ShardId, command: Command) -> Result<Applied, CallError> {

@@ -62,12 +62,19 @@ impl Serve for ServeCalls {
     }
 }
 
+fn without_effects(applied: Applied) -> Applied {
+    Applied { effects: Vec::new(), ..applied }
+}
+
 impl Local {
     async fn handle(&self, request: OwnerRequest) -> Result<OwnerResponse, CallError> {
         let response = match request {
             OwnerRequest::Command(command) => {
-                let applied = self.users.call(command).await?;
-                return Ok(OwnerResponse::Applied(Applied { effects: Vec::new(), ..applied }));
+                return self.users.call(command).await.map(without_effects).map(OwnerResponse::Applied);
+            }
+            OwnerRequest::Commands(commands) => {
+                let results = self.users.call_many(commands).await;
+                return Ok(OwnerResponse::Results(results.into_iter().map(|result| result.map(without_effects)).collect()));
             }
             OwnerRequest::ShardCommand(shard, command) => return self.users.call_shard(shard, command).await.map(OwnerResponse::Applied),
             OwnerRequest::Campaigns(shard, which) => self.read.campaigns(shard, &which).await.map(OwnerResponse::Campaigns),

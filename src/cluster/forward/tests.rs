@@ -353,6 +353,33 @@ async fn full_queue_retries_publish_but_not_ack() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn commands_share_a_request_once_all_members_support_it() {
+    // The first command finds a full queue, and is sent again alone.
+    for (knows_all_versions, expected_count) in [(true, 2), (false, 4)] {
+        let (net, nodes) = nodes(Some(2), 60_000);
+        net.knows_all_versions.store(knows_all_versions, Ordering::Relaxed);
+        nodes[1].local.full_count.store(1, Ordering::Relaxed);
+        let results = nodes[0].router.call_many(["a", "b", "c"].map(publish).into()).await;
+        assert_eq!(results.into_iter().map(is_queued).collect::<Vec<_>>(), [true; 3]);
+        assert_eq!(net.message_count.load(Ordering::Relaxed), expected_count);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn shared_request_is_retried_on_the_next_owner() {
+    let (net, nodes) = nodes(Some(2), 60_000);
+    net.knows_all_versions.store(true, Ordering::Relaxed);
+    nodes[1].local.is_silent.store(true, Ordering::Relaxed);
+    let router = nodes[0].router.clone();
+    let call = tokio::spawn(async move { router.call_many(["a", "b"].map(publish).into()).await });
+    until("the call arrives", || nodes[1].local.calls.load(Ordering::Relaxed) > 0).await;
+    nodes[0].owners.now(Some(3));
+    assert_eq!(call.await.unwrap().into_iter().map(is_queued).collect::<Vec<_>>(), [true; 2]);
+    nodes[0].owners.now(None);
+    assert_eq!(nodes[0].router.call_many(["c", "d"].map(publish).into()).await, [Err(CallError::Unavailable), Err(CallError::Unavailable)]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn possibly_sent_notice_is_not_retried() {
     let (_net, nodes) = nodes(Some(2), 60_000);
     nodes[1].local.is_silent.store(true, Ordering::Relaxed);

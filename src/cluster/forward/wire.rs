@@ -69,6 +69,7 @@ pub(crate) enum OwnerRequest {
     Responses(ShardId, ResponseQuery),
     Export { user: UserId, after: u64 },
     Targeting(ShardId, TargetingQuery),
+    Commands(Vec<Command>),
 }
 
 /// Outcomes, or the oldest valid cursor if the requested one has expired.
@@ -95,6 +96,8 @@ pub(crate) enum OwnerResponse {
     Responses(ResponseReply),
     Export(Option<Box<ExportPage>>),
     Targeting(TargetingReply),
+    /// One result for each command, without its effects.
+    Results(Vec<Result<Applied, CallError>>),
 }
 
 /// Returns the part of a response that can be too long.

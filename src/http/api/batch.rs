@@ -3,9 +3,12 @@
 //! The SDKs retry a whole batch after a 429 or 5xx, and ignore the body of a 200. A retryable failure therefore fails
 //! the request, and invalid items are logged and counted as well as returned.
 
+use std::collections::BTreeMap;
+use std::pin::pin;
 use std::sync::Arc;
 
 use actix_web::{FromRequest as _, HttpRequest, HttpResponse, web};
+use futures_util::future::join_all;
 use futures_util::{StreamExt as _, stream};
 use metrics::counter;
 use serde::Serialize;
@@ -19,14 +22,14 @@ use crate::http::request::batch_body::{BODY_MAX_BYTES, Encoding};
 use crate::http::request::body;
 use crate::http::state::Api;
 use crate::ledger::capacity::Capacity;
-use crate::ledger::model::ids::UserId;
+use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::model::reply::AttributesReply;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::targeting::Identity;
 use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ledger::targeting::writes::Identify;
 use crate::ledger::{Command, Reply};
-use crate::protocol::api::analytics::{Batch, BatchContext, EventFilter, Item, ItemError, Operation, Rejections};
+use crate::protocol::api::analytics::{Batch, BatchContext, EventFilter, Item, ItemError, Operation, Rejections, Traits};
 use crate::protocol::code::Code;
 use crate::services::merges::{MergeError, Merges};
 use crate::services::tracking::{EventError, Triggers};
@@ -162,7 +165,10 @@ async fn process(api: &Api, merges: &Merges, request: &HttpRequest, payload: web
     api.limits.publish_batch(&caller, sequences.iter().map(Vec::len).sum())?;
     let runner = &Runner { api, merges, triggers };
     let in_flight_max = users_in_flight_max(&sequences);
-    let mut running = stream::iter(sequences).map(|items| runner.run_in_order(items)).buffer_unordered(in_flight_max);
+    let (lone_identifies, sequences): (Vec<_>, Vec<_>) = sequences.into_iter().partition(|items| lone_identify(items).is_some());
+    let together = stream::iter(lone_identifies.chunks(in_flight_max)).then(|users| runner.identify_together(users));
+    let individually = stream::iter(sequences).map(|items| runner.run_in_order(items)).buffer_unordered(in_flight_max);
+    let mut running = pin!(together.chain(individually));
     let mut dropped = 0;
     while let Some(losses) = running.next().await {
         let Losses { errors, dropped_count } = losses?;
@@ -195,6 +201,19 @@ fn users_in_flight_max(sequences: &[Vec<Item>]) -> usize {
     (PATCHES_IN_FLIGHT_MAX_BYTES / largest).clamp(1, USERS_IN_FLIGHT_MAX)
 }
 
+/// Returns the message of a user who only has an `identify` that sets attributes. An import consists of these.
+fn lone_identify(items: &[Item]) -> Option<(&Item, &Traits)> {
+    match items {
+        [item @ Item { operation: Operation::Identify(traits), .. }] if traits.merges.is_none() => Some((item, traits)),
+        _ => None,
+    }
+}
+
+fn to_identify(item: &Item, traits: &Traits) -> Identify {
+    let identity = if item.is_anonymous { Identity::Anonymous } else { Identity::Known };
+    Identify { patch: traits.parse(), identity, occurred_at: item.occurred_at }
+}
+
 /// Counts and logs the rejected items. Error details are not logged, because they can contain user data.
 fn report(caller: &Caller, rejections: &Rejections) {
     let Some(first) = rejections.first().first() else { return };
@@ -208,12 +227,26 @@ fn report(caller: &Caller, rejections: &Rejections) {
     );
 }
 
-/// The parts of one user's items that were not applied.
+/// The parts of some items that were not applied.
 #[derive(Default)]
 struct Losses {
     errors: Vec<ItemError>,
     /// Traits that exceed the limits for one user.
     dropped_count: u64,
+}
+
+impl Losses {
+    /// Records an item's number of dropped traits or its error. Returns an error that a retry could fix.
+    fn record(&mut self, item: &Item, result: Result<u32, Problem>) -> Result<(), Problem> {
+        match result {
+            Ok(dropped_count) => self.dropped_count += u64::from(dropped_count),
+            Err(problem) if is_temporary(&problem) => return Err(problem),
+            Err(problem) => {
+                self.errors.push(ItemError { index: item.index, field: item.operation.field(), detail: problem.detail().to_owned() });
+            }
+        }
+        Ok(())
+    }
 }
 
 /// Returns whether sending the batch again could succeed.
@@ -232,40 +265,52 @@ impl Runner<'_> {
     /// Stops at the first failure that a retry could fix.
     async fn run_in_order(&self, items: Vec<Item>) -> Result<Losses, Problem> {
         let mut losses = Losses::default();
-        for item in items {
-            let (index, field) = (item.index, item.operation.field());
-            match self.run(item).await {
-                Ok(dropped_count) => losses.dropped_count += u64::from(dropped_count),
-                Err(problem) if is_temporary(&problem) => return Err(problem),
-                Err(problem) => losses.errors.push(ItemError { index, field, detail: problem.detail().to_owned() }),
-            }
+        for item in &items {
+            losses.record(item, self.run(item).await)?;
+        }
+        Ok(losses)
+    }
+
+    /// Commits each user's [`lone_identify`], with one call per shard.
+    async fn identify_together(&self, users: &[Vec<Item>]) -> Result<Losses, Problem> {
+        let mut by_shard: BTreeMap<ShardId, (Vec<&Item>, Vec<Command>)> = BTreeMap::new();
+        for (item, traits) in users.iter().filter_map(|items| lone_identify(items)) {
+            let (items, commands) = by_shard.entry(self.api.read.shard_of(&item.user)).or_default();
+            items.push(item);
+            commands.push(Command::Identify { user: item.user.clone(), identify: to_identify(item, traits) });
+        }
+        let calls =
+            by_shard.into_values().map(|(items, commands)| async { items.into_iter().zip(self.api.users.call_many(commands).await) });
+        let mut losses = Losses::default();
+        for (item, result) in join_all(calls).await.into_iter().flatten() {
+            losses
+                .record(item, result.map_err(|error| self.api.unavailable(error)).and_then(|applied| self.dropped_count(applied.reply)))?;
         }
         Ok(losses)
     }
 
     /// Returns the number of dropped traits.
-    async fn run(&self, item: Item) -> Result<u32, Problem> {
-        let Item { user, is_anonymous, occurred_at, operation, .. } = item;
-        match operation {
+    async fn run(&self, item: &Item) -> Result<u32, Problem> {
+        let user = &item.user;
+        match &item.operation {
             Operation::Track(event) => {
-                let (origin, tested) = ((&user, is_anonymous, occurred_at), (&*self.triggers, &*event.matches));
+                let (origin, tested) = ((user, item.is_anonymous, item.occurred_at), (&*self.triggers, &*event.matches));
                 let tracked = self.api.events.track_tested(origin, &event.header, tested, || event.parse()).await;
                 tracked.map(|()| 0).map_err(|error| targeting::event_problem(self.api, error))
             }
             Operation::Identify(traits) => {
                 // Merge first, so that the traits cannot cause an offer that the visitor has already answered.
                 let merged = match &traits.merges {
-                    Some(anonymous) => self.merge_anonymous(&user, anonymous).await,
+                    Some(anonymous) => self.merge_anonymous(user, anonymous).await,
                     None => Ok(()),
                 };
                 if merged.as_ref().is_err_and(is_temporary) {
                     return merged.map(|()| 0);
                 }
-                let identity = if is_anonymous { Identity::Anonymous } else { Identity::Known };
-                let dropped_count = self.identify(user, Identify { patch: traits.parse(), identity, occurred_at }).await?;
+                let dropped_count = self.identify(user.clone(), to_identify(item, traits)).await?;
                 merged.map(|()| dropped_count)
             }
-            Operation::Alias(previous) => match self.merges.merge(user, previous).await {
+            Operation::Alias(previous) => match self.merges.merge(user.clone(), previous.clone()).await {
                 Ok(_) | Err(MergeError::Same) => Ok(0),
                 Err(error) => Err(merge::to_problem(self.api, error)),
             },
@@ -276,7 +321,12 @@ impl Runner<'_> {
         if identify.patch.is_empty() {
             return Ok(0);
         }
-        match self.api.call(Command::Identify { user, identify }).await?.reply {
+        self.dropped_count(self.api.call(Command::Identify { user, identify }).await?.reply)
+    }
+
+    /// Reads the reply to an `identify`.
+    fn dropped_count(&self, reply: Reply) -> Result<u32, Problem> {
+        match reply {
             Reply::Attributes(AttributesReply::Identified { dropped_count }) => Ok(dropped_count),
             // Under rule version 7, the command becomes a plain change of attributes.
             reply => targeting::changed_attributes(self.api, reply).map(|_| 0),

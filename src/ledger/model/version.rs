@@ -487,6 +487,9 @@ impl Version {
     /// The first version whose owners sample their users for other nodes.
     pub(crate) const SAMPLE_QUERY: Version = Version::EIGHTH;
 
+    /// The first version whose owners accept several commands in one forwarded call.
+    pub(crate) const BATCHED_CALLS: Version = Version::EIGHTH;
+
     /// Attributes and event counts cannot fill the ledger, and the leftovers of withdrawn campaigns are freed.
     pub(crate) fn limits_targeting_data(self) -> bool {
         self >= Version::TARGETING_LIMITS
