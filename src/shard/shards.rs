@@ -17,6 +17,7 @@ use super::data_dir::home::Home;
 use super::data_dir::identity::Identity;
 use super::erasure::{self, Erasures};
 use super::error::ShardError;
+use super::group::advance_pace::NodeAdvances;
 use super::group::groups::{Groups, Slot};
 use super::group::meta_group::MetaGroup;
 use super::group::raft_group::{Common, raft_config};
@@ -37,7 +38,6 @@ use crate::ledger::model::window::Window;
 use crate::ledger::{Command, Ledger};
 use crate::util::blocking;
 use crate::util::clock;
-use crate::util::in_flight::InProgress;
 
 /// The dependencies of [`Shards`].
 pub struct ShardPorts {
@@ -279,8 +279,7 @@ async fn open(config: ShardsConfig, home: &Home, ports: ShardPorts, identity: &I
     let (ownership_sender, ownership_changed) = watch::channel(0);
     let ShardPorts { peers, effects, meta } = ports;
     let common = Arc::new(Common {
-        advances: InProgress::default(),
-        sweeps_paused_until_ms: Arc::default(),
+        advances: NodeAdvances::default(),
         rounds: Rounds::start(),
         raft: raft_config(&config.tuning)?,
         me: identity.node_id,

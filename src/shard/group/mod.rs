@@ -12,6 +12,7 @@ pub(super) mod maintenance;
 mod truncate;
 pub(super) mod ownership;
 pub(super) mod proposer;
+pub(super) mod advance_pace;
 pub(super) mod queue;
 pub(super) mod rounds;
 pub(super) mod in_flight;

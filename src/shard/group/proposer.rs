@@ -5,7 +5,6 @@
 //! due. It is the only source of ownership notifications for the actors.
 
 use std::iter::{repeat_n, repeat_with};
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
@@ -15,6 +14,7 @@ use rand::RngExt as _;
 use tokio::sync::{mpsc, oneshot, watch};
 use tracing::{debug, info, warn};
 
+use super::advance_pace::{AdvancePace, NodeAdvances, Workload};
 use super::in_flight::{InFlight, OwnResult, Waiter};
 use super::queue::{Queue, Queued};
 use super::rounds::{Rounds, Ticket};
@@ -37,28 +37,11 @@ use crate::shard::state::machine::MachineShared;
 use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Batch, CommittedLeader, Data, Raft, Replies, TypeConfig, WriteResult};
 use crate::util::clock::{self, Stamper};
-use crate::util::in_flight::{InProgress, InProgressGuard};
 use crate::util::rng::rng;
 
 /// A newly elected leader may reject writes for a few ms.
 const TAKEOVER_RETRY_FIRST: Duration = Duration::from_millis(2);
 const TAKEOVER_RETRY_MAX: Duration = Duration::from_millis(250);
-/// The pause after an `Advance` that was not applied.
-const ADVANCE_PAUSE: Duration = Duration::from_millis(100);
-/// A due `Advance` waits while another shard's is in flight or the actors have a backlog of effects. This paces campaign
-/// sweeps by the node's spare capacity. These are the poll interval and the longest wait.
-const YIELD_INTERVAL: Duration = Duration::from_millis(1);
-const YIELD_MAX: Duration = Duration::from_millis(100);
-/// A publish waits behind the sweep steps in flight. A shard without a publish for this long therefore takes several
-/// steps per entry, and other shards take one.
-const UNDISTURBED_AFTER: Duration = Duration::from_secs(10);
-const UNDISTURBED_SWEEP_STEPS: usize = 8;
-/// The offers and acks of a sweep cost far more than its commits, mostly on other nodes. After a step with this many
-/// effects on a shard that also has publishes, the node's sweeps therefore pause for a multiple of the step's commit time.
-const LARGE_STEP_EFFECTS: usize = 12;
-const SWEEP_PAUSE_FACTOR: u32 = 6;
-/// The longest wait of a sweeping shard for such pauses. Its timers wait too.
-const SWEEP_PAUSE_MAX: Duration = Duration::from_millis(500);
 /// Range of the random initial outcome number of a new shard. It is small because a cursor contains one number per
 /// shard. Restored shards start far above it.
 const OUTCOMES_BEHIND: std::ops::Range<u64> = 1 << 14..1 << 21;
@@ -91,9 +74,7 @@ pub struct ProposerParts {
     pub serving: watch::Sender<Option<Leadership>>,
     /// Changes whenever this node gains or loses ownership of any shard.
     pub ownership_changed: Arc<watch::Sender<u64>>,
-    /// The `Advance` commands that the shards of this node have in flight.
-    pub advances: InProgress,
-    pub sweeps_paused_until_ms: Arc<AtomicU64>,
+    pub advances: NodeAdvances,
     pub rounds: Rounds,
     /// Requests to pause proposing.
     pub holds: mpsc::Receiver<Hold>,
@@ -118,14 +99,7 @@ pub struct Proposer {
     in_flight: InFlight,
     /// Held until the oldest entry in flight has its result.
     ticket: Option<Ticket>,
-    /// When the last `Advance` was proposed, if it was a single sweep step.
-    sweep_step_at: Option<Instant>,
-    advance_in_flight: Option<InProgressGuard>,
-    /// Earliest time for the next `Advance`, unless a reader requests one.
-    advance_not_before: Instant,
-    /// Since when a due `Advance` has been waiting for other work.
-    yielding_since: Option<Instant>,
-    last_publish_at: Option<Instant>,
+    pace: AdvancePace,
     holding: Option<Hold>,
     /// The applied rule version of the ledger.
     version: Version,
@@ -186,7 +160,7 @@ enum Event {
 impl Proposer {
     pub fn new(parts: ProposerParts) -> Proposer {
         let stamper = Stamper::new(parts.ledger.read(crate::ledger::Ledger::now));
-        let in_flight = InFlight::new(parts.shard);
+        let (in_flight, pace) = (InFlight::new(parts.shard), AdvancePace::new(parts.advances.clone()));
         Proposer {
             parts,
             stage: Stage::Following,
@@ -195,11 +169,7 @@ impl Proposer {
             is_ahead: false,
             in_flight,
             ticket: None,
-            sweep_step_at: None,
-            advance_in_flight: None,
-            advance_not_before: clock::monotonic(),
-            yielding_since: None,
-            last_publish_at: None,
+            pace,
             holding: None,
             version: Version::RELEASED,
             is_upgrading: false,
@@ -263,9 +233,9 @@ impl Proposer {
     fn time_until_next_action(&mut self) -> Option<Duration> {
         match self.stage {
             Stage::Elected { delay, .. } => Some(delay),
-            Stage::Serving { .. } if self.has_capacity() && self.advance_in_flight.is_none() => {
+            Stage::Serving { .. } if self.has_capacity() && !self.pace.is_in_flight() => {
                 let due = self.parts.ledger.next_due()?;
-                let pause = self.advance_not_before.saturating_duration_since(clock::monotonic());
+                let pause = self.pace.pause_left();
                 Some(Duration::from_millis(due.since(self.stamper.stamp()).0).min(DUE_SLEEP_MAX).max(pause))
             }
             _ => None,
@@ -442,9 +412,9 @@ impl Proposer {
         let renews = self.jumps.renewed < self.jumps.seen;
         let upgrade = self.upgrade_for(&waiting);
         if waiting.iter().any(|queued| matches!(queued.command, Command::Publish { .. })) {
-            self.last_publish_at = Some(clock::monotonic());
+            self.pace.record_publish();
         }
-        let advance_count = if advance.is_some() { self.advances_per_entry() } else { 0 };
+        let advance_count = if advance.is_some() { self.pace.start(self.workload()) } else { 0 };
         let count = waiting.len() + advance_count + [renews, upgrade.is_some()].into_iter().map(usize::from).sum::<usize>();
         // Allocate exactly: the log keeps this vector, and most entries have few commands.
         let (mut commands, mut waiters) = (Vec::with_capacity(count), Vec::with_capacity(count));
@@ -472,8 +442,6 @@ impl Proposer {
         }
         // Last, so that a sweep makes no offer to a connection whose detach was waiting.
         if let Some(readers) = advance {
-            self.advance_in_flight = Some(self.parts.advances.enter());
-            self.sweep_step_at = (advance_count == 1 && self.parts.ledger.read(Ledger::is_sweeping)).then(clock::monotonic);
             commands.extend(repeat_n(Command::Advance, advance_count));
             waiters.extend(repeat_with(|| Waiter::Advance(Vec::new())).take(advance_count - 1));
             waiters.push(Waiter::Advance(readers));
@@ -528,44 +496,17 @@ impl Proposer {
 
     /// Returns the waiting readers, possibly none, if an `Advance` should be proposed.
     fn take_advance(&mut self, now: LedgerTime) -> Option<Vec<oneshot::Sender<()>>> {
-        if self.advance_in_flight.is_some() {
+        if self.pace.is_in_flight() {
             return None;
         }
         let readers = self.parts.queue.take_readers();
-        let moment = clock::monotonic();
-        let is_due = self.parts.ledger.next_due().is_some_and(|due| due <= now) && moment >= self.advance_not_before;
-        if is_due && readers.is_empty() && self.yields(moment) {
-            self.advance_not_before = moment + YIELD_INTERVAL;
-            return None;
-        }
-        (is_due || !readers.is_empty()).then_some(readers)
+        let is_due = self.parts.ledger.next_due().is_some_and(|due| due <= now);
+        (!readers.is_empty() || is_due && self.pace.may_start(self.workload())).then_some(readers)
     }
 
-    fn advances_per_entry(&self) -> usize {
-        let is_undisturbed = self.last_publish_at.is_none_or(|at| at + UNDISTURBED_AFTER <= clock::monotonic());
-        if is_undisturbed && self.version.owner_paces_sweep() && self.parts.ledger.read(Ledger::is_sweeping) {
-            UNDISTURBED_SWEEP_STEPS
-        } else {
-            1
-        }
-    }
-
-    /// Whether a due `Advance` should wait for the node's other work.
-    fn yields(&mut self, now: Instant) -> bool {
-        let is_busy = self.parts.advances.is_busy() || self.parts.effects.has_backlog();
-        let (now_ms, paused_until_ms) = (clock::monotonic_ms(), self.parts.sweeps_paused_until_ms.load(Ordering::Relaxed));
-        // The longer limit also covers the other shards' steps between two pauses.
-        let is_paced = paused_until_ms > now_ms.saturating_sub(Millis::from(YIELD_MAX).0) && self.parts.ledger.read(Ledger::is_sweeping);
-        let (must_wait, limit) = if is_paced { (is_busy || now_ms < paused_until_ms, SWEEP_PAUSE_MAX) } else { (is_busy, YIELD_MAX) };
-        self.yielding_since = self.yielding_since.or(Some(now)).filter(|since| must_wait && now < *since + limit);
-        self.yielding_since.is_some()
-    }
-
-    fn pause_sweeps_after(&self, effects: &[Effect]) {
-        if let Some(proposed_at) = self.sweep_step_at.filter(|_| effects.len() >= LARGE_STEP_EFFECTS) {
-            let pause = ((clock::monotonic() - proposed_at) * SWEEP_PAUSE_FACTOR).min(SWEEP_PAUSE_MAX);
-            self.parts.sweeps_paused_until_ms.store(clock::monotonic_ms() + Millis::from(pause).0, Ordering::Relaxed);
-        }
+    fn workload(&self) -> Workload {
+        let is_sweeping = self.parts.ledger.read(Ledger::is_sweeping);
+        Workload { is_sweeping, may_take_several: self.version.owner_paces_sweep(), has_backlog: self.parts.effects.has_backlog() }
     }
 
     async fn propose(&mut self, (term, at): (u64, LedgerTime), commands: Vec<Command>, mut waiters: Vec<Waiter>) {
@@ -601,8 +542,7 @@ impl Proposer {
         for own_result in self.in_flight.finish(result) {
             match (own_result, self.stage) {
                 (OwnResult::Advanced { effects, readers }, stage) => {
-                    self.pause_sweeps_after(&effects);
-                    self.advance_in_flight = None;
+                    self.pace.finish(effects.len());
                     // Discard the effects if ownership was lost, because the connections were lost with it.
                     if matches!(stage, Stage::Serving { .. }) {
                         self.carry_out(effects);
@@ -612,11 +552,7 @@ impl Proposer {
                         }
                     }
                 }
-                (OwnResult::NotAdvanced, _) => {
-                    self.advance_in_flight = None;
-                    // Back off: a leader without a quorum rejects writes immediately, possibly for a long time.
-                    self.advance_not_before = clock::monotonic() + ADVANCE_PAUSE;
-                }
+                (OwnResult::NotAdvanced, _) => self.pace.fail(),
                 (OwnResult::LeasesRenewed { jump, effects }, stage) => {
                     self.jumps.renewed = self.jumps.renewed.max(jump);
                     if matches!(stage, Stage::Serving { .. }) {

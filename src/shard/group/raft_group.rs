@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -14,6 +14,7 @@ use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinHandle;
 use tracing::warn;
 
+use super::advance_pace::NodeAdvances;
 use super::maintenance::Maintenance;
 use super::rounds::Rounds;
 use crate::interfaces::EffectSink;
@@ -40,7 +41,6 @@ use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Metrics, Node, Raft, SnapshotMeta, TypeConfig, Vote, group_name};
 use crate::telemetry::names;
 use crate::util::blocking;
-use crate::util::in_flight::InProgress;
 
 /// Configuration and resources shared by all groups of a node.
 pub struct Common {
@@ -54,10 +54,7 @@ pub struct Common {
     pub effects: Arc<dyn EffectSink>,
     pub outcomes_changed: Arc<watch::Sender<u64>>,
     pub ownership_changed: Arc<watch::Sender<u64>>,
-    /// The `Advance` commands that the shards have in flight.
-    pub advances: InProgress,
-    /// The monotonic time before which no shard of this node takes a sweep step.
-    pub sweeps_paused_until_ms: Arc<AtomicU64>,
+    pub advances: NodeAdvances,
     pub rounds: Rounds,
     pub snapshot_turns: Arc<Semaphore>,
     pub version_mismatch_log: Arc<LogThrottle>,

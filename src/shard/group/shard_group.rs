@@ -98,7 +98,6 @@ impl Group {
             serving: serving_sender,
             ownership_changed: common.ownership_changed.clone(),
             advances: common.advances.clone(),
-            sweeps_paused_until_ms: common.sweeps_paused_until_ms.clone(),
             rounds: common.rounds.clone(),
             holds: holds_receiver,
         });

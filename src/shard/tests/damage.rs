@@ -14,6 +14,7 @@ use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
 use crate::shard::ShardError;
 use crate::shard::alone::NoPeers;
+use crate::shard::group::advance_pace::NodeAdvances;
 use crate::shard::group::raft_group::{Common, raft_config};
 use crate::shard::group::rounds::Rounds;
 use crate::shard::group::shard_group::{Group, StartState};
@@ -22,7 +23,6 @@ use crate::shard::log::disk::Disk;
 use crate::shard::log::raft_log::LogDisk;
 use crate::shard::log::store::{Loaded, LogStore, Write};
 use crate::shard::types::Entry;
-use crate::util::in_flight::InProgress;
 
 async fn filled(folder: &Path) {
     let mut config = config(Some(folder));
@@ -153,8 +153,7 @@ async fn disk_failure_stops_the_group_without_committing() {
     let (committer, thread) = Committer::start(store.clone()).unwrap();
     let config = config(Some(folder.path()));
     let common = Common {
-        advances: InProgress::default(),
-        sweeps_paused_until_ms: Arc::default(),
+        advances: NodeAdvances::default(),
         rounds: Rounds::start(),
         raft: raft_config(&config.tuning).unwrap(),
         me: NodeId(1),

@@ -15,6 +15,7 @@ use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
 use crate::shard::ShardError;
 use crate::shard::alone::NoPeers;
+use crate::shard::group::advance_pace::NodeAdvances;
 use crate::shard::group::raft_group::{Common, raft_config};
 use crate::shard::group::rounds::Rounds;
 use crate::shard::group::shard_group::{Group, StartState};
@@ -26,7 +27,6 @@ use crate::shard::log::store::{Loaded, LogStore, Write};
 use crate::shard::replication::wipe::{self, Leave};
 use crate::shard::types::{Entry, Vote};
 use crate::util::clock::{self, Clocks};
-use crate::util::in_flight::InProgress;
 
 const SHARD: ShardId = ShardId(0);
 const SHORT: Duration = Duration::from_millis(50);
@@ -91,8 +91,7 @@ impl Held {
         let mut config = config(Some(folder));
         config.tuning.stop_timeout_ms = SHORT.as_millis() as u64;
         let common = Arc::new(Common {
-            advances: InProgress::default(),
-            sweeps_paused_until_ms: Arc::default(),
+            advances: NodeAdvances::default(),
             rounds: Rounds::start(),
             raft: raft_config(&config.tuning).unwrap(),
             me: NodeId(1),
