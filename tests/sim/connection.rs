@@ -89,7 +89,11 @@ impl<'a> Connection<'a> {
             let now_us = self.device.context.now_us();
             let due_us = self.device.state.next_due().unwrap_or(NEVER).min(self.next_check_us);
             let pause = Duration::from_micros(due_us.saturating_sub(now_us).max(1_000));
-            match tokio::time::timeout(pause, self.socket.receive()).await {
+            let received = tokio::time::timeout(pause, self.socket.receive()).await;
+            if self.device.context.phase() == Phase::Finished {
+                return self.depart(Departure::Leave(Leave::Closed));
+            }
+            match received {
                 Ok(SocketEvent::Text(text)) => record::parse_frame(&text).iter().for_each(|message| self.on_message(message)),
                 Ok(SocketEvent::Closed(code)) => return self.on_disconnect(Some(code)),
                 Ok(SocketEvent::Lost) => return self.on_disconnect(None),
@@ -223,9 +227,6 @@ impl<'a> Connection<'a> {
     /// Performs the actions that are due. Returns `Some` if the device should now disconnect.
     fn poll(&mut self) -> Option<Departure> {
         let now_us = self.device.context.now_us();
-        if self.device.context.phase() == Phase::Finished {
-            return Some(Departure::Leave(Leave::Closed));
-        }
         if self.is_dead(now_us) {
             coverage::count("gave_up_on_line");
             return Some(Departure::Leave(Leave::Lost));

@@ -121,6 +121,9 @@ impl Device {
     }
 
     async fn run_connection(&mut self, node: &str, socket: Socket) -> Disconnect {
+        if self.context.phase() == Phase::Finished {
+            return Disconnect::default();
+        }
         let behavior = self.context.population().behavior.clone();
         if self.chance_while_active(behavior.reinstalls) {
             self.state.reset();

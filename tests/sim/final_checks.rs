@@ -67,6 +67,8 @@ pub async fn run(context: &Context, workloads: Vec<tokio::task::JoinHandle<()>>,
         history_position: 0,
     };
     let unsettled = inspector.wait_until_settled().await;
+    // Stop the users first. A device that connected later could complete deliveries that the reads below have missed.
+    context.enter(Phase::Finished);
     if checks.feed {
         inspector.read_feed().await;
     }
@@ -74,8 +76,6 @@ pub async fn run(context: &Context, workloads: Vec<tokio::task::JoinHandle<()>>,
     for id in &inspector.campaigns {
         export::require(context, &mut inspector.caller, id).await;
     }
-    // Stop the users, because any later outcome would be missing from the feed that was just read.
-    context.enter(Phase::Finished);
     if checks.webhook {
         inspector.wait_for_webhook().await;
     }
@@ -135,6 +135,8 @@ impl Inspector {
             let mut unsettled = self.users_with_buffered_deliveries().await;
             unsettled.extend(self.unfinished_campaigns().await);
             unsettled.extend(self.query_open(if is_timed_out { usize::MAX } else { QUERIES_PER_POLL }).await);
+            // A device may have connected during these requests.
+            self.scan_history();
             if is_timed_out || (unsettled.is_empty() && self.open.is_empty()) {
                 return unsettled;
             }
@@ -147,6 +149,7 @@ impl Inspector {
         let (open, settled, campaigns, triggers) = (&mut self.open, &mut self.settled, &mut self.campaigns, &mut self.triggers);
         self.history_position = self.context.history().since(self.history_position, |entry| match &entry.what {
             Event::Published { status: 200 | 201, key: Some(key), .. } => drop(open.insert(key.clone())),
+            Event::Offer { key, .. } if key.device.is_some() => drop(open.insert(key.clone())),
             Event::Campaign { id, .. } => drop(campaigns.insert(id.clone())),
             Event::DeleteCampaign { id } if !self.keeps_deleted => drop(campaigns.remove(id)),
             Event::Confirm { key, state, .. } | Event::Last { key, state } if is_settled(state) => drop(settled.insert(key.clone())),

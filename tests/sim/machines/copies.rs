@@ -47,9 +47,12 @@ impl Machines {
         Some(DiskCopy { disk: machine.disk.copy(), folder, node: machine.node })
     }
 
-    /// Saves a copy of a node's disk for a later rollback.
+    /// Saves a copy of a node's disk for a later rollback, unless the node is still alone. Such a copy would start as a
+    /// single node, which is a documented limit of rollback detection.
     pub fn save_disk(&mut self, index: usize) {
-        self.machines[index].saved_disk = self.copy_disk(index, "kept");
+        let members = self.machines[index].status.borrow().inner.as_ref().and_then(|inner| inner.shards.meta().members());
+        let has_peers = members.is_some_and(|members| members.voters.len() > 1);
+        self.machines[index].saved_disk = if has_peers { self.copy_disk(index, "kept") } else { None };
     }
 
     /// Kills the node and restores its saved disk. This loses a replica, so it is only a crash if that is not safe.
