@@ -283,8 +283,8 @@ impl Runner<'_> {
             by_shard.into_values().map(|(items, commands)| async { items.into_iter().zip(self.api.users.call_many(commands).await) });
         let mut losses = Losses::default();
         for (item, result) in join_all(calls).await.into_iter().flatten() {
-            losses
-                .record(item, result.map_err(|error| self.api.unavailable(error)).and_then(|applied| self.dropped_count(applied.reply)))?;
+            let applied = result.map_err(|error| self.api.unavailable(error));
+            losses.record(item, applied.and_then(|applied| self.dropped_count(applied.reply)))?;
         }
         Ok(losses)
     }
