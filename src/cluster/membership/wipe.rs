@@ -18,9 +18,9 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// The replicas of this node.
 #[async_trait]
 pub trait Replicas: Send + Sync {
-    /// Returns the last membership change in the local replica of a shard, or `None` if there is no replica.
+    /// Returns a value that changes whenever a leader contacts the local replica, or `None` if there is no replica.
     fn last_change(&self, shard: ShardId) -> Option<u64>;
-    /// Deletes a replica except for its vote, unless its membership has changed since `leave.last_change`.
+    /// Deletes a replica except for its vote, unless a leader has contacted it since `leave.last_change`.
     ///
     /// # Errors
     /// [`OpError`].
@@ -131,7 +131,7 @@ mod tests {
         assert_eq!((found.len(), held.0.lock().unwrap().len()), (1, 4), "the first check wipes nothing");
         held.0.lock().unwrap().insert(ShardId(0), 8);
         let found = wipe_if_found_twice(&directory, &held, &found).await;
-        assert_eq!(held.0.lock().unwrap().len(), 4, "the membership changed between checks");
+        assert_eq!(held.0.lock().unwrap().len(), 4, "a leader contacted the replica between checks");
         wipe_if_found_twice(&directory, &held, &found).await;
         assert_eq!(held.0.lock().unwrap().keys().map(|shard| shard.0).collect::<Vec<_>>(), [1, 2, 3]);
     }

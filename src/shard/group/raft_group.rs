@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -104,6 +104,8 @@ pub struct RaftGroup {
     pub changing: tokio::sync::Mutex<()>,
     pub sending: Sending,
     pub network: Network,
+    /// The number of appends and snapshots that leaders have sent to this replica, including heartbeats.
+    pub leader_messages: Arc<AtomicU64>,
     pub(super) snapshot_turns: Arc<Semaphore>,
     is_failed: Arc<AtomicBool>,
     running: Mutex<Option<Running>>,
@@ -188,6 +190,7 @@ impl RaftGroup {
             changing: tokio::sync::Mutex::new(()),
             sending,
             network,
+            leader_messages: Arc::default(),
             snapshot_turns: common.snapshot_turns.clone(),
             is_failed: Arc::default(),
             running: Mutex::new(Some(Running { maintenance: None, leader_watch })),
@@ -253,7 +256,8 @@ impl RaftGroup {
 
     /// The endpoint for incoming Raft messages.
     pub fn endpoint(&self) -> GroupEndpoint {
-        GroupEndpoint { raft: self.raft.clone(), snapshots: self.snapshots.clone(), guard: self.guard.clone() }
+        let leader_messages = self.leader_messages.clone();
+        GroupEndpoint { raft: self.raft.clone(), snapshots: self.snapshots.clone(), guard: self.guard.clone(), leader_messages }
     }
 
     /// Whether the group has failed permanently.

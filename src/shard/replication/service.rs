@@ -9,6 +9,7 @@ use openraft::raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, oneshot};
 use tracing::warn;
@@ -105,7 +106,11 @@ impl ServiceParts {
 
     async fn handle(&self, (from, group): (NodeId, ShardId), kind: Kind, message: &[u8]) -> Result<Bytes, GroupRejection> {
         let endpoint = self.groups.endpoint(group).ok_or(GroupRejection::NoGroup)?;
-        let GroupEndpoint { raft, guard, .. } = &endpoint;
+        let GroupEndpoint { raft, guard, leader_messages, .. } = &endpoint;
+        // Count the message before it can be acknowledged, so that a concurrent wipe notices it.
+        if matches!(kind, Kind::Append | Kind::SnapshotBegin) {
+            leader_messages.fetch_add(1, Ordering::AcqRel);
+        }
         match kind {
             Kind::Append => {
                 let mut request: AppendEntriesRequest<TypeConfig> = wire::message(message)?;
@@ -172,4 +177,5 @@ pub struct GroupEndpoint {
     pub raft: Raft,
     pub snapshots: Arc<SnapshotStore>,
     pub guard: Arc<RejoinGuard>,
+    pub leader_messages: Arc<AtomicU64>,
 }

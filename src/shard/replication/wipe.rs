@@ -2,6 +2,7 @@
 //! twice in one term.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use openraft::ServerState;
 use tokio::sync::oneshot;
@@ -31,8 +32,8 @@ pub struct Leave {
 }
 
 impl Shards {
-    /// The index of the last membership change in this node's replica, or `None` if the replica holds nothing but a
-    /// vote.
+    /// A value that changes whenever a leader contacts this node's replica, or `None` if the replica holds nothing but
+    /// a vote.
     #[must_use]
     pub fn last_change(&self, shard: ShardId) -> Option<u64> {
         self.groups.peek(shard).filter(|group| has_data(group)).map(|group| last_change(&group))
@@ -41,8 +42,8 @@ impl Shards {
     /// Deletes this node's replica of a shard. Does nothing if the replica is already empty.
     ///
     /// Call this only after the shard's leader has confirmed that the node's removal is committed, so that the deleted
-    /// entries count toward no quorum. If another membership change has arrived since, the node may be a member again,
-    /// and nothing is deleted.
+    /// entries count toward no quorum. If a leader has contacted the replica since, the node may be a member again, and
+    /// nothing is deleted.
     ///
     /// # Errors
     /// [`ChangeError::Leads`], [`ChangeError::Busy`] or [`ChangeError::Failed`]. After `Failed`, the process must exit.
@@ -78,8 +79,10 @@ impl Shards {
     }
 }
 
+/// The membership in the log would not do: a new member acknowledges its old entries before it receives the change that
+/// added it, and the leader never sends acknowledged entries again.
 pub(crate) fn last_change(group: &Group) -> u64 {
-    group.core.with_metrics(|metrics| metrics.membership_config.log_id().map_or(0, |id| id.index))
+    group.core.leader_messages.load(Ordering::Acquire)
 }
 
 fn has_data(group: &Group) -> bool {
@@ -91,8 +94,7 @@ pub(crate) async fn replace(old: &Group, common: &Arc<Common>, leave: Leave) -> 
     let shard = old.shard();
     // Never delete the data of a running group, which could acknowledge deleted entries.
     old.stop_completely().await?;
-    // The group acknowledges nothing more. If it acknowledged entries as a new member, the change that added it is in
-    // its log.
+    // The group acknowledges nothing more, so this check is final.
     if last_change(old) != leave.last_change {
         if common.disk.is_none() {
             // The in-memory log was lost with the group. This node may have acknowledged those entries, so it must not

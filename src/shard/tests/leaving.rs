@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use openraft::entry::RaftEntry;
+use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::AppendEntriesRequest;
 use openraft::{Membership, ServerState};
 
@@ -37,7 +38,7 @@ async fn wiped_replica_keeps_its_vote_and_can_rejoin() {
         assert_eq!(
             cluster.node(leaves.0).shards.wipe(SHARD, Leave { last_change: last_change + 1, owner_index: 0 }).await,
             Err(ChangeError::Busy),
-            "a later membership change must prevent the wipe"
+            "a later message from a leader must prevent the wipe"
         );
         cluster.node(leaves.0).shards.wipe(SHARD, Leave { last_change, owner_index: 0 }).await.unwrap();
         let wiped = cluster.node(leaves.0).group(SHARD);
@@ -61,6 +62,29 @@ async fn wiped_replica_keeps_its_vote_and_can_rejoin() {
         assert_eq!(cluster.node(leaves.0).outcomes(SHARD), cluster.node(stays.0).outcomes(SHARD));
         cluster.stop().await;
     }
+}
+
+/// A node that is added again acknowledges its old entries before it learns of the membership change. The leader would
+/// never send those entries again.
+#[tokio::test(start_paused = true)]
+async fn replica_that_acknowledged_old_entries_is_not_wiped() {
+    let cluster = Cluster::full(2, None).await;
+    cluster.settle(SHARD).await;
+    let stays = cluster.owner(SHARD).await.id;
+    cluster.change("one voter is removed", SHARD, async |leader| leader.shards.set_voters(SHARD, &[stays]).await).await;
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    let leaver = cluster.node(3 - stays.0);
+    let (group, last_change) = (leaver.group(SHARD), leaver.shards.last_change(SHARD).expect("the replica is not empty"));
+
+    let leader = cluster.node(stays.0).group(SHARD);
+    let (vote, held) = (leader.core.log.vote().expect("the leader has a vote"), group.core.log.last());
+    let probe = AppendEntriesRequest { vote, prev_log_id: held, entries: Vec::new(), leader_commit: None };
+    let mut connection = leader.core.network.clone().new_client(leaver.id.0, &Node::default()).await;
+    assert!(connection.append_entries(probe, RPCOption::new(Duration::from_secs(1))).await.unwrap().is_success());
+
+    assert_eq!(leaver.shards.wipe(SHARD, Leave { last_change, owner_index: 0 }).await, Err(ChangeError::Busy));
+    assert_eq!(leaver.group(SHARD).core.log.last(), held);
+    cluster.stop().await;
 }
 
 /// A wiped bootstrap node first replays the entry in which it is the only voter. Electing itself at that point would
