@@ -19,6 +19,8 @@ use crate::config::BackupUrl;
 use crate::shard::backup::restore::{Input, RestoreError};
 
 const FILE_CHUNK_BYTES: usize = 256 * 1024;
+/// A file is synced in parts of this size. One large sync would stall the commits of a node on the same disk.
+const SYNC_BYTES: usize = 4 * 1024 * 1024;
 const READ: &str = "read the backup";
 
 /// A file or directory, or an S3 object or prefix.
@@ -154,7 +156,7 @@ impl Location {
             Location::File(path) => {
                 let mut options = fs::OpenOptions::new();
                 options.write(true).create(true).truncate(true).mode(0o600);
-                Sink::File(options.open(path).await.map_err(|error| self.failed("write", error))?)
+                Sink::File { file: options.open(path).await.map_err(|error| self.failed("write", error))?, unsynced: 0 }
             }
             Location::S3(object) => Sink::S3(object.upload().await.map_err(|cause| self.failed("write", cause))?),
         };
@@ -210,14 +212,14 @@ pub(super) struct Upload {
 }
 
 enum Sink {
-    File(fs::File),
+    File { file: fs::File, unsynced: usize },
     S3(s3::Upload),
 }
 
 impl Upload {
     pub(super) async fn write(&mut self, bytes: &[u8]) -> Result<(), BackupError> {
         let written = match &mut self.sink {
-            Sink::File(file) => file.write_all(bytes).await.map_err(|error| error.to_string()),
+            Sink::File { file, unsynced } => write_file(file, unsynced, bytes).await.map_err(|error| error.to_string()),
             Sink::S3(upload) => upload.write(bytes).await,
         };
         written.map_err(|cause| self.location.failed("write", cause))
@@ -226,7 +228,7 @@ impl Upload {
     /// Stores the file durably.
     pub(super) async fn complete(&mut self) -> Result<(), BackupError> {
         let completed = match &mut self.sink {
-            Sink::File(file) => sync_file(file).await.map_err(|error| error.to_string()),
+            Sink::File { file, .. } => sync_file(file).await.map_err(|error| error.to_string()),
             Sink::S3(upload) => upload.complete().await,
         };
         completed.map_err(|cause| self.location.failed("write", cause))
@@ -313,6 +315,16 @@ async fn read_file_chunk(file: &mut fs::File) -> io::Result<Option<Bytes>> {
     let count = file.read(&mut chunk).await?;
     chunk.truncate(count);
     Ok((count > 0).then(|| Bytes::from(chunk)))
+}
+
+async fn write_file(file: &mut fs::File, unsynced: &mut usize, bytes: &[u8]) -> io::Result<()> {
+    file.write_all(bytes).await?;
+    *unsynced += bytes.len();
+    if *unsynced >= SYNC_BYTES {
+        *unsynced = 0;
+        sync_file(file).await?;
+    }
+    Ok(())
 }
 
 async fn sync_file(file: &mut fs::File) -> io::Result<()> {
