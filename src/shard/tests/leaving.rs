@@ -17,6 +17,11 @@ use crate::shard::{ChangeError, Leave};
 
 const SHARD: ShardId = ShardId(0);
 
+/// Waits for the leader's last messages to reach a removed node, because each of them prevents a wipe.
+async fn wait_for_messages_in_flight() {
+    tokio::time::sleep(Duration::from_secs(1)).await;
+}
+
 #[tokio::test(start_paused = true)]
 async fn wiped_replica_keeps_its_vote_and_can_rejoin() {
     let folder = tempfile::tempdir().unwrap();
@@ -31,6 +36,7 @@ async fn wiped_replica_keeps_its_vote_and_can_rejoin() {
         let leaves = NodeId(3 - stays.0);
         assert_eq!(cluster.node(stays.0).shards.wipe(SHARD, Leave { last_change: 0, owner_index: 0 }).await, Err(ChangeError::Leads));
         cluster.change("one voter is removed", SHARD, async |leader| leader.shards.set_voters(SHARD, &[stays]).await).await;
+        wait_for_messages_in_flight().await;
 
         let vote = cluster.node(leaves.0).group(SHARD).core.log.vote();
         assert!(vote.is_some());
@@ -72,7 +78,7 @@ async fn replica_that_acknowledged_old_entries_is_not_wiped() {
     cluster.settle(SHARD).await;
     let stays = cluster.owner(SHARD).await.id;
     cluster.change("one voter is removed", SHARD, async |leader| leader.shards.set_voters(SHARD, &[stays]).await).await;
-    tokio::time::sleep(Duration::from_secs(1)).await;
+    wait_for_messages_in_flight().await;
     let leaver = cluster.node(3 - stays.0);
     let (group, last_change) = (leaver.group(SHARD), leaver.shards.last_change(SHARD).expect("the replica is not empty"));
 
@@ -101,6 +107,7 @@ async fn wiped_replica_does_not_elect_itself_during_replay() {
     cluster.owner(SHARD).await;
     cluster.change("the bootstrap node is removed", SHARD, async |leader| leader.shards.set_voters(SHARD, &[other]).await).await;
     cluster.owner(SHARD).await;
+    wait_for_messages_in_flight().await;
     let last_change = cluster.node(bootstrap.0).shards.last_change(SHARD).expect("the replica is not empty");
     let owner_index = cluster.node(other.0).shards.members(SHARD).expect("the leader knows its members").applied_index;
     cluster.node(bootstrap.0).shards.wipe(SHARD, Leave { last_change, owner_index }).await.unwrap();
