@@ -1,7 +1,7 @@
 //! Stores the logs of all groups in one fjall database. Entries are keyed by (shard, index) and marks by (shard, kind).
 //! Every read is verified.
 
-use std::ops::{Deref, Range, RangeInclusive};
+use std::ops::{Deref, Range};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{RwLock, RwLockReadGuard};
@@ -28,8 +28,9 @@ const JOURNAL_MAX_BYTES: u64 = 256 * 1024 * 1024;
 const ENTRIES_MAX_BYTES: u64 = 16 * 1024 * 1024;
 const MARKS_MAX_BYTES: u64 = 4 * 1024 * 1024;
 
-/// Number of fjall worker threads. A single worker can deadlock, and then all writes stay in memory.
-const WORKERS: RangeInclusive<usize> = 2..=4;
+/// Number of fjall worker threads, on any number of cores. A single worker can deadlock. With two, the first one spins
+/// during every compaction, because it keeps requeuing a request that only the busy worker may take.
+const WORKERS: usize = 4;
 /// A write that takes this long is checked for being stuck.
 const SLOW_MS: u64 = 1_000;
 
@@ -65,7 +66,7 @@ impl Open {
         let database = Database::builder(path)
             .cache_size(CACHE_BYTES)
             .max_journaling_size(JOURNAL_MAX_BYTES)
-            .worker_threads(workers(std::thread::available_parallelism().map_or(1, usize::from)))
+            .worker_threads(WORKERS)
             // The committer decides when to flush the journal.
             .manual_journal_persist(true)
             .open()?;
@@ -110,10 +111,6 @@ impl Disk {
     fn recovery(&self) -> Recovery<'_> {
         Recovery { path: &self.path }
     }
-}
-
-fn workers(cores: usize) -> usize {
-    cores.clamp(*WORKERS.start(), *WORKERS.end())
 }
 
 /// Read access to the database for recovery.
@@ -278,11 +275,6 @@ mod tests {
     use fjall::AbstractTree as _;
 
     use super::*;
-
-    #[test]
-    fn database_has_at_least_two_workers() {
-        assert_eq!([1, 2, 3, 64].map(workers), [2, 2, 3, 4]);
-    }
 
     fn until(what: &str, condition: impl Fn() -> bool) {
         let deadline = clock::monotonic() + Duration::from_secs(30);
