@@ -21,8 +21,9 @@ let contexts = [];
 let tabs = [];
 
 before(async () => {
-  // Chromium's driver turns the back-forward cache off; people have it.
-  [browser, site] = await Promise.all([openBrowser({ ignoreDefaultArgs: ["--disable-back-forward-cache"] }), startApp()]);
+  // Users have the back-forward cache, but Playwright and the headless shell both turn it off.
+  const options = { ignoreDefaultArgs: ["--disable-back-forward-cache"], args: ["--enable-bfcache"] };
+  [browser, site] = await Promise.all([openBrowser(options), startApp()]);
   node = await startNode({ origins: [site.origin], settings: { "limits.heartbeat": "1s" } });
   protocol = new Protocol(await fetchDocument(node, "asyncapi"));
 });
