@@ -1,4 +1,4 @@
-# Builds the release artefacts from a tag such as v0.3.0, and attaches them to a draft release.
+# Builds the release artefacts from a tag such as v0.4.0, and attaches them to a draft release.
 name: Release
 
 on:
