@@ -33,8 +33,10 @@ impl Version {
     pub const SEVENTH: Version = Version(7);
     /// Rule version 8: late answers, device conditions, revisions, and conditions that compare by meaning.
     pub const EIGHTH: Version = Version(8);
+    /// Rule version 9: conditions that accept 1 and 0 as booleans, and a year or month as a date.
+    pub const NINTH: Version = Version(9);
     /// The newest rule version that this build supports.
-    pub const NEWEST: Version = Version::EIGHTH;
+    pub const NEWEST: Version = Version::NINTH;
 }
 
 // Rule version 1 only. Later versions replace these behaviours.
