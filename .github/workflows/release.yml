@@ -10,19 +10,28 @@ permissions:
 
 jobs:
   server:
-    # The packages work with this system's glibc and newer ones.
     runs-on: ${{ matrix.runner }}
+    # The binaries need this image's glibc (2.35) or a newer one, as docs/operating/install.md states.
+    container: ubuntu:22.04
     timeout-minutes: 60
     strategy:
       matrix:
-        runner: [ubuntu-22.04, ubuntu-22.04-arm]
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
     steps:
+      - name: Install the toolchain
+        run: |
+          apt-get update
+          DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends build-essential ca-certificates curl git
+          curl --proto '=https' --tlsv1.2 --silent --show-error --fail --output /tmp/rustup.sh https://sh.rustup.rs
+          sh /tmp/rustup.sh -y --profile minimal --no-modify-path
+          echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
       - name: Check that the tag names the crate's version
         run: grep --line-regexp --fixed-strings "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
-      - run: cargo build --locked --profile dist
+      # Git rejects the checkout in a container, because another user owns it.
+      - run: ENGAGE_COMMIT="$(printf %.12s "$GITHUB_SHA")" cargo build --locked --profile dist
       - name: Package
         run: |
           mkdir artefacts
