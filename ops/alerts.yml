@@ -2,8 +2,8 @@
 # `engage` from prometheus.yml, which scrapes each node's /metrics.
 #
 # Critical alerts should page someone. Warnings can wait for working hours. A "default:" comment marks a threshold that
-# depends on a node setting; change both together. A restart of under a minute, a join or a removal triggers no alert,
-# which alerts_test.yml verifies.
+# depends on a node setting; change both together. A join, a removal or a restart of under a minute triggers no alert
+# while the cluster keeps its quorum. alerts_test.yml tests that, and each rule.
 
 groups:
   - name: engage
@@ -41,9 +41,12 @@ groups:
           summary: "The disk of a node has not finished a sync for node.disk_stall"
           description: "Run engage status to find the node. Fix its volume or replace it, and do not stop another node meanwhile."
 
-      # Damage is usually repaired before the verdict is scraped, but the disk may be failing.
+      # Damage is usually repaired before the verdict is scraped, but the disk may be failing. Damage that is found at
+      # startup precedes the first scrape, so a new series has no increase.
       - alert: EngageStorageDamage
-        expr: increase(engage_storage_damage_total[1h]) > 0
+        expr: |
+          increase(engage_storage_damage_total[1h]) > 0
+            or (engage_storage_damage_total > 0 unless last_over_time(engage_storage_damage_total[1h] offset 1h))
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} found a damaged snapshot or response store"
@@ -82,7 +85,7 @@ groups:
         expr: max by (job, shard) (changes(engage_shard_term[10m])) > 10
         labels: {severity: warning}
         annotations:
-          summary: "Shard {{ $labels.shard }} had {{ $value }} elections in ten minutes"
+          summary: "Shard {{ $labels.shard }} had at least {{ $value }} elections in ten minutes"
           description: "Check for a slow disk (engage_log_sync_seconds), a bad link (engage_link_round_trip_seconds) or high CPU load."
 
       # default: cluster.lease is 10s, after which the owner stops serving.
@@ -143,7 +146,7 @@ groups:
           description: "Slow the caller down, raise the limit or add nodes."
 
       - alert: EngageConnectionsNearLimit
-        expr: sum by (job, instance) (engage_connections) > on (job, instance) 0.9 * engage_connections_max
+        expr: sum by (job, instance) (engage_connections) >= on (job, instance) 0.9 * engage_connections_max
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -152,7 +155,7 @@ groups:
 
       # Only a shard's owner reports its size, and the owner's limit applies.
       - alert: EngageLedgerNearLimit
-        expr: engage_ledger_bytes > on (job, instance) group_left () 0.8 * engage_ledger_max_bytes
+        expr: engage_ledger_bytes >= on (job, instance) group_left () 0.8 * engage_ledger_max_bytes
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -160,7 +163,7 @@ groups:
           description: "At the limit, publishes return 507. Use fewer or shorter windows, add memory, or raise limits.ledger_bytes_per_shard."
 
       - alert: EngageOutcomeReaderBehind
-        expr: max by (job, reader) (engage_outcome_reader_held_percent) > 80
+        expr: max by (job, reader) (engage_outcome_reader_held_percent) >= 80
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -199,18 +202,16 @@ groups:
           summary: "{{ $labels.instance }} still has data of a user who was erased {{ $value | humanizeDuration }} ago"
           description: "The node has missed privacy.erase_within. Check its log for failed snapshots, and its free disk space."
 
-      # Retries can be up to 75 minutes apart.
+      # The state stays `failing` between retries, until a request succeeds. Looking back a minute keeps this alert and the
+      # next firing while shard 0, whose owner reports the state, moves.
       - alert: EngageWebhookFails
-        expr: |
-          sum by (job) (increase(engage_webhook_failures_total[80m])) > 0
-            and sum by (job) (increase(engage_webhook_failures_total[80m] offset 80m)) > 0
+        expr: max by (job, webhook) (max_over_time(engage_webhook_state{state="failing"}[1m])) == 1
+        for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "Webhook deliveries have been failing for over an hour"
+          summary: "Deliveries to webhook {{ $labels.webhook }} have been failing for an hour"
           description: "GET /v1/webhooks shows the error. Delivery is retried for as long as the outcomes are retained."
 
-      # A stopped webhook sends no requests, so it counts no failures. Looking back a minute keeps the alert firing while
-      # shard 0, whose owner reports the state, moves.
       - alert: EngageWebhookStopped
         expr: max by (job, webhook, state) (max_over_time(engage_webhook_state{state=~"ended|throttled"}[1m])) == 1
         for: 5m

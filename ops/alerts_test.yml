@@ -95,16 +95,66 @@ tests:
           - {value: 1, labels: '{alertname="EngageNodeNeverReady", instance="waits:7400"}'}
           - {value: 1, labels: '{alertname="EngageNodeNeverReady", instance="copies:7400"}'}
 
-  - name: a failing webhook raises one continuous alert despite long retry intervals
+  # crm fails from minute 10 to minute 150, and shard 0 moves from a to b after 100 minutes. Each of the two failed
+  # requests to mail succeeds on its retry.
+  - name: only a webhook that fails for an hour raises an alert, until it recovers
+    interval: 15s
+    input_series:
+      - {series: 'engage_webhook_state{job="engage",instance="a:7400",webhook="crm",state="failing"}', values: "0x39 1x359 0x240"}
+      - {series: 'engage_webhook_state{job="engage",instance="b:7400",webhook="crm",state="failing"}', values: "_x401 1x198 0x40"}
+      - {series: 'engage_webhook_state{job="engage",instance="a:7400",webhook="mail",state="failing"}', values: "0x39 1 0x318 1 0x280"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 69m, exp_samples: []}
+      - expr: count by (alertname, webhook) (last_over_time(ALERTS{alertstate="firing"}[1d]))
+        eval_time: 71m
+        exp_samples: [{value: 1, labels: '{alertname="EngageWebhookFails", webhook="crm"}'}]
+      - expr: count by (alertname, webhook) (ALERTS{alertstate="firing"})
+        eval_time: 130m
+        exp_samples: [{value: 1, labels: '{alertname="EngageWebhookFails", webhook="crm"}'}]
+      - {expr: ALERTS, eval_time: 152m, exp_samples: []}
+
+  - name: damage raises an alert for an hour, even if it is found before the first scrape
     interval: 1m
     input_series:
-      - {series: 'engage_webhook_failures_total{job="engage",instance="a:7400"}', values: "0x9 1x69 2x69 3x69 4x69 5x69 6x69"}
+      - {series: 'engage_storage_damage_total{job="engage",instance="runs:7400"}', values: "0x9 1x70"}
+      - {series: 'engage_storage_damage_total{job="engage",instance="starts:7400"}', values: "_x10 1x70"}
+      - {series: 'engage_storage_damage_total{job="engage",instance="intact:7400"}', values: "0x80"}
     promql_expr_test:
-      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 80m, exp_samples: []}
-      # ALERTS_FOR_STATE changes if the alert resolves and fires again.
-      - expr: changes(ALERTS_FOR_STATE{alertname="EngageWebhookFails"}[4h])
-        eval_time: 420m
-        exp_samples: [{value: 0, labels: '{alertname="EngageWebhookFails", job="engage", severity="warning"}'}]
+      - expr: count by (alertname, instance, severity) (ALERTS{alertstate="firing"})
+        eval_time: 65m
+        exp_samples:
+          - {value: 1, labels: '{alertname="EngageStorageDamage", instance="runs:7400", severity="warning"}'}
+          - {value: 1, labels: '{alertname="EngageStorageDamage", instance="starts:7400", severity="warning"}'}
+      - {expr: ALERTS, eval_time: 72m, exp_samples: []}
+
+  - name: alerts fire at their documented thresholds and not below
+    interval: 1m
+    input_series:
+      - {series: 'engage_outcome_reader_held_percent{job="engage",instance="a:7400",reader="r"}', values: "79x9 80x10"}
+      - {series: 'engage_ledger_bytes{job="engage",instance="a:7400",shard="0"}', values: "79x9 80x10"}
+      - {series: 'engage_ledger_max_bytes{job="engage",instance="a:7400"}', values: "100x20"}
+      - {series: 'engage_connections{job="engage",instance="a:7400",kind="websocket"}', values: "89x9 90x10"}
+      - {series: 'engage_connections_max{job="engage",instance="a:7400"}', values: "100x20"}
+      - {series: 'process_resident_memory_bytes{job="engage",instance="a:7400"}', values: "80x9 81x10"}
+      - {series: 'engage_memory_max_bytes{job="engage",instance="a:7400"}', values: "100x20"}
+      - {series: 'engage_disk_free_bytes{job="engage",instance="a:7400"}', values: "15x9 14x10"}
+      - {series: 'engage_disk_size_bytes{job="engage",instance="a:7400"}', values: "100x20"}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 9m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 16m, exp_samples: [{value: 5, labels: "{}"}]}
+
+  - name: brief errors raise no alert about a lasting problem
+    interval: 15s
+    input_series:
+      - {series: 'engage_limited_total{job="engage",instance="a:7400",limit="publishes"}', values: "0x19 50x31 100x70"}
+      - {series: 'engage_link_refused_total{job="engage",instance="a:7400",reason="broken"}', values: "0x19 1x31 2x70"}
+      - {series: 'engage_log_sync_seconds_bucket{job="engage",instance="a:7400",le="0.05"}', values: "0x120"}
+      - {series: 'engage_log_sync_seconds_bucket{job="engage",instance="a:7400",le="1"}', values: "0x19 1x31 2x70"}
+      - {series: 'engage_log_sync_seconds_bucket{job="engage",instance="a:7400",le="+Inf"}', values: "0x19 1x31 2x70"}
+      - {series: 'engage_health{job="engage",instance="a:7400"}', values: "0x19 2x1 0x29 2x1 0x70"}
+      - {series: 'engage_clock_offset_seconds{job="engage",instance="a:7400"}', values: "0x19 5x1 0x29 5x1 0x70"}
+    promql_expr_test:
+      - {expr: 'last_over_time(ALERTS{alertstate="firing"}[1h])', eval_time: 30m, exp_samples: []}
 
   # Shard 0 moves from a to b after 10 minutes, and both webhooks resume after 20.
   - name: an ended or throttled webhook raises an alert that survives a failover
@@ -121,7 +171,7 @@ tests:
         exp_samples:
           - {value: 1, labels: '{alertname="EngageWebhookStopped", webhook="crm"}'}
           - {value: 1, labels: '{alertname="EngageWebhookStopped", webhook="mail"}'}
-      - {expr: ALERTS, eval_time: 23m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 23m, exp_samples: []}
 
   # The store is at 79%, 80%, 100% and 50% for 20 minutes each. Shard 0 moves from a to b after 30 minutes, and one
   # scrape sees no owner.
@@ -292,7 +342,6 @@ tests:
       - {series: 'engage_health_problem{job="short",instance="a:7400",code="too_few_replicas"}', values: "1x20"}
       - {series: 'engage_health_problem{job="growing",instance="a:7400",code="node_joining"}', values: "1x20"}
       - {series: 'engage_health_problem{job="stalled",instance="a:7400",code="disk_stalled"}', values: "_x19 1x1"}
-      - {series: 'engage_storage_damage_total{job="damaged",instance="a:7400"}', values: "0x9 1x10"}
     promql_expr_test:
       - expr: count by (alertname, job, code) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -300,7 +349,6 @@ tests:
           - {value: 1, labels: '{alertname="EngageClusterUnavailable", job="down"}'}
           - {value: 1, labels: '{alertname="EngageClusterDegraded", job="short", code="too_few_replicas"}'}
           - {value: 1, labels: '{alertname="EngageDiskStalled", job="stalled"}'}
-          - {value: 1, labels: '{alertname="EngageStorageDamage", job="damaged"}'}
 
   # Modelled on three real nodes, with one shard and 40 s per restart. n1 to n3 restart in turn. n4 joins and takes 20
   # minutes to copy its replicas. Then n2 is drained and removed, and tries to reconnect.
