@@ -32,7 +32,7 @@ pub(super) struct Download {
 struct Filter {
     #[command(flatten)]
     range: RangeOptions,
-    /// Only responses that pass this condition on answers and attributes, such as '{"answer.score":{"$lte":6},"plan":"pro"}'
+    /// Only responses that pass this condition on answers and attributes, such as '{"answer.nps":{"$lte":6},"plan":"pro"}'
     #[arg(long = "match", value_name = "JSON", value_parser = value_parsers::object)]
     condition: Option<Map<String, Value>>,
 }

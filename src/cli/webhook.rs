@@ -50,7 +50,7 @@ struct Put {
     /// Send only these outcome types, separated by commas [default: all, or finished responses with --format]
     #[arg(long, value_name = "TYPES", value_delimiter = ',')]
     outcomes: Vec<String>,
-    /// Send only matching answers, such as '{"answer.score":{"$lte":6}}'
+    /// Send only matching answers, such as '{"answer.nps":{"$lte":6}}'
     #[arg(long = "match", value_name = "JSON", value_parser = value_parsers::object)]
     condition: Option<Map<String, Value>>,
     /// The maximum number of outcomes in a message [default: 100]

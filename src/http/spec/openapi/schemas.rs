@@ -279,7 +279,7 @@ pub struct TimeRangeQuery {
     #[param(minimum = 0, maximum = 9_007_199_254_740_991_i64)]
     to: Option<i64>,
     /// Include only responses that pass this JSON condition on `answer.<question>`, `$variant` and attributes, such as
-    /// `{"answer.score":{"$lte":6},"plan":"pro"}`. Any text of the maximum length fits the limit of 64 KiB for an
+    /// `{"answer.nps":{"$lte":6},"plan":"pro"}`. Any text of the maximum length fits the limit of 64 KiB for an
     /// encoded URL. The server accepts up to 16 KiB in a URL that fits.
     #[param(rename = "match", max_length = 4096)]
     condition: Option<String>,
