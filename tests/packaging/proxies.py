@@ -104,7 +104,9 @@ class Stream(threading.Thread):
         connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
         with contextlib.closing(connection):
             hello = {"type": "hello", "token": self.token, "device": "old-tv"}
-            connection.request("POST", "/v1/stream", json.dumps(hello), {"Content-Type": "application/json"})
+            # Like a React Native app, it sends the proxy's public address as its origin.
+            headers = {"Content-Type": "application/json", "Host": "engage.test:8443", "Origin": "https://engage.test:8443"}
+            connection.request("POST", "/v1/stream", json.dumps(hello), headers)
             for line in connection.getresponse():
                 if self.is_done.is_set():
                     return
