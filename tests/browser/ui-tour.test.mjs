@@ -170,6 +170,30 @@ test("a tour goes on inside a modal dialog of a library, where its buttons can b
   assert.deepEqual((await said(page)).at(-1), ["it", "complete"]);
 });
 
+test("without the Popover API, a tour stays usable inside a transformed dialog", async () => {
+  const page = await open({});
+  for (const height of [300, 120]) {
+    await page.evaluate((height) => {
+      for (const name of ["popover", "showPopover"]) delete HTMLElement.prototype[name];
+      const { setAttribute } = Element.prototype;
+      Element.prototype.setAttribute = function (name, value) {
+        if (name !== "popover") setAttribute.call(this, name, value);
+      };
+      document.querySelector("dialog")?.remove();
+      const dialog = document.body.appendChild(document.createElement("dialog"));
+      dialog.style.cssText = `top:50%;left:50%;margin:0;width:480px;height:${height}px;transform:translate(-50%,-50%)`;
+      dialog.appendChild(Object.assign(document.createElement("button"), { id: "save", textContent: "Save" })).style.bottom = "8px";
+      dialog.showModal();
+      offer({ kind: "tour", stops: [{ target: "#save", title: "Keep it" }] }, { id: `${height}` });
+    }, height);
+    await page.getByRole("heading", { name: "Keep it" }).waitFor();
+    const [dialog, card] = [await page.locator("dialog").boundingBox(), await page.locator(".card").boundingBox()];
+    assert.ok(card.y >= dialog.y && card.y + card.height <= dialog.y + dialog.height, JSON.stringify({ dialog, card }));
+    await page.getByRole("button", { name: "Done" }).click();
+    assert.deepEqual((await said(page)).at(-1), [`${height}`, "complete"]);
+  }
+});
+
 test("a tour goes on inside a dialog that doesn't say that it is modal, and closes by a click outside of it", async () => {
   const page = await open({});
   // As Radix has it.

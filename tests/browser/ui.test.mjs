@@ -594,6 +594,49 @@ test("what doesn't fit into 4 KiB can't be typed, in any language", async () => 
   assert.deepEqual([answers.q1.length, answers.q3.length > 0], [1000, true]);
 });
 
+test("a full field keeps its text and caret, and rejects only the new input", async () => {
+  const payload = { kind: "survey", questions: ["good", "bad"].map((id) => ({ id, type: "text", max: 1000, title: id })) };
+  const page = await open({ payload, nextStep: 2, data: { good: "あ".repeat(900) } });
+  const field = page.getByRole("textbox");
+  await field.fill("かきくけこ".repeat(200));
+  const full = await field.inputValue();
+  const state = () => field.evaluate(({ value, selectionStart }) => [value, selectionStart]);
+  await page.keyboard.press("Control+Home");
+  await page.keyboard.press("Delete");
+  await page.keyboard.insertText("新😀しい");
+  assert.deepEqual(await state(), [`新${full.slice(1)}`, 1]);
+  assert.equal(await page.getByRole("alert").textContent(), "Maximum length reached.");
+
+  const input = await page.context().newCDPSession(page);
+  await input.send("Input.imeSetComposition", { text: "にほん", selectionStart: 3, selectionEnd: 3 });
+  assert.deepEqual(await state(), [`新にほん${full.slice(1)}`, 4], "a composition is not interrupted");
+  await input.send("Input.insertText", { text: "日本" });
+  assert.deepEqual(await state(), [`新${full.slice(1)}`, 1]);
+});
+
+test("a waiting view obeys when, and appears in the page's current language with its messages", async () => {
+  const page = await open({ payload: TOAST });
+  await page.getByRole("region", { name: TOAST.title }).waitFor();
+  await page.evaluate(([survey, banner]) => {
+    offer(survey, { id: "survey" });
+    client.allows = ({ id }) => id === "allowed";
+    notice(banner, "notice");
+    deliveries.it.withdraw("withdrawn");
+    offer({ ...banner, title: "Allowed", slot: "bottom" }, { id: "allowed", priority: -1 });
+  }, [SURVEY, BANNER]);
+  await page.getByRole("region", { name: "Allowed" }).waitFor();
+  assert.deepEqual(await said(page), [["it", "shown"], ["allowed", "shown"]]);
+  assert.ok(await page.evaluate(() => deliveries.survey.isDeferred));
+
+  await page.evaluate(() => {
+    document.documentElement.lang = "de";
+    client.allows = () => true;
+  });
+  await page.getByRole("region", { name: BANNER.title }).waitFor();
+  await page.getByRole("region", { name: TITLE.de }).getByRole("button", { name: "Weiter" }).click();
+  assert.equal(await page.getByRole("alert").textContent(), "Bitte diese Frage beantworten.");
+});
+
 test("texts come in the person's language, written in its direction", async () => {
   const title = { en: "Hello", "pt-BR": "Olá", he: "שלום" };
   const page = await open({ payload: { kind: "toast", title, lang: "en" }, show: { lang: "he-IL" } });

@@ -96,6 +96,23 @@ test("the renderer finds the channel of each kind of host, and has no network or
   assert.doesNotMatch(HTML, /\b(fetch|WebSocket|XMLHttpRequest|sendBeacon|localStorage|sessionStorage|indexedDB|cookie)\b/);
 });
 
+test("the guard against a double tap stays under the finger when the WebView changes its height", async () => {
+  const host = await load();
+  const { page } = host;
+  await host.offer({ kind: "survey", questions: [MISSING, REASON] });
+  await page.getByRole("checkbox", { name: "Speed" }).tap();
+  const { x, y, width, height } = await page.getByRole("button", { name: "Next" }).boundingBox();
+  const before = page.viewportSize().height;
+  // The guard's timer must not end it, however slow the machine is.
+  await page.evaluate(() => void (window.setTimeout = () => 0));
+  await host.tap("Next");
+  await host.fit();
+  const shift = page.viewportSize().height - before;
+  assert.ok(shift < -48, `${shift} px`);
+  const target = await page.locator(".panel").evaluate((panel, point) => panel.getRootNode().elementFromPoint(...point).localName, [x + width / 2, y + height / 2 + shift]);
+  assert.equal(target, "section");
+});
+
 test("a survey reports each step, and its thank-you message outlives a withdraw", async () => {
   const host = await load();
   await host.offer(SURVEY, { revision: 2 });

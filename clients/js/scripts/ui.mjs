@@ -9,6 +9,7 @@ import { gzipSync } from "node:zlib";
 import { build, transform } from "esbuild";
 import { minify } from "terser";
 import uglify from "uglify-js";
+import { TARGETS } from "./browsers.mjs";
 import { internalNames } from "./mangle.mjs";
 import { externalPicker, pickerScript } from "./picker.mjs";
 import { rendererHtml } from "./webview.mjs";
@@ -26,7 +27,7 @@ const client = (external) => ({
 });
 
 async function cssLiteral(css) {
-  const { code } = await transform(css, { loader: "css", minify: true, target: ["chrome114", "safari16.4", "firefox115"] });
+  const { code } = await transform(css, { loader: "css", minify: true, target: TARGETS });
   return JSON.stringify(code.trim());
 }
 

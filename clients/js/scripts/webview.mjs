@@ -4,6 +4,7 @@
 import { createHash } from "node:crypto";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { TARGETS } from "./browsers.mjs";
 
 /**
  * @param {import("esbuild").Plugin} minifyStyles
@@ -16,7 +17,7 @@ export async function rendererHtml(minifyStyles) {
     bundle: true,
     minify: true,
     format: "iife",
-    target: ["chrome105", "safari16.4"],
+    target: TARGETS,
     charset: "utf8",
     legalComments: "none",
     write: false,

@@ -137,7 +137,7 @@ export const connect: Connect = (options) => {
           leave(key);
         },
       });
-      const belongs = !released.has(key) && (!options.when || guarded(() => options.when?.(shown.delivery)));
+      const belongs = !released.has(key) && engage.allows(shown.delivery);
       if (!belongs) setDeferred(message, true);
       if (!belongs || !resume(message)) continue;
       queue.delete(key);
@@ -276,9 +276,11 @@ export const connect: Connect = (options) => {
         setTimeout(listened, UNHEARD_MS);
       };
     },
+    allows: (delivery) => !options.when || !!guarded(() => options.when?.(delivery)),
     look() {
       released.clear();
       show();
+      emit("change");
     },
     setVisible(next) {
       visible = next;

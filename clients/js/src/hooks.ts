@@ -2,7 +2,7 @@
  * React hooks over a client. They connect only in effects, so never on a server. They need no DOM, and are the whole
  * `@engage/client/react` entry in React Native.
  */
-import { createContext, createElement, type ReactNode, useContext, useEffect, useMemo, useRef, useState, useSyncExternalStore } from "react";
+import { createContext, createElement, type ReactNode, useContext, useEffect, useInsertionEffect, useMemo, useRef, useState, useSyncExternalStore } from "react";
 import { failure, quiet } from "./error.ts";
 import { connect } from "./index.ts";
 import type { Delivery, Engage as Client, Notice, Options, State } from "./types.ts";
@@ -24,6 +24,7 @@ const NOBODY: Client = {
   ready: () => new Promise(nothing),
   on: () => nothing,
   track: () => quiet(Promise.reject(failure("unauthorized", "track: no user is signed in"))),
+  allows: () => false,
   look: nothing,
   setVisible: nothing,
   isVisible: () => false,
@@ -73,15 +74,20 @@ export function useConnect(options: PersonOptions): Client {
   useEffect(() => {
     latest.current = options;
   });
+  // A child may call `look` in an effect, and its effects run before this component's. Insertion effects run earlier.
+  const latestWhen = useRef(options.when);
+  useInsertionEffect(() => {
+    latestWhen.current = options.when;
+  });
   const { url, token, device, user } = options;
   const slot = useMemo(createSlot, [[url].flat().join(), token, device, user, round]);
   useEffect(() => {
     if (user === null) return undefined;
-    const { getToken, when } = latest.current;
+    const { getToken } = latest.current;
     const made = connect({
       ...latest.current,
       getToken: getToken && ((why) => latest.current.getToken?.(why)),
-      when: when && ((delivery) => latest.current.when?.(delivery) ?? true),
+      when: (delivery) => latestWhen.current?.(delivery) ?? true,
     });
     // Somebody else has signed in, and only their token tells.
     made.on("state", (state) => state.name === "closed" && state.code === "other_user" && setRound(round + 1));

@@ -36,7 +36,8 @@ export interface Options {
   show?: number | undefined;
   /**
    * Returns whether a delivery may be shown now. If false, the delivery waits without blocking others, even in its
-   * group. Called again when the client's state changes, and by {@link Engage.look}.
+   * group. Called again when the client's state changes, and by {@link Engage.look}. The built-in views also call it
+   * until a waiting view appears, and pass a notice in the form of a delivery. An open view stays open.
    */
   when?: ((delivery: Delivery) => boolean) | undefined;
   /**
@@ -92,6 +93,8 @@ export interface Engage {
   setVisible(visible: boolean | "page"): void;
   /** Whether the client counts as visible. Always false without an `offer` or `notice` listener. */
   isVisible(): boolean;
+  /** Returns the current result of `when`. If you queue deliveries yourself, call it just before you show one. */
+  allows(delivery: Delivery): boolean;
   /** Checks all waiting deliveries against `when` again. Call it after navigation, for example. */
   look(): void;
   /**
@@ -114,7 +117,7 @@ export interface Events {
   state: State;
   /** A delivery is ready to be shown. */
   offer: Delivery;
-  /** A notice arrived. Show it now or discard it. */
+  /** A notice arrived. Show it now or discard it. A repeat with the same ID and payload within a minute is ignored. */
   notice: Notice;
   /** A delivery must be removed from the screen. {@link Delivery.signal} is already aborted. */
   withdraw: Withdrawal;
@@ -130,7 +133,10 @@ export interface Events {
   confirm: Confirmed;
   /** An ack was permanently rejected, `track` failed, a token could not be obtained, or storage failed. */
   error: EngageError;
-  /** {@link Engage.deliveries} or {@link Engage.pending} changed. Useful for views that render the whole list. */
+  /**
+   * {@link Engage.deliveries} or {@link Engage.pending} changed, or {@link Engage.look} was called. Useful for views that
+   * render the whole list.
+   */
   change: undefined;
   /** A protocol message was sent or received. Tokens are redacted. Intended for debugging. */
   message: Traffic;

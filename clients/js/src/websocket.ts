@@ -36,9 +36,14 @@ export function openSocket({ WebSocket }: Found, url: string, events: WireEvents
       socket.close();
     }
   };
-  socket.onclose = ({ code, reason }) => events.closed(closeName(code), reason || "lost");
-  // Node 22 fires no close event after a failed handshake.
-  socket.onerror = () => events.closed("lost", "lost");
+  let cause: string | undefined;
+  socket.onclose = ({ code, reason }) => events.closed(closeName(code), reason || cause || "lost");
+  socket.onerror = async (event) => {
+    // React Native has the cause in the close event that follows. Node 22 fires none after a failed handshake.
+    cause = (event as Partial<ErrorEvent> | undefined)?.message;
+    await 0;
+    socket.onclose?.({ code: 1006, reason: "" });
+  };
   return {
     send(messages) {
       if (messages[0]) socket.send(JSON.stringify(messages[1] ? messages : messages[0]));

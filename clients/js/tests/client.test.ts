@@ -925,6 +925,17 @@ describe("the rest", () => {
     assert.ok(client.told.includes("notice flash"));
   });
 
+  test("a repeated notice is ignored for a minute after the first", async () => {
+    const client = await world.connect().open();
+    const counts = [];
+    for (let round = 0; round < 3; round++) {
+      world.server.notice("ann", "flash", { text: "now" });
+      await world.clock.pass(40_000);
+      counts.push(client.told.filter((event) => event === "notice flash").length);
+    }
+    assert.deepEqual(counts, [1, 1, 2]);
+  });
+
   test("visibility is said when it changes, and in the hello", async () => {
     const client = await world.connect({ visible: false }).open();
     world.server.publish("ann", survey);

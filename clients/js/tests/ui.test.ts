@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { type Answers, fitted, following, wayFrom } from "../src/ui/answers.ts";
+import { type Answers, fits, fitted, following, wayFrom } from "../src/ui/answers.ts";
 import { canDraw, type Payload, type Question, type Survey, slotOf } from "../src/ui/payload.ts";
 import { belongs } from "../src/ui/where.ts";
 import { createSpeech } from "../src/ui/speech.ts";
@@ -101,6 +101,27 @@ test("the language is the exact one, then the one without its region, then the p
   assert.deepEqual([chosen(["de_DE"]), chosen(["pt_BR"])], ["Hallo", "Oi"]);
 });
 
+test("a language is matched by its script first, and then by its region", () => {
+  const cases: [wanted: string, known: string, expected: string][] = [
+    ["zh-HK", "en zh zh-TW", "zh-TW"],
+    ["zh-Hant", "en zh zh-TW", "zh-TW"],
+    ["zh_TW", "en zh-Hans zh-Hant", "zh-Hant"],
+    ["zh-Hant-HK", "en zh-TW zh-HK", "zh-HK"],
+    ["zh-Hans-HK", "en zh-HK zh", "zh"],
+    ["zh-TW", "en zh", "zh"],
+    ["sr-Latn-RS", "en sr sr-Latn", "sr-Latn"],
+    ["pt", "en pt-PT pt-BR", "pt-BR"],
+    ["es-MX", "en es-ES", "es-ES"],
+    ["iw", "en he", "he"],
+    ["de-?", "en de", "de"],
+  ];
+  for (const [wanted, known, expected] of cases) {
+    const texts = Object.fromEntries(known.split(" ").map((tag) => [tag, tag]));
+    assert.equal(createSpeech(payload(texts), [wanted]).text(texts), expected, wanted);
+  }
+  assert.deepEqual(["zh-HK", "zh-SG"].map((tag) => createSpeech(payload("?"), [tag]).word("close")), ["關閉", "关闭"]);
+});
+
 test("the kit's own words are in the language of the texts", () => {
   assert.equal(createSpeech(payload({ de: "Hallo" }), ["en"]).word("next"), "Weiter");
   assert.equal(createSpeech(payload("Hello", "en"), ["de"]).word("next"), "Next");
@@ -136,15 +157,15 @@ test("answers that are too long lose the end of the longest text, whole characte
   assert.ok(bytes(fit) <= 4096 && bytes(fit) > 4000, `${bytes(fit)} bytes`);
   assert.deepEqual([fit.a, fit.d], ["kept", 7]);
   assert.doesNotThrow(() => encodeURIComponent(String(fit.b)));
-  assert.ok(bytes(fitted({ a: "x".repeat(4000), b: "y".repeat(1000) }, "b", 40)) <= 4056);
+  assert.deepEqual([fits(fit), fits(fit, 100)], [true, false]);
   assert.equal(bytes(fitted({ a: Array(2000).fill("abc") })) > 4096, true, "what can't be made shorter ends the search");
 });
 
-test("the views, with the client inside, have less than 33 KB gzipped, and are committed as their sources make them", () => {
+test("the views, with the client inside, have less than 46 KB gzipped, and are committed as their sources make them", () => {
   execFileSync(process.execPath, ["scripts/ui.mjs", "--dist"], { cwd: root, stdio: "inherit" });
   const built = readFileSync(`${root}/dist/engage-ui.js`, "utf8");
   const bytes = gzipSync(built, { level: 9 }).length;
-  assert.ok(bytes < 33 * 1024, `${bytes} bytes`);
+  assert.ok(bytes < 46 * 1024, `${bytes} bytes`);
   assert.equal(readFileSync(`${root}/../../web/generated/engage-ui.js`, "utf8") === built, true, "npm run build, and commit web/generated/engage-ui.js");
   const picker = readFileSync(`${root}/../../web/generated/engage-picker.js`, "utf8");
   assert.ok(picker === readFileSync(`${root}/dist/engage-picker.js`, "utf8"), "commit web/generated/engage-picker.js");

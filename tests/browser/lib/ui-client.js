@@ -12,6 +12,7 @@ window.client = {
     listeners.add(one);
     return () => listeners.delete(one);
   },
+  allows: () => true,
   isVisible: () => !document.hidden,
   state: { name: "open" },
 };

@@ -12,14 +12,15 @@ const MAX_BYTES = 4096;
 
 const sizeOf = (answers: Answers): number => new TextEncoder().encode(JSON.stringify(answers)).length;
 
-/**
- * Answers that the server takes. What is too long loses its end: the text named by `id`, or else always the longest. `spare`: so many bytes are left for what is still to be asked.
- */
-export function fitted(answers: Answers, id?: string, spare = 0): Answers {
+/** Returns whether the server accepts the answers, with `spareBytes` left for later questions. */
+export const fits = (answers: Answers, spareBytes = 0): boolean => sizeOf(answers) + spareBytes <= MAX_BYTES;
+
+/** Shortens the longest texts until the server accepts the answers. This is the last resort if choices overflow. */
+export function fitted(answers: Answers): Answers {
   const fit = { ...answers };
   const lengthOf = (key: string): number => (typeof fit[key] === "string" ? (fit[key] as string).length : 0);
-  for (let excess; (excess = sizeOf(fit) + spare - MAX_BYTES) > 0; ) {
-    const key = id ?? Object.keys(fit).reduce((one, other) => (lengthOf(other) > lengthOf(one) ? other : one));
+  for (let excess; (excess = sizeOf(fit) - MAX_BYTES) > 0; ) {
+    const key = Object.keys(fit).reduce((one, other) => (lengthOf(other) > lengthOf(one) ? other : one));
     if (!lengthOf(key)) break;
     // A character has six bytes at most, and one that is written as two halves keeps both or none.
     fit[key] = (fit[key] as string).slice(0, -Math.ceil(excess / 6)).replace(/[\uD800-\uDBFF]$/, "");

@@ -1,10 +1,13 @@
 /**
  * Positions a tour's card and ring.
  */
-import { type Box, viewport } from "./sight.ts";
+import { type Box, paintableArea, viewport } from "./sight.ts";
 
 /** Distances in pixels: from the card to the target, from the card to the viewport edge, and from ring to target. */
 const [GAP, EDGE, RING] = [14, 12, 6];
+
+/** In a lower area, the card's buttons would leave no room for its text, so the whole card scrolls. */
+const CRAMPED_HEIGHT = 200;
 
 /**
  * Puts the card below `anchor`, or else above it, beside it or over its lower end. Without an anchor, centers the card.
@@ -16,7 +19,9 @@ export function place(card: HTMLElement, ring: HTMLElement, anchor?: Box, highli
   // Boxes are measured in viewport pixels, but the page's CSS `zoom` scales the lengths that are set here.
   const scale = origin.width / layer.offsetWidth || 1;
   const px = (length: number): string => `${length / scale}px`;
-  const view = viewport();
+  // Without the Popover API, the layer cannot escape a transformed dialog, so the card must fit into that dialog.
+  const view = paintableArea(layer) ?? viewport();
+  card.classList.toggle("cramped", view.height < CRAMPED_HEIGHT);
   card.style.maxWidth = px(view.width - 2 * EDGE);
   card.style.maxHeight = px(view.height - 2 * EDGE);
 

@@ -107,15 +107,14 @@ export function stored(question: Question, speech: Speech, answers: Answers): An
   return { [question.id]: parseNumber(text, numberLangs(speech)) ?? text };
 }
 
-/** What is wrong with the answer; empty where nothing is. What is missing in a field the browser says, in its own words. */
+/** Returns what is wrong with the answer, or an empty string. The browser's own messages are in the wrong language. */
 export function fault(question: Question, speech: Speech, form: HTMLFormElement, answer: Answer): string {
   const { type, optional, min, max } = question;
   const wrong = form.querySelector<HTMLInputElement>("input:invalid,textarea:invalid");
-  if (wrong) return wrong.validationMessage;
+  if (wrong?.validity.typeMismatch) return `${speech.word("format")} (name@example.com)`;
+  if (wrong) return speech.word(wrong.validity.tooLong ? "full" : "required");
   if (asksNumber(question) && typeof answer === "string" && !parseNumber(answer, numberLangs(speech))) {
-    // The browser's own message for a wrong format, as for the other fields, followed by valid spellings.
-    const { validationMessage } = make("input", { pattern: "0", value: "1" });
-    return `${validationMessage} (${suggestNumbers(answer, speech.lang).join(" / ")})`;
+    return `${speech.word("format")} (${suggestNumbers(answer, speech.lang).join(" / ")})`;
   }
   const count = Array.isArray(answer) ? answer.length : 0;
   const least = Math.max(Number(min) || 0, optional ? 0 : 1);

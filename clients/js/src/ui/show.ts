@@ -6,6 +6,7 @@ import type { Answers } from "./answers.ts";
 import { linkSchemes, make } from "./dom.ts";
 import { isolateViews } from "./events.ts";
 import { isPicker, loadPicker } from "./load-picker.ts";
+import { asDelivery, NOTICE_WAIT_MS } from "./notice.ts";
 import { containerFor, mustYield } from "./overlays.ts";
 import { createHost, createPanel, type Panel } from "./panel.ts";
 import { canDraw, type Payload, pushesPage, type Slot, slotOf } from "./payload.ts";
@@ -28,6 +29,8 @@ interface Item {
   readonly delivery: Delivery;
   readonly panel: Panel;
   readonly view: View;
+  /** Whether the user's languages have changed since the view was drawn. */
+  isOutdated(): boolean;
   /** It was on the screen already. */
   wasSeen?: boolean;
   /** Since when its person is done with it. */
@@ -50,9 +53,6 @@ const PAUSED_MS = 2000;
 
 /** A page that takes so long to load is taken as it is. */
 const LOADED_AFTER_MS = 3000;
-
-/** What is not repeated is worthless late: it waits no longer for its place. */
-const LATE_MS = 60_000;
 
 /** A view in progress keeps its group's turn for this long without its page or target, which may still be loading. */
 const DEFER_AFTER_MS = 2000;
@@ -111,7 +111,7 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
   /** It doesn't come again to who leaves its page. A tour goes on elsewhere. */
   const isOver = ({ delivery, view }: Item): boolean => !!view.isDone || (delivery.state === "completed" && (delivery.payload as Payload).kind !== "tour");
 
-  /** Frees the group of a view whose page or target is missing. */
+  /** Frees the group of a view whose page or target is missing, or that `when` holds back. */
   const deferIfMissing = (item: Item, isMissing: boolean): void => {
     const missing = item.view.missingStep?.(isMissing && engage.isVisible() && path());
     if (!isMissing) return void (item.missingAt = undefined);
@@ -139,8 +139,9 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
         open(item, parent, modal);
       } else panel.close();
     }
-    for (const item of all) deferIfMissing(item, !item.panel.isOpen && !item.view.spot(here));
-    const isWaitedFor = (one: Item): boolean => all.some((item) => !item.panel.isOpen && slotAt(item) === slotAt(one) && !!item.view.spot(here));
+    const spotFor = ({ view, delivery }: Item): Element | undefined => (engage.allows(delivery) ? view.spot(here) : undefined);
+    for (const item of all) deferIfMissing(item, !item.panel.isOpen && !spotFor(item));
+    const isWaitedFor = (one: Item): boolean => all.some((item) => !item.panel.isOpen && slotAt(item) === slotAt(one) && !!spotFor(item));
     const read = all.find((item) => item.view.isDone && Date.now() - (item.doneAt ??= Date.now()) >= THANKED_MS && isWaitedFor(item));
     // That looks again.
     if (read) return remove(read.delivery);
@@ -151,13 +152,14 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
       // Another device may have shown it meanwhile.
       if (!item.wasSeen && engage.state.name !== "open") continue;
       const slot = slotAt(item);
-      const parent = item.panel.isOpen || taken.has(slot) ? undefined : item.view.spot(here);
+      const parent = item.panel.isOpen || taken.has(slot) ? undefined : spotFor(item);
       if (!parent || (modal && modal !== parent) || isBarred(item.view.about?.())) continue;
       if (mustYield(containerFor(parent, item.view.about?.()), item.view.about?.(), modal)) continue;
       // It would take the screen from under the person's hands.
       if (slot === "center" && (isAnswering || (!item.wasSeen && Date.now() - typedAt < PAUSED_MS))) continue;
       if (!item.delivery.resume()) continue;
       taken.add(slot);
+      if (item.isOutdated()) item.view.draw();
       open(item, parent, modal);
     }
   };
@@ -203,12 +205,14 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
     });
     if (!canDraw(payload)) return other?.(delivery);
     if (engage.state.name === "open") for (const scheme of engage.state.linkSchemes ?? []) linkSchemes.add(scheme);
-    const speech = (of: Payload) => createSpeech(of, languages(lang));
+    let drawnIn: readonly string[];
+    const speech = (of: Payload) => createSpeech(of, (drawnIn = languages(lang)));
+    const isOutdated = (): boolean => `${drawnIn}` !== `${languages(lang)}`;
     const panel = createPanel(payload.kind === "tour" ? "tour" : slotOf(payload), speech(payload), false, () => view.close(), look);
     const draft = kept?.key === keyOf(delivery) ? kept.draft : undefined;
     const view = createView({ subject: delivery, panel, isPreview: false, draft, speech, over: () => remove(delivery), look, announce: () => announce(panel) });
     view.draw();
-    items.set(delivery, (item = { delivery, panel, view }));
+    items.set(delivery, (item = { delivery, panel, view, isOutdated }));
     delivery.on("resume", look);
     delivery.on("progress", () => items.get(delivery) === item && view.progress?.());
     delivery.signal.addEventListener("abort", () => view.isDone || remove(delivery), { once: true });
@@ -218,14 +222,11 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
   };
 
   /** It has ended by being shown, and nothing else is told of it: a survey's answers would reach nobody. */
-  const takeNotice = ({ payload, seen }: Notice): void => {
-    if (!canDraw(payload) || payload.kind === "survey") return;
-    const none = (): void => {};
-    const { signal } = new AbortController();
-    const said = { on: () => none, shown: seen, setVisible: none, defer: none, resume: () => true, complete: none, dismiss: none, close: none };
-    const delivery = { payload, priority: 0, nextStep: 1, settleOn: "shown", state: "completed", signal, ...said } as unknown as Delivery;
+  const takeNotice = (notice: Notice): void => {
+    if (!canDraw(notice.payload) || notice.payload.kind === "survey") return;
+    const delivery = asDelivery(notice, () => {});
     take(delivery);
-    setTimeout(() => items.get(delivery)?.wasSeen || remove(delivery), LATE_MS);
+    setTimeout(() => items.get(delivery)?.wasSeen || remove(delivery), NOTICE_WAIT_MS);
   };
 
   const typed = (): void => {

@@ -67,8 +67,11 @@ function clipOf(clipper: Element, growX = 0, growY = 0): Box {
   return new DOMRect(left - x, top - y, width + 2 * x, height + 2 * y);
 }
 
-const clippedBox = (element: Element): Box | undefined =>
-  clippersOf(element)[0].reduce((box, clipper) => intersect(box, clipOf(clipper)), intersect(boxOf(element), viewport()));
+/** Returns the part of the viewport in which an element's ancestors let it paint. */
+export const paintableArea = (element: Element): Box | undefined =>
+  clippersOf(element)[0].reduce<Box | undefined>((box, clipper) => intersect(box, clipOf(clipper)), viewport());
+
+const clippedBox = (element: Element): Box | undefined => intersect(paintableArea(element), boxOf(element));
 
 const hasFill = ({ backgroundColor, backgroundImage, backdropFilter }: CSSStyleDeclaration): boolean =>
   !/^rgba\(.*, 0\)$|\/ 0\)$/.test(backgroundColor) || backgroundImage !== "none" || (backdropFilter || "none") !== "none";

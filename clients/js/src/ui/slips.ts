@@ -109,6 +109,7 @@ export function createGuard(element: HTMLElement, isDrawn: () => boolean, drawn:
     spent = cause;
     style.setProperty("--click-x", `${cause.clientX}px`);
     style.setProperty("--click-y", `${cause.clientY}px`);
+    style.setProperty("--click-bottom", `${innerHeight - cause.clientY}px`);
     classList.add("shielded");
     shieldedBy = cause;
     setTimeout(() => {

@@ -49,6 +49,8 @@ dialog::backdrop { background: rgb(14 17 30 / .5); }
 /* A tour: a card and a frame on a layer that lets everything through. */
 .layer { position: fixed; inset: 0; z-index: 2147483000; width: 100%; height: 100%; max-width: none; max-height: none; margin: 0; border: 0; padding: 0; background: none; overflow: visible; pointer-events: none; }
 .card { inset: auto; width: min(360px, 100vw - 24px); }
+.cramped { overflow: auto; }
+.cramped > * { flex: none; }
 .ring { position: fixed; border-radius: var(--small); box-shadow: 0 0 0 2px var(--accent), 0 0 0 200vmax rgb(14 17 30 / .42); }
 .count { font-size: 13px; color: var(--muted); font-variant-numeric: tabular-nums; }
 :host([inline]) .layer { position: static; height: auto; }

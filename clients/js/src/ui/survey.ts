@@ -1,8 +1,9 @@
 /**
  * A survey: one question at a time, each a step. What was answered is said with every step, so that another device can go on with it.
  */
-import { type Answer, type Answers, fitted, following, wayFrom } from "./answers.ts";
+import { type Answer, type Answers, fits, fitted, following, wayFrom } from "./answers.ts";
 import { make, redraw } from "./dom.ts";
+import { limitEdit } from "./field-limit.ts";
 import { formatNumber } from "./numbers.ts";
 import type { Question, Survey } from "./payload.ts";
 import { asksNumber, controls, fault, numberLangs, read, stored } from "./questions.ts";
@@ -129,6 +130,11 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     const clicked = (): void => goOn(speech, { [id]: "clicked" });
     const label = speech.text(question.button);
     const forward = speech.word(isLast ? "send" : "next");
+    const hasRoom = (spareBytes?: number): boolean => {
+      const all = answers(speech);
+      take(read(question, form), all);
+      return fits(all, spareBytes);
+    };
     const submit = (event: Event): void => {
       event.preventDefault();
       // Blanks around a text say nothing, and are no answer.
@@ -137,22 +143,23 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
         if (words !== field.value) field.value = words;
       }
       const answer = type === "info" ? { [id]: isLink ? null : "clicked" } : read(question, form);
-      error.textContent = fault(question, speech, form, answer[id] as Answer);
+      // The text may have been typed before the user went back and made another answer longer.
+      const isTooLong = !!form.querySelector<HTMLInputElement>(".field:not([hidden])")?.value && !hasRoom();
+      error.textContent = isTooLong ? speech.word("full") : fault(question, speech, form, answer[id] as Answer);
       if (!error.textContent) return goOn(speech, stored(question, speech, answer));
-      (form.querySelector<HTMLElement>("input:invalid,textarea:invalid") ?? form.querySelector("input"))?.focus();
+      (form.querySelector<HTMLElement>("input:invalid,textarea:invalid") ?? form.querySelector<HTMLElement>("input,textarea"))?.focus();
       // On a low screen all of it scrolls.
       error.scrollIntoView({ block: "nearest" });
     };
-    /** What the server would not take can't be typed. */
-    const shorten = ({ target }: Event): void => {
-      error.textContent = "";
-      const field = target as HTMLInputElement;
-      if (!field.classList.contains("field")) return;
-      const key = field.name === "own" ? `${id}.other` : id;
-      const all = answers(speech);
-      const spare = SPARE_BYTES * questions().filter((one, index) => index > at && !(one.id in all)).length;
-      const fit = fitted({ ...all, [id]: null, [key]: field.value }, key, spare)[key] as string;
-      if (fit !== field.value) field.value = fit;
+    /** Rejects input that the server would not accept. */
+    const edited = (event: InputEvent): void => {
+      const field = event.composedPath()[0] as HTMLInputElement;
+      if (event.isComposing) return;
+      const earlier = answers(speech);
+      const later = questions().filter((one, index) => index > at && !(one.id in earlier));
+      const spareBytes = later.reduce((sum, one) => sum + one.id.length + SPARE_BYTES, 0);
+      const isFull = field.matches(".field") && limitEdit(field, () => hasRoom(spareBytes));
+      error.textContent = isFull ? speech.word("full") : "";
     };
     const back = (): void => {
       take(typed(), known);
@@ -164,7 +171,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     const values = isStoredNumber ? { [id]: formatNumber(given[id] as string, numberLangs(speech)) } : known;
     const form = make(
       "form",
-      { novalidate: true, submit, input: shorten },
+      { novalidate: true, submit, input: edited, compositionend: edited },
       make(
         "div",
         { class: "body" },

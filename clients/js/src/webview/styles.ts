@@ -29,6 +29,8 @@ const CSS = `
 .top { border-width: var(--top) var(--right) 1px var(--left); border-bottom-color: var(--line); }
 .bottom { border-width: 1px var(--right) var(--bottom) var(--left); border-top-color: var(--line); }
 .top > .line .body, .bottom > .line .body { max-height: 100%; }
+/* These WebViews grow and shrink at their top edge, so only the distance from the bottom follows the finger. */
+:is(.bottom, .corner).shielded::after { top: auto; bottom: var(--click-bottom); }
 
 .body, .center .body { padding: 16px 16px 4px; }
 .foot, .center .foot { flex: none; padding: 10px 16px 14px; }

@@ -1,0 +1,32 @@
+/**
+ * Limits a text field as `maxlength` does, but by any rule: a full field rejects new input and keeps its earlier text.
+ */
+
+type Field = HTMLInputElement | HTMLTextAreaElement;
+
+/** The text of each field after its last edit. */
+const accepted = new WeakMap<Field, string>();
+
+/**
+ * Removes as much of the latest edit as is needed for `fits` to return true, and returns whether it removed anything.
+ * Do not call it while an input method is composing, because changing the value ends the composition.
+ */
+export function limitEdit(field: Field, fits: () => boolean): boolean {
+  const before = accepted.get(field) ?? field.defaultValue;
+  const { value, selectionEnd: caret } = field;
+  if (caret === null) {
+    // An email field does not reveal its caret, so the whole edit is undone.
+    if (value.length > before.length && !fits()) field.value = before;
+  } else {
+    // The inserted text ends at the caret.
+    let start = 0;
+    while (start < before.length - (value.length - caret) && before[start] === value[start]) start++;
+    for (let end = caret; end > start && !fits(); ) {
+      const from = end - ((value.codePointAt(end - 2) ?? 0) > 0xffff ? 2 : 1);
+      field.setRangeText("", from, end, "end");
+      end = from;
+    }
+  }
+  accepted.set(field, field.value);
+  return field.value !== value;
+}
