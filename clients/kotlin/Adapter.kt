@@ -1,6 +1,7 @@
 // Connects the client to the conformance suite. tests/conformance/README.md describes the commands and events.
 package engage
 
+import org.json.JSONArray
 import org.json.JSONObject
 import java.io.File
 import java.net.URLEncoder
@@ -22,8 +23,9 @@ private fun emit(event: String, fields: JSONObject = JSONObject()) = println(JSO
 
 private class Adapter(private val tokenFile: String) : App {
     val offers = ConcurrentHashMap<String, JSONObject>()
+    @Volatile var heldBack = listOf<String>()
     override fun token() = File(tokenFile).readText()
-    override fun canShow(offer: JSONObject) = true
+    override fun canShow(offer: JSONObject) = offer.getString("id") !in heldBack
     override fun show(offer: JSONObject) {
         offers[offer.getString("id")] = offer
         emit("show", offer)
@@ -31,7 +33,7 @@ private class Adapter(private val tokenFile: String) : App {
     override fun change(offer: JSONObject, message: JSONObject) = emit("update", offer)
     override fun hide(offer: JSONObject) = emit("hide", offer)
     override fun stateChanged(state: State) = emit("state", JSONObject().put("state", state.name.lowercase()))
-    override fun error(code: String, message: String) = System.err.println("$code: $message")
+    override fun error(code: String, message: String) = emit("error", JSONObject().put("code", code).put("message", message))
 }
 
 fun main() {
@@ -54,9 +56,13 @@ fun main() {
             "ack" -> current.ack(offer(), command.getInt("step"), command.opt("data"))
             "dismiss" -> current.dismiss(offer(), command.opt("data"))
             "close_view" -> current.finish(offer())
+            "hold_back" -> {
+                adapter.heldBack = command.getJSONArray("ids").let { ids -> List(ids.length(), ids::getString) }
+                current.look()
+            }
             else -> error("unknown command $name")
         }.get()
-        emit("done")
+        emit("done", JSONObject().put("extensions", JSONArray(listOf("hold_back", "errors"))))
     }
     exitProcess(0)
 }

@@ -39,6 +39,7 @@ enum class State { OPEN, OFFLINE, CLOSED }
 interface App {
     /** Returns a token for the client's user, or null if the user is signed out. It may block or throw. */
     fun token(): String?
+    /** Called just before a view opens. Call `look` on the client when the result changes. */
     fun canShow(offer: JSONObject): Boolean
     /** Shows an offer. Call `finish` on the client when its view has closed. */
     fun show(offer: JSONObject)
@@ -82,6 +83,7 @@ class EngageClient(private val url: String, user: String, private val context: J
     private var bye: JSONObject? = null
     private var heartbeatMs = 0L
     private var failures = 0
+    private var failedAttempts = 0
     private var timedOutAt = 0L
     private var isInBackground = true
 
@@ -114,6 +116,9 @@ class EngageClient(private val url: String, user: String, private val context: J
         if (onScreen === offer) onScreen = null
         showNext()
     }
+
+    /** Asks `App.canShow` again (C43). */
+    fun look() = submit(::showNext)
 
     private fun submit(action: () -> Unit): Future<*> = CompletableFuture.runAsync({ guarded(action) }, thread)
 
@@ -241,9 +246,9 @@ class EngageClient(private val url: String, user: String, private val context: J
             override fun onOpen(webSocket: WebSocket, response: Response) = ifCurrent(webSocket, ::sendHello)
             override fun onMessage(webSocket: WebSocket, text: String) = ifCurrent(webSocket) { receive(text) }
             override fun onClosing(webSocket: WebSocket, code: Int, reason: String) = ifCurrent(webSocket) { closed(code) }
-            override fun onFailure(webSocket: WebSocket, t: Throwable, response: Response?) = ifCurrent(webSocket, ::retryLater)
+            override fun onFailure(webSocket: WebSocket, t: Throwable, response: Response?) = ifCurrent(webSocket) { failed(t.toString()) }
         })
-        setTimer("welcome", 10_000) { timedOutAt = System.currentTimeMillis(); retryLater() }
+        setTimer("welcome", 10_000) { timedOutAt = System.currentTimeMillis(); failed("no response") }
     }
 
     private fun sendHello() { // C8
@@ -274,6 +279,7 @@ class EngageClient(private val url: String, user: String, private val context: J
 
     private fun welcome(message: JSONObject) { // C9
         cancelTimer("welcome")
+        failedAttempts = 0
         heartbeatMs = message.getLong("heartbeat_ms")
         linkSchemes = message.optJSONArray("link_schemes") ?: JSONArray()
         setTimer("stable", 5_000) { failures = 0 }
@@ -294,6 +300,11 @@ class EngageClient(private val url: String, user: String, private val context: J
         val isOwnHello = code == "replaced" && System.currentTimeMillis() - timedOutAt < 60_000 // C31
         if (isOwnHello) timedOutAt = 0
         if (closeCode in setOf(4400, 4403, 4409) && !isOwnHello) stop(code) else retryLater() // C30
+    }
+
+    private fun failed(cause: String) {
+        if (heartbeatMs == 0L && ++failedAttempts == 5) app.error("cannot_connect", "cannot connect to $url: $cause") // C44
+        retryLater()
     }
 
     private fun retryLater() { // C27

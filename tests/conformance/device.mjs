@@ -20,6 +20,8 @@ export async function startDevice(command, nodeUrl) {
 class Device {
   /** The connection state that the adapter reported last. */
   state;
+  /** The optional rules that the adapter can be tested for. */
+  extensions = [];
   /** Every command and event, for the report of a failure. */
   log = [];
   #command;
@@ -45,7 +47,8 @@ class Device {
     if (!this.#process) this.#spawn();
     this.state = undefined;
     const files = { token_file: join(this.#folder, user), storage: join(this.#folder, "storage") };
-    await this.run("sign_in", { url: this.proxy.url, user, ...files });
+    const done = await this.run("sign_in", { url: this.proxy.url, user, ...files });
+    this.extensions = done.extensions ?? [];
   }
 
   /** Sends a command, and waits until the adapter has carried it out. */
@@ -53,7 +56,7 @@ class Device {
     const line = JSON.stringify({ command, ...fields });
     this.log.push(`> ${line.slice(0, 300)}`);
     this.#process.stdin.write(`${line}\n`);
-    await this.next("done");
+    return this.next("done");
   }
 
   /** Removes and returns the oldest event of a type. */

@@ -22,6 +22,8 @@ function fileStore(folder) {
   };
 }
 
+export const report = ({ code, message }) => emit("error", { code, message });
+
 /** Reports a client's events. */
 export function observe(engage) {
   const describe = ({ id, nextStep, data, payload }) => ({ id, step: nextStep, data, payload });
@@ -31,22 +33,24 @@ export function observe(engage) {
     emit("show", describe(delivery));
   });
   for (const name of ["update", "progress"]) engage.on(name, (delivery) => emit("update", describe(delivery)));
+  engage.on("notice", ({ id, payload }) => emit("notice", { id, payload }));
   engage.on("withdraw", ({ delivery }) => emit("hide", { id: delivery.id }));
 }
 
-/** Carries out commands until stdin closes. `app` has the methods `signIn`, `background` and `foreground`. */
+/** Carries out commands until stdin closes. `app` has `extensions`, `signIn`, `setWhen`, `background` and `foreground`. */
 export async function serve(app) {
   for await (const line of createInterface(process.stdin)) {
-    const { command, id, step, data, url, user, token_file, storage } = JSON.parse(line);
+    const { command, id, ids, step, data, url, user, token_file, storage } = JSON.parse(line);
     const delivery = deliveries.get(id);
     if (command === "sign_in") await app.signIn({ url, user, getToken: () => readFileSync(token_file, "utf8"), storage: fileStore(storage) });
     else if (command === "ack") delivery.step(step, data);
     else if (command === "dismiss") delivery.dismiss(data);
     else if (command === "close_view") delivery.close();
+    else if (command === "hold_back") await app.setWhen((one) => !ids.includes(one.id));
     else await app[command]();
     // The store finishes its writes within microtasks.
     await nextTurn();
-    emit("done");
+    emit("done", command === "sign_in" && { extensions: app.extensions });
   }
   process.exit(0);
 }

@@ -1,4 +1,4 @@
-// Checks a client against the basic profile of docs/reference/client-protocol.md. See README.md.
+// Checks a client against the rules of docs/reference/client-protocol.md. See README.md.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -135,7 +135,7 @@ function scenario(name, run, startServer) {
     const server = startServer ? await startServer() : sharedNode;
     const device = await startDevice(command, server.url ?? server.urls[0]);
     try {
-      await run(new Scenario(server, device), device);
+      await run(new Scenario(server, device), device, context);
     } catch (error) {
       context.diagnostic(`commands (>), events (<) and stderr (!):\n${device.log.join("\n")}`);
       throw error;
@@ -146,8 +146,18 @@ function scenario(name, run, startServer) {
   });
 }
 
+/** A scenario that starts signed in, and is skipped unless the adapter lists `extension`. */
+function extensionScenario(extension, name, run) {
+  scenario(name, async (s, device, context) => {
+    await s.signIn();
+    if (!device.extensions.includes(extension)) return context.skip(`the adapter does not list "${extension}"`);
+    await device.waitForState("open");
+    await run(s, device);
+  });
+}
+
 // Most scenarios spend their time waiting for the client's timers.
-describe("basic profile", { concurrency: 6 }, () => {
+describe("client protocol", { concurrency: 6 }, () => {
   before(async () => {
     sharedNode = await startNode({ settings: SETTINGS });
   });
@@ -362,6 +372,44 @@ describe("basic profile", { concurrency: 6 }, () => {
     await device.signIn(s.user);
     await until("the first attempt", () => device.proxy.accepted > 0, DEADLINE_MS);
     device.setToken(s.user, s.tokenFor(s.user));
+    await s.expectNothingToShow();
+  });
+
+  extensionScenario("notices", "C42: a repeated notice is shown once, also after a reconnect", async (s, device) => {
+    const send = async (id, text) => {
+      await until("the device is connected", async () => (await s.connectedDevices()).length > 0);
+      await s.server.api.publish(s.user, { id, payload: { text }, mode: "fire_and_forget" });
+    };
+    const expectNotice = async (id, text) => assert.deepEqual(await device.next("notice"), { event: "notice", id, payload: { text } });
+    await send("export", "ready");
+    await send("export", "ready");
+    await send("import", "ready");
+    await expectNotice("export", "ready");
+    await expectNotice("import", "ready");
+    await device.goOffline();
+    await until("the device has disconnected", async () => (await s.connectedDevices()).length === 0);
+    device.proxy.set("none");
+    await device.waitForState("open");
+    await send("export", "ready");
+    await send("export", "failed");
+    await expectNotice("export", "failed");
+  });
+
+  extensionScenario("hold_back", "C43: a delivery that the app holds back appears when the app allows it", async (s, device) => {
+    await device.run("hold_back", { ids: [s.survey] });
+    await s.putSurvey();
+    await s.waitForDelivery("offered");
+    await s.expectNothingToShow();
+    await device.run("close_view", { id: "marker" });
+    await device.run("hold_back", { ids: [] });
+    await device.expectShow(s.survey);
+  });
+
+  extensionScenario("errors", "C44: rejected attempts are reported with their URL and status", async (s, device) => {
+    device.proxy.set("portal");
+    const { message } = await device.next("error");
+    assert.ok(message.includes(device.proxy.url) && /\b403\b/.test(message), message);
+    device.proxy.set("none");
     await s.expectNothingToShow();
   });
 

@@ -3,9 +3,9 @@
  */
 import { createContext, type ReactNode, useCallback, useEffect, useMemo, useRef } from "react";
 import { AppState, Platform } from "react-native";
-import { failure } from "../../js/src/error.ts";
 import { EngageProvider as ClientProvider, useConnect } from "../../js/src/hooks.ts";
 import type { EngageError, Environment, Options, Store } from "../../js/src/types.ts";
+import { reportConnectionErrors } from "./connection-errors.ts";
 import { followLifecycle } from "./lifecycle.ts";
 import { belongsOn, showOnlyFor } from "./screens.ts";
 import { adaptStore, type MmkvStore } from "./storage.ts";
@@ -56,14 +56,7 @@ export function EngageProvider(props: EngageProviderProps): ReactNode {
 
   useEffect(() => followLifecycle(engage), [engage]);
   useEffect(() => engage.on("error", report), [engage, report]);
-  useEffect(
-    () =>
-      engage.on("state", (state) => {
-        if (state.name !== "closed" || state.code === "closed" || state.code === "other_user") return;
-        report(failure(state.code, `the client has closed: ${state.reason}`));
-      }),
-    [engage, report],
-  );
+  useEffect(() => reportConnectionErrors(engage, report), [engage, report]);
   useEffect(() => {
     showOnlyFor(engage, screen);
     return engage.on("update", () => showOnlyFor(engage, screen));

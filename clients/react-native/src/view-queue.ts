@@ -3,22 +3,22 @@
  */
 import { Keyboard } from "react-native";
 import type { Delivery, Engage, Notice } from "../../js/src/types.ts";
+import { asDelivery, NOTICE_WAIT_MS } from "../../js/src/ui/notice.ts";
 import { type Draft, isRenderable, type ViewEvent } from "../../js/src/webview/bridge.ts";
 import { keyOf } from "../../js/src/wire.ts";
 import { belongsOn } from "./screens.ts";
 
-/** A notice is discarded if it cannot be shown within this time. */
-const NOTICE_WAIT_MS = 60_000;
+/** The most surveys whose unsent input is kept. */
+const DRAFTS_MAX = 16;
 
-/** A delivery, or a notice in the form of one. */
-export type Subject = Pick<Delivery, "id" | "window" | "payload" | "revision" | "nextStep" | "steps" | "settleOn" | "data" | "priority" | "on"> &
-  Record<"shown" | "close" | "release", () => unknown> &
-  Record<"complete" | "dismiss", (data: unknown) => unknown> & { step(step: number, data: unknown): unknown };
+/** Unsent input by delivery key. It belongs to the client, so it outlives the views but never reaches the next user. */
+const draftsByClient = new WeakMap<Engage, Map<string, Draft>>();
 
 export interface OpenView {
   /** Differs for every view that opens. */
   readonly key: number;
-  readonly subject: Subject;
+  /** A delivery, or a notice in the form of one. */
+  readonly subject: Delivery;
   readonly linkSchemes: readonly string[];
   draft(): Draft | undefined;
   /** Whether the user has completed or dismissed the view. A thank-you message may still be on screen. */
@@ -38,24 +38,31 @@ let viewCount = 0;
 /** Calls `onChange` with the view that must be on screen. */
 export function createViewQueue(engage: Engage, onChange: (view: OpenView | undefined) => void): ViewQueue {
   let screen: string | undefined;
-  let current: { readonly subject: Subject; isShown: boolean; isFinished: boolean } | undefined;
+  let current: { readonly subject: Delivery; isShown: boolean; isFinished: boolean } | undefined;
   /** The waiting notices and their deadlines. */
-  const notices = new Map<Subject, number>();
-  /** The input of the last unfinished survey, which returns if the user comes back to its screen. */
-  let lastDraft: { readonly key: string; readonly draft: Draft } | undefined;
+  const notices = new Map<Delivery, number>();
+  const drafts = draftsByClient.get(engage) ?? new Map<string, Draft>();
+  draftsByClient.set(engage, drafts);
+
+  const keepDraft = (key: string, draft: Draft): void => {
+    drafts.delete(key);
+    drafts.set(key, draft);
+    for (const oldest of [...drafts.keys()].slice(0, -DRAFTS_MAX)) drafts.delete(oldest);
+  };
 
   /** Without a connection, another device may already have shown a delivery. */
   const canOpen = (): boolean => engage.state.name === "open" && engage.isVisible();
-  const candidates = (): Subject[] =>
+  const candidates = (): Delivery[] =>
     [...engage.deliveries, ...notices.keys()].filter(({ payload }) => isRenderable(payload) && belongsOn(payload, screen));
+  const waiting = (): Delivery[] => candidates().filter((one) => one !== current?.subject && one.nextStep <= one.steps);
 
   const mayStay = ({ subject, isShown, isFinished }: NonNullable<typeof current>): boolean => {
     // A thank-you message outlives its delivery, but not its user or screen.
     if (isFinished) return engage.state.name !== "closed" && belongsOn(subject.payload, screen);
-    return candidates().includes(subject) && (isShown || canOpen());
+    return candidates().includes(subject) && (isShown || (canOpen() && engage.allows(subject)));
   };
 
-  const open = (subject: Subject): void => {
+  const open = (subject: Delivery): void => {
     const state = { subject, isShown: false, isFinished: false };
     current = state;
     const end = (method: "close" | "release"): void => {
@@ -70,7 +77,7 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
       key: ++viewCount,
       subject,
       linkSchemes: (engage.state.name === "open" && engage.state.linkSchemes) || [],
-      draft: () => (lastDraft?.key === keyOf(subject) ? lastDraft.draft : undefined),
+      draft: () => drafts.get(keyOf(subject)),
       isFinished: () => state.isFinished,
       abandon: () => end(state.isFinished ? "close" : "release"),
       apply(event) {
@@ -78,11 +85,11 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
           if (event.step === 0 && !state.isShown) subject.shown();
           state.isShown = true;
         } else if (event.type === "step") subject.step(event.step, event.data);
-        else if (event.type === "draft") lastDraft = { key: keyOf(subject), draft: event.draft };
+        else if (event.type === "draft") keepDraft(keyOf(subject), event.draft);
         else if (event.type === "closed") end("close");
         else if (event.type === "complete" || event.type === "dismiss") {
           state.isFinished = true;
-          lastDraft = undefined;
+          drafts.delete(keyOf(subject));
           subject[event.type](event.data);
         }
       },
@@ -96,19 +103,18 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
       current = undefined;
       onChange(undefined);
     }
+    // A delivery that `when` holds back must not block its group. `look` offers it again.
+    for (const subject of waiting()) if (!notices.has(subject) && !engage.allows(subject)) subject.release();
     // A new view must not cover the field in which the user is typing.
     if (current || !canOpen() || Keyboard.isVisible()) return;
-    const [next] = candidates().filter(({ nextStep, steps }) => nextStep <= steps).sort((one, other) => other.priority - one.priority);
+    const [next] = waiting().filter(engage.allows).sort((one, other) => other.priority - one.priority);
     if (next) open(next);
   };
 
-  const addNotice = ({ id, payload, seen }: Notice): void => {
+  const addNotice = (notice: Notice): void => {
     // A notice has no acks, so a survey's answers would be lost.
-    if (!isRenderable(payload) || payload.kind === "survey") return;
-    const ignore = (): void => {};
-    const close = (): boolean => notices.delete(subject);
-    const fields = { id, window: "", payload, nextStep: 1, steps: 1, settleOn: "shown", data: null, priority: 0 } as const;
-    const subject: Subject = { ...fields, on: () => ignore, shown: seen, step: ignore, complete: close, dismiss: close, close, release: close };
+    if (!isRenderable(notice.payload) || notice.payload.kind === "survey") return;
+    const subject = asDelivery(notice, () => notices.delete(subject));
     notices.set(subject, Date.now() + NOTICE_WAIT_MS);
     update();
   };

@@ -2,7 +2,7 @@
 // only in Metro or Jest, so this file replaces the few that the provider uses.
 
 import { createRequire } from "node:module";
-import { observe, serve } from "../../../tests/conformance/js-adapter.mjs";
+import { observe, report, serve } from "../../../tests/conformance/js-adapter.mjs";
 
 const require = createRequire(import.meta.url);
 const listeners = new Set();
@@ -27,16 +27,18 @@ const { create } = require("react-test-renderer");
 const { EngageProvider, useEngage } = require("../dist/index.js");
 
 let root;
-let onClient;
+let props;
 
-function Observer() {
+function Observer({ onRendered }) {
   const engage = useEngage();
+  // The placeholder has no URL.
+  const isClient = engage.state.url !== "";
+  useEffect(() => void (isClient && observe(engage)), [engage, isClient]);
   useEffect(() => {
-    // The placeholder has no URL.
-    if (engage.state.url === "") return;
-    observe(engage);
-    onClient();
-  }, [engage]);
+    if (!isClient) return;
+    engage.look();
+    onRendered();
+  }, [engage, isClient, onRendered]);
   return null;
 }
 
@@ -45,14 +47,20 @@ function setAppState(state) {
   for (const listener of listeners) listener(state);
 }
 
+/** Resolves once the effects of this render have run. */
+function render(changes) {
+  props = { ...props, ...changes };
+  return new Promise((resolve) => {
+    const tree = createElement(EngageProvider, props, createElement(Observer, { onRendered: resolve }));
+    if (root) root.update(tree);
+    else root = create(tree);
+  });
+}
+
 await serve({
-  signIn: (props) =>
-    new Promise((resolve) => {
-      onClient = resolve;
-      const tree = createElement(EngageProvider, props, createElement(Observer));
-      if (root) root.update(tree);
-      else root = create(tree);
-    }),
+  extensions: ["notices", "hold_back", "errors"],
+  signIn: (options) => render({ ...options, onError: report }),
+  setWhen: (when) => render({ when }),
   background: () => setAppState("background"),
   foreground: () => setAppState("active"),
 });

@@ -77,6 +77,10 @@ function setAppState(state) {
   for (const listener of appStateListeners) listener(state);
 }
 
+function changeNetwork(type) {
+  for (const listener of NetInfo.listeners) listener({ type, isConnected: type !== "none" });
+}
+
 /** Returns whether the SDK handled the button. */
 function pressBack() {
   const exit = jest.spyOn(BackHandler, "exitApp").mockClear().mockImplementation(() => {});
@@ -230,6 +234,7 @@ test("offline answers are stored for their user before they are sent, and arrive
   app.render();
   const page = await answerScore();
   await app.waitForDelivery("in_progress");
+  changeNetwork("none");
   proxy.set("kill");
   await app.waitForState("waiting");
   await page.getByRole("textbox").fill("In a tunnel");
@@ -263,6 +268,63 @@ test("views follow the screen, one at a time, and tours are never shown", async 
   await node.api.withdraw(app.user, app.user);
   await app.showingNothing();
   expect((await node.api.delivery(app.user, "tour")).state).toBe("offered");
+});
+
+test("typed text survives unmounted views and another view, and does not reach the next user", async () => {
+  await app.putCampaign({ payload: SURVEY });
+  app.render();
+  const page = await answerScore();
+  await page.getByRole("textbox").fill("Kept");
+  await page.evaluate("toHost('{}')");
+  app.render({ views: false });
+  await app.showingNothing();
+  await app.publish("urgent", banner("Urgent"), { priority: 9 });
+  await until("the offer", () => app.deliveries.some(({ id }) => id === "urgent"));
+  app.render({ views: {} });
+  await tap(await app.showing("Urgent"), "Close");
+  expect(await (await app.showing("Why?")).getByRole("textbox").inputValue()).toBe("Kept");
+  app.render({ user: `${app.user}-colleague` });
+  await app.showing("Would you recommend us?");
+});
+
+test("when holds back a queued delivery and a notice, until look is called", async () => {
+  let isPaying = false;
+  app.render({ when: ({ id }) => !isPaying || id === "receipt" });
+  await app.publish("first", banner("First"));
+  const first = await app.showing("First");
+  await app.waitForDelivery("completed", "first");
+  await app.publish("queued", banner("Queued"), { priority: 9, group: "prompts" });
+  await until("the offer", () => app.deliveries.some(({ id }) => id === "queued"));
+  isPaying = true;
+  await app.publish("notice", banner("Notice"), { mode: "fire_and_forget" });
+  await app.publish("receipt", banner("Receipt"), { priority: -1, group: "prompts" });
+  await tap(first, "Close");
+  await tap(await app.showing("Receipt"), "Close");
+  await app.showingNothing();
+
+  isPaying = false;
+  app.engage.look();
+  // The delivery needs its group's turn again, so the notice is first.
+  await tap(await app.showing("Notice"), "Close");
+  await app.showing("Queued");
+});
+
+test("an outage is reported once, but not while the phone is offline", async () => {
+  const failAttempts = async () => {
+    for (let count = 0; count < 7; count++) {
+      app.engage.reconnect();
+      await app.waitForState("waiting");
+    }
+  };
+  app.render();
+  await app.waitForState("open");
+  changeNetwork("none");
+  proxy.set("portal");
+  await failAttempts();
+  expect(app.errors).toEqual([]);
+  changeNetwork("wifi");
+  await failAttempts();
+  expect(app.errors.splice(0)).toEqual(["cannot_connect"]);
 });
 
 test("the back button dismisses only a closable view", async () => {
@@ -332,9 +394,6 @@ test("a new network replaces the connection, and an app that starts in the backg
   AppState.currentState = "background";
   app.render();
   await until("the client has disconnected", () => app.engage?.state.code === "hidden");
-  const changeNetwork = (type) => {
-    for (const listener of NetInfo.listeners) listener({ type, isConnected: true });
-  };
   changeNetwork("cellular");
   expect(app.engage.state.code).toBe("hidden");
   setAppState("active");

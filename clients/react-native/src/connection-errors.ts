@@ -1,0 +1,45 @@
+/**
+ * Reports why the client cannot connect. A browser logs failed handshakes itself, but a phone does not.
+ */
+import { addEventListener as onNetworkChange } from "@react-native-community/netinfo";
+import { failure } from "../../js/src/error.ts";
+import type { Engage, EngageError } from "../../js/src/types.ts";
+
+/** A restarting node or a change of network causes fewer failed attempts in a row. */
+const FAILURES_TO_REPORT = 5;
+
+const HINT = "hint: check the url prop, and that your proxy passes on WebSocket upgrades and the Host header";
+
+function causeOf(code: string, reason: string): string {
+  if (code === "timeout") return reason === "token" ? "getToken did not return" : `no response; ${HINT}`;
+  return code === "lost" ? `${reason}; ${HINT}` : reason;
+}
+
+/** Reports the close of the client, and each outage once. Returns a function that stops reporting. */
+export function reportConnectionErrors(engage: Engage, report: (error: EngageError) => void): () => void {
+  let isOnline = true;
+  let failures = 0;
+  /** The URL of the attempt in progress. */
+  let url = engage.state.name === "connecting" ? engage.state.url : undefined;
+
+  const stopNetwork = onNetworkChange(({ isConnected }) => {
+    isOnline = isConnected !== false;
+  });
+
+  const stopState = engage.on("state", (state) => {
+    if (state.name === "open") failures = 0;
+    // The client itself reports `no_token`, and `hidden` is not a failure.
+    else if (state.name === "waiting" && url && isOnline && state.code !== "no_token" && state.code !== "hidden") {
+      const message = `cannot connect to ${url}: ${causeOf(state.code, state.reason)}`;
+      if (++failures === FAILURES_TO_REPORT) report(failure("cannot_connect", message, true));
+    } else if (state.name === "closed" && state.code !== "closed" && state.code !== "other_user") {
+      report(failure(state.code, `the client has closed: ${state.reason}`));
+    }
+    url = state.name === "connecting" ? state.url : undefined;
+  });
+
+  return () => {
+    stopNetwork();
+    stopState();
+  };
+}
