@@ -1,6 +1,7 @@
 import { fileURLToPath } from "node:url";
 import react from "@vitejs/plugin-react";
 import { defineConfig } from "vite";
+import browsers from "../browsers.json" with { type: "json" };
 
 const node = { target: process.env.ENGAGE_URL ?? "http://127.0.0.1:7400", changeOrigin: true };
 
@@ -10,6 +11,7 @@ export default defineConfig({
   resolve: { alias: { "@": fileURLToPath(new URL("src", import.meta.url)) } },
   server: { proxy: { "/v1": node, "/sso": node, "/engage-ui.js": node } },
   build: {
+    target: Object.entries(browsers).map((browser) => browser.join("")),
     outDir: "../generated/console",
     emptyOutDir: true,
     assetsDir: "",

@@ -1,3 +1,4 @@
+import "./lib/arrayPolyfills";
 import "./ui/base.css";
 import "./ui/components.css";
 import { CSPProvider } from "@base-ui/react/csp-provider";

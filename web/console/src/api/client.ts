@@ -1,4 +1,5 @@
 import createClient from "openapi-fetch";
+import { anySignal } from "@/lib/signals";
 import { ApiError, NetworkError } from "./errors";
 import { currentSession, expireSession, isLoggedIn } from "./session";
 import type { paths } from "./types";
@@ -16,7 +17,7 @@ async function send(request: Request): Promise<Response> {
   if (!request.headers.has("authorization")) request.headers.set("authorization", authorization);
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(), RESPONSE_TIMEOUT_MS);
-  const response = await fetch(request, { signal: AbortSignal.any([request.signal, timeout.signal]) })
+  const response = await fetch(request, { signal: anySignal(request.signal, timeout.signal) })
     .catch((error: unknown) => {
       throw request.signal.reason?.name === "AbortError" ? error : new NetworkError(error);
     })

@@ -165,7 +165,7 @@ export function Segmented<Value extends string>(
   return (
     <fieldset className="segmented" aria-label={props.label} disabled={props.disabled}>
       {toPairs<Value>(props.options).map(([value, text]) => (
-        <label key={value}>
+        <label key={value} className={value === props.value ? "selected" : undefined}>
           <input type="radio" name={name} checked={value === props.value} onChange={() => props.onChange(value)} />
           {text}
         </label>

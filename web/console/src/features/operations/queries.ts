@@ -2,6 +2,7 @@ import { queryOptions, useQuery } from "@tanstack/react-query";
 import { api, bodyOf } from "@/api/client";
 import { toSentences } from "@/api/errors";
 import { readersQuery, webhooksQuery } from "@/features/webhooks/queries";
+import { anySignal } from "@/lib/signals";
 import { type ClusterStatus, updateStatus } from "./status";
 import { findWarnings, type Warning } from "./warnings";
 
@@ -15,7 +16,7 @@ export const statusQuery = queryOptions({
   queryKey: ["cluster-status"],
   structuralSharing: false,
   queryFn: async ({ client, queryKey, signal: cancelled }): Promise<ClusterStatus> => {
-    const signal = AbortSignal.any([cancelled, AbortSignal.timeout(STATUS_TIMEOUT_MS)]);
+    const signal = anySignal(cancelled, AbortSignal.timeout(STATUS_TIMEOUT_MS));
     const [cluster, metrics] = await Promise.all([
       bodyOf(api.GET("/v1/cluster", { signal })),
       bodyOf(api.GET("/v1/cluster/figures", { signal })).then(
