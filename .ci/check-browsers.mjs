@@ -1,4 +1,4 @@
-// Checks the shipped bundles against the browsers in web/browsers.json, with MDN's compatibility data.
+// Checks the shipped bundles against the browsers in clients/js/browsers.json, with MDN's compatibility data.
 //   node .ci/check-browsers.mjs FOLDER    FOLDER has the node_modules of .ci/linters/package.json
 //
 // Bundles have no types, so features are found by name: globals, their static members, methods of the language and of
@@ -25,7 +25,7 @@ const EXCEPTIONS = ".ci/linters/browser-exceptions.json";
 const read = (path) => readFileSync(path, "utf8");
 
 /** @type {[string, string][]} */
-const browsers = Object.entries(JSON.parse(read("web/browsers.json")));
+const browsers = Object.entries(JSON.parse(read("clients/js/browsers.json")));
 /** @type {Tree} */
 const interfaces = { ...api, ...javascript.builtins };
 

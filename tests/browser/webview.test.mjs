@@ -104,7 +104,9 @@ test("the guard against a double tap stays under the finger when the WebView cha
   const { x, y, width, height } = await page.getByRole("button", { name: "Next" }).boundingBox();
   const before = page.viewportSize().height;
   // The guard's timer must not end it, however slow the machine is.
-  await page.evaluate(() => void (window.setTimeout = () => 0));
+  await page.evaluate(() => {
+    window.setTimeout = () => 0;
+  });
   await host.tap("Next");
   await host.fit();
   const shift = page.viewportSize().height - before;

@@ -1,7 +1,7 @@
 import { fileURLToPath } from "node:url";
 import react from "@vitejs/plugin-react";
 import { defineConfig } from "vite";
-import browsers from "../browsers.json" with { type: "json" };
+import browsers from "../../clients/js/browsers.json" with { type: "json" };
 
 const node = { target: process.env.ENGAGE_URL ?? "http://127.0.0.1:7400", changeOrigin: true };
 

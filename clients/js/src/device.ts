@@ -11,7 +11,6 @@ import { createEventQueue, type EventQueue, EVENTS_KEY } from "./event-queue.ts"
 import { buildHello } from "./hello.ts";
 import { ALL, type QueuedEvent } from "./hub.ts";
 import { createLine, type Line } from "./line.ts";
-import { createNoticeFilter } from "./notices.ts";
 import { type Answer, createOutbox, fitting, isDismissal, KEPT, messageOf, type Word } from "./outbox.ts";
 import { createResponseDeadline } from "./overdue.ts";
 import { BURST, PACE_MS, PER_MS, RESERVED, RETRY_MS } from "./pacing.ts";
@@ -36,7 +35,6 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
   let toldVisible: boolean | undefined = true;
   let helloRefs: number[] = [];
   const deferrals = createDeferrals(environment, () => void pump());
-  const isNewNotice = createNoticeFilter();
   let pumpTimer: unknown;
   let budget = BURST;
   let budgetAt = now();
@@ -198,8 +196,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
         if (screen.change(message)) tell(ALL, message);
         return;
       case "notice":
-        if (isNewNotice(message)) tell(screen.active() ?? ALL, message);
-        return;
+        return void (screen.isNewNotice(message, now()) && tell(screen.active() ?? ALL, message));
       case "pong":
         return status();
       case "window":

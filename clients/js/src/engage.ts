@@ -3,8 +3,7 @@ import { createDelivery, type Shown } from "./delivery.ts";
 import { createEmitter } from "./emitter.ts";
 import { findEnvironment } from "./environment.ts";
 import { failure, guarded } from "./error.ts";
-import type { Presence, Status, ToTab } from "./hub.ts";
-import type { Word } from "./outbox.ts";
+import type { Presence, Status, ToTab, Word } from "./hub.ts";
 import { watch, type Watched } from "./page.ts";
 import { type Pending, rejectPending, settlePending } from "./pending.ts";
 import { whenReady } from "./ready.ts";
@@ -168,10 +167,9 @@ export const connect: Connect = (options) => {
     requests.delete(key);
     if (!shown) return;
     screen.delete(key);
-    const { delivery } = shown;
     shown.withdrawn(reason);
-    if (reason === "expired") emit("expire", delivery);
-    emit("withdraw", { delivery, reason });
+    if (reason === "expired") emit("expire", shown.delivery);
+    emit("withdraw", { delivery: shown.delivery, reason });
     leave(key);
   };
 

@@ -1,6 +1,7 @@
 /**
  * What this device holds, and which of its tabs shows it. Decides only; the device tells.
  */
+import { createNoticeFilter, type NoticeFilter } from "./notices.ts";
 import type { Outbox } from "./outbox.ts";
 import { advanced, changed, type ConfirmedMessage, type DeferMessage, isSettled, type Key, KEYS_MAX, keyOf, type OfferMessage, type ProgressMessage, type Revised, type UpdateMessage } from "./wire.ts";
 
@@ -28,6 +29,7 @@ export interface Screen {
   /** What a hello says is on the screen. */
   open(): Revised[];
   isVisible(): boolean;
+  readonly isNewNotice: NoticeFilter;
   /** The visible tab that was used last; where none is visible, the one that was last. */
   active(): string | undefined;
   /**
@@ -79,6 +81,7 @@ export function createScreen(outbox: Outbox): Screen {
   return {
     tabs,
     isVisible: () => [...tabs.keys()].some(isSeen),
+    isNewNotice: createNoticeFilter(),
     active,
     change,
     // Deferred deliveries come last: after a lease has expired, the first delivery of a group in this list takes its turn.

@@ -133,10 +133,7 @@ export interface Events {
   confirm: Confirmed;
   /** An ack was permanently rejected, `track` failed, a token could not be obtained, or storage failed. */
   error: EngageError;
-  /**
-   * {@link Engage.deliveries} or {@link Engage.pending} changed, or {@link Engage.look} was called. Useful for views that
-   * render the whole list.
-   */
+  /** {@link Engage.deliveries} or {@link Engage.pending} changed, or {@link Engage.look} was called. */
   change: undefined;
   /** A protocol message was sent or received. Tokens are redacted. Intended for debugging. */
   message: Traffic;
