@@ -67,6 +67,11 @@ class Device {
     });
   }
 
+  /** Discards the events that no scenario has waited for. */
+  clearEvents() {
+    this.#events = [];
+  }
+
   /** Asserts that the next view to open has this ID, and returns its event. */
   async expectShow(id) {
     const event = await this.next("show");

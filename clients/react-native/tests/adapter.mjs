@@ -21,6 +21,8 @@ const replacements = {
 };
 for (const [name, exports] of Object.entries(replacements)) require.cache[require.resolve(name)] = { exports, loaded: true };
 
+// Like React Native's WebSocket, and unlike that of Node.js, `ws` reveals the status of a rejected handshake.
+globalThis.WebSocket = require("ws");
 globalThis.IS_REACT_ACT_ENVIRONMENT = false;
 const { createElement, useEffect } = require("react");
 const { create } = require("react-test-renderer");
