@@ -402,6 +402,7 @@ describe("client protocol", { concurrency: 6 }, () => {
     await s.putSurvey();
     await s.waitForDelivery("offered");
     await s.expectNothingToShow();
+    await device.run("ack", { id: "marker", step: 0 });
     await device.run("close_view", { id: "marker" });
     await device.run("hold_back", { ids: [] });
     await device.expectShow(s.survey);
