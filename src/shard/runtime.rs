@@ -1,7 +1,7 @@
 //! The async runtime for openraft: Tokio with aligned timers.
 //!
-//! Each group ticks several times per heartbeat. With many groups, waking a thread for each tick would be most of an
-//! idle node's CPU cost. Tick deadlines are therefore rounded up to an interval shared by all groups in the process.
+//! Each group has timers for heartbeats and elections. With many groups, waking a thread for each timer would be most
+//! of an idle node's CPU cost. Their deadlines are therefore rounded up to ticks that all groups in the process share.
 
 use std::future::Future;
 use std::sync::OnceLock;
@@ -15,13 +15,10 @@ use openraft_rt_tokio::TokioRuntime;
 use crate::util::clock;
 use crate::util::rng::{SharedRng, rng};
 
-/// A deadline this close is not a tick and is not aligned.
-const NOW: Duration = Duration::from_micros(10);
-
 /// The alignment interval, or `u64::MAX` until it is set.
 static TICK_INTERVAL_US: AtomicU64 = AtomicU64::new(u64::MAX);
 
-/// Sets the alignment interval. The shortest interval ever set wins, so that no group ticks too slowly.
+/// Sets the alignment interval. The shortest interval ever set wins, so that no timer is too late.
 pub fn align_ticks(interval: Duration) {
     let interval_us = u64::try_from(interval.as_micros()).unwrap_or(u64::MAX).max(1);
     TICK_INTERVAL_US.fetch_min(interval_us, Ordering::Relaxed);
@@ -29,15 +26,26 @@ pub fn align_ticks(interval: Duration) {
 
 /// Sleeps for `time` and then until the next aligned tick, so that periodic work needs no extra wake-up.
 pub async fn pause(time: Duration) {
-    Runtime::sleep_until(Moment::now() + time).await;
+    Tokio::sleep_until(next_tick(Moment::now() + time)).await;
 }
 
 type Tokio = TokioRuntime;
 type Moment = <Tokio as AsyncRuntime>::Instant;
 
-/// Tokio's runtime with an aligned `sleep_until`.
+/// Tokio's runtime with an aligned `timeout_at`.
 #[derive(Debug)]
 pub struct Runtime(Tokio);
+
+/// Returns the first tick at or after `deadline`.
+fn next_tick(deadline: Moment) -> Moment {
+    static FIRST: OnceLock<Moment> = OnceLock::new();
+    let interval_us = TICK_INTERVAL_US.load(Ordering::Relaxed);
+    // In the simulation, wake-ups are free and nodes must not share tick times.
+    if interval_us == u64::MAX || clock::is_simulated() {
+        return deadline;
+    }
+    aligned_deadline(deadline, *FIRST.get_or_init(Moment::now), Duration::from_micros(interval_us))
+}
 
 /// Rounds `deadline` up to a multiple of `interval`, counted from `first`.
 fn aligned_deadline(deadline: Moment, first: Moment, interval: Duration) -> Moment {
@@ -74,24 +82,18 @@ impl AsyncRuntime for Runtime {
         Tokio::sleep(duration)
     }
 
-    /// openraft uses this for ticks. Its other calls wait for at most a microsecond.
+    /// Not aligned, because openraft calls this between log writes.
     fn sleep_until(deadline: Moment) -> Self::Sleep {
-        static FIRST: OnceLock<Moment> = OnceLock::new();
-        let interval_us = TICK_INTERVAL_US.load(Ordering::Relaxed);
-        // In the simulation, wake-ups are free and nodes must not share tick times.
-        if interval_us == u64::MAX || clock::is_simulated() || deadline <= Moment::now() + NOW {
-            return Tokio::sleep_until(deadline);
-        }
-        let first = *FIRST.get_or_init(Moment::now);
-        Tokio::sleep_until(aligned_deadline(deadline, first, Duration::from_micros(interval_us)))
+        Tokio::sleep_until(deadline)
     }
 
     fn timeout<R, F: Future<Output = R> + OptionalSend>(duration: Duration, future: F) -> Self::Timeout<R, F> {
         Tokio::timeout(duration, future)
     }
 
+    /// openraft uses this for heartbeats and elections, and to give up on reads and transfers.
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(deadline: Moment, future: F) -> Self::Timeout<R, F> {
-        Tokio::timeout_at(deadline, future)
+        Tokio::timeout_at(next_tick(deadline), future)
     }
 
     fn is_panic(join_error: &Self::JoinError) -> bool {

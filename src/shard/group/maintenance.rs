@@ -115,7 +115,7 @@ impl Maintenance {
 
     /// After installing a snapshot, its receiver needs the entries that follow it. So does a repair of this replica.
     fn must_wait(&self, last_snapshot: Instant) -> bool {
-        let is_receiving = self.snapshots.installing.try_lock().is_err();
+        let is_receiving = self.snapshots.installing.try_write().is_err();
         is_receiving || self.sending.is_any() && clock::monotonic().saturating_duration_since(last_snapshot) < SENDING_MAX
     }
 

@@ -140,8 +140,7 @@ pub fn raft_config(tuning: &Tuning) -> Result<Arc<Config>, ShardError> {
         api_channel_size: Some(4096),
         ..Config::default()
     };
-    // Align to every second openraft tick. openraft skips missed ticks, so a heartbeat is at most one tick late, which
-    // it already allows for.
+    // The interval delays an election by less than half a heartbeat. Heartbeats go out every third tick.
     runtime::align_ticks(Duration::from_millis(tuning.heartbeat_ms * 13 / 32));
     config.validate().map(Arc::new).map_err(|error| ShardError::Config(error.to_string()))
 }
@@ -300,11 +299,7 @@ impl RaftGroup {
 
     /// Shuts openraft down and returns whether it finished within `timeout`. A slow disk delays the shutdown.
     pub async fn has_ended(&self, timeout: Duration) -> bool {
-        let raft = self.raft.clone();
-        // Spawned so that it is never cancelled. Dropping `shutdown` midway leaves the group stuck, and the next call
-        // to it panics.
-        let ending = tokio::spawn(async move { raft.shutdown().await });
-        matches!(tokio::time::timeout(timeout, ending).await, Ok(Ok(Ok(()))))
+        matches!(tokio::time::timeout(timeout, self.raft.shutdown()).await, Ok(Ok(())))
     }
 }
 

@@ -18,7 +18,7 @@ impl RaftGroup {
     /// Waits until the stored snapshot covers the entry `index`, building one if necessary.
     pub async fn snapshot_through(&self, index: u64) -> io::Result<()> {
         // A repair in progress needs the log.
-        drop(self.snapshots.installing.lock().await);
+        drop(self.snapshots.installing.write().await);
         let _turn = self.snapshot_turns.acquire().await.map_err(io::Error::other)?;
         let is_done = |metrics: &Metrics| metrics.snapshot.map_or(0, |snapshot| snapshot.index) >= index;
         self.request_until("snapshot", is_done, |_| async { self.raft.trigger().snapshot().await.is_ok() }).await

@@ -80,7 +80,7 @@ impl Shards {
         let folder = snapshot_folder(common.config.data_dir.as_deref().ok_or(RepairError::NoCopy)?, shard);
         let _one = slot.replacing.try_lock().ok().filter(|_| Arc::ptr_eq(old, &slot.current.load())).ok_or(RepairError::Changed)?;
         // Delays this replica's snapshots, so that its log is not purged beyond the copy.
-        let _no_snapshots = old.core.snapshots.installing.lock().await;
+        let _no_snapshots = old.core.snapshots.installing.write().await;
         let index_min = match old.core.snapshots.current_meta().and_then(|meta| meta.last_log_id) {
             Some(last) => last.index,
             None => load_log(shard, common).await?.shared().kept().start.saturating_sub(1),

@@ -220,11 +220,8 @@ impl RaftLogReader<TypeConfig> for GroupLog {
         self.read(to_range(range), u64::MAX).await
     }
 
-    /// Returns nothing if the entry `start` is purged, which openraft treats as a heartbeat. A purge can overtake a
-    /// replication stream that is closing, and openraft would send any later entries as if they began at `start`.
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
-        let entries = self.read(start..end, STEP_BYTES_MAX).await?;
-        Ok(if entries.first().is_some_and(|first| first.log_id.index == start) { entries } else { Vec::new() })
+        self.read(start..end, STEP_BYTES_MAX).await
     }
 
     async fn entries_stream<RB>(&mut self, range: RB) -> impl Stream<Item = Result<Entry, io::Error>> + OptionalSend

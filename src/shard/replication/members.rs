@@ -58,7 +58,7 @@ impl Members {
             is_leader: metrics.state == ServerState::Leader,
             term: metrics.current_term,
             voters,
-            learners: membership.learner_ids().map(NodeId).collect(),
+            learners: membership.non_write_voter_ids().map(NodeId).collect(),
             applied_index: metrics.last_applied.map_or(0, |last| last.index),
             last_index: metrics.last_log_index.unwrap_or(0),
             followers: followers(metrics),

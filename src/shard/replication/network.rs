@@ -9,8 +9,7 @@ use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::stream_append_sequential;
 use openraft::network::{Backoff, RPCOption};
-use openraft::raft::StreamAppendResult;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse};
+use openraft::raft::{AppendEntriesRequest, AppendResult, SnapshotResponse, VoteRequest, VoteResponse};
 use openraft::raft::{TransferLeaderRequest, TransferLeaderResponse};
 use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
 use serde::Serialize;
@@ -33,7 +32,7 @@ const BACKOFF: Duration = Duration::from_millis(50);
 const APPEND_TIMEOUT_FACTOR: u32 = 4;
 
 /// A follower's responses to appends.
-type AppendResponses<'a> = BoxStream<'a, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>;
+type AppendResponses<'a> = BoxStream<'a, Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>>;
 
 /// The network of one group.
 #[derive(Clone)]
@@ -122,13 +121,13 @@ impl RaftNetworkV2<TypeConfig> for Client {
         &mut self,
         rpc: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
+    ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
         if !rpc.entries.is_empty() && self.network.sending.is_given_up(self.target) {
             return Err(RPCError::Unreachable(Unreachable::new(&TooFarBehind)));
         }
         let factor = if rpc.entries.is_empty() { 1 } else { APPEND_TIMEOUT_FACTOR };
         let response: WireAppendResponse = self.send_request(Kind::Append, &rpc, option.hard_ttl() * factor).await?;
-        Ok(response.into())
+        Ok(response.into_result(&rpc).map_err(AskError::from)?)
     }
 
     fn stream_append<'s, S>(&'s mut self, input: S, option: RPCOption) -> BoxFuture<'s, Result<AppendResponses<'s>, RPCError<TypeConfig>>>

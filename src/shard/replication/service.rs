@@ -106,7 +106,7 @@ impl ServiceParts {
 
     async fn handle(&self, (from, group): (NodeId, ShardId), kind: Kind, message: &[u8]) -> Result<Bytes, GroupRejection> {
         let endpoint = self.groups.endpoint(group).ok_or(GroupRejection::NoGroup)?;
-        let GroupEndpoint { raft, guard, leader_messages, .. } = &endpoint;
+        let GroupEndpoint { raft, leader_messages, .. } = &endpoint;
         // Count the message before it can be acknowledged, so that a concurrent wipe notices it.
         if matches!(kind, Kind::Append | Kind::SnapshotBegin) {
             leader_messages.fetch_add(1, Ordering::AcqRel);
@@ -114,21 +114,13 @@ impl ServiceParts {
         match kind {
             Kind::Append => {
                 let mut request: AppendEntriesRequest<TypeConfig> = wire::message(message)?;
-                // A stale stream of a re-elected leader can pair its old vote with a commit from its new term. openraft
-                // would then apply entries of the old term that may have been replaced.
+                // Before 0.4.0, a stale stream of a re-elected leader can pair its old vote with a commit from its new
+                // term. openraft would then apply entries of the old term that may have been replaced.
                 request.leader_commit = request.leader_commit.filter(|commit| *commit.leader_id <= request.vote.leader_id.term);
                 encode_result(raft.append_entries(request).await.map(WireAppendResponse::from))
             }
-            Kind::Vote => {
-                let request: VoteRequest<TypeConfig> = wire::message::<WireVoteRequest>(message)?.into();
-                check_candidate(&request, guard)?;
-                encode_result(raft.vote(request).await)
-            }
-            Kind::PreVote => {
-                let request: VoteRequest<TypeConfig> = wire::message::<WireVoteRequest>(message)?.into();
-                check_candidate(&request, guard)?;
-                encode_result(raft.pre_vote(request).await)
-            }
+            Kind::Vote => encode_result(raft.vote(read_vote_request(message, &endpoint).await?).await),
+            Kind::PreVote => encode_result(raft.pre_vote(read_vote_request(message, &endpoint).await?).await),
             Kind::TransferLeader => {
                 let request: TransferLeaderRequest<TypeConfig> = wire::message(message)?;
                 encode_result(raft.handle_transfer_leader(request).await)
@@ -141,6 +133,22 @@ impl ServiceParts {
             Kind::SnapshotChunk | Kind::SnapshotEnd | Kind::SnapshotAbort => Err(GroupRejection::Unreadable),
         }
     }
+}
+
+/// Decodes and checks a vote or pre-vote request.
+///
+/// The wire format does not name the leader that a transfer replaces, so this node's own vote stands in for it. That
+/// vote is either the replaced leader's, or an older one whose lease protects nothing, or too new for the candidate.
+async fn read_vote_request(message: &[u8], endpoint: &GroupEndpoint) -> Result<VoteRequest<TypeConfig>, GroupRejection> {
+    let request: WireVoteRequest = wire::message(message)?;
+    let replaced = if request.leadership_transfer {
+        Some(endpoint.raft.with_raft_state(|state| *state.vote_ref()).await.map_err(|_| GroupRejection::Stopped)?)
+    } else {
+        None
+    };
+    let request = request.into_request(replaced);
+    check_candidate(&request, &endpoint.guard)?;
+    Ok(request)
 }
 
 /// Rejects a candidate that is behind the position at which this node left the group. openraft's own check would
@@ -163,7 +171,7 @@ fn vote_is_denied_to_a_candidate_behind_the_guard() {
     let may = |guard: Option<u64>, last: Option<(u64, u64)>| {
         let left_at = guard.map(|index| LeftAt { index, held: Some(id((3, 30))) });
         let vote = openraft::alias::VoteOf::<TypeConfig>::new(9, 1);
-        let request = VoteRequest { vote, last_log_id: last.map(id), leadership_transfer: false };
+        let request = VoteRequest::new(vote, last.map(id));
         check_candidate(&request, &RejoinGuard::in_memory(left_at)).is_ok()
     };
     assert!(may(None, None) && may(Some(41), Some((3, 41))) && may(Some(41), Some((4, 41))));

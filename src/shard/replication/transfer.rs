@@ -1,13 +1,10 @@
 //! Planned leadership transfers.
 //!
-//! openraft cannot cancel a transfer, so one starts only if the target is ready. If the transfer still fails, this node
-//! ends its term and starts an election.
+//! openraft cannot cancel a transfer, so one starts only if the target is ready. If the transfer still fails, the group
+//! serves nothing until openraft starts an election, one election timeout later.
 
 use std::time::Duration;
 
-use openraft::Vote;
-use openraft::async_runtime::watch::WatchReceiver;
-use openraft::raft::VoteRequest;
 use tokio::sync::oneshot;
 use tracing::{info, warn};
 
@@ -42,9 +39,8 @@ impl RaftGroup {
         self.check_successor(&self.led_members()?, to)?;
         let held = tokio::time::timeout(HOLD_TIMEOUT, hold).await.map_err(|_| ChangeError::Busy)?;
         // Check again: during the wait, the target may have failed or a membership change may have started.
-        let members = self.led_members()?;
-        self.check_successor(&members, to)?;
-        let result = self.hand_over(&members, to).await;
+        self.check_successor(&self.led_members()?, to)?;
+        let result = self.hand_over(to).await;
         drop(held);
         result
     }
@@ -72,12 +68,11 @@ impl RaftGroup {
         Ok(())
     }
 
-    async fn hand_over(&self, members: &Members, to: NodeId) -> Result<(), ChangeError> {
+    async fn hand_over(&self, to: NodeId) -> Result<(), ChangeError> {
         let started = clock::monotonic();
         let (shard, me) = (group_name(self.id), self.me.0);
         let name = self.with_metrics(|metrics| metrics.membership_config.membership().get_node(&to.0).map(|node| node.name.clone()));
-        let failed = |error: &dyn std::fmt::Display| ChangeError::Failed(error.to_string());
-        self.raft.trigger().transfer_leader(to.0).await.map_err(|error| failed(&error))?;
+        self.raft.trigger().transfer_leader(to.0).await.map_err(|error| ChangeError::Failed(error.to_string()))?;
         let timeout = Duration::from_millis(self.tuning.election_min_ms);
         let wait = self.raft.wait(Some(timeout));
         match wait.metrics(|metrics| metrics.current_leader.is_some_and(|leader| leader != me), "transfer").await {
@@ -88,26 +83,9 @@ impl RaftGroup {
             }
             Ok(metrics) => Err(ChangeError::NotTaken { to, leader: metrics.current_leader.map(NodeId) }),
             Err(_) => {
-                warn!(shard, to = to.0, name, "leadership transfer timed out; starting an election");
-                self.restart_election(members.term, to).await.map_err(|error| failed(&error))?;
+                warn!(shard, to = to.0, name, "leadership transfer timed out; an election follows");
                 Err(ChangeError::NotTaken { to, leader: None })
             }
         }
-    }
-
-    /// Ends a term in which openraft is waiting for the successor, and starts an election.
-    ///
-    /// Voting for the successor in the next term ends the current one. This is safe whether or not the successor is a
-    /// candidate, because a node never votes twice in one term.
-    async fn restart_election(&self, term: u64, to: NodeId) -> Result<(), String> {
-        let (is_waiting, last_log_id) = {
-            let waits = self.with_metrics(|metrics| metrics.current_term == term && metrics.current_leader == Some(self.me.0));
-            (waits, self.raft.data_metrics().borrow_watched().last_log)
-        };
-        if is_waiting {
-            let request = VoteRequest { vote: Vote::new(term + 1, to.0), last_log_id, leadership_transfer: true };
-            self.raft.vote(request).await.map_err(|error| error.to_string())?;
-        }
-        self.raft.trigger().elect(false).await.map_err(|error| error.to_string())
     }
 }

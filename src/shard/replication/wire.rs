@@ -7,7 +7,7 @@
 //! differ between openraft releases have their own types here. `tests/formats.rs` pins the bytes of every message.
 
 use bytes::{BufMut, Bytes, BytesMut};
-use openraft::raft::{AppendEntriesResponse, VoteRequest};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, VoteRequest};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use xxhash_rust::xxh3::xxh3_64;
@@ -86,18 +86,19 @@ pub struct WireVoteRequest {
     vote: Vote,
     last_log_id: Option<LogId>,
     /// The candidate succeeds the leader of the previous term, so voters ignore that leader's lease.
-    leadership_transfer: bool,
+    pub leadership_transfer: bool,
 }
 
 impl From<VoteRequest<TypeConfig>> for WireVoteRequest {
-    fn from(VoteRequest { vote, last_log_id, leadership_transfer }: VoteRequest<TypeConfig>) -> Self {
-        WireVoteRequest { vote, last_log_id, leadership_transfer }
+    fn from(VoteRequest { vote, last_log_id, leadership_transfer_from }: VoteRequest<TypeConfig>) -> Self {
+        WireVoteRequest { vote, last_log_id, leadership_transfer: leadership_transfer_from.is_some() }
     }
 }
 
-impl From<WireVoteRequest> for VoteRequest<TypeConfig> {
-    fn from(WireVoteRequest { vote, last_log_id, leadership_transfer }: WireVoteRequest) -> Self {
-        VoteRequest { vote, last_log_id, leadership_transfer }
+impl WireVoteRequest {
+    /// Converts to openraft's request, in which a transfer names the leader whose lease to ignore.
+    pub fn into_request(self, leadership_transfer_from: Option<Vote>) -> VoteRequest<TypeConfig> {
+        VoteRequest { vote: self.vote, last_log_id: self.last_log_id, leadership_transfer_from }
     }
 }
 
@@ -113,25 +114,28 @@ pub enum WireAppendResponse {
     HigherVote(Vote),
 }
 
-impl From<AppendEntriesResponse<TypeConfig>> for WireAppendResponse {
-    fn from(response: AppendEntriesResponse<TypeConfig>) -> Self {
-        match response {
-            AppendEntriesResponse::Success => Self::Success,
-            AppendEntriesResponse::PartialSuccess(last) => Self::PartialSuccess(last),
-            AppendEntriesResponse::Conflict => Self::Conflict,
-            AppendEntriesResponse::HigherVote(vote) => Self::HigherVote(vote),
+impl From<AppendResult<TypeConfig>> for WireAppendResponse {
+    /// A replica accepts all entries of a request or none. The conflict hint is omitted, because it only shortens the
+    /// search for a matching entry.
+    fn from(result: AppendResult<TypeConfig>) -> Self {
+        match result {
+            Ok(_) => Self::Success,
+            Err(AppendError::Conflict { .. }) => Self::Conflict,
+            Err(AppendError::HigherVote(vote)) => Self::HigherVote(vote),
         }
     }
 }
 
-impl From<WireAppendResponse> for AppendEntriesResponse<TypeConfig> {
-    fn from(response: WireAppendResponse) -> Self {
-        match response {
-            WireAppendResponse::Success => Self::Success,
-            WireAppendResponse::PartialSuccess(last) => Self::PartialSuccess(last),
-            WireAppendResponse::Conflict => Self::Conflict,
-            WireAppendResponse::HigherVote(vote) => Self::HigherVote(vote),
-        }
+impl WireAppendResponse {
+    /// Converts to openraft's result, which repeats log IDs of `request`.
+    pub fn into_result(self, request: &AppendEntriesRequest<TypeConfig>) -> Result<AppendResult<TypeConfig>, GroupRejection> {
+        Ok(match self {
+            Self::Success => Ok(request.last_log_id()),
+            Self::PartialSuccess(last) => Ok(last),
+            // An append at the start of the log cannot conflict.
+            Self::Conflict => Err(AppendError::Conflict { log_id: request.prev_log_id.ok_or(GroupRejection::Unreadable)?, hint: None }),
+            Self::HigherVote(vote) => Err(AppendError::HigherVote(vote)),
+        })
     }
 }
 

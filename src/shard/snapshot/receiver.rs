@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use openraft::Snapshot;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tracing::{info, warn};
 
@@ -18,7 +17,7 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::replication::service::GroupEndpoint;
 use crate::shard::replication::wire::{self, GroupRejection, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
 use crate::shard::state::machine::blocking;
-use crate::shard::types::{LogId, Raft, SnapshotMeta, Vote, group_name};
+use crate::shard::types::{SnapshotMeta, group_name};
 
 /// Maximum number of concurrent transfers. Each needs as much space as a shard.
 const INCOMING_MAX: usize = 2;
@@ -238,33 +237,13 @@ impl Transfer {
                 GroupRejection::Stopped
             })?;
         }
-        let last = begin.meta.last_log_id;
         let snapshot = Snapshot { meta: begin.meta, snapshot: data };
-        // If openraft accepts a snapshot while it is installing another, it may try to apply entries that the new one
-        // has already replaced, and panic.
-        let _one = endpoint.snapshots.installing.lock().await;
-        let mut vote = endpoint.raft.install_full_snapshot(begin.vote, snapshot).await.map_err(|_| GroupRejection::Stopped)?.vote;
-        // openraft skips a snapshot whose entries are committed here, even if they are not synced yet. The leader takes
-        // the response to mean that they are.
-        let stored = endpoint.snapshots.current_meta().and_then(|meta| meta.last_log_id);
-        if vote == begin.vote && stored < last {
-            vote = wait_until_synced(&endpoint.raft, vote, last).await?;
-        }
-        Ok(wire::encode_response(&vote))
+        let _installing = endpoint.snapshots.installing.read().await;
+        let response = endpoint.raft.install_full_snapshot(begin.vote, snapshot).await.map_err(|_| GroupRejection::Stopped)?;
+        Ok(wire::encode_response(&response.vote))
     }
 }
 
 fn has_damaged_responses(endpoint: &GroupEndpoint) -> bool {
     endpoint.snapshots.responses().is_some_and(|responses| responses.damage().is_some())
-}
-
-/// Waits until the log is synced through the committed entry `last`, and returns this node's vote. Uses an empty append
-/// from the leader with `vote`, because openraft responds to an append only after the sync.
-async fn wait_until_synced(raft: &Raft, vote: Vote, last: Option<LogId>) -> Result<Vote, GroupRejection> {
-    let append = AppendEntriesRequest { vote, prev_log_id: last, entries: Vec::new(), leader_commit: last };
-    match raft.append_entries(append).await.map_err(|_| GroupRejection::Stopped)? {
-        AppendEntriesResponse::Success => Ok(vote),
-        AppendEntriesResponse::HigherVote(higher) => Ok(higher),
-        AppendEntriesResponse::PartialSuccess(_) | AppendEntriesResponse::Conflict => Err(GroupRejection::Damaged),
-    }
 }

@@ -37,8 +37,8 @@ pub struct SnapshotStore {
     writing: Mutex<bool>,
     /// `None` for the metadata group.
     user_data: Option<UserData>,
-    /// Held while openraft installs a received snapshot, and during a repair.
-    pub(in crate::shard) installing: tokio::sync::Mutex<()>,
+    /// Held for reading while openraft installs a received snapshot, and for writing during a repair.
+    pub(in crate::shard) installing: tokio::sync::RwLock<()>,
 }
 
 /// The parts of a shard's storage that the metadata group does not have.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use openraft::EntryPayload;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, VoteRequest, VoteResponse};
 use openraft::raft::{TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -101,28 +101,30 @@ fn append_messages_keep_their_bytes() {
     let request =
         AppendEntriesRequest::<TypeConfig> { vote: leader(), prev_log_id: Some(id(3)), entries: entries(), leader_commit: Some(id(2)) };
     check_request(Kind::Append, &request, &format!("01 {LEADER} 010203 04 {} 010202", ENTRIES.concat()));
-    let responses: [(AppendEntriesResponse<TypeConfig>, &str); 4] = [
-        (AppendEntriesResponse::Success, "00"),
-        (AppendEntriesResponse::PartialSuccess(Some(id(6))), "01 010206"),
-        (AppendEntriesResponse::Conflict, "02"),
-        (AppendEntriesResponse::HigherVote(candidate()), &format!("03 {CANDIDATE}")),
+    let results: [(AppendResult<TypeConfig>, &str); 3] = [
+        (Ok(Some(id(7))), "00"),
+        (Err(AppendError::Conflict { log_id: id(3), hint: None }), "02"),
+        (Err(AppendError::HigherVote(candidate())), &format!("03 {CANDIDATE}")),
     ];
-    for (response, hex) in responses {
-        let decoded: AppendEntriesResponse<TypeConfig> = check_response(&WireAppendResponse::from(response.clone()), hex).into();
-        assert_eq!(decoded, response);
+    for (result, hex) in results {
+        assert_eq!(check_response(&WireAppendResponse::from(result.clone()), hex).into_result(&request), Ok(result));
     }
+    let partial = check_response(&WireAppendResponse::PartialSuccess(Some(id(6))), "01 010206");
+    assert_eq!(partial.into_result(&request), Ok(Ok(Some(id(6)))));
+    let from_the_start = AppendEntriesRequest { prev_log_id: None, ..request };
+    assert_eq!(WireAppendResponse::Conflict.into_result(&from_the_start), Err(GroupRejection::Unreadable));
 }
 
 #[test]
 fn vote_messages_keep_their_bytes() {
-    for (kind, leadership_transfer, hex) in [
-        (Kind::Vote, false, format!("02 {CANDIDATE} 010206 00")),
-        (Kind::Vote, true, format!("02 {CANDIDATE} 010206 01")),
-        (Kind::PreVote, false, format!("03 {CANDIDATE} 010206 00")),
+    for (kind, leadership_transfer_from, hex) in [
+        (Kind::Vote, None, format!("02 {CANDIDATE} 010206 00")),
+        (Kind::Vote, Some(leader()), format!("02 {CANDIDATE} 010206 01")),
+        (Kind::PreVote, None, format!("03 {CANDIDATE} 010206 00")),
     ] {
-        let request = VoteRequest::<TypeConfig> { vote: candidate(), last_log_id: Some(id(6)), leadership_transfer };
-        let decoded: VoteRequest<TypeConfig> = check_request(kind, &WireVoteRequest::from(request.clone()), &hex).into();
-        assert_eq!(decoded, request);
+        let request = VoteRequest::<TypeConfig> { vote: candidate(), last_log_id: Some(id(6)), leadership_transfer_from };
+        let decoded = check_request(kind, &WireVoteRequest::from(request.clone()), &hex);
+        assert_eq!(decoded.into_request(leadership_transfer_from), request);
     }
     check_response(&VoteResponse::<TypeConfig>::new(candidate(), Some(id(6)), true), &format!("{CANDIDATE} 01 010206"));
     check_response(&VoteResponse::<TypeConfig>::new(leader(), None, false), &format!("{LEADER} 00 00"));

@@ -86,7 +86,7 @@ async fn replica_that_acknowledged_old_entries_is_not_wiped() {
     let (vote, held) = (leader.core.log.vote().expect("the leader has a vote"), group.core.log.last());
     let probe = AppendEntriesRequest { vote, prev_log_id: held, entries: Vec::new(), leader_commit: None };
     let mut connection = leader.core.network.clone().new_client(leaver.id.0, &Node::default()).await;
-    assert!(connection.append_entries(probe, RPCOption::new(Duration::from_secs(1))).await.unwrap().is_success());
+    assert!(connection.append_entries(probe, RPCOption::new(Duration::from_secs(1))).await.unwrap().is_ok());
 
     assert_eq!(leaver.shards.wipe(SHARD, Leave { last_change, owner_index: 0 }).await, Err(ChangeError::Busy));
     assert_eq!(leaver.group(SHARD).core.log.last(), held);
@@ -118,7 +118,7 @@ async fn wiped_replica_does_not_elect_itself_during_replay() {
     let first = Entry::new_membership(LogId::new(CommittedLeader::new(0), 0), alone);
     let vote = cluster.node(other.0).group(SHARD).core.log.vote().expect("the leader has a vote");
     let begun = AppendEntriesRequest { vote, prev_log_id: None, entries: vec![first], leader_commit: None };
-    group.core.raft.append_entries(begun).await.unwrap();
+    group.core.raft.append_entries(begun).await.unwrap().unwrap();
     let leads = async || group.core.raft.wait(Some(LONG)).state(ServerState::Leader, "becomes leader").await;
     assert!(leads().await.is_err(), "the wiped node elected itself");
     // Without the guard, the node does elect itself.

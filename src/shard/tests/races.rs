@@ -1,4 +1,4 @@
-//! A replica stays correct when snapshots, purges and appends overlap in rare orders.
+//! A replica stays correct when snapshots and appends overlap in rare orders.
 //!
 //! Node 2 belongs to no group, so each test can act as its leader and choose the order of the messages.
 
@@ -6,10 +6,9 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use openraft::Snapshot;
 use openraft::entry::RaftEntry;
 use openraft::raft::AppendEntriesRequest;
-use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
-use openraft::{RaftLogReader, Snapshot};
 use tokio::sync::oneshot;
 
 use super::cluster::*;
@@ -18,7 +17,6 @@ use super::support::*;
 use crate::interfaces::peers::{Lane, NodeId};
 use crate::ledger::Ledger;
 use crate::ledger::model::ids::ShardId;
-use crate::shard::log::raft_log::GroupLog;
 use crate::shard::log::ram_disk::RamDisk;
 use crate::shard::log::store::LogStore;
 use crate::shard::replication::network::Network;
@@ -126,13 +124,4 @@ async fn commit_index_from_a_later_term_is_ignored() {
     let committed = group.core.raft.with_raft_state(|state| state.local_committed().copied()).await.unwrap();
     assert_eq!(committed, Some(id(1, 4)));
     cluster.stop().await;
-}
-
-#[tokio::test]
-async fn replication_read_never_skips_purged_entries() {
-    let mut log = GroupLog::in_memory(SHARD, None);
-    log.blocking_append(entries(0..10)).await.unwrap();
-    log.purge(id(1, 4)).await.unwrap();
-    assert_eq!(log.limited_get_log_entries(4, 8).await.unwrap(), entries(0..0));
-    assert_eq!(log.limited_get_log_entries(5, 8).await.unwrap(), entries(5..8));
 }

@@ -111,7 +111,8 @@ impl Held {
         store.hold_up(true);
         // openraft waits for this vote to be synced and cannot shut down until then.
         let (raft, vote) = (group.core.raft.clone(), Vote::new(99, 2));
-        let request = openraft::raft::VoteRequest { vote, last_log_id: group.core.log.last(), leadership_transfer: true };
+        let request =
+            openraft::raft::VoteRequest { vote, last_log_id: group.core.log.last(), leadership_transfer_from: group.core.log.vote() };
         tokio::spawn(async move { raft.vote(request).await });
         eventually("a write is blocked", async || store.is_waited_for.load(Ordering::SeqCst)).await;
         Held { store, committer, thread, common, group }
