@@ -168,6 +168,7 @@ impl RaftGroup {
             group: id,
             peers: common.peers.clone(),
             sending: sending.clone(),
+            unsynced: Arc::default(),
             version_mismatch_log: common.version_mismatch_log.clone(),
         };
         let raft = Raft::build(common.me.0, common.raft.clone(), network.clone(), log, machine).await;

@@ -21,7 +21,9 @@ const HEARTBEATS_MAX: u64 = 10;
 impl RaftGroup {
     /// The members as seen by this node, or `None` if it knows of none.
     pub fn members(&self) -> Option<Members> {
-        self.with_metrics(Members::of)
+        let mut members = self.with_metrics(Members::of)?;
+        self.network.unsynced.apply_to(&mut members);
+        Some(members)
     }
 
     /// Adds a non-voting replica. Does nothing if the node is already a member.

@@ -39,7 +39,8 @@ pub struct Follower {
     pub node: NodeId,
     /// Number of entries that the follower has not acknowledged.
     pub lag: u64,
-    /// Time since the leader sent the last message that the follower responded to. `None` if it never responded.
+    /// Time since the leader sent the last message that the follower responded to, or the time for which it has left
+    /// entries unsynced if that is longer. `None` if it never responded.
     pub answered_ms_ago: Option<u64>,
 }
 
@@ -105,7 +106,7 @@ pub(crate) fn quorum_age_ms(metrics: &Metrics) -> Option<u64> {
 }
 
 /// Rounds up, so that an age is never underestimated.
-fn rounded_up_ms(age: std::time::Duration) -> u64 {
+pub(super) fn rounded_up_ms(age: std::time::Duration) -> u64 {
     u64::try_from(age.as_millis()).unwrap_or(u64::MAX).saturating_add(1)
 }
 

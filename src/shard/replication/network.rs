@@ -17,6 +17,7 @@ use serde::de::DeserializeOwned;
 use tracing::warn;
 
 use super::postpone::postponed;
+use super::unsynced::UnsyncedAppends;
 use super::wire::{self, GroupRejection, Kind, WireAppendResponse, WireVoteRequest};
 use crate::interfaces::peers::{Lane, NodeId, PeerError, Peers, Service};
 use crate::ledger::model::ids::ShardId;
@@ -41,6 +42,7 @@ pub struct Network {
     pub peers: Arc<dyn Peers>,
     /// Shared with the group's maintenance task.
     pub sending: Sending,
+    pub unsynced: Arc<UnsyncedAppends>,
     pub version_mismatch_log: Arc<LogThrottle>,
 }
 
@@ -122,11 +124,16 @@ impl RaftNetworkV2<TypeConfig> for Client {
         rpc: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
-        if !rpc.entries.is_empty() && self.network.sending.is_given_up(self.target) {
+        let response: WireAppendResponse = if rpc.entries.is_empty() {
+            self.send_request(Kind::Append, &rpc, option.hard_ttl()).await?
+        } else if self.network.sending.is_given_up(self.target) {
             return Err(RPCError::Unreachable(Unreachable::new(&TooFarBehind)));
-        }
-        let factor = if rpc.entries.is_empty() { 1 } else { APPEND_TIMEOUT_FACTOR };
-        let response: WireAppendResponse = self.send_request(Kind::Append, &rpc, option.hard_ttl() * factor).await?;
+        } else {
+            self.network.unsynced.record_request(self.target);
+            let response = self.send_request(Kind::Append, &rpc, option.hard_ttl() * APPEND_TIMEOUT_FACTOR).await?;
+            self.network.unsynced.record_response(self.target);
+            response
+        };
         Ok(response.into_result(&rpc).map_err(AskError::from)?)
     }
 

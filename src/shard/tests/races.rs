@@ -52,6 +52,7 @@ impl Leader {
             group: SHARD,
             peers: Arc::new(Port { net: cluster.net.clone(), me: NodeId(1) }),
             sending: Default::default(),
+            unsynced: Arc::default(),
             version_mismatch_log: Arc::default(),
         };
         Leader { network, vote: Vote::new_committed(term, 1) }

@@ -13,7 +13,6 @@ use super::cluster::{Cluster, try_propose, user_of};
 use super::support::*;
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
-use crate::shard::ShardError;
 use crate::shard::alone::NoPeers;
 use crate::shard::group::advance_pace::NodeAdvances;
 use crate::shard::group::raft_group::{Common, raft_config};
@@ -26,6 +25,7 @@ use crate::shard::log::ram_disk::RamDisk;
 use crate::shard::log::store::{Loaded, LogStore, Write};
 use crate::shard::replication::wipe::{self, Leave};
 use crate::shard::types::{Entry, Vote};
+use crate::shard::{ChangeError, ShardError};
 use crate::util::clock::{self, Clocks};
 
 const SHARD: ShardId = ShardId(0);
@@ -140,6 +140,24 @@ async fn commits_do_not_wait_for_one_slow_disk() {
         assert!(applied.is_ok(), "e{number}: {applied:?}");
     }
     disk.slow_down(Duration::ZERO);
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn follower_with_a_stalled_disk_neither_leads_nor_completes_a_quorum() {
+    let folder = tempfile::tempdir().unwrap();
+    let disks = [(); 3].map(|()| RamDisk::default());
+    let cluster = Cluster::on_disks(folder.path(), &disks).await;
+    cluster.settle(SHARD).await;
+    let (owner, stalled) = (cluster.node(1), NodeId(3));
+    disks[2].slow_down(Duration::from_secs(10));
+    cluster.propose(publish(&user_of(&owner.shards, SHARD), "nps")).await;
+    // Time is paused. The follower lags by one entry and keeps responding to heartbeats.
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    assert_eq!(owner.shards.transfer(SHARD, stalled).await, Err(ChangeError::Lagging { node: stalled }));
+    assert_eq!(owner.shards.set_voters(SHARD, &[owner.id, stalled]).await, Err(ChangeError::Lagging { node: stalled }));
+    disks[2].slow_down(Duration::ZERO);
+    cluster.change("the recovered follower leads", SHARD, async |leader| leader.shards.transfer(SHARD, stalled).await).await;
     cluster.stop().await;
 }
 
