@@ -46,23 +46,24 @@ pub struct SnapshotSender {
     install_timeout: Duration,
     /// The type of the announcement.
     kind: Kind,
+    is_complete: bool,
 }
 
 type Sent = Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>>;
 
 impl SnapshotSender {
     pub fn new(network: Network, target: NodeId, install_timeout: Duration) -> SnapshotSender {
-        SnapshotSender { network, target, id: rng().random(), install_timeout, kind: Kind::SnapshotBegin }
+        SnapshotSender { network, target, id: rng().random(), install_timeout, kind: Kind::SnapshotBegin, is_complete: false }
     }
 
     /// Creates the sender of a copy that `target` has requested for a repair.
     pub fn of_copy(network: Network, target: NodeId, install_timeout: Duration, id: u64) -> SnapshotSender {
-        SnapshotSender { network, target, id, install_timeout, kind: Kind::CopyBegin }
+        SnapshotSender { network, target, id, install_timeout, kind: Kind::CopyBegin, is_complete: false }
     }
 
     /// Sends the whole snapshot, unless `cancel` completes first.
     pub async fn send(
-        self,
+        mut self,
         vote: Vote,
         snapshot: openraft::alias::SnapshotOf<TypeConfig, SnapshotData>,
         cancel: impl Future<Output = ReplicationClosed>,
@@ -75,17 +76,14 @@ impl SnapshotSender {
             sent = self.send_all(vote, snapshot.meta, snapshot.snapshot) => sent,
         };
         let shard = group_name(self.network.group);
+        self.is_complete = sent.is_ok();
         match &sent {
             Ok(_) => counter!(names::SNAPSHOTS_SENT_TOTAL).increment(1),
-            Err(error) => {
-                // Throttled, because openraft retries immediately and indefinitely.
-                if self.network.sending.should_log_failure() {
-                    info!(shard, node = self.target.0, %error, "snapshot transfer failed; retrying");
-                }
-                let body = wire::encode_request(self.network.group, Kind::SnapshotAbort, &SnapshotEnd { id: self.id });
-                // If the abort is lost, the receiver times out.
-                self.network.peers.tell(self.target, Lane::Snapshot, Service::Raft, body).ok();
+            // Throttled, because openraft retries immediately and indefinitely.
+            Err(error) if self.network.sending.should_log_failure() => {
+                info!(shard, node = self.target.0, %error, "snapshot transfer failed; retrying");
             }
+            Err(_) => {}
         }
         sent
     }
@@ -158,6 +156,17 @@ impl SnapshotSender {
     async fn ask<R: DeserializeOwned>(&self, body: Bytes, timeout: Duration) -> Result<R, StreamingError<TypeConfig>> {
         let response = self.network.ask((self.target, Lane::Snapshot), body, timeout).await;
         response.map_err(|error| RPCError::from(error).into())
+    }
+}
+
+/// openraft drops a transfer when the leader loses its quorum. The abort frees the receiver's slot for other groups.
+impl Drop for SnapshotSender {
+    fn drop(&mut self) {
+        if !self.is_complete {
+            let body = wire::encode_request(self.network.group, Kind::SnapshotAbort, &SnapshotEnd { id: self.id });
+            // If the abort is lost, the receiver times out.
+            self.network.peers.tell(self.target, Lane::Snapshot, Service::Raft, body).ok();
+        }
     }
 }
 

@@ -7,10 +7,13 @@ use tokio::sync::oneshot;
 
 use super::cluster::*;
 use super::support::*;
+use crate::interfaces::peers::NodeId;
 use crate::interfaces::{Propose, ProposeError, Read};
 use crate::ledger::Applied;
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ledger::model::reply::{PublishReply, Reply};
+use crate::shard::group::shard_group::Group;
+use crate::shard::replication::wire::Kind;
 
 const SHARD: ShardId = ShardId(0);
 
@@ -162,10 +165,65 @@ async fn cluster_restart_keeps_all_state() {
         cluster.propose(publish(&name, &format!("e{number}"))).await;
     }
     for node in [1, 2, 3] {
-        cluster.restart(crate::interfaces::peers::NodeId(node)).await;
+        cluster.restart(NodeId(node)).await;
     }
     cluster.propose(publish(&name, "after it")).await;
     cluster.settle(SHARD).await;
     assert!(cluster.nodes.iter().all(|node| node.held(SHARD, &name).len() == 31));
+    cluster.stop().await;
+}
+
+/// Each retry of the append would otherwise renew the followers' lease.
+#[tokio::test(start_paused = true)]
+async fn owner_that_can_only_send_is_replaced() {
+    let cluster = Cluster::full(3, None).await;
+    let leader = cluster.owner(SHARD).await;
+    cluster.net.cut_off_inbound(leader.id);
+    leader.shards.propose(publish(&user_of(&leader.shards, SHARD), "nps"), Box::new(drop));
+    another_owns(&cluster, leader).await;
+    cluster.net.heal();
+    cluster.settle(SHARD).await;
+    cluster.stop().await;
+}
+
+/// The follower that returns lacks an entry and cannot be elected, so the owner has to resume sending.
+#[tokio::test(start_paused = true)]
+async fn owner_resumes_when_its_quorum_returns() {
+    let cluster = Cluster::full(3, None).await;
+    let leader = cluster.node(1);
+    let term = leader.shards.newest_term(SHARD);
+    cluster.net.cut_off(NodeId(2));
+    cluster.net.cut_off(NodeId(3));
+    let one_follower_returns = async {
+        let has_expired = |group: &Group| group.owned().is_some_and(|owned| owned.quorum_age_ms > group.core.tuning.election_max_ms);
+        eventually("the owner's lease expires", async || has_expired(&leader.group(SHARD))).await;
+        cluster.net.heal();
+        cluster.net.cut_off(NodeId(3));
+    };
+    let (result, ()) = tokio::join!(propose(&leader.shards, publish(&user_of(&leader.shards, SHARD), "nps")), one_follower_returns);
+    assert!(result.is_ok(), "{result:?}");
+    assert_eq!(leader.shards.newest_term(SHARD), term);
+    cluster.stop().await;
+}
+
+/// A restarted replica honours its last leader's lease again, even if that leader is several terms old.
+#[tokio::test(start_paused = true)]
+async fn restarted_follower_does_not_delay_a_succession() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut cluster = Cluster::full(3, Some(folder.path())).await;
+    let (exited, restarted) = (NodeId(2), NodeId(3));
+    cluster.settle(SHARD).await;
+    cluster.net.cut_off(restarted);
+    cluster.change("node 2 leads", SHARD, async |leader| leader.shards.transfer(SHARD, exited).await).await;
+    cluster.propose(publish(&user_of(&cluster.node(1).shards, SHARD), "nps")).await;
+    let term = cluster.node(1).shards.newest_term(SHARD);
+    cluster.restart(restarted).await;
+    cluster.net.heal();
+    cluster.net.cut_off(exited);
+    // An election after a timeout starts with a pre-vote.
+    cluster.net.lose(|body| body[3] == Kind::PreVote as u8);
+    cluster.node(1).shards.process_ended(exited);
+    another_owns(&cluster, cluster.node(exited.0)).await;
+    assert_eq!(cluster.node(1).shards.newest_term(SHARD), term + 1, "the first election must succeed");
     cluster.stop().await;
 }

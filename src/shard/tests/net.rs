@@ -25,6 +25,8 @@ pub struct Net(Mutex<State>);
 struct State {
     services: BTreeMap<NodeId, Arc<dyn Serve>>,
     cut_off: BTreeSet<NodeId>,
+    /// A node that can send but receives nothing.
+    send_only: Option<NodeId>,
     drop_filter: Option<DropFilter>,
     /// Added latency for entries sent to one node.
     slow: Option<(NodeId, Duration)>,
@@ -47,10 +49,15 @@ impl Net {
         self.0.lock().unwrap().cut_off.insert(node);
     }
 
+    /// Drops the requests and responses to a node, but delivers its own requests.
+    pub fn cut_off_inbound(&self, node: NodeId) {
+        self.0.lock().unwrap().send_only = Some(node);
+    }
+
     pub fn heal(&self) {
         let mut state = self.0.lock().unwrap();
         state.cut_off.clear();
-        (state.drop_filter, state.slow) = (None, None);
+        (state.send_only, state.drop_filter, state.slow) = (None, None, None);
     }
 
     /// Delays the entries sent to `node`.
@@ -70,7 +77,7 @@ impl Net {
 
     fn way(&self, from: NodeId, to: NodeId) -> Result<Arc<dyn Serve>, PeerError> {
         let state = self.0.lock().unwrap();
-        if state.cut_off.contains(&from) || state.cut_off.contains(&to) {
+        if state.cut_off.contains(&from) || state.cut_off.contains(&to) || state.send_only == Some(to) {
             return Err(PeerError::NotSent);
         }
         state.services.get(&to).cloned().ok_or(PeerError::NotSent)
@@ -130,6 +137,9 @@ impl Peers for Port {
         };
         let responder = tokio::time::timeout(timeout, receiver).await;
         drop(kept);
+        if self.net.0.lock().unwrap().send_only == Some(self.me) {
+            return Err(PeerError::NoAnswer);
+        }
         // The link may have been cut during the request.
         self.net.way(self.me, to).map_err(|_| PeerError::NoAnswer)?;
         responder.map_err(|_| PeerError::NoAnswer)?.map_err(|_| PeerError::NoAnswer)

@@ -20,11 +20,11 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::log::ram_disk::RamDisk;
 use crate::shard::log::store::LogStore;
 use crate::shard::replication::network::Network;
-use crate::shard::replication::wire::{self, Kind, WireAppendResponse};
+use crate::shard::replication::wire::{self, Kind, SnapshotBegin, WireAppendResponse};
 use crate::shard::snapshot::data::SnapshotData;
 use crate::shard::snapshot::format::{self, Header};
 use crate::shard::snapshot::sender::SnapshotSender;
-use crate::shard::types::{CommittedLeader, Entry, LogId, Membership, SnapshotMeta, TypeConfig, Vote};
+use crate::shard::types::{CommittedLeader, Entry, LogId, META_GROUP, Membership, SnapshotMeta, TypeConfig, Vote};
 
 const SHARD: ShardId = ShardId(0);
 const FOLLOWER: NodeId = NodeId(2);
@@ -124,5 +124,23 @@ async fn commit_index_from_a_later_term_is_ignored() {
     assert!(leader.append(Some(id(1, 9)), Vec::new(), Some(id(3, 7))).await);
     let committed = group.core.raft.with_raft_state(|state| state.local_committed().copied()).await.unwrap();
     assert_eq!(committed, Some(id(1, 4)));
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn dropped_snapshot_transfer_frees_the_receiver() {
+    let cluster = Cluster::start(2, None, |_| ()).await;
+    let leader = Leader::of_term(&cluster, 1);
+    let announce = async |group| {
+        let begin = SnapshotBegin { id: 1, vote: leader.vote, meta: SnapshotMeta::default(), length_bytes: 1 };
+        leader.network.ask::<()>((FOLLOWER, Lane::Snapshot), wire::encode_request(group, Kind::SnapshotBegin, &begin), TIMEOUT).await
+    };
+    // This takes one of the receiver's two slots, and the dropped transfer takes the other.
+    assert_eq!(announce(ShardId(1)).await, Ok(()));
+    cluster.net.lose(|body| body[3] == Kind::SnapshotChunk as u8);
+    assert!(tokio::time::timeout(TIMEOUT, leader.send_snapshot(id(1, 3), TIMEOUT)).await.is_err());
+    // Paused time advances only after the receiver has handled the abort.
+    tokio::time::sleep(TIMEOUT).await;
+    assert_eq!(announce(META_GROUP).await, Ok(()));
     cluster.stop().await;
 }
