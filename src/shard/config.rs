@@ -102,6 +102,12 @@ impl Tuning {
         Tuning { snapshot_log_bytes: 4 * 1024 * 1024, keep_log_bytes: 512 * 1024, ..Tuning::default() }
     }
 
+    /// Time after a quorum's acknowledgement for which an owner welcomes hellos before their commit. No election
+    /// timeout expires that soon.
+    pub(super) fn early_welcome_ms(&self) -> u64 {
+        self.election_min_ms.min(3 * self.heartbeat_ms)
+    }
+
     /// Maximum log size kept for a replica that responds but lags.
     #[must_use]
     pub fn lag_log_bytes(&self) -> u64 {

@@ -2,7 +2,7 @@
 //!
 //! Every node runs a group for every shard. Each group's membership determines which nodes hold a replica.
 
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -198,8 +198,12 @@ impl Propose for Shards {
 
     fn preview_quiet(&self, command: &Command) -> Option<(Window, LedgerTime)> {
         let group = self.groups.peek(hash::shard_of(command.user()?, self.count()))?;
-        // Followers elect no other leader this soon after they acknowledged this one, so the ledger is current.
-        group.owned().filter(|owned| owned.quorum_age_ms < group.core.tuning.election_min_ms)?;
+        // The ledger is current unless another leader was elected without a timeout. This owner knows of a transfer. It
+        // cannot know of a mistaken succession, so a new owner accepts no sign-out until this period has passed.
+        let owned = group.owned().filter(|owned| owned.quorum_age_ms < group.core.tuning.early_welcome_ms())?;
+        if owned.term <= group.core.network.transferred_term.load(Ordering::Acquire) {
+            return None;
+        }
         group.ledger.try_read(|ledger| {
             let at = next_time(ledger);
             Some((ledger.quiet_window(command, at)?, at))

@@ -430,6 +430,11 @@ impl Proposer {
         // An entry is applied atomically, so the commands after the upgrade run under the new rules.
         let version = upgrade.unwrap_or(self.version);
         for queued in waiting {
+            if matches!(queued.command, Command::SignOut { .. }) && self.may_predecessor_welcome() {
+                // The router retries the call.
+                (queued.done)(Err(ProposeError::Unavailable));
+                continue;
+            }
             let Some(mut command) = queued.command.for_version(version) else {
                 (queued.done)(Err(ProposeError::TooNew));
                 continue;
@@ -451,6 +456,13 @@ impl Proposer {
         }
         self.propose((term, at), commands, waiters).await;
         true
+    }
+
+    /// Whether an earlier owner that is unaware of this one may still welcome hellos from its outdated ledger. Its last
+    /// acknowledgement by a quorum precedes this node's election.
+    fn may_predecessor_welcome(&self) -> bool {
+        let is_recent = |leadership: Leadership| clock::monotonic_ms() <= leadership.proposed_ms + self.parts.tuning.early_welcome_ms();
+        self.is_replicated() && self.parts.serving.borrow().is_none_or(is_recent)
     }
 
     /// Returns the rule version to which the next entry upgrades the ledger, if any. An upgrade requires that all

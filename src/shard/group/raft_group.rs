@@ -171,6 +171,7 @@ impl RaftGroup {
             peers: common.peers.clone(),
             sending: sending.clone(),
             unsynced: Arc::default(),
+            transferred_term: Arc::default(),
             version_mismatch_log: common.version_mismatch_log.clone(),
         };
         let raft = Raft::build(common.me.0, common.raft.clone(), network.clone(), log, machine).await;

@@ -2,6 +2,7 @@
 
 use std::future::Future;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::Stream;
@@ -43,6 +44,8 @@ pub struct Network {
     /// Shared with the group's maintenance task.
     pub sending: Sending,
     pub unsynced: Arc<UnsyncedAppends>,
+    /// The last term in which this node began to transfer its leadership.
+    pub transferred_term: Arc<AtomicU64>,
     pub version_mismatch_log: Arc<LogThrottle>,
 }
 
@@ -165,6 +168,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         req: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig>, RPCError<TypeConfig>> {
+        self.network.transferred_term.fetch_max(req.from_leader().leader_id.term, Ordering::AcqRel);
         self.send_request(Kind::TransferLeader, &req, option.hard_ttl()).await
     }
 

@@ -7,9 +7,11 @@ use tokio::sync::oneshot;
 use super::cluster::*;
 use super::support::*;
 use crate::interfaces::Propose as _;
+use crate::interfaces::peers::NodeId;
 use crate::ledger::Command;
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::shard::hash::shard_of;
+use crate::shard::replication::wire::Kind;
 use crate::util::clock;
 
 const SHARD: ShardId = ShardId(0);
@@ -51,5 +53,41 @@ async fn empty_hello_waits_only_on_a_shard_with_quiet_commands() {
     let quiet = propose_quiet(&cluster, attach(&names[1], EDGE));
     assert!(time_of(&cluster, attach(&names[3], EDGE)).await < Duration::from_millis(20), "an offer is never delayed");
     assert_eq!(quiet.await, Ok(true));
+    cluster.stop().await;
+}
+
+/// Returns a cluster in which node 1 welcomes the returned hello before its commit.
+async fn with_quiet_hello() -> (Cluster, Command) {
+    let (cluster, names) = with_users(1).await;
+    let hello = attach(&names[0], EDGE);
+    cluster.propose(hello.clone()).await;
+    cluster.settle(SHARD).await;
+    assert!(cluster.node(1).shards.preview_quiet(&hello).is_some(), "the test would check nothing");
+    (cluster, hello)
+}
+
+/// The owner cannot tell a lost transfer request from a successor that already serves.
+#[tokio::test(start_paused = true)]
+async fn owner_stops_welcoming_early_when_a_transfer_begins() {
+    let (cluster, hello) = with_quiet_hello().await;
+    let owner = &cluster.node(1).shards;
+    cluster.net.lose(|body| body[3] == Kind::TransferLeader as u8);
+    assert!(tokio::time::timeout(Duration::from_millis(10), owner.transfer(SHARD, NodeId(2))).await.is_err());
+    assert_eq!(cluster.owner(SHARD).await.id, NodeId(1));
+    assert_eq!(owner.preview_quiet(&hello), None);
+    cluster.stop().await;
+}
+
+/// A firewall that rejects connections makes a running owner look like an exited process.
+#[tokio::test(start_paused = true)]
+async fn deposed_owner_does_not_welcome_a_signed_out_user() {
+    let (cluster, hello) = with_quiet_hello().await;
+    let (deposed, successor) = (cluster.node(1), cluster.node(2));
+    cluster.net.cut_off(deposed.id);
+    successor.shards.process_ended(deposed.id);
+    let sign_out = Command::SignOut { user: hello.user().unwrap().clone(), before: 1 };
+    eventually("the sign-out is confirmed", async || try_propose(&successor.shards, sign_out.clone()).await.is_ok()).await;
+    assert!(deposed.group(SHARD).is_served(), "the test checked nothing");
+    assert_eq!(deposed.shards.preview_quiet(&hello), None);
     cluster.stop().await;
 }

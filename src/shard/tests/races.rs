@@ -53,6 +53,7 @@ impl Leader {
             peers: Arc::new(Port { net: cluster.net.clone(), me: NodeId(1) }),
             sending: Default::default(),
             unsynced: Arc::default(),
+            transferred_term: Arc::default(),
             version_mismatch_log: Arc::default(),
         };
         Leader { network, vote: Vote::new_committed(term, 1) }
