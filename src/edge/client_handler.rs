@@ -80,6 +80,9 @@ impl ClientHandler {
     /// Records a ping or pong as activity.
     pub fn heard(&self) {
         self.queue().heard();
+        if let Some(session) = self.session.as_ref().filter(|_| self.queue().take_probe()) {
+            session.handle.end_probe();
+        }
     }
 
     /// Whether the server has started to close the connection.

@@ -26,8 +26,6 @@ const FRAME_BYTES: usize = 32 * 1024;
 const HELLO_GRACE_MS: u64 = 200;
 /// Number of silent heartbeat intervals after which a client counts as gone.
 const SILENT_HEARTBEATS: u64 = 2;
-/// Time within which a client must respond to a probe.
-const PROBE_TIMEOUT_MS: u64 = 3_000;
 
 /// A connection's transport.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,11 +56,11 @@ pub struct ClientQueue {
     opened_at_ms: u64,
     last_activity_ms: AtomicU64,
     pinged_at_ms: AtomicU64,
-    /// When an unanswered probe times out, or `u64::MAX` if there is none.
-    probe_due_ms: AtomicU64,
     /// The token's expiry by the wall clock, or `u64::MAX` if unknown.
     expires_at_ms: AtomicU64,
     has_hello: AtomicBool,
+    /// The session is waiting for any input after a probe.
+    is_probed: AtomicBool,
     is_cut: AtomicBool,
 }
 
@@ -123,9 +121,9 @@ impl ClientQueue {
             opened_at_ms: now_ms,
             last_activity_ms: AtomicU64::new(now_ms),
             pinged_at_ms: AtomicU64::new(now_ms),
-            probe_due_ms: AtomicU64::new(u64::MAX),
             expires_at_ms: AtomicU64::new(u64::MAX),
             has_hello: AtomicBool::new(false),
+            is_probed: AtomicBool::new(false),
             is_cut: AtomicBool::new(false),
         }
     }
@@ -143,7 +141,11 @@ impl ClientQueue {
     /// Records activity from the client.
     pub fn heard(&self) {
         self.last_activity_ms.store(clock::monotonic_ms(), Relaxed);
-        self.probe_due_ms.store(u64::MAX, Relaxed);
+    }
+
+    /// Ends the current probe. Returns whether there was one.
+    pub(super) fn take_probe(&self) -> bool {
+        self.is_probed.swap(false, Relaxed)
     }
 
     /// Stops the hello timeout, because the hello is valid or its token's key is being fetched.
@@ -192,10 +194,6 @@ impl ClientQueue {
                 return (now_ms.saturating_sub(since_ms) >= self.limits.close_timeout_ms).then_some(Due::Cut);
             }
             End::Open => {}
-        }
-        // A closing handshake would only delay the handover.
-        if self.probe_due_ms.load(Relaxed) <= now_ms {
-            return Some(Due::Cut);
         }
         if !self.has_hello.load(Relaxed) {
             let is_late = now_ms.saturating_sub(self.opened_at_ms) >= self.limits.hello_timeout_ms;
@@ -312,11 +310,12 @@ impl Outbox for ClientQueue {
         self.expires_at_ms.store(expires_at_ms, Relaxed);
     }
 
-    fn probe(&self) {
-        let now_ms = clock::monotonic_ms();
-        if self.kind == Kind::WebSocket && self.probe_due_ms.fetch_min(now_ms + PROBE_TIMEOUT_MS, Relaxed) == u64::MAX {
-            self.attend(Due::Ping, now_ms);
+    fn probe(&self) -> bool {
+        let can_respond = self.kind == Kind::WebSocket;
+        if can_respond && !self.is_probed.swap(true, Relaxed) {
+            self.attend(Due::Ping, clock::monotonic_ms());
         }
+        can_respond
     }
 }
 

@@ -28,8 +28,9 @@ pub trait Outbox: Send + Sync {
     /// Sets the token's expiry, in wall-clock ms since the epoch.
     fn renew(&self, expires_at_ms: u64);
 
-    /// Pings the client, and drops the connection unless it responds soon. Has no effect on a stream.
-    fn probe(&self);
+    /// Pings the client, whose next input must then be reported to the session. Returns `false` for a stream, which
+    /// cannot respond.
+    fn probe(&self) -> bool;
 }
 
 /// Why messages cannot be queued.

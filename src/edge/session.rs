@@ -6,6 +6,7 @@
 //! - [`pending`] tracks the requests that await a response.
 //! - `owner_messages` handles messages from the owner.
 //! - `maintenance` handles timeouts and owner changes.
+//! - `probe` starts the lease of a holder that does not respond to a ping.
 //! - `late_requests` handles requests left over after a merge.
 
 pub mod held;
@@ -13,6 +14,7 @@ mod late_requests;
 pub mod pending;
 mod maintenance;
 mod owner_messages;
+mod probe;
 
 use metrics::counter;
 use std::time::{Duration, Instant};
@@ -67,6 +69,8 @@ pub struct Session {
     is_ownerless: bool,
     /// When the client loses its held deliveries if the session stays without an owner.
     lease_deadline: Option<Instant>,
+    /// When the client must have responded to a probe.
+    probe_deadline: Option<Instant>,
     held: HeldDeliveries,
     pending: Pending,
     /// The items being processed follow a re-attach.
@@ -96,6 +100,8 @@ enum Stage {
     Attaching { owner: Owner, since: Instant },
     /// The owner accepted the attach.
     Attached(Owner),
+    /// The client missed a probe, so the owner counts the connection as lost. Attaches when the client sends anything.
+    Suspended,
     /// Closed. No further messages are sent or accepted.
     Ended,
     /// Closed because the user was merged into another ID. Nothing more is sent, but acks and dismisses still apply.
@@ -149,6 +155,7 @@ impl Session {
             opened_at: now.checked_sub(Duration::from_millis(waited.0)).unwrap_or(now),
             is_ownerless: true,
             lease_deadline: None,
+            probe_deadline: None,
             held: HeldDeliveries::default(),
             pending: Pending::default(),
             is_resuming: false,
@@ -181,7 +188,7 @@ impl Session {
     fn owner(&self) -> Option<Owner> {
         match self.stage {
             Stage::Attaching { owner, .. } | Stage::Attached(owner) => Some(owner),
-            Stage::Detached { .. } | Stage::Ended | Stage::Merged => None,
+            Stage::Detached { .. } | Stage::Suspended | Stage::Ended | Stage::Merged => None,
         }
     }
 
@@ -281,8 +288,11 @@ impl Session {
             return None;
         }
         self.stage = Stage::Ended;
-        let gone = ToOwner::Gone { user: self.user.clone(), device: self.device.clone(), attempt: self.attempt(), departure };
-        self.requested_owner.map(|owner| (owner, gone))
+        self.requested_owner.map(|owner| (owner, self.gone(departure)))
+    }
+
+    fn gone(&self, departure: Departure) -> ToOwner {
+        ToOwner::Gone { user: self.user.clone(), device: self.device.clone(), attempt: self.attempt(), departure }
     }
 
     /// Closes the session when the owner already knows that the connection ended.

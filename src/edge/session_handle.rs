@@ -91,6 +91,12 @@ impl SessionHandle {
         self.maintain_now();
     }
 
+    /// Handles the first input from the client after a probe.
+    pub(super) fn end_probe(self: &Arc<Self>) {
+        self.session().end_probe(clock::monotonic());
+        self.maintain_now();
+    }
+
     /// Handles a message from an owner on another node.
     pub(super) fn receive_remote(&self, to_edge: ToEdge) {
         let mut detach = None;
@@ -124,6 +130,10 @@ impl SessionHandle {
     pub(super) fn maintain(self: &Arc<Self>, owner: Option<Owner>) {
         let now = clock::monotonic();
         let mut session = self.session();
+        if let Some(gone) = session.missed_probe(now) {
+            self.send(&mut session, gone, now);
+            session.suspend();
+        }
         let lease_of = |accepted_by: Owner| self.routes.owners.lease_left(self.shard, accepted_by.term);
         let lease_left = session.vouched().filter(|_| session.is_on_lease()).map(lease_of).unwrap_or_default();
         let mut output = Output::default();
@@ -133,7 +143,7 @@ impl SessionHandle {
         if let Some(to_owner) = session.maintain(&observed, &mut output) {
             self.send(&mut session, to_owner, now);
         }
-        if self.send_output(&session, output) != ConnectionState::Open {
+        if self.send_output(&mut session, output) != ConnectionState::Open {
             self.send_detach(session.close(Departure::Lost));
         }
         self.update_schedule(&session);
@@ -215,10 +225,10 @@ impl SessionHandle {
         });
     }
 
-    fn send_output(&self, session: &Session, output: Output) -> ConnectionState {
+    fn send_output(&self, session: &mut Session, output: Output) -> ConnectionState {
         let Output { batches, ending, expires_at_ms, needs_probe } = output;
-        if needs_probe {
-            self.outbox.probe();
+        if needs_probe && self.outbox.probe() {
+            session.start_probe(clock::monotonic());
         }
         if let Some(expires_at_ms) = expires_at_ms {
             self.outbox.renew(expires_at_ms);

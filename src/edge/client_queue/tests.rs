@@ -127,21 +127,12 @@ async fn timeouts_fire_when_due() {
     assert!(matches!(next(&queue), Some(Outgoing::Cut)));
 }
 
-#[tokio::test(start_paused = true)]
-async fn probe_cuts_only_a_silent_websocket() {
-    let after_probe = |kind, responds: bool| {
+#[test]
+fn probe_pings_only_a_websocket() {
+    for (kind, expected) in [(Kind::WebSocket, true), (Kind::Stream, false)] {
         let queue = ClientQueue::new(connection(1), kind, None, Arc::new(Limits::default()));
-        queue.greeted();
-        queue.probe();
-        let is_pinged = matches!(next(&queue), Some(Outgoing::Ping));
-        if responds {
-            queue.heard();
-        }
-        (is_pinged, [2_999, 3_000].map(|after_ms| queue.due(queue.opened_at_ms + after_ms, 0)))
-    };
-    assert_eq!(after_probe(Kind::WebSocket, false), (true, [None, Some(Due::Cut)]));
-    assert_eq!(after_probe(Kind::WebSocket, true), (true, [None, None]));
-    assert_eq!(after_probe(Kind::Stream, false), (false, [None, None]));
+        assert_eq!([queue.probe(), matches!(next(&queue), Some(Outgoing::Ping)), queue.take_probe()], [expected; 3]);
+    }
 }
 
 #[test]

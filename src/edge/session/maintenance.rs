@@ -75,14 +75,15 @@ impl Session {
         let request_timeout = Duration::from_millis(limits.request_timeout_ms);
         let stage = match self.stage {
             Stage::Ended | Stage::Merged => return None,
-            Stage::Attached(_) => None,
+            Stage::Attached(_) | Stage::Suspended => None,
             Stage::Attaching { since, .. } => Some(since + request_timeout),
             Stage::Detached { retry_at } => Some(retry_at),
         };
         let hello = self.hello_awaiting_welcome().map(|hello| hello.received_at + request_timeout);
         let acks = self.pending.oldest().map(|taken_at| taken_at + request_timeout);
         let lease = self.lease_deadline.filter(|_| self.held.is_holding());
-        [stage, hello, acks, lease].into_iter().flatten().min()
+        let probe = self.probe_deadline.filter(|_| self.owner().is_some());
+        [stage, hello, acks, lease, probe].into_iter().flatten().min()
     }
 
     /// Whether the session still has to re-attach to `owner`, and loses nothing by waiting: it has no hello, request or

@@ -319,5 +319,7 @@ impl Outbox for FakeOutbox {
 
     fn renew(&self, _: u64) {}
 
-    fn probe(&self) {}
+    fn probe(&self) -> bool {
+        true
+    }
 }

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::nodes::{common, strict};
 use crate::support::api::Api;
-use crate::support::device::{Device, Event};
+use crate::support::device::Device;
 use crate::support::fresh;
 use crate::support::hello::Hello;
 use crate::support::survey::{Survey, columns};
@@ -56,7 +56,7 @@ async fn hello_dismissals_are_confirmed_in_order_before_any_offer() {
 }
 
 #[tokio::test]
-async fn silent_holder_is_dropped_when_another_device_appears() {
+async fn silent_holder_yields_to_another_device_and_keeps_its_socket() {
     for is_hidden_at_first in [false, true] {
         let user = fresh("user");
         let hello = Hello::new(&user, "laptop");
@@ -64,7 +64,7 @@ async fn silent_holder_is_dropped_when_another_device_appears() {
         Api::publisher(strict()).queue(&user, &json!({"id": "tour", "payload": 1, "steps": 5})).await;
         // The phone responds to pings only while the test reads from it.
         let mut phone = Device::connect(strict(), &user, "phone").await;
-        phone.offers_until_caught_up().await;
+        let offer = phone.offers_until_caught_up().await.remove(0);
         let mut laptop = match hidden {
             Some(mut laptop) => {
                 laptop.show().await;
@@ -74,7 +74,9 @@ async fn silent_holder_is_dropped_when_another_device_appears() {
         };
         laptop.expect("caught_up").await;
         assert_eq!(laptop.expect("offer").await["offer"], 2);
-        assert_eq!(phone.next().await, Event::Broken, "a heartbeat timeout would send a Close frame");
+        assert_eq!(phone.expect("withdraw").await["reason"], "moved");
+        assert_eq!(phone.ack_with_data(&offer, 5, &json!({"nps": 9})).await["stored"], true);
+        assert_eq!(laptop.expect("withdraw").await["reason"], "done_elsewhere");
     }
 }
 
