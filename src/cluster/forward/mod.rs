@@ -304,7 +304,7 @@ impl Users for Router {
         self.check_owner_version(shard, &command)?;
         let request = RoutedCall {
             shard,
-            build_request: &|| OwnerRequest::ShardCommand(shard, command.clone()),
+            build_request: &|| OwnerRequest::ShardCommand(shard, self.for_owner(shard, &command).unwrap_or_else(|| command.clone())),
             retry: RetryPolicy::of(&command, self.parts.timeout),
             extract: |response| if let OwnerResponse::Applied(applied) = response { Some(applied) } else { None },
         };
