@@ -26,10 +26,7 @@ pub(super) fn find(rows: &[Row], choice: Option<&str>) -> Result<Layout, ListErr
                 let best = if is_own { headings::rank("user") } else { row.trimmed().filter_map(headings::rank).min() };
                 let is_best = |cell: &str| headings::rank(cell) == best;
                 let is_weak = row.trimmed().any(|cell| is_best(cell) && headings::is_weak(cell));
-                let mut columns = columns_where(row, |cell| is_best(cell) || (is_weak && headings::has_id_suffix(cell)));
-                if !is_own && !columns.contains(&0) && first_column_competes(row, &rows[index + 1..]) {
-                    columns.insert(0, 0);
-                }
+                let columns = columns_where(row, |cell| is_best(cell) || (is_weak && headings::has_id_suffix(cell)));
                 // In our own exports, the user comes before the questions, which can have any name.
                 only_column(rows, index, if is_own { &columns[..1] } else { &columns })
             }
@@ -55,8 +52,14 @@ pub(super) fn find(rows: &[Row], choice: Option<&str>) -> Result<Layout, ListErr
     only_column(rows, index, &if exact.is_empty() { columns_where(&rows[index], is_similar) } else { exact })
 }
 
-/// Explains why the first column of a table without a header was used. Returns `None` for a plain list.
-pub(super) fn first_column_note(rows: &[Row]) -> Option<String> {
+/// Explains why a column was chosen, if another one could hold the IDs.
+pub(super) fn column_note(rows: &[Row], layout: Layout) -> Option<String> {
+    if let Some(index) = layout.header {
+        let header = &rows[index];
+        let is_doubtful = layout.column > 0 && !is_own_export(header) && first_column_competes(header, &rows[index + 1..]);
+        return is_doubtful
+            .then(|| format!("warning: column 1 ({:?}) could also hold the IDs; hint: pass --column to choose", header.cell(0)));
+    }
     if filled_columns(rows, None).len() < 2 {
         return None;
     }

@@ -54,8 +54,8 @@ pub(super) fn read(text: &str, column: Option<&str>, unclear: Option<UnclearRows
     }
     let source = if is_one_line { "a single line".to_owned() } else { column_name(&rows, layout) };
     let mut report = vec![summary(&ids, &source)];
-    if column.is_none() && layout.header.is_none() {
-        report.extend(layout::first_column_note(&rows));
+    if column.is_none() {
+        report.extend(layout::column_note(&rows, layout));
     }
     if users.len() > ids.len() {
         report.push(format!("ignored {}", count(users.len() - ids.len(), "duplicate")));

@@ -1,6 +1,4 @@
 //! Reads the user IDs for `engage campaign add --file` from a plain list or a table, and asks about what is unclear.
-//!
-//! The first column is favoured for the sake of older scripts.
 
 mod headings;
 mod cells;

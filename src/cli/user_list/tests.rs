@@ -50,7 +50,7 @@ fn doubtful_lists_raise_a_question() {
 }
 
 #[test]
-fn two_plausible_columns_are_ambiguous() {
+fn likelier_column_wins_with_a_warning() {
     for (text, first, other) in [
         ("username,id\nAnn,1\nBob,2", "username", "id"),
         ("login,customer_id\nann,17\nbob,17", "login", "customer_id"),
@@ -59,9 +59,9 @@ fn two_plausible_columns_are_ambiguous() {
         ("handle,id\nann,1\nbob,2", "handle", "id"),
         ("account;email\n1001;ann@acme.example", "account", "email"),
     ] {
-        let Err(ListError::Column(columns)) = list::read(text, None, None) else { panic!("{text} was not ambiguous") };
-        assert!(columns.contains(&format!("1: {first:?}")) && columns.contains(&format!(": {other:?}")), "{columns}");
-        assert!(list::read(text, Some(first), None).is_ok(), "{text}");
+        let list = list::read(text, None, None).unwrap();
+        assert_eq!(list.ids, list::read(text, Some(other), None).unwrap().ids, "{text}");
+        assert!(list.report[1].starts_with(&format!("warning: column 1 ({first:?})")), "{list:?}");
     }
 }
 
