@@ -37,7 +37,9 @@ impl Check {
         }
         match checked {
             Ok(config) => {
-                for advice in config.advice().into_iter().chain(node::check::advice(&config)).chain(node::check::memory_advice(&config)) {
+                let of_machine =
+                    [node::check::advice, node::check::backup_advice, node::check::memory_advice].map(|advise| advise(&config));
+                for advice in config.advice().into_iter().chain(of_machine.into_iter().flatten()) {
                     output::note(format_args!("advice: {advice}"));
                 }
                 let file = self.config.display();

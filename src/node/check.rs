@@ -16,7 +16,7 @@ use rustls::{CertificateError, RootCertStore};
 
 use super::{NodeError, wiring};
 use crate::backup::Location;
-use crate::config::{Config, Problem, secrets};
+use crate::config::{BackupUrl, Config, Problem, secrets};
 use crate::http::server::tls;
 use crate::protocol::token::{TokenError, Verifier, long_keys_of};
 use crate::telemetry::traces;
@@ -76,6 +76,16 @@ pub fn advice(config: &Config) -> Option<String> {
     Some(format!(
         "node.data_dir = {data_dir:?} cannot be used by this user: {error}; hint: choose a directory that the node's user can write to or create"
     ))
+}
+
+/// Returns a warning if scheduled backups go to a local directory that is missing. This is not an error, because its
+/// volume may be mounted only for the node.
+#[must_use]
+pub fn backup_advice(config: &Config) -> Option<String> {
+    let BackupUrl::File(path) = config.backup.url.as_deref()?.parse().ok()? else { return None };
+    (!path.is_dir()).then(|| {
+        format!("backup.url names {path:?}, which is not an accessible directory, so scheduled backups will fail; hint: mount its volume, or create it")
+    })
 }
 
 /// Returns a warning if the configured ledger limit does not fit in the memory available to this process.
@@ -261,6 +271,16 @@ mod tests {
             let warning = advice_for(&bad);
             assert!(warning.starts_with(&format!("node.data_dir = {bad:?} cannot be used by this user: ")), "{warning}");
         }
+    }
+
+    #[test]
+    fn missing_backup_directory_gets_a_warning() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut config = Config::default();
+        config.backup.url = Some(format!("file://{}/copies", folder.path().display()));
+        assert!(backup_advice(&config).is_some_and(|advice| advice.contains("copies")));
+        fs::create_dir(folder.path().join("copies")).unwrap();
+        assert_eq!(backup_advice(&config), None);
     }
 
     #[test]

@@ -35,7 +35,7 @@ pub enum ReadError {
     Io(#[from] io::Error),
     #[error("not a snapshot")]
     NoSnapshot,
-    #[error("unsupported snapshot format version {0}")]
+    #[error("unsupported snapshot format version {0}; hint: a newer release wrote it, so upgrade this program")]
     Version(u16),
     #[error("{0} checksum mismatch")]
     Checksum(&'static str),
