@@ -9,6 +9,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::audit::{AuditEntry, AuditLog};
+use super::campaign::Change;
 use super::campaign::cleanup::Cleanup;
 use super::campaign::registry::{CampaignFilter, CampaignView, Campaigns, Moment};
 use super::campaign::revisions::History;
@@ -32,6 +33,7 @@ use super::storage::notes::Notes;
 use super::storage::snapshot::View;
 use super::storage::store::{KnownUser, Store};
 use super::targeting::Identity;
+use super::targeting::condition::Comparison;
 use super::user::context::{Context, OutcomeSubject};
 use super::user::due::Expiry;
 use super::user::state::{USER_BYTES, User};
@@ -601,6 +603,18 @@ impl Ledger {
         Reply::Done
     }
 
+    /// Returns whether a command should not wait for the upgrade delay: an erasure, which is complete only under the
+    /// newest rules, or the save of a campaign, which must mean what this release documents.
+    pub(crate) fn needs_newest_rules(&self, command: &Command) -> bool {
+        match command {
+            Command::Forget { .. } | Command::ChangeCampaign { change: Change::Edit(_), .. } => true,
+            Command::BringCampaign(campaign) => {
+                self.campaigns.by_number(campaign.number).is_none_or(|known| known.revision < campaign.revision)
+            }
+            _ => false,
+        }
+    }
+
     /// Installs new settings without lowering the rule version.
     ///
     /// Rule version 1 does not encode the newer fields. They are ignored even if the command was never serialized, so
@@ -622,7 +636,7 @@ impl Ledger {
             self.schedule_cleanup();
         }
         // The new rules may select other users, and may withdraw offers.
-        if version.compares_by_meaning() && !version_before.compares_by_meaning() && self.campaigns.changes() > 0 {
+        if Comparison::of(version) != Comparison::of(version_before) && self.campaigns.changes() > 0 {
             self.campaigns.start_sweep();
         }
         if version.stores_responses() && !version_before.stores_responses() {

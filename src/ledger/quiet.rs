@@ -51,7 +51,7 @@ impl Ledger {
         let subject = Subject::connecting((id, user), &attach.tags, &self.campaigns, (at, self.settings.version));
         let campaigns = self.campaigns.for_user(&subject);
         let is_new = |id| user.is_none_or(|user| !user.has_received(&self.campaigns, (at, self.settings.version), id));
-        campaigns.iter().any(|id| is_new(id) && self.campaigns.device_filter(id, at).accepts(&attach.context))
+        campaigns.iter().any(|id| is_new(id) && self.campaigns.device_filter(id, at, self.settings.version).accepts(&attach.context))
     }
 }
 

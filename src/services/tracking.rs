@@ -142,6 +142,9 @@ impl Events {
         let triggers = match self.read.targeting(CAMPAIGN_SHARD, &TargetingQuery::Triggers { known: cache.triggers.digest }).await? {
             TargetingReply::Triggers { digest, triggers } => Arc::new(Triggers::new(digest, triggers, Comparison::BySpelling)),
             TargetingReply::TriggersByMeaning { digest, triggers } => Arc::new(Triggers::new(digest, triggers, Comparison::ByMeaning)),
+            TargetingReply::TriggersWithShortForms { digest, triggers } => {
+                Arc::new(Triggers::new(digest, triggers, Comparison::WithShortForms))
+            }
             TargetingReply::SameTriggers => Arc::clone(&cache.triggers),
             // No trigger can exist while an older node owns the shard.
             TargetingReply::Unsupported => Arc::default(),

@@ -1,14 +1,16 @@
-//! Conditions compare by meaning from rule version 8, and by spelling before.
+//! Conditions compare by meaning from rule version 8, and by spelling before. Rule version 9 adds short forms.
 
 use engage::ledger::Command;
 use engage::ledger::campaign::explain::Cause;
 use engage::ledger::campaign::options::CampaignOptions;
 use engage::ledger::campaign::{CampaignSpec, Change};
+use engage::ledger::model::command::Attach;
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
 use engage::ledger::targeting::attributes::Attributes;
 use engage::ledger::targeting::condition::{Condition, Inputs};
+use engage::ledger::targeting::device::DeviceContext;
 use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use engage::ledger::targeting::trigger::Trigger;
 use proptest::prelude::*;
@@ -52,7 +54,7 @@ fn results_depend_on_the_rule_version() {
     let cases = json!([
         [3, {"$in": ["3"]}, false, true], ["3", {"$nin": [3]}, true, false], [3, "3.0", false, true], ["007", 7, true, true],
         ["007", "7", false, false], ["1.10", {"$in": ["1.1"]}, false, false], ["3", {"$eq": 3}, false, false], [3, {"$ne": "3"}, true, true],
-        ["False", true, true, false], ["False", false, false, true], ["no", true, true, false], ["", false, true, false], [1, true, true, false],
+        ["False", true, true, false], ["False", false, false, true], ["no", true, true, false], ["", false, true, false],
         ["TRUE", "true", false, true], ["true", {"$in": [true]}, false, true], ["true", {"$eq": true}, false, false],
         [["admin", "billing"], "admin", false, true], [["3", "4"], 4, false, true], [[], "admin", false, false],
         [["1", "b"], [1, "b"], false, true], [["b", "a"], ["a", "b"], false, false], [["a"], {"$eq": "a"}, false, false],
@@ -71,6 +73,36 @@ fn results_depend_on_the_rule_version() {
         let results = [Version::SEVENTH, Version::EIGHTH].map(|version| is_selected(version, &value, &test));
         assert_eq!((results, passes(&value, &test)), ([seventh, eighth], eighth), "{test} on {value}");
     }
+}
+
+#[test]
+fn short_forms_depend_on_the_rule_version() {
+    // The value, the test, and the results under rule versions 7, 8 and 9.
+    let cases = json!([
+        [1, true, [true, false, true]], [0, false, [true, false, true]], ["1", true, [true, false, true]], [0, true, [false, false, false]],
+        [2, true, [true, false, false]], [true, 1, [false, false, false]], [1, {"$eq": true}, [false, false, false]],
+        [1, {"$in": [true]}, [false, false, false]], ["2019-05-20", {"$lt": "2026"}, [true, false, true]],
+        ["2019-05-20", {"$gte": "2026"}, [false, true, false]], ["2026-03", {"$gt": "2026-02-28"}, [true, false, true]],
+        ["2026", {"$gt": "2025-12-31"}, [true, false, true]], ["2026-03-01T00:30:00+01:00", {"$lt": "2026-03"}, [false, false, true]],
+        ["2019-05-20", {"$gt": 2026}, [false, true, true]], ["999", {"$lt": "2026"}, [false, true, true]]
+    ]);
+    for (value, test, expected) in serde_json::from_value::<Vec<(Value, Value, [bool; 3])>>(cases).unwrap() {
+        let results = [Version::SEVENTH, Version::EIGHTH, Version::NINTH].map(|version| is_selected(version, &value, &test));
+        assert_eq!(results, expected, "{test} on {value}");
+    }
+}
+
+#[test]
+fn upgrade_applies_short_forms_to_devices_and_connected_users() {
+    let mut harness = Harness::with_version(Version::EIGHTH, Settings::default());
+    let mut spec = nps();
+    spec.engagement.show_on = Some(parse(&json!({"beta": true})));
+    put(&mut harness, spec);
+    let context = DeviceContext::from_json(json!({"beta": 1}).as_object().unwrap());
+    assert_eq!(harness.attach_with(Attach { context, ..harness.hello("phone") }).1.len(), 1, "there is no offer");
+    assert!(harness.advance(1_000).is_empty());
+    harness.apply(Command::Upgrade { settings: Settings { version: Version::NINTH, ..Settings::default() } });
+    assert_eq!(harness.advance(1_000).len(), 1, "the sweep makes the offer");
 }
 
 #[test]
@@ -102,8 +134,10 @@ fn upgrade_refreshes_cached_triggers() {
     put(&mut harness, triggered(1, 0));
     let query = |harness: &Harness, known| harness.ledger.query_targeting(&TargetingQuery::Triggers { known }, LedgerTime(harness.now));
     let TargetingReply::Triggers { digest, .. } = query(&harness, 0) else { panic!("an older node cannot decode the reply") };
-    harness.apply(Command::Upgrade { settings: Settings { version: Version::NEWEST, ..Settings::default() } });
+    harness.apply(Command::Upgrade { settings: Settings { version: Version::EIGHTH, ..Settings::default() } });
     let TargetingReply::TriggersByMeaning { digest, .. } = query(&harness, digest) else { panic!("the cache keeps the old rules") };
+    harness.apply(Command::Upgrade { settings: Settings { version: Version::NINTH, ..Settings::default() } });
+    let TargetingReply::TriggersWithShortForms { digest, .. } = query(&harness, digest) else { panic!("the cache keeps the old rules") };
     assert_eq!(query(&harness, digest), TargetingReply::SameTriggers);
 }
 

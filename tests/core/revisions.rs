@@ -71,8 +71,32 @@ fn oldest_revisions_are_dropped() {
 }
 
 #[test]
-fn layouts_are_limited_but_texts_and_drafts_are_not() {
-    let mut harness = Harness::new();
+fn edits_beyond_the_limits_keep_the_oldest_and_newest_layouts() {
+    // The number of choices and of edits, and the range of the number of layouts that are kept.
+    for (choice_count, edit_count, kept) in [(2, 520, 501..=501), (20, 250, LAYOUTS_MAX + 1..=249)] {
+        let mut harness = Harness::new();
+        let choice = |edit: usize, index: usize| format!("{edit:030}-{index}");
+        harness.bulk(|harness| {
+            for edit in 0..edit_count {
+                let choices: Vec<Value> = (0..choice_count).map(|index| json!({"id": choice(edit, index), "text": "Topic"})).collect();
+                let questions = ["next", "last"].map(|id| json!({"id": id, "type": "one", "title": "Topic?", "choices": choices}));
+                let poll = json!({"kind": "survey", "questions": questions});
+                assert!(matches!(put(harness, spec("nps", &poll)), CampaignReply::Made(_) | CampaignReply::Changed(_)));
+            }
+        });
+        let query = TargetingQuery::History(HistoryQuery::Layouts(1));
+        let TargetingReply::History(HistoryReply::Layouts(layouts)) = harness.ledger.query_targeting(&query, LedgerTime(0)) else {
+            panic!("the reply has layouts")
+        };
+        let labels = layouts.pair().0.questions.remove(0).labels;
+        assert!(kept.contains(&(labels.len() / choice_count)), "{} labels", labels.len());
+        assert_eq!([&labels[0].key, &labels[labels.len() - choice_count].key], [&choice(0, 0), &choice(edit_count - 1, 0)]);
+    }
+}
+
+#[test]
+fn rule_version_8_limits_layouts_but_not_texts_and_drafts() {
+    let mut harness = Harness::with_version(Version::EIGHTH, Settings::default());
     let with_button = |number: usize| spec("nps", &modal(&number.to_string()));
     for number in 100..200 {
         let mut draft = with_button(number);

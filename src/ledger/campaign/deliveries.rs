@@ -126,7 +126,7 @@ impl User {
             }
             // Every attach repeats this evaluation. A listed user's delivery waits for a matching device instead.
             let is_listed = context.campaigns.is_running_with_list(&id, context.at);
-            if !is_listed && !context.campaigns.device_filter(&id, context.at).accepts_any(&self.devices) {
+            if !is_listed && !context.campaigns.device_filter(&id, context.at, context.settings.version).accepts_any(&self.devices) {
                 continue;
             }
             // Retry on the next command, when there may be room.

@@ -154,7 +154,14 @@ impl Inquiry<'_> {
             (None, Some(holder)) => (Cause::Open, format!("it was offered to device {}, which has not shown it yet", holder.device).into()),
             (None, None) if delivery.is_seen() => (Cause::Open, "the user has seen it and can continue on the next visit".into()),
             (None, None) if self.subject.presence == Presence::Offline => NOT_CONNECTED,
-            (None, None) if self.ledger.campaigns.device_filter(&delivery.id(), at).active(&user.devices).is_none() => {
+            (None, None)
+                if self
+                    .ledger
+                    .campaigns
+                    .device_filter(&delivery.id(), at, self.ledger.settings.version)
+                    .active(&user.devices)
+                    .is_none() =>
+            {
                 (Cause::Offline, "the app is not visible on any of the user's devices that can show it".into())
             }
             (None, None) => (Cause::Open, "it waits until the user's device can take another engagement".into()),
@@ -217,9 +224,9 @@ impl Inquiry<'_> {
     }
 
     fn no_matching_device(&self, campaign: &Campaign) -> Option<Finding> {
-        let filter = self.ledger.campaigns.device_filter(campaign.id(), self.subject.at);
+        let filter = self.ledger.campaigns.device_filter(campaign.id(), self.subject.at, self.ledger.settings.version);
         let device = self.user.devices.iter().find(|device| device.is_attached()).filter(|_| !filter.accepts_any(&self.user.devices))?;
-        let mismatch = filter.show_on?.mismatch(&device.context.inputs(filter.at))?;
+        let mismatch = filter.show_on.as_ref()?.mismatch(&filter.inputs(&device.context))?;
         Some((Cause::Device, format!("no connected device can show it. On device {}, {mismatch}", device.id).into()))
     }
 

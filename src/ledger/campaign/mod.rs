@@ -68,6 +68,12 @@ impl CampaignSpec {
         CampaignSpec { engagement, audience, starts_at: None, ends_at: None, stop_after: Vec::new(), again: false, options }
     }
 
+    /// Returns the spec that launches this draft, or an equal one if it is not a draft.
+    pub(crate) fn launched(&self) -> CampaignSpec {
+        let options = CampaignOptions { is_draft: false, ..self.options.clone() };
+        CampaignSpec { again: self.again && !self.options.is_draft, options, ..self.clone() }
+    }
+
     /// Returns whether two specs show users the same content.
     fn has_same_content(&self, other: &CampaignSpec) -> bool {
         self.engagement.fingerprint == other.engagement.fingerprint
@@ -76,7 +82,7 @@ impl CampaignSpec {
     }
 
     /// Returns whether two specs are equivalent apart from `again`, comparing engagements by fingerprint.
-    fn has_same_settings(&self, other: &CampaignSpec) -> bool {
+    pub(crate) fn has_same_settings(&self, other: &CampaignSpec) -> bool {
         let CampaignSpec { engagement, audience, starts_at, ends_at, stop_after, again: _, options } = self;
         engagement.fingerprint == other.engagement.fingerprint
             && (audience, starts_at, ends_at, stop_after) == (&other.audience, &other.starts_at, &other.ends_at, &other.stop_after)
@@ -303,7 +309,7 @@ pub enum CampaignReply {
     TooLarge,
     /// The campaign is not in the state that the edit requires.
     PreconditionFailed,
-    /// The campaign has reached a limit on its layouts.
+    /// The campaign has reached a limit on its layouts, under rule version 8.
     TooManyLayouts,
 }
 

@@ -375,8 +375,8 @@ impl Campaigns {
     }
 
     /// Returns the filter for the devices that may be offered a campaign.
-    pub fn device_filter(&self, id: &EngagementId, at: LedgerTime) -> DeviceFilter {
-        DeviceFilter { show_on: self.by_id.get(id).and_then(|stored| stored.show_on.clone()), at }
+    pub fn device_filter(&self, id: &EngagementId, at: LedgerTime, version: Version) -> DeviceFilter {
+        DeviceFilter { show_on: self.by_id.get(id).and_then(|stored| stored.show_on.clone()), at, version }
     }
 
     pub fn get(&self, id: &EngagementId) -> Option<&Arc<Campaign>> {

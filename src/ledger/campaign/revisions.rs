@@ -104,7 +104,7 @@ impl Edit {
 }
 
 impl Precondition {
-    fn holds(&self, campaign: Option<&Campaign>) -> bool {
+    pub(crate) fn holds(&self, campaign: Option<&Campaign>) -> bool {
         match self {
             Precondition::None => true,
             Precondition::Missing => campaign.is_none(),
@@ -208,8 +208,10 @@ impl Ledger {
         if edit.as_ref().is_some_and(|edit| !edit.precondition.holds(before.as_deref())) {
             return CampaignReply::PreconditionFailed;
         }
-        let layouts = self.history.layouts_after(before.as_deref(), spec, self.now);
-        if layouts.is_over_limit() {
+        let mut layouts = self.history.layouts_after(before.as_deref(), spec, self.now);
+        if self.settings.version.drops_layouts() {
+            layouts.shrink();
+        } else if layouts.is_over_limit() {
             return CampaignReply::TooManyLayouts;
         }
         let reply = self.campaigns.change(id, change, self.moment());

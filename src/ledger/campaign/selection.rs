@@ -97,10 +97,12 @@ impl<'a> Subject<'a> {
 
     fn prepare<'b>(&self, is_needed: impl Fn(&str) -> bool, followed: impl Iterator<Item = &'b EngagementId>) -> Inputs {
         let followed = followed.filter_map(|id| self.campaigns.get(id)).filter(|campaign| !campaign.is_taken_back());
-        let histories = followed.filter_map(|campaign| Some((campaign.id().clone(), self.user?.history(campaign, self.at))));
+        let comparison = Comparison::of(self.version);
+        let histories =
+            followed.filter_map(|campaign| Some((campaign.id().clone(), self.user?.history(campaign, self.at).compared(comparison))));
         let attributes = self.profile.and_then(|profile| profile.targeting.as_ref()).map(|targeting| &targeting.attributes);
         Inputs::selected(self.tags.map(Attributes::from_tags).as_ref(), attributes, self.at, is_needed)
-            .compared(Comparison::of(self.version))
+            .compared(comparison)
             .with_histories(histories.collect())
     }
 

@@ -33,7 +33,7 @@ impl Version {
     pub const SEVENTH: Version = Version(7);
     /// Rule version 8: late answers, device conditions, revisions, and conditions that compare by meaning.
     pub const EIGHTH: Version = Version(8);
-    /// Rule version 9: conditions that accept 1 and 0 as booleans, and a year or month as a date.
+    /// Rule version 9: conditions accept 1 and 0 as booleans and a month as a date, and layouts never block an edit.
     pub const NINTH: Version = Version(9);
     /// The newest rule version that this build supports.
     pub const NEWEST: Version = Version::NINTH;
@@ -528,6 +528,19 @@ impl Version {
     /// History queries still ignore the outcomes of rule version 1 after the upgrade.
     pub(crate) fn keeps_past_outcomes_hidden(self) -> bool {
         self >= Version::EIGHTH
+    }
+}
+
+// Rule version 9 and later.
+impl Version {
+    /// Conditions read 1 and 0 as booleans, and a year or month as a date.
+    pub(crate) fn reads_short_forms(self) -> bool {
+        self >= Version::NINTH
+    }
+
+    /// An edit that exceeds the limits on layouts drops an earlier layout, instead of being rejected.
+    pub(crate) fn drops_layouts(self) -> bool {
+        self >= Version::NINTH
     }
 }
 

@@ -11,8 +11,10 @@ use crate::ledger::campaign::Campaign;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::time::LedgerTime;
 
-/// Maximum number of distinct layouts of one campaign.
+/// The number of distinct layouts that a campaign can keep, whatever their size.
 pub const LAYOUTS_MAX: usize = 64;
+/// A campaign keeps more layouts while their encoded size is within this limit.
+const LAYOUTS_MAX_BYTES: usize = 256 * 1024;
 /// Maximum number of switches between layouts, which keeps all of them within one message between nodes.
 pub const LAYOUT_CHANGES_MAX: usize = 500;
 
@@ -86,9 +88,28 @@ impl Layouts {
         self.record(&campaign.spec().engagement.payload, campaign.content_revision, campaign.created_at);
     }
 
-    /// Returns whether the layouts exceed a limit.
+    /// Returns whether the layouts exceed a limit of rule version 8, which rejects the edit.
     pub(crate) fn is_over_limit(&self) -> bool {
         self.distinct.len() > LAYOUTS_MAX || self.spans.len() > LAYOUT_CHANGES_MAX + 1
+    }
+
+    /// Drops spans until the layouts are within their limits, and returns whether it dropped any. Their responses are
+    /// then read against the span before. It drops from the middle, because most responses follow the launch, and
+    /// recent ones matter most.
+    pub(crate) fn shrink(&mut self) -> bool {
+        let count_before = self.spans.len();
+        while self.spans.len() > LAYOUT_CHANGES_MAX + 1 || self.distinct.len() > LAYOUTS_MAX && self.is_too_large() {
+            let dropped = self.spans.remove(self.spans.len() / 2).layout;
+            if self.spans.iter().all(|span| span.layout != dropped) {
+                self.distinct.remove(dropped);
+                self.spans.iter_mut().filter(|span| span.layout > dropped).for_each(|span| span.layout -= 1);
+            }
+        }
+        self.spans.len() < count_before
+    }
+
+    fn is_too_large(&self) -> bool {
+        !postcard::to_stdvec(&self.distinct).is_ok_and(|encoded| encoded.len() <= LAYOUTS_MAX_BYTES)
     }
 }
 

@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
 use super::attributes::Attributes;
-use super::condition::{Condition, Inputs};
+use super::condition::{Comparison, Condition, Inputs};
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
 use crate::ledger::storage::content::Content;
 use crate::ledger::user::context::Context;
 use crate::ledger::user::device::{Device, Devices};
@@ -48,10 +49,6 @@ impl DeviceContext {
     pub fn bytes(&self) -> usize {
         self.0.bytes()
     }
-
-    pub(crate) fn inputs(&self, at: LedgerTime) -> Inputs {
-        Inputs::new(None, Some(if self.is_default() { &WEB_CONTEXT } else { &self.0 }), at)
-    }
 }
 
 /// Returns the default `show_on` of a campaign whose payload is a tour.
@@ -64,18 +61,25 @@ pub(crate) struct DeviceFilter {
     /// `None` selects all devices.
     pub show_on: Option<Condition>,
     pub at: LedgerTime,
+    pub version: Version,
 }
 
 impl DeviceFilter {
     pub fn of(content: &Content, context: &Context<'_>) -> DeviceFilter {
         match content.campaign() {
-            Some(_) => context.campaigns.device_filter(&content.id(), context.at),
-            None => DeviceFilter { show_on: content.show_on(), at: context.at },
+            Some(_) => context.campaigns.device_filter(&content.id(), context.at, context.settings.version),
+            None => DeviceFilter { show_on: content.show_on(), at: context.at, version: context.settings.version },
         }
     }
 
+    /// Returns the values that `show_on` tests.
+    pub fn inputs(&self, device: &DeviceContext) -> Inputs {
+        let context = if device.is_default() { &WEB_CONTEXT } else { &device.0 };
+        Inputs::new(None, Some(context), self.at).compared(Comparison::of(self.version))
+    }
+
     pub fn accepts(&self, device: &DeviceContext) -> bool {
-        mutant!(ShowOnIgnored) || self.show_on.as_ref().is_none_or(|show_on| show_on.matches(&device.inputs(self.at)))
+        mutant!(ShowOnIgnored) || self.show_on.as_ref().is_none_or(|show_on| show_on.matches(&self.inputs(device)))
     }
 
     /// Returns whether any attached device matches.

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::attributes::Attributes;
+use super::condition::Comparison;
 use super::picker::PickerView;
 use super::trigger::Trigger;
 use crate::ledger::audit::AuditEntry;
@@ -69,6 +70,11 @@ pub enum TargetingReply {
     Picker(Option<PickerView>),
     /// One entry per variant, or a single one without variants. Empty for an unknown campaign.
     Experiment(Vec<ArmCounts>),
+    /// Replaces `TriggersByMeaning` from rule version 9, again with another digest.
+    TriggersWithShortForms {
+        digest: u64,
+        triggers: Vec<Trigger>,
+    },
 }
 
 impl TargetingQuery {
@@ -107,15 +113,16 @@ impl Ledger {
         let at = at.max(self.now);
         match query {
             TargetingQuery::Triggers { known } => {
-                let is_by_meaning = self.settings.version.compares_by_meaning();
+                let comparison = Comparison::of(self.settings.version);
                 let fold = |digest: u64, trigger: Cow<'_, Trigger>| {
-                    xxh3_64_with_seed(&trigger.fingerprint().to_le_bytes(), digest ^ u64::from(is_by_meaning))
+                    xxh3_64_with_seed(&trigger.fingerprint().to_le_bytes(), digest ^ comparison as u64)
                 };
                 let triggers = || self.campaigns.triggers(at).map(Cow::into_owned).collect();
-                match self.campaigns.triggers(at).fold(0, fold) {
-                    digest if digest == *known => TargetingReply::SameTriggers,
-                    digest if is_by_meaning => TargetingReply::TriggersByMeaning { digest, triggers: triggers() },
-                    digest => TargetingReply::Triggers { digest, triggers: triggers() },
+                match (self.campaigns.triggers(at).fold(0, fold), comparison) {
+                    (digest, _) if digest == *known => TargetingReply::SameTriggers,
+                    (digest, Comparison::BySpelling) => TargetingReply::Triggers { digest, triggers: triggers() },
+                    (digest, Comparison::ByMeaning) => TargetingReply::TriggersByMeaning { digest, triggers: triggers() },
+                    (digest, Comparison::WithShortForms) => TargetingReply::TriggersWithShortForms { digest, triggers: triggers() },
                 }
             }
             TargetingQuery::Attributes(user) => {

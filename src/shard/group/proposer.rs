@@ -490,9 +490,8 @@ impl Proposer {
             Command::Identify { .. } | Command::Track { .. } => version >= Version::TARGETING,
             command => matches!(command, Command::Dismiss { .. } | Command::Defer { .. } | Command::Audit(_)),
         };
-        // An erasure is complete only under the newest rules.
-        let is_needed =
-            |command: &Command| command.version() > version && !is_optional(command) || matches!(command, Command::Forget { .. });
+        let is_needed = |command: &Command| command.version() > version && !is_optional(command);
+        self.is_upgrading |= self.parts.ledger.read(|ledger| waiting.iter().any(|queued| ledger.needs_newest_rules(&queued.command)));
         self.is_upgrading |= newest.stores_responses() && self.parts.ledger.read(Ledger::may_evict_answers);
         self.is_upgrading |= is_delay_over || waiting.iter().any(|queued| is_needed(&queued.command));
         self.is_upgrading.then_some(newest)

@@ -94,6 +94,12 @@ pub(super) fn date_ms(text: &str) -> Option<i64> {
     Some(days * 86_400_000 + time_ms)
 }
 
+/// Parses `YYYY` or `YYYY-MM`, and returns the start of that year or month in UTC.
+pub(super) fn period_start_ms(text: &str) -> Option<i64> {
+    let (year, month) = text.split_once('-').unwrap_or((text, "01"));
+    Some(days_since_epoch(digits(year, 4, 0..=9999)?, digits(month, 2, 1..=12)?) * 86_400_000)
+}
+
 /// Returns whether the text starts like a date, with `YYYY-MM-DD`, but names a day that does not exist.
 pub(super) fn is_impossible_date(text: &str) -> bool {
     let Some(date) = text.get(.."2000-01-01".len()) else { return false };

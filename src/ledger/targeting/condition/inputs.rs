@@ -40,15 +40,22 @@ pub(super) enum Typing {
 pub enum Comparison {
     /// The rules of rule version 7.
     BySpelling,
-    #[default]
+    /// The rules of rule version 8.
     ByMeaning,
+    /// Like `ByMeaning`, and also reads 1 and 0 as booleans, and a year or month as a date.
+    #[default]
+    WithShortForms,
 }
 
 impl Comparison {
     /// Returns the rules of a rule version.
     #[must_use]
     pub fn of(version: Version) -> Comparison {
-        if version.compares_by_meaning() { Comparison::ByMeaning } else { Comparison::BySpelling }
+        match version {
+            _ if version.reads_short_forms() => Comparison::WithShortForms,
+            _ if version.compares_by_meaning() => Comparison::ByMeaning,
+            _ => Comparison::BySpelling,
+        }
     }
 }
 
@@ -133,7 +140,7 @@ impl Inputs {
     pub(super) fn age_ms(&self, input: &Input) -> Option<i128> {
         let parse = || match (&input.value, self.comparison) {
             (Value::One(Scalar::Text(text)), Comparison::BySpelling) => formats::date_ms(text),
-            (Value::One(_), Comparison::ByMeaning) => input.meanings().first()?.instant_ms(),
+            (Value::One(_), Comparison::ByMeaning | Comparison::WithShortForms) => input.meanings().first()?.instant_ms(),
             _ => None,
         };
         input.date_ms.get_or_init(parse).map(|date_ms| i128::from(self.now.0) - i128::from(date_ms))
@@ -144,7 +151,7 @@ impl Inputs {
         let parse = || match (&input.value, self.comparison) {
             (Value::One(Scalar::Bool(_)) | Value::List(_), _) => None,
             (Value::One(value), Comparison::BySpelling) => Some(spelling::version_key(&as_text(value))),
-            (Value::One(value), Comparison::ByMeaning) => Some(formats::version_key(&as_text(value))),
+            (Value::One(value), _) => Some(formats::version_key(&as_text(value))),
         };
         input.version_key.get_or_init(parse).as_deref()
     }

@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use super::formats;
+use super::{as_text, formats};
 use crate::ledger::targeting::attributes::Scalar;
 use crate::ledger::targeting::number::Number;
 
@@ -79,6 +79,20 @@ impl Operand {
 
     pub fn equals(&self, value: &Scalar, meaning: Meaning) -> bool {
         self.scalar == *value || meaning.is_among(&[self.meaning])
+    }
+
+    /// Returns whether the operand is `true` and the value 1, or `false` and 0. A token tag has these numbers as text.
+    pub fn equals_bit(&self, value: &Scalar) -> bool {
+        matches!(self.scalar, Scalar::Bool(expected) if as_text(value) == if expected { "1" } else { "0" })
+    }
+
+    /// Orders a value relative to the operand, if one is a time and the other a year or month.
+    pub fn order_by_period(&self, value: &Scalar, meaning: Meaning) -> Option<Ordering> {
+        match ((value, meaning), (&self.scalar, self.meaning)) {
+            ((_, Meaning::Time(own_ms)), (Scalar::Text(period), _)) => Some(own_ms.cmp(&formats::period_start_ms(period)?)),
+            ((Scalar::Text(period), _), (_, Meaning::Time(operand_ms))) => Some(formats::period_start_ms(period)?.cmp(&operand_ms)),
+            _ => None,
+        }
     }
 
     /// Orders a value relative to the operand. Returns `None` if the two cannot be compared, as with a number and a

@@ -192,6 +192,7 @@ impl Node {
             Node::Not(node) => !node.matches(inputs),
             Node::Campaign(id, node) => inputs.in_history(id, |history| node.matches(history)),
             Node::Attribute(name, test) => inputs.get(name).is_some_and(|input| match inputs.comparison {
+                Comparison::WithShortForms => test.passes_as_short_form(input).unwrap_or_else(|| test.passes(input, inputs)),
                 Comparison::ByMeaning => test.passes(input, inputs),
                 Comparison::BySpelling => test.passes_by_spelling(input, inputs),
             }),
@@ -228,6 +229,17 @@ impl Node {
 }
 
 impl Test {
+    /// Returns the result if the test compares a boolean with 1 or 0, or orders a date and a year or month.
+    fn passes_as_short_form(&self, input: &Input) -> Option<bool> {
+        match (self, &input.value) {
+            (Test::Resembles(operand), value) => value.items().iter().any(|item| operand.equals_bit(item)).then_some(true),
+            (Test::Compare(relation, operand), Value::One(value)) => {
+                Some(relation.holds(operand.order_by_period(value, *input.meanings().first()?)?))
+            }
+            _ => None,
+        }
+    }
+
     fn passes(&self, input: &Input, inputs: &Inputs) -> bool {
         let items = || input.value.items().iter().zip(input.meanings().iter().copied());
         match (self, &input.value) {
