@@ -320,8 +320,9 @@ impl Api {
         self.pieces(self.answers_request(id, form)).await
     }
 
-    /// Sends the settings from [`Api::campaign_status`] back without `draft`. The payload keeps its exact text.
-    pub(crate) async fn launch_campaign(&self, draft: &CampaignStatus) -> Result<CampaignStatus, ApiError> {
+    /// Launches a draft on a node older than 0.4.0, by sending the settings from [`Api::campaign_status`] back without
+    /// `draft`. The payload keeps its exact text.
+    pub(crate) async fn launch_with_put(&self, draft: &CampaignStatus) -> Result<CampaignStatus, ApiError> {
         #[derive(Serialize)]
         struct Settings<'a> {
             engagement: Option<&'a RawValue>,

@@ -72,6 +72,21 @@ impl Api {
         self.json::<Revisions>(self.request(Method::GET, &format!("{}/revisions", path(id)))).await.map(|all| all.revisions)
     }
 
+    /// Launches a draft and changes nothing else: `POST /v1/campaigns/{id}/launch`. With an `etag`, the definition must
+    /// still have it.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `precondition_failed`, `campaign_ended` and `not_found`, which a node older
+    /// than 0.4.0 always returns.
+    pub async fn launch_campaign(&self, id: &str, etag: Option<&str>) -> Result<CampaignStatus, ApiError> {
+        let request = self.request(Method::POST, &format!("{}/launch", path(id)));
+        self.one_campaign(match etag {
+            Some(etag) => request.header(IF_MATCH, etag),
+            None => request,
+        })
+        .await
+    }
+
     /// Like [`Api::put_campaign`], with a condition or as a dry run.
     ///
     /// A node older than 0.3.0 rejects a dry run, but ignores the condition.

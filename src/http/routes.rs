@@ -61,13 +61,14 @@ const WRITE_KEY_ROUTE: &str = "/v1/batch";
 const WRITE_KEY_PATHS: [&str; 3] = [WRITE_KEY_ROUTE, "/v1/import", "/v1/import/"];
 
 /// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
-const AUDITED_ROUTES: [(Method, &str, Action, Target); 20] = [
+const AUDITED_ROUTES: [(Method, &str, Action, Target); 21] = [
     (Method::DELETE, "/v1/users/{user}", Action::Always("user.erase"), Target::User),
     (Method::GET, "/v1/users/{user}/export", Action::Always("user.export"), Target::User),
     (Method::POST, "/v1/users/{user}/picker", Action::Always("picker.start"), Target::User),
     (Method::PUT, "/v1/campaigns/{id}", Action::UnlessDryRun("campaign.update"), Target::Path),
     (Method::PATCH, "/v1/campaigns/{id}", Action::Always("campaign.update"), Target::Path),
     (Method::DELETE, "/v1/campaigns/{id}", Action::Always("campaign.delete"), Target::Path),
+    (Method::POST, "/v1/campaigns/{id}/launch", Action::Always("campaign.launch"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/users", Action::Always("campaign.add_users"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/test", Action::Always("campaign.test"), Target::Path),
     (Method::GET, "/v1/campaigns/{id}/answers", Action::Always("campaign.export"), Target::Path),
@@ -212,6 +213,12 @@ pub static ROUTES: &[ApiRoute] = &[
         method: Method::GET,
         access: PUBLISHERS_AND_READERS,
         handler: || web::get().to(campaigns::history::revisions).wrap(Compress::default()),
+    },
+    ApiRoute {
+        path: "/v1/campaigns/{id}/launch",
+        method: Method::POST,
+        access: PUBLISHERS_AND_EDITORS,
+        handler: || web::post().to(campaigns::put::launch),
     },
     ApiRoute {
         path: "/v1/campaigns/{id}/users",

@@ -49,6 +49,7 @@ const GOOD = {
   "PUT /v1/campaigns/{id}": { body: { engagement: { payload: {} }, audience: "everyone" } },
   "PATCH /v1/campaigns/{id}": { body: { paused: true } },
   "DELETE /v1/campaigns/{id}": {},
+  "POST /v1/campaigns/{id}/launch": {},
   "POST /v1/campaigns/{id}/users": { body: { users: ["ann"] } },
   "GET /v1/campaigns/{id}/definition": {},
   "GET /v1/campaigns/{id}/revisions": {},
@@ -264,6 +265,11 @@ test("what is told of campaigns is as described", async () => {
     await ask(route, { id: "nobody" }, 404);
     await ask(route, { id: "%00" }, 400);
   }
+  const launch = "POST /v1/campaigns/{id}/launch";
+  await ask(launch, { id: "nps" }, 200);
+  await ask(launch, { id: "%00" }, 400);
+  await ask(launch, { id: "nobody" }, 404);
+  await ask(launch, { id: "nps", headers: { "if-match": '"0-0"' } }, 412);
   const pause = "PATCH /v1/campaigns/{id}";
   await ask(pause, { id: "nps", body: { paused: true } }, 200);
   await ask(pause, { id: "nps", body: {} }, 400);
@@ -271,6 +277,7 @@ test("what is told of campaigns is as described", async () => {
   await ask(pause, { id: "nps", body: { paused: large } }, 413);
   await ask(pause, { id: "nps", body: { paused: true }, headers: csv }, 415);
   await ask(pause, { id: "nps", body: { ended: true } }, 200);
+  await ask(launch, { id: "nps" }, 409);
   await ask("DELETE /v1/campaigns/{id}", { id: "nps" }, 200);
   await ask("DELETE /v1/campaigns/{id}", { id: "nobody" }, 404);
   await ask("DELETE /v1/campaigns/{id}", { id: "%00" }, 400);

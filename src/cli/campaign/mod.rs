@@ -165,7 +165,12 @@ impl CampaignArgs {
             output::note(format_args!("campaign {} is not a draft; nothing was changed", self.id));
             return self.options.show(&status);
         }
-        self.options.show(&api.launch_campaign(&status).await?)
+        let launched = match api.launch_campaign(&self.id, None).await {
+            // The campaign exists, so the node is too old to have the route.
+            Err(error) if error.status() == Some(404) => api.launch_with_put(&status).await,
+            launched => launched,
+        };
+        self.options.show(&launched?)
     }
 
     async fn delete(&self) -> anyhow::Result<()> {

@@ -71,6 +71,7 @@ async fn role_permissions_match_documentation() {
         "PUT /v1/campaigns/{id}",
         "PATCH /v1/campaigns/{id}",
         "DELETE /v1/campaigns/{id}",
+        "POST /v1/campaigns/{id}/launch",
         "POST /v1/campaigns/{id}/users",
         "POST /v1/campaigns/{id}/test",
         "POST /v1/users/{user}/picker",

@@ -7,8 +7,10 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::fields::{BodyError, Fields, new_id, text_of};
+use super::fingerprint::fingerprint;
 use super::publish::{NOT_BEFORE, NOT_BEFORE_LEAST, Purpose, engagement_of, not_before};
 use super::{experiment, targeting};
+use crate::ledger::campaign::options::CampaignOptions;
 use crate::ledger::campaign::{Audience, CampaignSpec, Change, Reached};
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{EngagementId, UserId};
@@ -120,6 +122,31 @@ pub(crate) fn read_with_schemes(body: &[u8], id: &EngagementId, link_schemes: &[
     warnings.extend(targeting::warnings(&spec));
     warnings.extend(experiment::check(&spec, link_schemes)?);
     Ok((spec, warnings))
+}
+
+/// Completes a PUT with which an older client launches `draft`: one that differs from the draft only by leaving out
+/// fields that were added after 0.2.0. Returns the spec with those fields and their names, or `None` for any other PUT.
+pub(crate) fn complete_launch(body: &[u8], spec: &CampaignSpec, draft: &CampaignSpec) -> Option<(CampaignSpec, Vec<&'static str>)> {
+    fn keep<T: Clone + PartialEq>(fields: &Fields<'_>, name: &'static str, own: &mut T, stored: &T) -> Option<&'static str> {
+        let is_kept = fields.raw(name).is_none() && own != stored;
+        is_kept.then(|| own.clone_from(stored)).map(|()| name)
+    }
+    let fields = Fields::read(body, FIELDS).ok()?;
+    let engagement_fields = Fields::read(fields.raw("engagement")?.get().as_bytes(), ENGAGEMENT_FIELDS).ok()?;
+    let mut spec = spec.clone();
+    // The pattern names every option, so that a new one is not forgotten here.
+    let CampaignOptions { name: _, is_draft: _, rollout: _, trigger: _, record: _, variants, goal, remember, personalize } =
+        &mut spec.options;
+    let kept = [
+        keep(&fields, "variants", variants, &draft.options.variants),
+        keep(&fields, "goal", goal, &draft.options.goal),
+        keep(&fields, "remember", remember, &draft.options.remember),
+        keep(&fields, "personalize", personalize, &draft.options.personalize),
+        keep(&engagement_fields, "show_on", &mut spec.engagement.show_on, &draft.engagement.show_on),
+    ];
+    spec.engagement.fingerprint = fingerprint(&spec.engagement, &serde_json::from_slice(&spec.engagement.payload.0).ok()?);
+    let kept: Vec<&str> = kept.into_iter().flatten().collect();
+    (!kept.is_empty() && spec.has_same_settings(&draft.launched())).then_some((spec, kept))
 }
 
 const AUDIENCES: &str = r#"must be "everyone", "listed", {"tags":{"plan":["pro","team"]}} or {"match":{"seats":{"$gt":5}}}"#;

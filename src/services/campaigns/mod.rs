@@ -11,6 +11,7 @@ mod answers;
 mod feed_answers;
 mod follow_ups;
 mod history;
+mod launch;
 mod responses;
 pub(crate) mod statistics;
 mod storage;
@@ -92,7 +93,7 @@ pub enum CampaignError {
     )]
     PreconditionFailed,
     #[error(
-        "a campaign may have {LAYOUTS_MAX} layouts of its questions, choices, scales and buttons, and change layout {LAYOUT_CHANGES_MAX} times; hint: end it, and continue with another ID"
+        "a campaign may have {LAYOUTS_MAX} layouts of its questions, choices, scales and buttons, and change layout {LAYOUT_CHANGES_MAX} times; hint: finish the upgrade, which removes this limit"
     )]
     TooManyLayouts,
     #[error(transparent)]

@@ -1,5 +1,6 @@
 //! Draft campaigns, and tests of a campaign on one user.
 
+use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::targeting::Campaign;
@@ -34,6 +35,51 @@ async fn draft_can_change_until_its_first_offer() {
     draft["draft"] = json!(true);
     assert_eq!(campaign.put(draft).await.problem(409, "different_engagement")["field"], "draft");
     assert_eq!(campaign.get().await["state"], "running");
+}
+
+/// Returns the settings of a draft that has every field which was added after 0.2.0.
+fn experiment() -> Value {
+    let payload = json!({"kind": "modal", "title": "Hi {{name}}", "buttons": [{"text": "OK"}]});
+    json!({
+        "draft": true, "engagement": {"payload": payload, "show_on": {"platform": "ios"}}, "goal": {"event": "export"},
+        "variants": [{"id": "a", "weight": 1}, {"id": "b", "weight": 1}], "remember": ["button"], "personalize": ["name"],
+    })
+}
+
+async fn definition(campaign: &Campaign) -> Value {
+    campaign.api.get(&campaign.path("/definition")).await.ok(200)
+}
+
+#[tokio::test]
+async fn launch_changes_only_the_draft_flag() {
+    let campaign = Campaign::start(experiment()).await;
+    let api = &campaign.api;
+    let launch = async |etag: &str| api.send(api.request(Method::POST, &campaign.path("/launch")).header("if-match", etag)).await;
+    let draft = api.get(&campaign.path("/definition")).await;
+    launch("\"0-0\"").await.problem(412, "precondition_failed");
+    assert_eq!(launch(draft.header("etag")).await.ok(200)["state"], "running");
+    assert_eq!(launch("*").await.ok(200)["revision"], 2);
+    let mut launched = definition(&campaign).await;
+    assert_eq!(launched.as_object_mut().unwrap().insert("draft".to_owned(), json!(true)), None);
+    assert_eq!(launched, draft.ok(200));
+    campaign.patch(json!({"ended": true})).await;
+    launch("*").await.problem(409, "campaign_ended");
+}
+
+#[tokio::test]
+async fn launch_by_an_older_client_keeps_the_fields_that_it_leaves_out() {
+    for (more, is_kept) in
+        [(json!({}), true), (json!({"name": "Edited"}), false), (json!({"goal": null}), false), (json!({"draft": true}), false)]
+    {
+        let campaign = Campaign::start(experiment()).await;
+        let mut expected = definition(&campaign).await;
+        expected.as_object_mut().unwrap().remove("draft");
+        let mut settings = more.clone();
+        settings["engagement"] = json!({"payload": experiment()["engagement"]["payload"]});
+        let is_warned = campaign.put(settings).await.ok(200)["warnings"].to_string().contains("the launch keeps");
+        let saved = definition(&campaign).await;
+        assert_eq!([is_warned, saved == expected, saved["variants"].is_array()], [is_kept; 3], "{more}: {saved}");
+    }
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! `PUT /v1/campaigns/{id}`: creates or edits a campaign, and warns about the effects of an edit.
+//! Creates, edits and launches a campaign, and warns about the effects of an edit.
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
@@ -6,10 +6,9 @@ use rand::RngExt as _;
 use serde_json::Value;
 
 use crate::ledger::campaign::registry::CampaignView;
-use crate::ledger::campaign::revisions::Edit;
+use crate::ledger::campaign::revisions::{Edit, Precondition};
 use crate::ledger::campaign::{CampaignSpec, Change};
 use crate::ledger::model::engagement::Engagement;
-use crate::ledger::model::ids::EngagementId;
 use crate::ledger::responses::pairing::{LayoutChange, LayoutWarning};
 use crate::protocol::api::campaign;
 use crate::protocol::kinds::{self, Fault};
@@ -25,6 +24,8 @@ use crate::http::problem::Problem;
 use crate::http::request::input::{self, Run};
 use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
+
+const DROPPED_LAYOUT: &str = "has changed its questions or buttons so often that an earlier version is dropped, and its answers are read against the version before it; hint: continue with another campaign ID";
 
 /// Create or edit a campaign
 ///
@@ -45,7 +46,7 @@ use crate::http::state::Api;
             headers(("ETag" = String, description = "Identifies the saved definition. A dry run has none."))),
         (status = 200, description = "The campaign was updated or already matched. Devices that are showing it receive the new payload.", body = CampaignBody,
             headers(("ETag" = String, description = "Identifies the saved definition. A dry run has none."))),
-        (status = 409, description = "`different_engagement`: `steps`, `settle_on` and `targets` cannot change after the first offer, nor can the campaign become a draft. The `goal` and the variants' IDs and weights cannot change after the first assignment. `field` names the one that differs. `too_many`: the limit on active or stored campaigns, or on the campaign's layouts, is reached. `campaign_ended`: the campaign was ended with PATCH and cannot be edited."),
+        (status = 409, description = "`different_engagement`: `steps`, `settle_on` and `targets` cannot change after the first offer, nor can the campaign become a draft. The `goal` and the variants' IDs and weights cannot change after the first assignment. `field` names the one that differs. `too_many`: the limit on active or stored campaigns is reached. `campaign_ended`: the campaign was ended with PATCH and cannot be edited."),
         (status = 412, description = "`precondition_failed`: the campaign has changed since `If-Match`, or exists despite `If-None-Match`."),
     ),
 )]
@@ -57,13 +58,27 @@ pub async fn put(
 ) -> Result<HttpResponse, Problem> {
     let (id, run, precondition) = (input::campaign(&request)?, Run::read(&request)?, precondition(&request)?);
     let body = read(&api, &request, payload, Size::One).await?;
-    let (spec, mut faults) = campaign::read_with_schemes(&body, &id, &api.link_schemes)?;
-    let (is_launch, edit_faults) = compare(&campaigns, &request, &id, &spec).await.map_err(|error| to_problem(&api, error))?;
+    let (mut spec, mut faults) = campaign::read_with_schemes(&body, &id, &api.link_schemes)?;
+    let before = match campaigns.get(&id).await {
+        Err(CampaignError::NotFound) => None,
+        before => Some(before.map_err(|error| to_problem(&api, error))?),
+    };
+    let draft = before.as_ref().map(|before| &before.campaign).filter(|before| before.spec().options.is_draft && !before.is_taken_back());
+    let is_launch = draft.is_some() && !spec.options.is_draft;
+    if let Some(draft) = draft.filter(|_| is_launch && precondition == Precondition::None)
+        && let Some((completed, kept)) = campaign::complete_launch(&body, &spec, draft.spec())
+    {
+        spec = completed;
+        warnings::warn_in_header(&request, kept_warning(&kept));
+    }
+    let edit_faults = match &before {
+        Some(before) => compare(&campaigns, &request, before, &spec).await.map_err(|error| to_problem(&api, error))?,
+        None => Vec::new(),
+    };
     faults.extend(edit_faults);
     let follow_ups = campaigns.follow_up_warnings(&spec.audience).await?;
     warnings::warn(&request, faults.iter().map(ToString::to_string).chain(follow_ups).collect());
-    let author = request.extensions().get::<Caller>().map(|caller| caller.name.clone()).unwrap_or_default();
-    let change = Change::Edit(Box::new(Edit { id: rng().random(), spec, author, precondition, is_replacement: false }));
+    let change = Change::Edit(Box::new(Edit { id: rng().random(), spec, author: author(&request), precondition, is_replacement: false }));
     let (outcome, view) = match run {
         Run::Real => campaigns.change(&id, change).await.map_err(|error| to_problem(&api, error))?,
         Run::Dry => campaigns.try_change(&id, change).await.map_err(|error| to_problem(&api, error).with("dry_run", true))?,
@@ -81,31 +96,63 @@ pub async fn put(
     Ok(response.json(CampaignBody { dry_run: (run == Run::Dry).then_some(true), ..body }))
 }
 
-/// Compares a spec with the stored campaign. Returns whether it launches a draft, and the warnings about the edit.
+/// Launch a draft
+///
+/// Changes nothing else. The response is sent once all shards have applied the change. Idempotent.
+#[utoipa::path(
+    post, path = "/v1/campaigns/{id}/launch", tag = "campaigns", operation_id = "launchCampaign",
+    params(
+        schemas::CampaignPath,
+        ("If-Match" = Option<String>, Header, description = "The `ETag` of the definition to launch."),
+    ),
+    responses(
+        (status = 200, description = "The campaign is no longer a draft. It starts immediately or at `starts_at`.", body = CampaignBody,
+            headers(("ETag" = String, description = "Identifies the saved definition."))),
+        (status = 404, description = "`not_found`: the campaign does not exist."),
+        (status = 409, description = "`campaign_ended`: the campaign has ended or was deleted."),
+        (status = 412, description = "`precondition_failed`: the campaign has changed since `If-Match`."),
+    ),
+)]
+pub async fn launch(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+    let (id, precondition) = (input::campaign(&request)?, precondition(&request)?);
+    let view = campaigns.launch(&id, &author(&request), &precondition).await.map_err(|error| to_problem(&api, error))?;
+    Ok(HttpResponse::Ok().insert_header(entity_tag(&view.campaign)).json(CampaignBody::new(view, &campaigns.storage().await?)))
+}
+
+fn author(request: &HttpRequest) -> String {
+    request.extensions().get::<Caller>().map(|caller| caller.name.clone()).unwrap_or_default()
+}
+
+/// Compares a spec with the stored campaign, and returns the warnings about the edit.
 async fn compare(
     campaigns: &Campaigns,
     request: &HttpRequest,
-    id: &EngagementId,
+    before: &CampaignView,
     spec: &CampaignSpec,
-) -> Result<(bool, Vec<Fault>), CampaignError> {
-    let before = match campaigns.get(id).await {
-        Err(CampaignError::NotFound) => return Ok((false, Vec::new())),
-        before => before?,
-    };
+) -> Result<Vec<Fault>, CampaignError> {
     let campaign = &before.campaign;
     if campaign.is_taken_back() {
         warnings::warn_in_header(request, replacement_warning(campaigns.storage().await?.responses_of(campaign)));
-        return Ok((false, Vec::new()));
+        return Ok(Vec::new());
     }
-    let mut faults = order_warnings(&before, spec);
+    let mut faults = order_warnings(before, spec);
     if !campaign.spec().options.is_draft {
         let mut layouts = campaigns.layouts(campaign).await?;
         if layouts.record(&spec.engagement.payload, campaign.revision + 1, campaign.created_at) {
             faults.extend(layouts.pair().1.into_iter().map(layout_warning));
+            faults.extend(layouts.shrink().then(|| Fault { field: "payload".to_owned(), must: DROPPED_LAYOUT.to_owned() }));
         }
     }
     let faults = faults.into_iter().map(|fault| Fault { field: format!("engagement.{}", fault.field), ..fault });
-    Ok((campaign.spec().options.is_draft && !spec.options.is_draft, faults.collect()))
+    Ok(faults.collect())
+}
+
+/// Returns the warning for a launch that keeps the fields which it left out.
+fn kept_warning(fields: &[&str]) -> String {
+    format!(
+        "the launch keeps the draft's `{}`, which the request left out; hint: upgrade the client, or send null to remove a field",
+        fields.join("`, `")
+    )
 }
 
 /// Returns the warning for a PUT that replaces a deleted campaign.

@@ -49,6 +49,7 @@ use crate::http::{problem, sso};
         campaigns::list,
         campaigns::get,
         campaigns::put::put,
+        campaigns::put::launch,
         campaigns::history::definition,
         campaigns::history::revisions,
         campaigns::patch,
