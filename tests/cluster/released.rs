@@ -7,6 +7,7 @@ mod offline;
 mod recording;
 mod binary;
 mod upgrade;
+mod campaigns;
 mod cursors;
 mod responses;
 pub mod targeting;

@@ -415,6 +415,43 @@ def targeting(node: Node) -> Publisher:
     return to
 
 
+def experiments(node: Node) -> Publisher:
+    """Rule version 8: variants, a goal, revisions with two layouts, a remembered answer and a personalised follow-up."""
+    node.start()
+    to = Publisher(node)
+
+    def modal(title: str, *buttons: str) -> dict[str, Any]:
+        return {"payload": {"kind": "modal", "title": title, "buttons": [{"text": text} for text in buttons]}, "steps": 1}
+
+    def respond(user: str, button: int) -> None:
+        assert node.call("PATCH", f"/v1/users/{user}/attributes", {"name": user.title()}).status == 200
+        phone = Screen(node, user, "phone")
+        assert node.call("POST", f"/v1/users/{user}/events", {"event": "export", "id": "first"}).status == 200
+        phone.ack("join", 1, data={"button": button})
+        phone.close()
+
+    variants = [{"id": "a", "weight": 1}, {"id": "b", "weight": 1, "payload": modal("B", "OK")["payload"]}, {"id": "none", "weight": 1, "control": True}]
+    clicked = {"match": {"$campaign": {"id": "join", "match": {"answer.button": 2}}}}
+    put_campaign(node, "join", engagement=modal("Join?", "Yes", "No"), remember=["button"])
+    put_campaign(node, "tip", engagement=modal("A", "OK"), variants=variants, goal={"event": "export", "within": "2s"})
+    put_campaign(node, "why", engagement={**modal("Hi {{name}}", "OK"), "show_on": {"platform": "web"}}, audience=clicked, personalize=["name"])
+    respond("lea", 1)
+    respond("ida", 2)
+    put_campaign(node, "join", engagement=modal("Join?", "No"), remember=["button"])
+    take_snapshots(node)
+    respond("max", 1)
+    put_campaign(node, "join", engagement=modal("Join us?", "No"), remember=["button"])
+
+    def is_final() -> bool:
+        variants = node.call("GET", "/v1/campaigns/tip/experiment").json()["variants"]
+        return all(variant["matured"] == variant["assigned"] for variant in variants)
+
+    node.until("all users have matured", is_final)
+    to.published = {"lea": {}, "ida": {}, "max": {}}
+    to.reads = ["/v1/campaigns/join/summary", "/v1/campaigns/join/revisions", "/v1/campaigns/tip/definition", "/v1/campaigns/tip/experiment"]
+    return to
+
+
 class Sample:
     """What is made of one sample: its folder here, and one for the nodes that make it."""
 
@@ -528,6 +565,7 @@ LATER: dict[str, tuple[str, Callable[[Sample], None]]] = {
     "rounds": ("f5c8ffa", lambda sample: one_node(sample, sample.node(FEW_SHARDS), rounds)),
     "devices": ("1b6cc53", lambda sample: one_node(sample, sample.node(FEW_SHARDS), devices)),
     "targeting": ("3bbb3be", lambda sample: one_node(sample, sample.node(FEW_SHARDS), targeting)),
+    "experiments": ("db8544f", lambda sample: one_node(sample, sample.node(FEW_SHARDS), experiments)),
 }
 
 SAMPLES: dict[str, Callable[[Sample], None]] = {

@@ -42,8 +42,18 @@ async fn requests_recorded_from_3bbb3be_get_the_same_responses() {
 }
 
 #[tokio::test]
+async fn requests_recorded_from_db8544f_get_the_same_responses() {
+    replay("db8544f/recording/program.jsonl").await;
+}
+
+#[tokio::test]
 async fn rollover_recorded_from_3bbb3be_gets_the_same_messages() {
     replay("3bbb3be/recording/rollover.jsonl").await;
+}
+
+#[tokio::test]
+async fn rollover_recorded_from_db8544f_gets_the_same_messages() {
+    replay("db8544f/recording/rollover.jsonl").await;
 }
 
 async fn replay(name: &str) {

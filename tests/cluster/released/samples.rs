@@ -81,6 +81,13 @@ async fn data_directories_of_3bbb3be_open() {
     }
 }
 
+#[tokio::test]
+async fn data_directories_of_db8544f_open() {
+    for name in ["log-only", "log-and-snapshot", "states", "campaigns", "targeting", "experiments"] {
+        Sample::of(&format!("db8544f/{name}")).assert_opens().await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cluster_of_1f145af_resumes() {
     resume_cluster(Sample::of("three-nodes")).await;
@@ -94,6 +101,11 @@ async fn cluster_of_f9d87e2_resumes() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cluster_of_3bbb3be_resumes() {
     resume_cluster(Sample::of("3bbb3be/three-nodes")).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn cluster_of_db8544f_resumes() {
+    resume_cluster(Sample::of("db8544f/three-nodes")).await;
 }
 
 async fn resume_cluster(sample: Sample) {
@@ -128,6 +140,11 @@ async fn backup_of_f9d87e2_is_restored() {
 #[tokio::test]
 async fn backup_of_3bbb3be_is_restored() {
     restore_backup(Sample::of("3bbb3be/backup")).await;
+}
+
+#[tokio::test]
+async fn backup_of_db8544f_is_restored() {
+    restore_backup(Sample::of("db8544f/backup")).await;
 }
 
 async fn restore_backup(sample: Sample) {
