@@ -26,8 +26,9 @@ pub(super) fn detect(config: &mut Config) {
         warn!(advice, "the ledger limit exceeds the available memory");
     }
     gauge!(names::LEDGER_MAX_BYTES).set(ledger_bytes_per_shard as f64);
-    if let Some(bytes) = memory_bytes {
-        gauge!(names::MEMORY_MAX_BYTES).set(bytes as f64);
+    match memory_bytes {
+        Some(bytes) => gauge!(names::MEMORY_MAX_BYTES).set(bytes as f64),
+        None => warn!("the available memory is unknown, so the ledger limit may exceed it; hint: set limits.ledger_bytes_per_shard"),
     }
 }
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Returns the memory available to this process in bytes, or `None` if `/proc` is unreadable.
+/// Returns the memory available to this process in bytes, or `None` if no source reports it.
 #[must_use]
 pub fn available_memory() -> Option<u64> {
     available_under(Path::new("/"))
@@ -16,7 +16,16 @@ fn available_under(root: &Path) -> Option<u64> {
     let files = mounts.lines().filter_map(|mount| limit_files(root, mount, &cgroups)).flatten();
     // Without a limit, version 2 has "max" and version 1 has a number far above physical memory.
     let limits = files.filter_map(|file| fs::read_to_string(file).ok()?.trim().parse::<u64>().ok());
-    limits.chain(physical_memory(&read("proc/meminfo"))).min()
+    // `meminfo` comes first, because some container runtimes put the container's limit there.
+    limits.chain(physical_memory(&read("proc/meminfo")).or_else(installed_memory)).min()
+}
+
+/// Asks the kernel for the physical memory. This works where `/proc/meminfo` is hidden, as by systemd's `ProcSubset=pid`.
+fn installed_memory() -> Option<u64> {
+    #[expect(unsafe_code, reason = "the standard library has no call for this")]
+    // SAFETY: `sysconf` takes no pointers and has no preconditions.
+    let (pages, page_bytes) = unsafe { (libc::sysconf(libc::_SC_PHYS_PAGES), libc::sysconf(libc::_SC_PAGESIZE)) };
+    u64::try_from(pages).ok()?.checked_mul(u64::try_from(page_bytes).ok()?).filter(|bytes| *bytes > 0)
 }
 
 fn physical_memory(meminfo: &str) -> Option<u64> {
@@ -109,7 +118,8 @@ mod tests {
     }
 
     #[test]
-    fn memory_is_unknown_without_proc() {
-        assert_eq!(available_under(tempfile::tempdir().unwrap().path()), None);
+    fn memory_is_known_without_proc() {
+        let without_proc = available_under(tempfile::tempdir().unwrap().path()).unwrap();
+        assert!(without_proc >= available_memory().unwrap());
     }
 }
