@@ -10,6 +10,7 @@ mod memory;
 mod metrics;
 mod process;
 mod readings;
+mod stderr;
 pub mod traces;
 
 pub use certificate::record_certificate;
@@ -18,6 +19,7 @@ pub use memory::available_memory;
 pub use metrics::{MetricsError, SECONDS_BUCKETS, hide_node, install_metrics, render, show_node, upkeep, write_gauge};
 pub use process::{DiskSpace, disk_space, open_files, resident_bytes};
 pub use readings::Readings;
+pub use stderr::Stderr;
 
 /// Names of all metrics, with their labels in braces.
 ///
@@ -75,6 +77,8 @@ pub mod names {
     pub const REFUSED_CREDENTIALS_TOTAL: &str = "engage_refused_credentials_total";
     /// Number of requests and messages rejected by a rate or capacity limit, by limit. {limit}
     pub const LIMITED_TOTAL: &str = "engage_limited_total";
+    /// Number of log lines dropped because stderr was closed or not read in time.
+    pub const LOG_LINES_DROPPED_TOTAL: &str = "engage_log_lines_dropped_total";
     /// Number of trace spans lost to a full queue, a failed export or rejection by the collector.
     pub const SPANS_LOST_TOTAL: &str = "engage_spans_lost_total";
     /// Number of outcomes of the commands that this process committed, by outcome. Only one node in a cluster counts

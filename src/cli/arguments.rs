@@ -118,19 +118,22 @@ pub fn run() -> ExitCode {
         Verb::Completions(completions) => completions.run(Arguments::command()),
         Verb::Manual(manual) => manual.run(Arguments::command()),
     };
-    match done {
+    let code = match done {
         Ok(()) => ExitCode::SUCCESS,
         // A closed stdout, as in `engage … | head`, is not a failure.
         Err(error) if output::is_closed(&error) => ExitCode::SUCCESS,
         Err(error) => {
             output::note(format_args!("engage: {error:#}"));
-            if let Some(failed) = error.downcast_ref::<status::CheckFailed>() {
-                return failed.exit_code();
+            match error.downcast_ref::<status::CheckFailed>() {
+                Some(failed) => failed.exit_code(),
+                // An unreadable history exits with 2, because 1 would mean that a guarantee was violated.
+                None if error.is::<HistoryError>() || error.is::<UsageError>() => ExitCode::from(2),
+                None => ExitCode::FAILURE,
             }
-            // An unreadable history exits with 2, because 1 would mean that a guarantee was violated.
-            if error.is::<HistoryError>() || error.is::<UsageError>() { ExitCode::from(2) } else { ExitCode::FAILURE }
         }
-    }
+    };
+    crate::telemetry::Stderr::drain();
+    code
 }
 
 /// Runs a command on a single-threaded runtime. A node starts its own threads.

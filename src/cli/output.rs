@@ -27,7 +27,7 @@ pub(super) fn json(value: &impl Serialize) -> anyhow::Result<()> {
 /// Prints a message to stderr.
 pub(super) fn note(text: Arguments<'_>) {
     // If stderr is closed, there is nowhere to report the failure.
-    let _ = writeln!(io::stderr().lock(), "{text}");
+    let _ = crate::telemetry::Stderr.write_all(format!("{text}\n").as_bytes());
 }
 
 /// Prints a node's warnings to stderr.

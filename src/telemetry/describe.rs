@@ -117,6 +117,7 @@ pub(super) const HELP: &[(&str, &str)] = &[
         names::WEBHOOK_STATE,
         "1 for the current state of each webhook, otherwise 0: active, failing, throttled (Retry-After of an hour or more) or ended (410). The owner of shard 0 reports it.",
     ),
+    (names::LOG_LINES_DROPPED_TOTAL, "Number of log lines dropped because stderr was closed or not read in time."),
     (names::SPANS_LOST_TOTAL, "Number of trace spans lost to a full queue, a failed export or rejection by the collector."),
     (
         names::OUTCOME_READER_HELD_PERCENT,

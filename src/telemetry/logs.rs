@@ -5,6 +5,8 @@ use std::io::IsTerminal as _;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::LevelFilter;
 
+use super::Stderr;
+
 /// Environment variable that overrides the configured log level.
 pub const LOG_VARIABLE: &str = "ENGAGE_LOG";
 
@@ -26,16 +28,17 @@ pub struct LogError {
     reason: String,
 }
 
-/// Installs the global logger. Later calls have no effect.
+/// Installs the global logger. Later calls have no effect. Call [`Stderr::drain`] before the process exits.
 ///
 /// # Errors
 /// Returns [`LogError`] if `ENGAGE_LOG` is invalid, or if it is unset and `level` is invalid.
 pub fn install_logs(level: &str, format: LogFormat) -> Result<(), LogError> {
     let set = std::env::var(LOG_VARIABLE).ok().filter(|filter| !filter.is_empty());
     let filter = filter_of(set.as_deref().unwrap_or(level))?;
+    Stderr::start_queue();
     // Drop lines that cannot be written (on a full disk, for example). Reporting the failure on stderr would panic in
     // the caller.
-    let subscriber = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).log_internal_errors(false);
+    let subscriber = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| Stderr).log_internal_errors(false);
     // An error means that a test or another node in this process has already installed a logger.
     let _ = match format {
         LogFormat::Text => subscriber.with_ansi(std::io::stderr().is_terminal()).try_init(),

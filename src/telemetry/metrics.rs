@@ -15,7 +15,8 @@ pub const SECONDS_BUCKETS: [f64; 17] =
 const COMMANDS_BUCKETS: [f64; 10] = [1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0];
 
 /// Counters without labels.
-const WITHOUT_LABELS: [&str; 17] = [
+const WITHOUT_LABELS: &[&str] = &[
+    names::LOG_LINES_DROPPED_TOTAL,
     names::OUTCOMES_EVICTED_TOTAL,
     names::WEBHOOK_OUTCOMES_TOTAL,
     names::WEBHOOK_FAILURES_TOTAL,
@@ -73,7 +74,7 @@ fn describe_all() {
     }
     // Register these at 0, because an alert on a missing counter never fires. Labelled counters are registered where
     // their label values are known.
-    for name in WITHOUT_LABELS {
+    for &name in WITHOUT_LABELS {
         drop(metrics::counter!(name));
     }
 }

@@ -9,6 +9,7 @@ mod targeting;
 mod inputs;
 mod server_errors;
 mod first_start;
+mod log_collector;
 mod backups;
 mod backup_urls;
 mod bench;
