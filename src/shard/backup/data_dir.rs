@@ -1,19 +1,23 @@
 //! Reads shards from the data directories of stopped nodes, for a backup after the cluster has lost its quorum.
 //!
 //! The log is applied to its end, because the lost nodes may have committed entries that this node does not know to be
-//! committed. Replaying changes the response store, so it works on a temporary copy.
+//! committed. The directories are only read, because they may hold the last copy of the data. Opening a log or a
+//! response store changes its files, so both are opened as temporary copies.
 
+use std::fs::{File, Permissions, TryLockError};
 use std::io::{self, Write};
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use openraft::EntryPayload;
+use tempfile::TempDir;
 
 use super::export::write_shard;
 use super::restore::empty_ledger;
 use crate::ledger::Ledger;
 use crate::ledger::model::ids::ShardId;
-use crate::shard::data_dir::identity::{FolderLock, Identity, IdentityFile};
+use crate::shard::data_dir::identity::{Identity, IdentityFile};
 use crate::shard::erasure::Erasures;
 use crate::shard::error::ShardError;
 use crate::shard::log::disk::Disk;
@@ -39,6 +43,10 @@ pub enum DataDirError {
     Missing(String),
     #[error("no directory has a readable replica of shard {shard}: {}", causes.join("; "))]
     Unreadable { shard: ShardId, causes: Vec<String> },
+    #[error("cannot copy {} to a temporary directory; hint: check that it is readable, and that TMPDIR has enough space", path.display())]
+    Copy { path: PathBuf, source: io::Error },
+    #[error("{0}; hint: name the other directories without it")]
+    Log(String),
     #[error(transparent)]
     Directory(#[from] ShardError),
 }
@@ -46,8 +54,10 @@ pub enum DataDirError {
 /// The locked data directory of a stopped node.
 struct DataDir {
     path: PathBuf,
+    /// The log in `copy`.
     log: Disk,
-    _lock: FolderLock,
+    copy: TempDir,
+    _lock: Option<File>,
 }
 
 /// A shard's log in one directory.
@@ -77,11 +87,12 @@ pub struct RecoveredShard {
     header: Header,
     ledger: Arc<LedgerCell>,
     snapshots: SnapshotStore,
-    _copy: tempfile::TempDir,
+    _copy: TempDir,
 }
 
 impl DataDirs {
-    /// Locks the directories and finds the replicas of every shard. `paths` must not be empty.
+    /// Locks the directories, copies their logs to the temporary directory, and finds the replicas of every shard.
+    /// `paths` must not be empty.
     ///
     /// # Errors
     /// [`DataDirError`].
@@ -92,20 +103,15 @@ impl DataDirs {
             if identity_of(path)?.cluster_id != first.cluster_id {
                 return Err(DataDirError::OtherCluster(paths[0].clone(), path.clone()));
             }
-            let (lock, log) = (FolderLock::take(path)?, path.join("log"));
-            Swap::of(&log).recover()?;
-            if !log.exists() {
-                return Err(DataDirError::NoData(path.clone()));
-            }
-            directories.push(DataDir { path: path.clone(), log: Disk::open(&log)?, _lock: lock });
+            directories.push(DataDir::open(path)?);
         }
         let (mut replicas, mut missing) = (Vec::new(), Vec::new());
         for shard in (0..first.shards).map(ShardId) {
             let (mut found, mut causes) = (Vec::new(), Vec::new());
-            for (directory, DataDir { log, .. }) in directories.iter().enumerate() {
+            for (directory, DataDir { path, log, copy, .. }) in directories.iter().enumerate() {
                 match log.load(shard, 0) {
                     Ok(loaded) => found.extend(loaded.tail.last().map(|last| Replica { directory, last, purged: loaded.tail.purged() })),
-                    Err(error) => causes.push(cause_of(&error)),
+                    Err(error) => causes.push(cause_of(&error, copy.path(), path)),
                 }
             }
             match (found.is_empty(), causes.is_empty()) {
@@ -137,7 +143,9 @@ impl DataDirs {
             let directory = &self.directories[replica.directory];
             match directory.replay(shard, replica, scratch) {
                 Ok(recovered) => return Ok(RecoveredShard { skipped: causes, ..recovered }),
-                Err(error) => causes.push(format!("{}: {}", directory.path.display(), cause_of(&error))),
+                Err(error) => {
+                    causes.push(format!("{}: {}", directory.path.display(), cause_of(&error, directory.copy.path(), &directory.path)))
+                }
             }
         }
         Err(DataDirError::Unreadable { shard, causes })
@@ -145,13 +153,30 @@ impl DataDirs {
 }
 
 impl DataDir {
+    fn open(path: &Path) -> Result<DataDir, DataDirError> {
+        let lock = lock_for_reading(path)?;
+        let original = Swap::of(&path.join("log")).current_path().to_owned();
+        if !original.exists() {
+            return Err(DataDirError::NoData(path.to_owned()));
+        }
+        let copy_log = || -> io::Result<TempDir> {
+            let copy = tempfile::Builder::new().permissions(Permissions::from_mode(0o700)).tempdir()?;
+            copy_tree(&original, &copy.path().join("log"))?;
+            copy_tree(&path.join("log.witness"), &copy.path().join("log.witness"))?;
+            Ok(copy)
+        };
+        let copy = copy_log().map_err(|source| DataDirError::Copy { path: original.clone(), source })?;
+        let log = Disk::open(&copy.path().join("log")).map_err(|error| DataDirError::Log(cause_of(&error, copy.path(), path)))?;
+        Ok(DataDir { path: path.to_owned(), log, copy, _lock: lock })
+    }
+
     fn replay(&self, shard: ShardId, replica: &Replica, scratch: &Path) -> Result<RecoveredShard, ShardError> {
         let folder = self.path.join("snapshots").join(shard.0.to_string());
         let failed = |what| {
             let path = folder.clone();
             move |source| ShardError::Io { what, path, source }
         };
-        let copy = tempfile::tempdir_in(scratch).and_then(|copy| copy_folder(&folder, copy.path()).map(|()| copy));
+        let copy = tempfile::tempdir_in(scratch).and_then(|copy| copy_tree(&folder, copy.path()).map(|()| copy));
         let copy = copy.map_err(failed("making a temporary copy of"))?;
         let ledger = Arc::new(empty_ledger());
         let (snapshots, meta) = SnapshotStore::open(shard, copy.path(), ledger.as_ref())?;
@@ -201,26 +226,35 @@ fn identity_of(path: &Path) -> Result<Identity, DataDirError> {
     IdentityFile::read(path)?.and_then(|file| file.identity().cloned()).ok_or_else(|| DataDirError::NoData(path.to_owned()))
 }
 
-/// Removes the hint, which is meant for a node that still has a cluster to join.
-fn cause_of(error: &ShardError) -> String {
-    let text = error.to_string();
+/// Takes a shared lock, which keeps a node from starting and needs no write access. A directory without a lock file
+/// is not in use.
+fn lock_for_reading(folder: &Path) -> Result<Option<File>, ShardError> {
+    let path = folder.join("lock");
+    let locked = File::open(&path).map_err(TryLockError::Error).and_then(|file| file.try_lock_shared().map(|()| file));
+    match locked {
+        Ok(file) => Ok(Some(file)),
+        Err(TryLockError::WouldBlock) => Err(ShardError::InUse { path: folder.to_owned() }),
+        Err(TryLockError::Error(error)) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(TryLockError::Error(source)) => Err(ShardError::Io { what: "locking", path, source }),
+    }
+}
+
+/// Names the original instead of its copy. Removes the hint, which is meant for a node that still has a cluster to join.
+fn cause_of(error: &ShardError, copy: &Path, original: &Path) -> String {
+    let text = error.to_string().replace(&*copy.to_string_lossy(), &original.to_string_lossy());
     text.split_once("; hint:").map_or(text.as_str(), |(cause, _)| cause).to_owned()
 }
 
-/// Copies the contents of `from`, if it exists, into the existing folder `to`.
-fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
-    if !from.exists() {
-        return Ok(());
-    }
-    for entry in std::fs::read_dir(from)? {
-        let entry = entry?;
-        let target = to.join(entry.file_name());
-        if entry.file_type()?.is_dir() {
-            std::fs::create_dir(&target)?;
-            copy_folder(&entry.path(), &target)?;
-        } else {
-            std::fs::copy(entry.path(), target)?;
+/// Copies a file or a folder, if it exists. The copy is writable even if the original is not.
+fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
+    if from.is_dir() {
+        std::fs::create_dir_all(to)?;
+        for entry in std::fs::read_dir(from)? {
+            let name = entry?.file_name();
+            copy_tree(&from.join(&name), &to.join(&name))?;
         }
+    } else if from.try_exists()? {
+        io::copy(&mut File::open(from)?, &mut File::create(to)?)?;
     }
     Ok(())
 }

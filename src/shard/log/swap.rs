@@ -29,10 +29,15 @@ impl Swap {
         self.rename(&self.new, &self.log)
     }
 
+    /// The folder that holds the database, even after an interrupted swap.
+    pub fn current_path(&self) -> &Path {
+        // The new folder still exists only if nothing was written since the old one was moved.
+        if !self.log.exists() && self.old.exists() && self.new.exists() { &self.old } else { &self.log }
+    }
+
     /// Undoes an interrupted swap, and removes the folders that are not needed.
     pub fn recover(&self) -> Result<(), ShardError> {
-        // The new folder still exists only if nothing was written since the old one was moved.
-        if !self.log.exists() && self.old.exists() && self.new.exists() {
+        if self.current_path() == self.old {
             self.rename(&self.old, &self.log)?;
         }
         [&self.old, &self.new].into_iter().try_for_each(|folder| files::remove_folder(folder).map_err(failed("removing", folder)))
