@@ -150,6 +150,19 @@ pub(super) fn is_damage(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof)
 }
 
+/// Whether the disk or the file system failed to return stored data, as for a bad sector. A failed write can have the
+/// same code, so this indicates damage only for a read.
+pub(super) fn is_unreadable(error: &io::Error) -> bool {
+    use rustix::io::Errno;
+    match Errno::from_io_error(error) {
+        // ext4 and XFS report their own checksum failures as `BADMSG`, and invalid metadata as `UCLEAN`.
+        Some(Errno::IO | Errno::BADMSG) => true,
+        #[cfg(target_os = "linux")]
+        Some(Errno::UCLEAN) => true,
+        _ => false,
+    }
+}
+
 /// Extracts the OS error from a database error. Returns `None` if the error indicates corrupt or missing files.
 fn io_of(error: &fjall::Error) -> Option<io::Error> {
     let (fjall::Error::Io(source) | fjall::Error::Storage(fjall::LsmError::Io(source))) = error else { return None };

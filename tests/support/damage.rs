@@ -21,3 +21,11 @@ pub fn largest_file(folder: &Path) -> PathBuf {
     }
     largest(folder.to_owned()).unwrap_or_else(|| panic!("{} has no files", folder.display())).1
 }
+
+/// Makes reads of a file fail with EIO, as for a bad sector, until the file is replaced. No process has memory at
+/// address 0.
+pub fn make_unreadable(path: &Path) {
+    let link = path.with_extension("link");
+    std::os::unix::fs::symlink("/proc/self/mem", &link).unwrap();
+    std::fs::rename(link, path).unwrap();
+}

@@ -4,11 +4,12 @@
 use std::ops::{Deref, Range};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{RwLock, RwLockReadGuard};
+use std::sync::{Mutex, RwLock, RwLockReadGuard};
 
 use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode, Readable, Slice};
 
 use super::high_water::{Ends, HighWaterMark};
+use super::presence::Presence;
 use super::record;
 use super::recovery::{MarkKind, Records, Recovery, encode_mark, entry_key, index_of};
 use super::slow_disk;
@@ -48,6 +49,7 @@ struct Open {
     database: Database,
     entries: Keyspace,
     marks: Keyspace,
+    presence: Mutex<Presence>,
 }
 
 /// Shared access to the open database. A rewrite waits until all guards are dropped.
@@ -73,7 +75,8 @@ impl Open {
         let keyspace = |name: &str, max_bytes: u64| {
             database.keyspace(name, || KeyspaceCreateOptions::default().manual_journal_persist(true).max_memtable_size(max_bytes))
         };
-        Ok(Open { entries: keyspace("entries", ENTRIES_MAX_BYTES)?, marks: keyspace("marks", MARKS_MAX_BYTES)?, database })
+        let presence = Mutex::new(Presence::of(path)?);
+        Ok(Open { entries: keyspace("entries", ENTRIES_MAX_BYTES)?, marks: keyspace("marks", MARKS_MAX_BYTES)?, database, presence })
     }
 
     /// Copies the current records into a new database, and syncs and closes it.
@@ -173,6 +176,7 @@ impl LogStore for Disk {
 
     fn write(&self, write: Write) -> Result<(), ShardError> {
         let open = self.opened()?;
+        open.presence.lock().expect("lock poisoned").check(&self.path)?;
         self.high_water.about_to_write(&write);
         let ends = Ends::of(&write);
         let mut batch = open.database.batch().durability(match write.durability {

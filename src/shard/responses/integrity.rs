@@ -15,7 +15,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::store::damaged;
 use crate::shard::data_dir::files;
-use crate::shard::error::is_damage;
+use crate::shard::error::{is_damage, is_unreadable};
 use crate::telemetry::names;
 
 /// The file that marks a store as damaged. It holds the reason.
@@ -68,12 +68,16 @@ impl Damage {
     /// Converts an error of `tree`, and records it if it indicates damage. Blocks.
     pub fn observe(&self, tree: &AnyTree, error: lsm_tree::Error) -> io::Error {
         let error = to_io(error);
+        // The error does not name the file.
+        let find = || table_ids(tree).into_iter().find_map(|id| verify_table(tree, id).err().filter(is_damage));
         if is_damage(&error) {
-            // The error does not name the file.
-            self.record(|| match table_ids(tree).into_iter().find_map(|id| verify_table(tree, id).err()) {
-                Some(found) => found.to_string(),
-                None => format!("{} is damaged: {error}", tree.tree_config().path.display()),
-            });
+            self.record(|| find().unwrap_or_else(|| damaged_file(&tree.tree_config().path, &error)).to_string());
+        } else if is_unreadable(&error)
+            // The error may have been temporary, or come from a compaction's write. It counts only if a table confirms it.
+            && let Some(reason) = self.reason().map(str::to_owned).or_else(|| Some(find()?.to_string()))
+        {
+            self.record(|| reason.clone());
+            return damaged(reason);
         }
         error
     }
@@ -105,6 +109,7 @@ pub fn verify_manifest(folder: &Path) -> io::Result<()> {
     let pointer = folder.join("current");
     let content = match std::fs::read(&pointer) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        Err(error) if is_unreadable(&error) => return Err(damaged_file(&pointer, &error)),
         content => content?,
     };
     let fields = content.split_first_chunk().and_then(|(number, rest)| Some((u64::from_le_bytes(*number), rest.first_chunk()?)));
@@ -130,7 +135,13 @@ fn verify_file(path: &Path, expected: u128) -> io::Result<u64> {
             }
         }
     };
-    files::open_uncached(path)
-        .and_then(read)
-        .map_err(|error| if is_damage(&error) { damaged(format!("{} is damaged: {error}", path.display())) } else { error })
+    let attempt = || files::open_uncached(path).and_then(read);
+    // Damage is recorded permanently, so a read error gets a second attempt.
+    attempt()
+        .or_else(|error| if is_unreadable(&error) { attempt() } else { Err(error) })
+        .map_err(|error| if is_damage(&error) || is_unreadable(&error) { damaged_file(path, &error) } else { error })
+}
+
+fn damaged_file(path: &Path, cause: &io::Error) -> io::Error {
+    damaged(format!("{} is damaged: {cause}", path.display()))
 }

@@ -15,7 +15,7 @@ use super::format::{self, Header, ReadError};
 use crate::ledger::model::ids::ShardId;
 use crate::shard::data_dir::files;
 use crate::shard::erasure::Erasures;
-use crate::shard::error::{ShardError, is_damage};
+use crate::shard::error::{ShardError, is_damage, is_unreadable};
 use crate::shard::responses::ResponseStore;
 use crate::shard::state::content::{Content, DetachedState, Rebuild};
 use crate::shard::state::ledger_cell::LedgerCell;
@@ -97,7 +97,7 @@ impl SnapshotStore {
         let folder = self.path.as_ref().map(|path| path.with_file_name(RESPONSES_FOLDER));
         let path = folder.clone().unwrap_or_default();
         let responses = ResponseStore::open(ledger, folder).map_err(|source| {
-            if is_damage(&source) {
+            if is_damage(&source) || is_unreadable(&source) {
                 ShardError::ResponsesDamaged { path, shard: self.shard, reason: source.to_string() }
             } else {
                 ShardError::Io { what: "opening", path, source }
@@ -170,7 +170,7 @@ impl SnapshotStore {
         });
         let damage = match verified {
             Ok(bytes) => return Ok(bytes),
-            Err(ReadError::Io(error)) if !is_damage(&error) => return Err(error),
+            Err(ReadError::Io(error)) if !is_damage(&error) && !is_unreadable(&error) => return Err(error),
             Err(error) => format!("{} is damaged: {error}", path.display()),
         };
         counter!(names::STORAGE_DAMAGE_TOTAL).increment(1);

@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::nodes::dedicated;
 use crate::support::api::Api;
-use crate::support::damage::{flip_bit, largest_file};
+use crate::support::damage::{flip_bit, largest_file, make_unreadable};
 use crate::support::node::{ADMIN_KEY, Node};
 use crate::support::process::tail;
 use crate::support::runner::run;
@@ -145,6 +145,30 @@ async fn single_node_reports_damage_and_serves_intact_data() {
 }
 
 #[tokio::test]
+async fn read_errors_count_as_damage() {
+    let node = dedicated(&[("cluster.snapshot_interval", "1s"), ("node.scrub_every", "10s")]);
+    let (api, survey) = (Api::admin(&node), Survey::start(node.address_of(), "nps").await);
+    survey.respond(&survey.user("ann"), 2, &json!({"nps": 9})).await;
+    until_snapshot_is_current(&node).await;
+
+    let snapshot = node.data_dir().join("snapshots/0/snapshot");
+    let table = largest_file(&store_folder(&node).join("tables"));
+    make_unreadable(&snapshot);
+    make_unreadable(&table);
+    wait::until_blocking("the snapshot is written again", || (!snapshot.is_symlink()).then_some(()));
+    wait::until("the table is reported as damaged", || async {
+        api.get("/v1/cluster").await.ok(200)["health"].to_string().contains(table.to_str().unwrap()).then_some(())
+    })
+    .await;
+}
+
+/// Returns the modification time of a folder and of everything in it.
+fn modification_times(path: &Path) -> BTreeMap<PathBuf, SystemTime> {
+    let children = std::fs::read_dir(path).into_iter().flatten().flat_map(|entry| modification_times(&entry.unwrap().path()));
+    children.chain([(path.to_owned(), path.metadata().unwrap().modified().unwrap())]).collect()
+}
+
+#[tokio::test]
 async fn surviving_disk_restores_everything_in_its_log() {
     let (mut node, survey) = node_with_snapshot().await;
     survey.respond(&survey.user("cid"), 2, &json!({"nps": 7})).await;
@@ -164,8 +188,13 @@ async fn surviving_disk_restores_everything_in_its_log() {
     flip_bit(&snapshot, |_| 100, 0);
     fails_with("shard 0");
     flip_bit(&snapshot, |_| 100, 0);
+    // The node crashed while it replaced its log with a rewritten copy.
+    std::fs::rename(node.data_dir().join("log"), node.data_dir().join("log.old")).unwrap();
+    std::fs::create_dir(node.data_dir().join("log.new")).unwrap();
+    let before = modification_times(&node.data_dir());
     let output = recover();
     assert!(output.code == 0 && output.stderr.contains("may have confirmed more"), "{}", output.stderr);
+    assert_eq!(modification_times(&node.data_dir()), before, "the directory is only read");
     std::fs::remove_dir_all(data_dir).unwrap();
     run(&["restore", file], &[("ENGAGE_CLUSTER__SHARDS", "1"), ("ENGAGE_NODE__DATA_DIR", data_dir)]).succeeds();
     node.start_again();

@@ -1,8 +1,9 @@
 //! The state of a node after a clean stop or a crash.
 
+use reqwest::Method;
 use serde_json::json;
 
-use crate::support::api::{Api, engagement};
+use crate::support::api::{Api, engagement, engagements};
 use crate::support::device::{Device, Event};
 use crate::support::hello::Hello;
 use crate::support::node::{Node, Settings};
@@ -139,4 +140,18 @@ async fn memory_storage_logs_its_limit_and_restarts_empty() {
     Device::connect_idle(&node, &user, "d1").await;
     let after_restart = api.queue_plain(&user, "x").await;
     assert_ne!(after_restart["window"], first["window"], "a user's window IDs are never reused");
+}
+
+#[tokio::test]
+async fn node_stops_when_its_log_is_deleted() {
+    let mut node = Node::start(Settings::new().with("cluster.shards", "1"));
+    let api = Api::admin(&node);
+    std::fs::remove_dir_all(node.data_dir().join("log")).unwrap();
+    wait::until("a publish fails", || async {
+        let request = api.request(Method::POST, &engagements(&fresh("user"))).json(&json!({"id": "hello", "payload": 1}));
+        (!api.try_send(request).await.is_ok_and(|response| response.status < 300)).then_some(())
+    })
+    .await;
+    assert!(!node.wait_for_exit().0.success());
+    assert!(node.log().contains("deleted or replaced"), "{}", node.log());
 }
