@@ -21,6 +21,7 @@ mod jwks;
 mod memory;
 mod wiring;
 mod quorum_wait;
+mod rejection_file;
 mod reload;
 mod member_addresses;
 mod seeds;
@@ -108,6 +109,12 @@ pub enum NodeError {
     )]
     DiskWentBack { data_dir: PathBuf },
     #[error(
+        "{} holds a single-node cluster, but {peer} expects a member of another cluster at this address, and two clusters would show engagements twice; hint: run `engage join {address} --set-aside` to join that cluster as a new node; to keep this data instead, stop the other cluster or remove this member from it, then delete {}",
+        data_dir.display(),
+        data_dir.join(rejection_file::FILE_NAME).display()
+    )]
+    FormerMember { data_dir: PathBuf, peer: String, address: String },
+    #[error(
         "this node was removed from its cluster; hint: run `engage join <a member> --set-aside` to move the data in {} to its set-aside folder and join as a new node",
         data_dir.display()
     )]
@@ -135,7 +142,10 @@ impl NodeError {
     #[must_use]
     pub fn is_about_its_data(&self) -> bool {
         match self {
-            NodeError::Removed { .. } | NodeError::OtherCluster { .. } | NodeError::DiskWentBack { .. } => true,
+            NodeError::Removed { .. }
+            | NodeError::OtherCluster { .. }
+            | NodeError::DiskWentBack { .. }
+            | NodeError::FormerMember { .. } => true,
             NodeError::Shards(error) => matches!(
                 error,
                 ShardError::Identity { .. }
@@ -163,6 +173,7 @@ impl NodeError {
         match why {
             IdentityRejection::RunsElsewhere { address } => NodeError::RunsElsewhere { address, data_dir },
             IdentityRejection::DiskWentBack => NodeError::DiskWentBack { data_dir },
+            IdentityRejection::FormerMember { peer, address } => NodeError::FormerMember { data_dir, peer, address },
         }
     }
 }
@@ -329,6 +340,13 @@ impl Node {
     #[must_use]
     pub fn connection_count(&self) -> usize {
         self.core.edge.connections.count()
+    }
+
+    /// Returns a function that gives the error once the other members have rejected this process. It still works after
+    /// the node has stopped.
+    pub fn rejection(&self) -> impl Fn() -> Option<NodeError> + use<> {
+        let (rejection, data_dir) = (self.core.unheard(), self.config.node.data_dir.clone());
+        move || rejection.borrow().clone().map(|reason| NodeError::from_rejection(reason, &data_dir))
     }
 
     /// Serves until SIGTERM or SIGINT, then shuts down gracefully. A second signal aborts the shutdown. Also returns

@@ -104,6 +104,7 @@ impl Started {
         };
         let node_data_dir = node.config().node.data_dir.clone();
         let _pid_file = PidFile::write(&node.config().node.data_dir);
+        let rejection = node.rejection();
         match node.run_until_signal(&mut signals).await {
             RunEnd::Stopped => {
                 output::note(format_args!("engage has stopped; {storage}"));
@@ -117,7 +118,10 @@ impl Started {
                 Ok(())
             }
             RunEnd::CutShort => bail!("shutdown was interrupted by a second signal; {storage}"),
-            RunEnd::Failed => bail!("a component of the node failed permanently; hint: see the log for the cause, a restart may fix it"),
+            RunEnd::Failed => match rejection() {
+                Some(error) => Err(error.into()),
+                None => bail!("a component of the node failed permanently; hint: see the log for the cause, a restart may fix it"),
+            },
         }
     }
 }

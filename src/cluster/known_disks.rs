@@ -1,10 +1,11 @@
 //! Detects members whose disk was rolled back or copied, by tracking each disk's sync count.
 //!
 //! A disk that returns with a lower count has lost votes and log entries that its node acknowledged, so the cluster
-//! must not rely on it. Nodes report their count in the link handshake and then as it grows. This module reads no
-//! files.
+//! must not rely on it. Nodes report their count in the link handshake and then as it grows. In the handshake, each node
+//! also learns what its peer last saw of it, and checks that against its [`RunHistory`]. This module reads no files.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
@@ -16,6 +17,7 @@ use tracing::debug;
 
 use super::directory::Directory;
 use super::format;
+use super::run_history::RunHistory;
 use crate::interfaces::network::Network;
 use crate::interfaces::peers::{Lane, NodeId, PeerResponder, Serve, Service};
 use crate::ledger::model::ids::EdgeId;
@@ -51,27 +53,89 @@ pub struct DiskRollback {
     pub known: u64,
 }
 
-/// The last known sync count of each member.
-#[derive(Debug)]
+/// The disks of the other members, as stored across restarts.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PeerDisks {
+    /// The last known state of each member.
+    pub disks: BTreeMap<NodeId, DiskState>,
+    /// The runs that are in the [`RunHistory`] of their node. Earlier versions keep no history.
+    #[serde(default)]
+    pub recorded_runs: BTreeSet<(NodeId, EdgeId)>,
+}
+
+/// Whether a member's version records its runs in a [`RunHistory`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HistorySupport {
+    Recorded,
+    Missing,
+}
+
+/// A node that is the only member of its cluster, so that no node can have joined without its knowledge.
+#[derive(Clone, Copy, Debug)]
+pub struct OnlyMember {
+    /// The highest ID that the cluster has issued.
+    pub last_node: NodeId,
+    /// Whether the cluster was created from a backup.
+    pub is_restored: bool,
+}
+
+/// The sync count of this node and the last known count of each member.
 pub struct KnownDisks {
     run: EdgeId,
     /// This node's initial and current count. Set when its log is opened.
     own: OnceLock<(u64, Arc<AtomicU64>)>,
-    peer_states: Mutex<BTreeMap<NodeId, DiskState>>,
+    history: OnceLock<RunHistory>,
+    only_member: OnceLock<Box<dyn Fn() -> Option<OnlyMember> + Send + Sync>>,
+    peers: Mutex<PeerDisks>,
     second_run: Notify,
+}
+
+impl fmt::Debug for KnownDisks {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("KnownDisks").field("own", &self.own()).field("peers", &self.peers).finish_non_exhaustive()
+    }
 }
 
 impl KnownDisks {
     /// Starts from the counts saved by an earlier run.
     #[must_use]
-    pub fn new(run: EdgeId, peer_states: BTreeMap<NodeId, DiskState>) -> KnownDisks {
-        KnownDisks { run, own: OnceLock::new(), peer_states: Mutex::new(peer_states), second_run: Notify::new() }
+    pub fn new(run: EdgeId, disks: BTreeMap<NodeId, DiskState>) -> KnownDisks {
+        KnownDisks::from_stored(run, PeerDisks { disks, ..PeerDisks::default() })
+    }
+
+    /// Starts from the result of [`KnownDisks::to_stored`] in an earlier run.
+    #[must_use]
+    pub fn from_stored(run: EdgeId, peers: PeerDisks) -> KnownDisks {
+        KnownDisks {
+            run,
+            own: OnceLock::new(),
+            history: OnceLock::new(),
+            only_member: OnceLock::new(),
+            peers: Mutex::new(peers),
+            second_run: Notify::new(),
+        }
     }
 
     /// Registers the sync counter of this node's log.
     pub fn count_own(&self, count: Arc<AtomicU64>) {
         let is_first = self.own.set((count.load(Ordering::Acquire), count)).is_ok();
         assert!(is_first, "invariant: a node opens its log once");
+    }
+
+    /// Registers the history of this node's disk, which includes this run.
+    pub fn set_history(&self, history: RunHistory) {
+        assert!(self.history.set(history).is_ok(), "invariant: a node opens its log once");
+    }
+
+    /// Sets the callback behind [`KnownDisks::only_member`].
+    pub fn ask_if_only_member(&self, only_member: impl Fn() -> Option<OnlyMember> + Send + Sync + 'static) {
+        assert!(self.only_member.set(Box::new(only_member)).is_ok(), "invariant: a node starts once");
+    }
+
+    /// Returns `Some` if this node is certain that its cluster has no other member.
+    #[must_use]
+    pub fn only_member(&self) -> Option<OnlyMember> {
+        self.only_member.get().and_then(|only_member| only_member())
     }
 
     /// Returns the state of this node's disk.
@@ -81,20 +145,47 @@ impl KnownDisks {
         DiskState { run: self.run, began_at, sync_count }
     }
 
+    /// Whether a member saw a sync that this disk did not make, which proves that the disk was rolled back.
+    #[must_use]
+    pub fn has_diverged(&self, seen_by_member: Option<DiskState>) -> bool {
+        self.history.get().zip(seen_by_member).is_some_and(|(history, seen)| history.contradicts(seen)) && !mutant!(RolledBackDiskAccepted)
+    }
+
+    /// Whether this disk is from before a member joined, which proves that it was rolled back. This needs no record on
+    /// the member's side.
+    #[must_use]
+    pub fn has_missed_join_of(&self, member: NodeId) -> bool {
+        self.only_member().is_some_and(|only_member| member > only_member.last_node) && !mutant!(RolledBackDiskAccepted)
+    }
+
+    /// Returns the state that a member must find in its [`RunHistory`], if there is one.
+    #[must_use]
+    pub fn last_seen(&self, node: NodeId) -> Option<DiskState> {
+        let peers = self.peers();
+        peers.disks.get(&node).copied().filter(|known| peers.recorded_runs.contains(&(node, known.run)))
+    }
+
     /// Checks that a member's run started after the last known sync of any other run. If two runs continue from the
-    /// same disk, the one seen first wins.
+    /// same disk, the one admitted first wins.
     ///
     /// # Errors
     /// [`DiskRollback`].
     pub fn check(&self, node: NodeId, reported: DiskState) -> Result<(), DiskRollback> {
-        let known = self.peer_states().get(&node).copied();
+        let known = self.peers().disks.get(&node).copied();
         match known.filter(|known| known.run != reported.run && reported.began_at > 0 && reported.began_at <= known.sync_count) {
             Some(known) if !mutant!(RolledBackDiskAccepted) => Err(DiskRollback { found: reported.began_at, known: known.sync_count }),
-            _ => {
-                self.record(node, reported);
-                Ok(())
-            }
+            _ => Ok(()),
         }
+    }
+
+    /// Records the state of a member after both sides have passed their checks.
+    pub fn admit(&self, node: NodeId, reported: DiskState, history: HistorySupport) {
+        let mut peers = self.peers();
+        let known_run = peers.disks.get(&node).map(|known| known.run);
+        peers.recorded_runs.retain(|(other, run)| *other != node || Some(*run) == known_run);
+        peers.recorded_runs.extend((history == HistorySupport::Recorded).then_some((node, reported.run)));
+        drop(peers);
+        self.record(node, reported);
     }
 
     /// Signals that a second run of a member was rejected.
@@ -117,8 +208,8 @@ impl KnownDisks {
         if reported.sync_count == 0 {
             return;
         }
-        let mut peer_states = self.peer_states();
-        let known = peer_states.entry(node).or_insert(reported);
+        let mut peers = self.peers();
+        let known = peers.disks.entry(node).or_insert(reported);
         // A report from an earlier run may arrive late.
         if reported.sync_count > known.sync_count {
             *known = reported;
@@ -127,13 +218,21 @@ impl KnownDisks {
 
     /// Drops the count of a removed node. Its ID is never reused.
     pub fn forget(&self, node: NodeId) {
-        self.peer_states().remove(&node);
+        let mut peers = self.peers();
+        peers.disks.remove(&node);
+        peers.recorded_runs.retain(|(other, _)| *other != node);
     }
 
-    /// Returns all known counts, to be saved across restarts.
+    /// Returns all known counts.
     #[must_use]
     pub fn all(&self) -> BTreeMap<NodeId, DiskState> {
-        self.peer_states().clone()
+        self.peers().disks.clone()
+    }
+
+    /// Returns the state to save across restarts.
+    #[must_use]
+    pub fn to_stored(&self) -> PeerDisks {
+        self.peers().clone()
     }
 
     /// Sends this node's count to its peers until dropped.
@@ -157,8 +256,8 @@ impl KnownDisks {
         }
     }
 
-    fn peer_states(&self) -> MutexGuard<'_, BTreeMap<NodeId, DiskState>> {
-        self.peer_states.lock().unwrap_or_else(PoisonError::into_inner)
+    fn peers(&self) -> MutexGuard<'_, PeerDisks> {
+        self.peers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -181,7 +280,7 @@ impl KnownDisks {
     }
 
     pub fn judge(&self, node: NodeId, reported: DiskState) -> Result<(), DiskRollback> {
-        self.check(node, reported)
+        self.check(node, reported).inspect(|()| self.record(node, reported))
     }
 }
 
@@ -228,6 +327,7 @@ mod tests {
         let disks = known(1, 60);
         let copy = DiskState { run: EdgeId(2), began_at: 61, sync_count: 0 };
         assert_eq!(disks.check(NODE, copy), Ok(()));
+        disks.admit(NODE, copy, HistorySupport::Recorded);
         assert_eq!(disks.all()[&NODE], state(1, 60));
         assert_eq!(disks.check(NODE, DiskState { began_at: 40, ..copy }), Err(DiskRollback { found: 40, known: 60 }));
     }
@@ -239,12 +339,32 @@ mod tests {
     }
 
     #[test]
+    fn only_runs_with_a_history_are_sent_back() {
+        let disks = known(1, 60);
+        assert_eq!(disks.last_seen(NODE), None, "stored by an earlier version");
+        disks.admit(NODE, state(2, 70), HistorySupport::Recorded);
+        disks.admit(NODE, state(3, 80).without_a_part(), HistorySupport::Recorded);
+        assert_eq!(disks.last_seen(NODE), Some(state(2, 70)), "the newer run has not reported a count");
+        disks.admit(NODE, state(4, 90), HistorySupport::Missing);
+        assert_eq!(disks.last_seen(NODE), None, "the member was downgraded");
+    }
+
+    #[test]
+    fn only_a_lone_node_can_miss_a_join() {
+        let disks = known(1, 60);
+        assert!(!disks.has_missed_join_of(NODE));
+        disks.ask_if_only_member(|| Some(OnlyMember { last_node: NodeId(2), is_restored: false }));
+        assert!(disks.has_missed_join_of(NODE));
+        assert!(!disks.has_missed_join_of(NodeId(2)), "a removed member");
+    }
+
+    #[test]
     fn known_count_never_decreases() {
         let disks = known(1, 60);
         disks.told(NODE, format::encode(&state(1, 70)));
         disks.told(NODE, format::encode(&state(1, 65)));
         assert_eq!(disks.all()[&NODE], state(1, 70));
-        disks.check(NODE, state(1, 50)).unwrap();
+        disks.admit(NODE, state(1, 50), HistorySupport::Recorded);
         assert_eq!(disks.all()[&NODE], state(1, 70));
         disks.forget(NODE);
         assert_eq!(disks.check(NODE, state(2, 1)), Ok(()));

@@ -19,6 +19,7 @@
 //!   that it reports in heartbeats.
 
 pub mod known_disks;
+pub mod run_history;
 pub mod links;
 mod format;
 pub mod meta;

@@ -20,6 +20,7 @@ pub mod codes {
     // Reported by a node about itself.
     pub const DISK_STALLED: &str = "disk_stalled";
     pub const DISK_DAMAGED: &str = "disk_damaged";
+    pub const LINK_BROKEN: &str = "link_broken";
     pub const BACKUP_FAILING: &str = "backup_failing";
     pub const BACKUP_OVERDUE: &str = "backup_overdue";
     pub const LEDGER_NEARLY_FULL: &str = "ledger_nearly_full";
@@ -46,6 +47,12 @@ impl HealthProblem {
     /// Whether the node that reports this problem gives up its leaderships and gets no new ones.
     #[must_use]
     pub fn prevents_leading(&self) -> bool {
+        self.is_about_the_disk() || self.code == codes::LINK_BROKEN
+    }
+
+    /// Whether the node that reports this problem cannot rely on its disk.
+    #[must_use]
+    pub fn is_about_the_disk(&self) -> bool {
         [codes::DISK_STALLED, codes::DISK_DAMAGED].contains(&self.code.as_str())
     }
 }

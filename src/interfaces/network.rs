@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::peers::{NodeId, Peers, Serve, Service};
@@ -21,8 +22,9 @@ pub struct LinkUp {
     pub name: String,
 }
 
-/// Why the other members reject a process that claims a member's identity.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+/// Why a process must stop, according to an authenticated peer. Permanent reasons are stored in the data directory.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[serde(rename_all = "snake_case")]
 pub enum IdentityRejection {
     /// The members have accepted another process with the same identity.
     #[error("another process with this node's identity is running at {address}")]
@@ -30,6 +32,17 @@ pub enum IdentityRejection {
     /// The disk has lost votes and entries that the node had acknowledged.
     #[error("this node's disk was rolled back to an earlier state")]
     DiskWentBack,
+    /// This node runs alone at an address where another cluster expects one of its members.
+    #[error("{peer} at {address} expects a member of another cluster at this node's address")]
+    FormerMember { peer: String, address: String },
+}
+
+impl IdentityRejection {
+    /// Whether the cause is the node's data, so that a restart cannot help.
+    #[must_use]
+    pub fn is_permanent(&self) -> bool {
+        !matches!(self, IdentityRejection::RunsElsewhere { .. })
+    }
 }
 
 /// Receives link events.

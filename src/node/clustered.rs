@@ -10,7 +10,7 @@ use tokio::task::JoinHandle;
 use tracing::{error, info};
 
 use super::adapters::{GroupLog, LinkNotifier, LocalReplicas, LocalReporter};
-use super::disk_states::DiskStateFile;
+use super::disk_states::DiskStateFiles;
 use super::member_addresses::LinkRoster;
 use super::node_metrics::LocalMetricsReader;
 use super::raft_gate::GatedService;
@@ -23,7 +23,7 @@ use crate::cluster::directory::heartbeat::Heartbeats;
 use crate::cluster::directory::problems::ProblemExchange;
 use crate::cluster::forward::serve::ServeCalls;
 use crate::cluster::forward::{Router, RouterParts};
-use crate::cluster::known_disks::KnownDisks;
+use crate::cluster::known_disks::{KnownDisks, OnlyMember};
 use crate::cluster::membership::addresses::{Addresses, announce_moved_members};
 use crate::cluster::membership::wipe::wipe_leftovers;
 use crate::cluster::membership::{Membership, MembershipParts, Roster as _, ServeMembership};
@@ -85,7 +85,7 @@ pub(super) struct Clustered {
     pub(super) fetcher: Arc<Fetcher>,
     pub(super) backup_problem: watch::Receiver<Option<BackupProblem>>,
     disks: Arc<KnownDisks>,
-    disk_state_file: DiskStateFile,
+    disk_state_files: DiskStateFiles,
     tasks: Vec<JoinHandle<()>>,
 }
 
@@ -139,10 +139,10 @@ impl Clustered {
 
         let leaders = Leaders { me: shards.node_id(), ops: replicas.clone(), peers: links.clone() };
         let balancer = Balancer::new(Arc::clone(directory), log, leaders).replacing_after(config.cluster.replace_after.duration());
-        let (disks, disk_state_file) = (Arc::clone(&components.disks), DiskStateFile::of(config));
+        let (disks, disk_state_files) = (Arc::clone(&components.disks), DiskStateFiles::of(config));
         let mut tasks = vec![
             runtime.spawn(Arc::clone(&disks).announce(Arc::clone(directory), links.clone())),
-            runtime.spawn(disk_state_file.clone().persist(Arc::clone(&disks))),
+            runtime.spawn(disk_state_files.clone().persist_peers(Arc::clone(&disks))),
             runtime.spawn(Arc::clone(&membership).follow(roster.clone())),
             runtime.spawn(Arc::clone(&membership).keep_profile(profile(config))),
             runtime.spawn(Arc::clone(&roster).persist()),
@@ -177,7 +177,7 @@ impl Clustered {
             fetcher,
             backup_problem,
             disks,
-            disk_state_file,
+            disk_state_files,
             tasks,
         }
     }
@@ -222,6 +222,20 @@ impl Clustered {
             }
         });
         Ok(())
+    }
+
+    /// Lets the links detect callers that a single node must not have. Call after [`Clustered::announce_self`], when a
+    /// single node has applied its whole log.
+    pub(super) fn detect_former_peers(&self, shards: &Arc<Shards>) {
+        let (shards, meta) = (Arc::downgrade(shards), Arc::clone(self.directory.meta()));
+        self.disks.ask_if_only_member(move || {
+            let (shards, state) = (shards.upgrade()?, meta.state());
+            let group = shards.meta().members()?;
+            let me = shards.node_id();
+            let is_alone = group.is_leader && group.voters == [me] && state.members().map(|(node, _)| node).eq([me]);
+            let is_restored = is_alone.then(|| shards.is_restored())??;
+            Some(OnlyMember { last_node: NodeId(state.last_node), is_restored })
+        });
     }
 
     /// Waits until the directory knows the owners, which is quick on a single node.
@@ -276,7 +290,7 @@ impl Clustered {
         self.tasks.iter().for_each(JoinHandle::abort);
         self.links.stop().await;
         self.roster.persist_now().await;
-        self.disk_state_file.write(self.disks.all()).await;
+        self.disk_state_files.write_peers(&self.disks.to_stored()).await;
     }
 }
 

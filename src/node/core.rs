@@ -12,11 +12,12 @@ use tokio::task::JoinHandle;
 use tracing::error;
 
 use super::clustered::{ClusterParts, Clustered};
-use super::disk_states::DiskStateFile;
+use super::disk_states::DiskStateFiles;
 use super::health::HealthMonitor;
 use super::joining::JoiningNode;
 pub use super::joining::{JoinTransport, Joining};
 use super::raft_gate::GatedPeers;
+use super::rejection_file::RejectionFile;
 use super::reload::Reloadable;
 use super::{NodeError, effect_relay, wiring};
 use crate::cluster::directory::Directory;
@@ -90,8 +91,9 @@ pub struct NodeCore {
     merges: web::Data<Merges>,
     /// The webhook delivery task.
     webhook_task: JoinHandle<()>,
-    /// The background tasks for campaigns, merges and health.
-    background_tasks: [JoinHandle<()>; 3],
+    /// The background tasks for campaigns, merges, health and the rejection of this process.
+    background_tasks: [JoinHandle<()>; 4],
+    rejection: watch::Receiver<Option<IdentityRejection>>,
     registry: Arc<Registry>,
     pub(super) runtime: Handle,
 }
@@ -107,7 +109,10 @@ impl NodeCore {
         let (keys, secrets) = (wiring::token_keys(config)?, wiring::cluster_secrets(config)?);
         let joining_node = JoiningNode { config, run, http, cluster };
         let (identity, others) = resolve_identity(&joining_node, &home, joining).await?;
-        let disks = DiskStateFile::of(config).read(run);
+        if let Some(reason) = RejectionFile::of(config, &identity).read() {
+            return Err(NodeError::from_rejection(reason, &config.node.data_dir));
+        }
+        let disks = DiskStateFiles::of(config).read_peers(run);
         let links = network(&identity, &disks)?;
         let (components, limits) = start_components(&joining_node, (home, &identity, tune), (links, disks, runtime)).await?;
         let clustered = Clustered::start(config, &components);
@@ -118,6 +123,7 @@ impl NodeCore {
             clustered.stop().await;
             return Err(error);
         }
+        clustered.detect_former_peers(&components.shards);
         let hooks = wiring::hooks(&secrets, &clustered, post);
         Ok(NodeCore::assemble(config, (components, limits, keys), clustered, hooks))
     }
@@ -143,13 +149,16 @@ impl NodeCore {
         registry.lead_to(&users);
         let data_dir = config.node.written_dir().map(Path::to_owned);
         let monitor = HealthMonitor::new(config, &clustered, shards.clone(), Arc::clone(&campaigns));
+        let (recorded, rejection) = watch::channel(None);
         NodeCore {
             webhook_task: runtime.spawn(Arc::clone(&hooks).run_maintenance()),
             background_tasks: [
                 runtime.spawn(Arc::clone(&campaigns).run_maintenance()),
                 runtime.spawn(Arc::clone(&merges).run_maintenance()),
                 runtime.spawn(monitor.run()),
+                runtime.spawn(RejectionFile::of(config, shards.identity()).record(clustered.links.unheard(), recorded)),
             ],
+            rejection,
             campaigns: web::Data::from(campaigns),
             merges: web::Data::from(merges),
             hooks: web::Data::from(hooks),
@@ -248,10 +257,11 @@ impl NodeCore {
         self.clustered.directory.catching_up().is_complete() && self.clustered.directory.not_ready_reasons().is_empty()
     }
 
-    /// Returns a receiver that becomes `Some` when the other members reject this process.
+    /// Returns a receiver that becomes `Some` when the other members reject this process. A permanent rejection is on
+    /// disk by then.
     #[must_use]
     pub fn unheard(&self) -> watch::Receiver<Option<IdentityRejection>> {
-        self.clustered.links.unheard()
+        self.rejection.clone()
     }
 
     /// Starts following the cluster's decisions about this node; see [`Clustered::watch_own_status`]. The receiver becomes true
@@ -329,6 +339,13 @@ async fn start_components(
     });
     if let Some(count) = shards.sync_count() {
         disks.count_own(count);
+        match DiskStateFiles::of(config).add_run(disks.own()).await {
+            Ok(history) => disks.set_history(history),
+            Err(error) => {
+                shards.stop().await;
+                return Err(error.into());
+            }
+        }
     }
     let limits = Arc::new(wiring::actor_limits(config));
     let registry = Registry::new(wiring::shared(shards.clone(), directory.clone(), limits.clone()));

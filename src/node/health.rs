@@ -1,22 +1,26 @@
 //! Finds this node's own problems, reports them to the cluster, and gives up leadership while one of them requires it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
-use tracing::{error, info};
+use tracing::{error, info, warn};
 
 use super::clustered::Clustered;
 use crate::backup::BackupProblem;
 use crate::cluster::directory::Directory;
 use crate::config::{Config, Span};
 use crate::interfaces::health::{HealthProblem, codes};
+use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
 use crate::services::campaigns::Campaigns;
 use crate::shard::Shards;
+use crate::util::clock;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// When a node starts or dies, its links come up or time out within this time of each other.
+const LINK_BROKEN_AFTER: Duration = Duration::from_secs(5);
 /// From this share of its limit, a ledger starts to reject targeting data.
 const LEDGER_NEARLY_FULL_PERCENT: u64 = 75;
 
@@ -30,6 +34,8 @@ pub(super) struct HealthMonitor {
     ledger_max_bytes: u64,
     /// The owned shards whose ledgers were nearly full when last read.
     nearly_full: BTreeSet<ShardId>,
+    /// Since when each member has been linked to one of this node's peers, but not to this node.
+    unlinked_since: BTreeMap<NodeId, Instant>,
 }
 
 impl HealthMonitor {
@@ -42,6 +48,7 @@ impl HealthMonitor {
             disk_stall: config.node.disk_stall,
             ledger_max_bytes: super::memory::ledger_limit(config),
             nearly_full: BTreeSet::new(),
+            unlinked_since: BTreeMap::new(),
         }
     }
 
@@ -49,11 +56,21 @@ impl HealthMonitor {
     pub(super) async fn run(mut self) {
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
-            let problems =
-                [self.check_disk(), self.check_damage(), self.check_backups(), self.check_ledgers(), self.check_response_store()];
+            let problems = [
+                self.check_disk(),
+                self.check_damage(),
+                self.check_links(),
+                self.check_backups(),
+                self.check_ledgers(),
+                self.check_response_store(),
+            ];
             let directory = &self.directory;
             directory.report_problems(problems.into_iter().flatten().collect());
-            if directory.should_not_lead(directory.node()) {
+            let has_bad_disk = |node| directory.problems_of(node).iter().any(HealthProblem::is_about_the_disk);
+            if has_bad_disk(directory.node()) {
+                // A leader with a broken link still serves most nodes.
+                self.shards.step_down(|node| !has_bad_disk(node)).await;
+            } else if directory.should_not_lead(directory.node()) {
                 self.shards.step_down(|node| !directory.should_not_lead(node)).await;
             }
         }
@@ -78,6 +95,27 @@ impl HealthMonitor {
         let damage = self.shards.damage();
         let hint = "the node repairs this from another replica; if no good copy exists, restore a backup";
         (!damage.is_empty()).then(|| HealthProblem::new(codes::DISK_DAMAGED, format!("{}; hint: {hint}", damage.join("; "))))
+    }
+
+    /// Finds running members that this node cannot reach. They could not use the shards that this node leads.
+    fn check_links(&mut self) -> Option<HealthProblem> {
+        let (directory, now) = (&self.directory, clock::monotonic());
+        let state = directory.meta().state();
+        let unlinked =
+            state.members().map(|(node, _)| node).filter(|node| !directory.is_reachable(*node) && directory.is_linked_to_any(*node));
+        self.unlinked_since = unlinked.map(|node| (node, self.unlinked_since.get(&node).copied().unwrap_or(now))).collect();
+        let is_broken =
+            |node| self.unlinked_since.get(&node).is_some_and(|since| now.saturating_duration_since(*since) >= LINK_BROKEN_AFTER);
+        let peers: Vec<&str> = state.members().filter(|(node, _)| is_broken(*node)).map(|(_, member)| member.name.as_str()).collect();
+        let peers = peers.join(", ");
+        let was_broken = directory.problems_of(directory.node()).iter().any(|problem| problem.code == codes::LINK_BROKEN);
+        match (was_broken, peers.is_empty()) {
+            (false, false) => warn!(peers, "no link to a running member; this node gives up its leaderships"),
+            (true, true) => info!("no link is broken any more"),
+            _ => {}
+        }
+        let detail = || format!("no link to {peers}, which other nodes reach; hint: check the network and firewall between these nodes");
+        (!peers.is_empty()).then(|| HealthProblem::new(codes::LINK_BROKEN, detail()))
     }
 
     fn check_backups(&self) -> Option<HealthProblem> {

@@ -166,7 +166,7 @@ fn read(file: &PathBuf) -> Members {
 }
 
 /// Replaces a file atomically.
-pub(super) fn write(file: &Path, text: &[u8]) -> io::Result<()> {
+fn write(file: &Path, text: &[u8]) -> io::Result<()> {
     let temp_path = file.with_extension("json.new");
     let mut out = fs::File::create(&temp_path)?;
     out.write_all(text)?;

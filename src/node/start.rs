@@ -4,6 +4,7 @@ use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::Handle;
+use tokio::sync::watch;
 use tracing::info;
 
 use super::bootstrap::BootstrapOutcome;
@@ -72,6 +73,8 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>) ->
     let hashes = reload::hashes(&config);
     // Reload the API keys, because a node that restarts under a new ID does so long after loading its configuration.
     config.auth.read_api_keys().map_err(|what| NodeError::SecretFile { key: "auth.api_keys_file", what })?;
+    // A generated secret is lost with the data directory, so former peers could not prove it.
+    let may_have_former_peers = config.cluster.secret.is_some() || join_target.is_some();
     let resources = Resources::acquire(&mut config)?;
     let (run, keys) = (wiring::random_edge_id(), LinkKeys::read(&config)?);
     // Finding the cluster may take long, possibly because the secret is outdated, so start reloading now. From here on,
@@ -84,6 +87,9 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>) ->
         None => SeedOutcome::default(),
         Some(target) => find_cluster(target, &home, (&config, &keys), (&resources.cluster_listener, &resources.threads.handle())).await?,
     };
+    // `--expect` creates a cluster only after listening for former peers.
+    let has_bootstrapped = seeds.is_some() && joining.is_none();
+    let alone_after = if may_have_former_peers && !has_bootstrapped { FORMER_PEERS_WAIT } else { Duration::ZERO };
     let http_address = resources.listener.local_addr().map_err(ServerError::Start)?;
     let joining_node = JoiningNode { config: &config, run, http: http_address, cluster: cluster_address };
     let mut links = None;
@@ -124,7 +130,7 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>) ->
             Arc::clone(roster),
         ));
     }
-    if let Err(rejection) = until_accepted(&links).await {
+    if let Err(rejection) = until_accepted(&links, core.unheard(), alone_after).await {
         core.end().await;
         return Err(NodeError::from_rejection(rejection, &config.node.data_dir));
     }
@@ -151,7 +157,7 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>) ->
     }
     let failed = supervisor::spawn(&threads, &core.shards, &links, &core.clustered);
     let catching_up = joining.map(|Joining { progress, .. }| {
-        let failures = CatchUpFailures { removed: links.refused_as_removed(), rejection: links.unheard(), failed: failed.clone() };
+        let failures = CatchUpFailures { removed: links.refused_as_removed(), rejection: core.unheard(), failed: failed.clone() };
         CatchingUp { failures, progress }
     });
     let removed = core.obey(&config.limits);
@@ -250,17 +256,28 @@ fn home(config: &Config) -> Result<Home, NodeError> {
 
 /// If no peer responds within this time, the node serves what it can.
 const ACCEPT_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long a single node listens for former peers before it serves. A member dials its peers at least once a second.
+const FORMER_PEERS_WAIT: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Waits until another member accepts this process, because a rejected process must not serve.
-async fn until_accepted(links: &Links) -> Result<(), IdentityRejection> {
-    let (rejection, started) = (links.unheard(), clock::monotonic());
+/// Waits until another member accepts this process, because a rejected process must not serve. A node without peers
+/// waits for `alone_after`.
+async fn until_accepted(
+    links: &Links,
+    recorded_rejection: watch::Receiver<Option<IdentityRejection>>,
+    alone_after: Duration,
+) -> Result<(), IdentityRejection> {
+    let started = clock::monotonic();
     loop {
-        if let Some(why) = rejection.borrow().clone() {
+        if let Some(why) = recorded_rejection.borrow().clone() {
             return Err(why);
         }
-        let is_timed_out = clock::monotonic().saturating_duration_since(started) >= ACCEPT_TIMEOUT;
-        if !links.has_peers() || !links.up().is_empty() || (is_timed_out && !links.is_doubted()) {
+        let waited = clock::monotonic().saturating_duration_since(started);
+        let may_serve = match links.has_peers() {
+            true => !links.up().is_empty() || (waited >= ACCEPT_TIMEOUT && !links.is_doubted()),
+            false => waited >= alone_after,
+        };
+        if may_serve && links.unheard().borrow().is_none() {
             return Ok(());
         }
         tokio::time::sleep(POLL_INTERVAL).await;

@@ -1,7 +1,9 @@
 //! A node that starts from a copy of a member's disk, or from a rolled-back disk, is rejected without affecting the
-//! other nodes.
+//! other nodes. So is a former member that has lost its disk and starts alone.
 
 use std::path::Path;
+
+use serde_json::json;
 
 use crate::load::{Load, Size, assert_enough_samples};
 use crate::support::cluster::{Cluster, Plan};
@@ -12,6 +14,74 @@ fn snapshot_disk(cluster: &mut Cluster, load: &Load, node: usize, into: &Path) {
     load.fault(&cluster.name(node), Fault::Pause);
     cluster.member_mut(node).snapshot_disk(into);
     load.fault(&cluster.name(node), Fault::Resume);
+}
+
+/// Waits until a node exits with an error that contains `cause` and says what to do.
+fn assert_rejected(cluster: &mut Cluster, index: usize, cause: &str) {
+    let (status, _) = cluster.member_mut(index).wait_for_exit();
+    let (last_line, log) = (cluster.member(index).log_tail(1), cluster.member(index).log_tail(20));
+    assert_eq!(status.code(), Some(1), "{log}");
+    assert!(last_line.contains(cause) && last_line.contains("--set-aside"), "{log}");
+}
+
+/// Checks that the first node stays rejected while no peer runs, and that `--set-aside` brings it back.
+async fn assert_stays_rejected_until_set_aside(cluster: &mut Cluster, cause: &str) {
+    for index in [1, 2] {
+        cluster.member_mut(index).kill();
+    }
+    cluster.member_mut(0).start(&["serve"]);
+    assert_rejected(cluster, 0, cause);
+    for index in [1, 2] {
+        cluster.join_via(index, &[3 - index], &[]);
+    }
+    cluster.join_via(0, &[1], &["--set-aside"]);
+    cluster.until_healthy().await;
+    cluster.member(0).admin().publish("ann", &json!({"id": "welcome", "payload": "x"})).await.ok(200);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn copy_that_ran_alone_stops_when_a_peer_reaches_it() {
+    let mut cluster = Cluster::start(Plan::of(1)).await;
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    let snapshot = folder.path().join("data");
+    cluster.member_mut(0).snapshot_disk(&snapshot);
+    for _ in 0..2 {
+        let joiner = cluster.add();
+        cluster.join(joiner);
+    }
+    cluster.until_healthy().await;
+    cluster.admin().queue("ann", &json!({"id": "welcome", "payload": "x"})).await;
+    let syncs = async |cluster: &Cluster| cluster.member(0).admin().metric("engage_log_sync_seconds_count").await;
+    let original_syncs = syncs(&cluster).await;
+    cluster.member_mut(0).kill();
+    cluster.member(0).replace_disk(&snapshot);
+    for other in [1, 2] {
+        cluster.member_mut(other).pause();
+    }
+    cluster.member_mut(0).start(&["serve"]);
+    cluster.until_ready(0).await;
+    for number in 0.. {
+        cluster.member(0).admin().queue_plain(&format!("user-{number}"), "lost").await;
+        if number % 20 == 0 && syncs(&cluster).await > original_syncs {
+            break;
+        }
+    }
+    for other in [1, 2] {
+        cluster.member_mut(other).resume();
+    }
+    assert_rejected(&mut cluster, 0, "has been rolled back");
+    assert_stays_rejected_until_set_aside(&mut cluster, "has been rolled back").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn first_node_with_an_empty_disk_does_not_become_a_second_cluster() {
+    let mut cluster = Cluster::start(Plan::of(3)).await;
+    cluster.admin().queue("ann", &json!({"id": "welcome", "payload": "x"})).await;
+    cluster.member_mut(0).kill();
+    cluster.member(0).wipe();
+    cluster.member_mut(0).start(&["serve"]);
+    assert_rejected(&mut cluster, 0, "expects a member of another cluster");
+    assert_stays_rejected_until_set_aside(&mut cluster, "expects a member of another cluster").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -52,10 +122,7 @@ async fn rolled_back_disk_is_rejected_and_its_node_rejoins_as_new() {
         cluster.member_mut(index).kill();
         cluster.member(index).replace_disk(&snapshot);
         cluster.restart_without_waiting(index);
-        let (status, _) = cluster.member_mut(index).wait_for_exit();
-        let log = cluster.member(index).log_tail(20);
-        assert_eq!(status.code(), Some(1), "{log}");
-        assert!(log.contains("has been rolled back") && log.contains("--set-aside"), "{log}");
+        assert_rejected(&mut cluster, index, "has been rolled back");
         cluster.join_via(index, &[1], &["--set-aside"]);
         cluster.until_ready(index).await;
         load.fault(&name, Fault::Start);

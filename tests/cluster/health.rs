@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use crate::disks::{Disk, Disks};
 use crate::support::cluster::{CHANGE_DEADLINE, Cluster, Plan};
 use crate::support::host::Host;
+use crate::support::network::LinkState;
 use crate::support::node::ADMIN_KEY;
 use crate::support::view::View;
 use crate::support::wait::until_with_deadline;
@@ -90,6 +91,27 @@ async fn stalled_node_steps_down_and_counts_towards_no_quorum() {
     assert!(cluster.member_mut(1).wait_for_exit().0.success());
     until_health(&cluster, "degraded", &["too_few_replicas", "metadata_at_risk", "node_unreachable"]).await;
     api.queue(&fresh("user"), &engagement).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn broken_link_moves_leaders_to_the_node_that_all_reach() {
+    let mut cluster = Cluster::start(Plan::of(3).with_network()).await;
+    cluster.until_balanced().await;
+    cluster.network().set_both(0, 2, LinkState::Cut);
+    let has_moved = |view: &View| {
+        let mut problems = view.0["health"]["problems"].as_array().expect("a list of problems").iter();
+        view.led_by("n2").len() == view.shards().len() && problems.any(|problem| problem["code"] == "link_broken")
+    };
+    until_all(&cluster, "n2 leads every shard, and a link is broken", has_moved).await;
+    for index in 0..3 {
+        cluster.until_ready(index).await;
+        for number in 0..10 {
+            cluster.member(index).admin().queue_plain(&format!("user-{number}"), &format!("from-{index}")).await;
+        }
+    }
+    cluster.network().heal();
+    until_health(&cluster, "healthy", &[]).await;
+    cluster.until_balanced().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -156,10 +156,12 @@ async fn node_of_another_cluster_is_rejected() {
     let port = port().await;
     let before = port.rejections(expected.link_reason()).await;
     for (role, cluster_id) in [(Role::Member, "another-cluster"), (Role::Knock, "another-cluster"), (Role::Member, "")] {
-        let verdict = peer::dial(&port.address(), &Claims { role, node: 2, cluster_id }, SECRET).await.expect("a verdict");
+        let verdict = peer::dial(&port.address(), &Claims { role, node: 2, cluster_id }, "its-own-secret").await.expect("a verdict");
         assert_eq!(verdict.reason, 3);
     }
     port.wait_for_rejections(&expected, (before, 3)).await;
+    // With this node's secret, the same calls would stop it as a former member.
+    port.assert_accepts_joining_node().await;
 }
 
 #[tokio::test]

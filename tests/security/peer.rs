@@ -8,7 +8,7 @@ use sha2::Sha256;
 use crate::raw::Raw;
 
 const MAGIC: &[u8; 8] = b"engage\x00L";
-const VERSION: u16 = 1;
+const VERSION: u16 = engage::ledger::model::version::Version::NEWEST.0;
 const CHALLENGE_BYTES: usize = 48;
 const VERDICT_HEAD_BYTES: usize = 4;
 const PROOF_BYTES: usize = 32;

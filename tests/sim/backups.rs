@@ -171,7 +171,7 @@ async fn check_restore(file: &[u8], plan: &Plan, confirmed: &[Value]) -> Result<
 
     let (status, net) = (Rc::new(RefCell::new(Status::default())), Net::new(plan.cluster.link.clone(), plan.seed));
     let (address, disk) = (Address { machine: 0, run: 1 }, RamDisk::default());
-    let spec = NodeSpec { address, config, disk, joins: false, keep_log_bytes: 0, net, status: Rc::clone(&status) };
+    let spec = NodeSpec { address, config, disk, joins: false, keep_log_bytes: 0, lone_copy: None, net, status: Rc::clone(&status) };
     let (inbox, messages) = tokio::sync::mpsc::unbounded_channel();
     let running = tokio::task::spawn_local(node::run(spec, messages));
     let mut result = Err("the node did not start".to_owned());

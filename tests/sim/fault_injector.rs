@@ -193,7 +193,13 @@ impl FaultInjector {
     fn begin_disk_copy(&mut self, fault: &Fault, machines: &mut Machines, (now_us, end_us): (u64, u64)) {
         match *fault {
             Fault::RollBack { node, .. } => {
-                machines.roll_back(node, now_us);
+                if machines.roll_back(node, now_us) {
+                    // Let the copy run alone while the node would have been down.
+                    let isolation = Fault::Isolate { node, ms: fault.length_ms(), way: Direction::Both };
+                    let directions = blocked_directions(&isolation, machines.count());
+                    self.cut(machines, (now_us, end_us), directions);
+                    machines.start_at(now_us, node);
+                }
                 machines.start_at(end_us, node);
             }
             Fault::Twin { node, .. } => {

@@ -19,7 +19,7 @@ use engage::tools::history::recorder::Recorder;
 use tempfile::TempDir;
 use tracing::info;
 
-use copies::{DiskCopy, Twin};
+use copies::{DiskCopy, Rollback, Twin};
 
 use crate::client_net::{ADMIN_KEY, ClientNet, JWT_SECRET, SocketEvent};
 use crate::coverage;
@@ -82,6 +82,10 @@ struct Machine {
     is_removed: bool,
     /// An earlier copy of the disk, for a rollback.
     saved_disk: Option<DiskCopy>,
+    /// Whether to copy the disk as soon as the node serves.
+    awaits_copy: bool,
+    /// Set from a rollback until the disk is replaced.
+    rollback: Option<Rollback>,
     /// Whether a twin has run without being rejected. The other members may have accepted the twin, in which case they
     /// reject this process.
     may_be_superseded: bool,
@@ -140,6 +144,8 @@ impl Machines {
             joins: index > 0,
             is_removed: false,
             saved_disk: None,
+            awaits_copy: false,
+            rollback: None,
             may_be_superseded: false,
             clock_offset_ms: 0,
             paused_since_us: None,
@@ -230,6 +236,7 @@ impl Machines {
             disk: machine.disk.clone(),
             joins: machine.joins,
             keep_log_bytes: self.cluster.keep_log_bytes,
+            lone_copy: machine.rollback.as_ref().and_then(|rollback| rollback.lone_copy),
             net: self.net.clone(),
             status,
         };
@@ -249,7 +256,9 @@ impl Machines {
             self.client_net.set_node(index, &machine.name, address);
             let name = machine.name.clone();
             self.record_fault(now_us, &name, HistoryFault::Start);
+            self.disk_is_in_use(index);
         }
+        self.check_lone_copy(index, now_us);
         let machine = &self.machines[index];
         let Some(ended) = machine.status.borrow_mut().exit.take() else { return };
         let name = machine.name.clone();
@@ -264,8 +273,11 @@ impl Machines {
             }
             Exit::Unheard(why) => {
                 info!(name, %why, "the others do not hear it");
-                self.wipe_rejected_node(index, now_us);
-                self.start_at(now_us + RESTART_DELAY_US, index);
+                self.restart_rejected_node(index, now_us, why.is_permanent());
+            }
+            Exit::StillRejected => {
+                coverage::count("old_disk_stayed_rejected");
+                self.restart_rejected_node(index, now_us, true);
             }
             Exit::Failed(why) => {
                 coverage::count("node_failed");

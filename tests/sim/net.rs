@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use engage::cluster::known_disks::KnownDisks;
+use engage::cluster::known_disks::{DiskState, HistorySupport, KnownDisks};
 use engage::interfaces::network::{IdentityRejection, LinkUp};
 use engage::interfaces::peers::{Lane, NodeId, PeerError};
 use engage::ledger::model::ids::EdgeId;
@@ -83,10 +83,19 @@ struct Peer {
     rejected_by: BTreeMap<NodeId, EdgeId>,
     /// Whether every member has accepted the process or was unreachable. Reset when the process loses its last link.
     is_accepted: bool,
+    /// Whether the process has started its shards and accepts calls from nodes that it does not know.
+    is_listening: bool,
     known_nodes: BTreeSet<NodeId>,
     removed_nodes: BTreeSet<NodeId>,
     /// The machine of each node to which the process has a link.
     linked: BTreeMap<NodeId, usize>,
+}
+
+impl Peer {
+    /// The state that the process reports in a handshake.
+    fn disk_state(&self) -> DiskState {
+        if self.is_accepted { self.disks.own() } else { self.disks.own().without_a_part() }
+    }
 }
 
 /// A connection between two nodes. `directions[0]` leads from the lower node ID to the higher.
@@ -136,6 +145,7 @@ impl Net {
             duplicate_rejections_us: None,
             rejected_by: BTreeMap::new(),
             is_accepted: false,
+            is_listening: false,
             known_nodes: BTreeSet::new(),
             removed_nodes: BTreeSet::new(),
             linked: BTreeMap::new(),
@@ -160,7 +170,8 @@ impl Net {
         }
     }
 
-    /// Waits until another member has accepted the process, as a real node does before it serves.
+    /// Waits until another member has accepted the process, as a real node does before it serves. A process without
+    /// peers waits for `alone_after_us`.
     ///
     /// # Errors
     /// Returns the reason if the process is rejected.
@@ -168,13 +179,15 @@ impl Net {
         &self,
         me: Process,
         rejection: watch::Receiver<Option<IdentityRejection>>,
+        alone_after_us: u64,
     ) -> Result<(), IdentityRejection> {
         let started_us = now_us();
+        self.state().peers.get_mut(&me).expect("the process is running").is_listening = true;
         loop {
             if let Some(reason) = rejection.borrow().clone() {
                 return Err(reason);
             }
-            if self.state().may_serve(me, now_us() >= started_us + ACCEPT_TIMEOUT_US) {
+            if self.state().may_serve(me, now_us() - started_us, alone_after_us) {
                 return Ok(());
             }
             tokio::time::sleep(POLL_INTERVAL).await;
@@ -430,17 +443,19 @@ impl State {
     }
 
     /// Returns whether a starting process may serve: it is alone, has a link, or has waited without being rejected.
-    fn may_serve(&self, me: Process, is_overdue: bool) -> bool {
+    fn may_serve(&self, me: Process, waited_us: u64, alone_after_us: u64) -> bool {
         let Some(peer) = self.peers.get(&me) else { return false };
         let was_recently_rejected = peer.duplicate_rejections_us.is_some_and(|(_, last_us)| now_us() < last_us + 2 * RETRY_US.end);
-        peer.known_nodes.is_empty() || !peer.linked.is_empty() || (is_overdue && !was_recently_rejected)
+        if peer.known_nodes.is_empty() {
+            return waited_us >= alone_after_us;
+        }
+        !peer.linked.is_empty() || (waited_us >= ACCEPT_TIMEOUT_US && !was_recently_rejected)
     }
 
     /// Applies the handshake rules of the real links. Returns the rejected process and the reason, if there is one.
     fn handshake_rejection(&self, pair: Pair) -> Option<(Process, IdentityRejection)> {
         [pair, (pair.1, pair.0)].into_iter().find_map(|(listener_id, dialer_id)| {
             let (listener, other) = (&self.peers[&listener_id], &self.peers[&dialer_id]);
-            let disk_state = if other.is_accepted { other.disks.own() } else { other.disks.own().without_a_part() };
             let half_open = self
                 .half_open_links
                 .iter()
@@ -448,7 +463,10 @@ impl State {
             if let Some(machine) = listener.linked.get(&dialer_id.0).copied().or_else(|| half_open.map(|((_, gone), _)| gone.1)) {
                 return Some((dialer_id, IdentityRejection::RunsElsewhere { address: format!("place {machine}") }));
             }
-            listener.disks.judge(dialer_id.0, disk_state).err().map(|_| (dialer_id, IdentityRejection::DiskWentBack))
+            let is_rolled_back = listener.disks.check(dialer_id.0, other.disk_state()).is_err()
+                || other.disks.has_diverged(listener.disks.last_seen(dialer_id.0))
+                || other.disks.has_missed_join_of(listener_id.0);
+            is_rolled_back.then_some((dialer_id, IdentityRejection::DiskWentBack))
         })
     }
 
@@ -518,7 +536,7 @@ impl State {
             return self.notify_removed(removed);
         }
         // The lower node ID accepts an unknown peer that joined while it was down.
-        let is_newer = low.known_nodes.iter().chain(&low.removed_nodes).all(|known| *known < pair.1.0);
+        let is_newer = low.is_listening && low.known_nodes.iter().chain(&low.removed_nodes).all(|known| *known < pair.1.0);
         if !(low.known_nodes.contains(&pair.1.0) || is_newer) || !high.known_nodes.contains(&pair.0.0) {
             return;
         }
@@ -546,7 +564,9 @@ impl State {
             let count = self.link_counts.entry((process, other.0)).or_default();
             *count += 1;
             let up = LinkUp { node: other.0, link: *count, run: self.peers[&other].run, name: self.peers[&other].name.clone() };
+            let disk_state = self.peers[&other].disk_state();
             let peer = self.peers.get_mut(&process).expect("both ends of a new link are running");
+            peer.disks.admit(other.0, disk_state, HistorySupport::Recorded);
             peer.linked.insert(other.0, other.1);
             peer.rejected_by.remove(&other.0);
             let address = peer.address;

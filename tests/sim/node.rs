@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use actix_web::dev::{Service, ServiceResponse};
@@ -29,11 +30,13 @@ use engage::shard::{Home, RamDisk};
 use engage::util::rng::rng;
 use futures_util::future::LocalBoxFuture;
 use rand::RngExt;
+use serde_json::json;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 
 use crate::client_net::{ADMIN_KEY, Request, Response, SocketEvent};
+use crate::coverage;
 use crate::message::{Address, CLIENT_HOST, Message, SocketId};
 use crate::net::Net;
 use crate::peers::SimPeers;
@@ -47,6 +50,9 @@ const KEEP_LOG_ENTRIES: u64 = 500;
 /// The interval at which a node checks whether one of its Raft groups has failed.
 const HEALTH_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
+/// How long a single node listens for former peers before it serves.
+const FORMER_PEERS_WAIT_US: u64 = 2_000_000;
+
 /// The inputs of a node's process.
 pub struct NodeSpec {
     pub address: Address,
@@ -56,14 +62,26 @@ pub struct NodeSpec {
     pub joins: bool,
     /// The amount of log that is kept after a snapshot.
     pub keep_log_bytes: u64,
+    /// Set if the disk is a copy from before any other node joined.
+    pub lone_copy: Option<LoneCopy>,
     pub net: Net,
     pub status: Rc<RefCell<Status>>,
+}
+
+/// A rolled-back disk that starts as a single node. The guarantees do not cover what it serves while no peer can reach it,
+/// so it gets its own publisher instead of the checked clients, joins and webhook receiver.
+#[derive(Clone, Copy)]
+pub struct LoneCopy {
+    /// The sync count that the original disk had reached.
+    pub original_sync_count: u64,
 }
 
 /// The state of a process, as the world sees it.
 #[derive(Default)]
 pub struct Status {
     pub inner: Option<Rc<NodeCore>>,
+    /// Whether a [`LoneCopy`] has started to serve.
+    pub serves_alone: bool,
     pub exit: Option<Exit>,
 }
 
@@ -76,6 +94,8 @@ pub enum Exit {
     Removed,
     /// The other members rejected the process.
     Unheard(IdentityRejection),
+    /// The node did not start, because an earlier run was rejected.
+    StillRejected,
     /// The node failed to start, or one of its Raft groups failed.
     Failed(String),
 }
@@ -84,6 +104,7 @@ pub enum Exit {
 struct Node {
     address: Address,
     net: Net,
+    is_lone_copy: bool,
     peers: RefCell<Option<Arc<SimPeers>>>,
     join_client: Arc<SimJoinClient>,
     webhook_client: Arc<SimWebhookClient>,
@@ -183,6 +204,7 @@ pub async fn run(spec: NodeSpec, messages: UnboundedReceiver<Message>) {
     let exit = match start_and_serve(spec, messages).await {
         Ok(exit) => exit,
         Err(NodeError::Removed { .. }) => Exit::Removed,
+        Err(NodeError::DiskWentBack { .. }) => Exit::StillRejected,
         Err(error) => Exit::Failed(error.to_string()),
     };
     let mut status = status.borrow_mut();
@@ -191,13 +213,14 @@ pub async fn run(spec: NodeSpec, messages: UnboundedReceiver<Message>) {
 }
 
 async fn start_and_serve(spec: NodeSpec, messages: UnboundedReceiver<Message>) -> Result<Exit, NodeError> {
-    let NodeSpec { address, config, disk, joins, keep_log_bytes, net, status } = spec;
+    let NodeSpec { address, config, disk, joins, keep_log_bytes, lone_copy, net, status } = spec;
     let join_client = Arc::new(SimJoinClient { net: net.clone(), address, pending: PendingRequests::default() });
-    let post = SimWebhookClient::new(net.clone(), address);
+    let post = SimWebhookClient::new(net.clone(), address, lone_copy.is_none());
     let (stop, is_stopped) = oneshot::channel();
     let node = Rc::new(Node {
         address,
         net: net.clone(),
+        is_lone_copy: lone_copy.is_some(),
         peers: RefCell::default(),
         join_client: Arc::clone(&join_client),
         webhook_client: Arc::clone(&post),
@@ -236,16 +259,35 @@ async fn start_and_serve(spec: NodeSpec, messages: UnboundedReceiver<Message>) -
         },
     };
     let inner = Rc::new(NodeCore::start(foundation, joining.as_ref()).await?);
-    if let Err(reason) = net.wait_until_accepted((inner.shards.node_id(), address.machine), inner.unheard()).await {
+    // The first node starts as with `join --expect`, which listens for former peers before the run begins.
+    let alone_after_us = if address.run == 1 { 0 } else { FORMER_PEERS_WAIT_US };
+    if let Err(reason) = net.wait_until_accepted((inner.shards.node_id(), address.machine), inner.unheard(), alone_after_us).await {
         Arc::clone(&inner.shards).stop().await;
         return Ok(Exit::Unheard(reason));
     }
     inner.place(spawn_actor_thread());
     let app = http_handler(&inner).await;
-    *node.app.borrow_mut() = Some(app);
-    *node.inner.borrow_mut() = Some(Rc::clone(&inner));
-    status.borrow_mut().inner = Some(Rc::clone(&inner));
+    if let Some(lone_copy) = lone_copy {
+        status.borrow_mut().serves_alone = true;
+        tokio::task::spawn_local(overtake_original(app, inner.shards.sync_count().expect("a copied disk counts its syncs"), lone_copy));
+    } else {
+        *node.app.borrow_mut() = Some(app);
+        *node.inner.borrow_mut() = Some(Rc::clone(&inner));
+        status.borrow_mut().inner = Some(Rc::clone(&inner));
+    }
     Ok(serve_until_exit(&inner, &config, is_stopped).await)
+}
+
+/// Publishes to a lone copy until it has synced more often than the original disk.
+async fn overtake_original(app: Rc<dyn Handler>, sync_count: Arc<AtomicU64>, lone_copy: LoneCopy) {
+    for number in 0_u64.. {
+        if sync_count.load(Ordering::Relaxed) > lone_copy.original_sync_count {
+            return coverage::count("lone_copy_overtook");
+        }
+        let body = Some(json!({"id": "lost", "payload": "x"}));
+        app.handle(Request { method: "POST", path: format!("/v1/users/alone-{number}/engagements"), body }).await;
+        tokio::time::sleep(Duration::from_millis(1)).await;
+    }
 }
 
 /// Creates a node's HTTP handlers.
@@ -313,7 +355,7 @@ impl Node {
     }
 
     fn handle_join_request(&self, from: Address, id: u64, body: Bytes) {
-        let Some(peers) = self.peers.borrow().clone() else { return };
+        let Some(peers) = self.peers.borrow().clone().filter(|_| !self.is_lone_copy) else { return };
         let (net, me) = (self.net.clone(), self.address);
         let responder = PeerResponder::new(move |body| net.send_unordered((me, from), Message::JoinResponse { id, body }));
         peers.handle_join_request(body, responder);

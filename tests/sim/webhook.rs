@@ -32,12 +32,13 @@ const MODES: [Mode; 8] = [Mode::Well, Mode::Well, Mode::Well, Mode::Slow, Mode::
 pub struct SimWebhookClient {
     net: Net,
     address: Address,
+    reaches_receiver: bool,
     pending: PendingRequests<Option<Received>>,
 }
 
 impl SimWebhookClient {
-    pub fn new(net: Net, address: Address) -> Arc<SimWebhookClient> {
-        Arc::new(SimWebhookClient { net, address, pending: PendingRequests::default() })
+    pub fn new(net: Net, address: Address, reaches_receiver: bool) -> Arc<SimWebhookClient> {
+        Arc::new(SimWebhookClient { net, address, reaches_receiver, pending: PendingRequests::default() })
     }
 
     /// Completes a request. `received` is `None` if the connection failed.
@@ -53,6 +54,9 @@ impl Post for SimWebhookClient {
     }
 
     async fn post(&self, outgoing: Outgoing) -> Result<Received, String> {
+        if !self.reaches_receiver {
+            return Err("connection refused".to_owned());
+        }
         let send = |id| self.net.send_unordered((self.address, CLIENT_HOST), Message::WebhookRequest { from: self.address, id, outgoing });
         let received = self.pending.request(send, RESPONSE_TIMEOUT).await.ok_or("no answer in time")?;
         received.ok_or_else(|| "connection refused".to_owned())

@@ -196,7 +196,7 @@ impl Directory {
     }
 
     /// Whether this node or one of its linked peers has a link to `node`.
-    pub(super) fn is_linked_to_any(&self, node: NodeId) -> bool {
+    pub(crate) fn is_linked_to_any(&self, node: NodeId) -> bool {
         self.is_reachable(node) || self.reports().links_of.values().any(|nodes| nodes.contains(&node))
     }
 

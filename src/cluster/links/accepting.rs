@@ -12,7 +12,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tracing::{error, warn};
 
 use super::handshake::{self, HandshakeError, Peer, Proven, RejectedDialer};
-use super::hello::{Hello, Role};
+use super::hello::{Hello, HistoryCheck, Role};
 use super::joiner_service::JoinerCall;
 use super::rejection::LinkRejection;
 use super::shared::LinkState;
@@ -76,7 +76,8 @@ async fn run_handshake(shared: &LinkState, stream: TcpStream) -> Result<Admitted
     }
     let mut stream = secure_accepted(stream, shared.config.tls.as_ref()).await.map_err(|_| Some(LinkRejection::Tls))?;
     let mut joiner_permit = None;
-    let handshake_result = handshake::accept(&mut stream, &shared.me(), |hello| check_dialer(shared, hello, &mut joiner_permit)).await;
+    let handshake_result =
+        handshake::accept(&mut stream, &shared.me(), |hello, version| check_dialer(shared, hello, version, &mut joiner_permit)).await;
     match handshake_result {
         Ok((role, peer)) => Ok(Admitted { stream, role, peer, joiner_permit }),
         Err(HandshakeError::Rejected(rejection)) => Err(Some(rejection)),
@@ -94,10 +95,23 @@ async fn run_handshake(shared: &LinkState, stream: TcpStream) -> Result<Admitted
     }
 }
 
-fn check_dialer(shared: &LinkState, hello: &Hello<'_>, joiner_permit: &mut Option<OwnedSemaphorePermit>) -> Result<(), RejectedDialer> {
+fn check_dialer(
+    shared: &LinkState,
+    hello: &Hello<'_>,
+    version: u16,
+    joiner_permit: &mut Option<OwnedSemaphorePermit>,
+) -> Result<Option<HistoryCheck>, RejectedDialer> {
     if hello.role == Role::Joiner {
         *joiner_permit = Some(Arc::clone(&shared.joiners).try_acquire_owned().map_err(|_| LinkRejection::Busy)?);
-        return Ok(());
+        return Ok(None);
+    }
+    if hello.from.cluster_id != shared.config.cluster_id {
+        shared.handle_foreign_member(&hello.from);
+        return Err(LinkRejection::WrongCluster.into());
+    }
+    // Check this first. A rolled-back node must not accuse or admit a peer on the basis of its own records.
+    if hello.to == shared.config.me {
+        shared.check_own_disk(&hello.from)?;
     }
     let result = shared.members().check_hello(hello);
     let (node, name) = (hello.from.node, hello.from.name);
@@ -109,7 +123,8 @@ fn check_dialer(shared: &LinkState, hello: &Hello<'_>, joiner_permit: &mut Optio
         _ => {}
     }
     result?;
-    shared.check_run(&hello.from)
+    shared.check_run(&hello.from, version)?;
+    Ok(Some(shared.history_check(node)))
 }
 
 async fn serve_admitted(shared: &Arc<LinkState>, admitted: Admitted, address: SocketAddr) {

@@ -143,8 +143,9 @@ impl Dialer {
             self.shared.rejections.record(peer_address, LinkRejection::Tls);
         })?;
         let role = if self.is_dialing() { Role::Member } else { Role::Knock };
-        let me = self.shared.me();
-        let handshake_result = handshake::dial(&mut stream, &me, DialRequest { role, to: self.node }, |identity| {
+        let mut me = self.shared.me();
+        me.identity.extension.history_check = Some(self.shared.history_check(self.node));
+        let handshake_result = handshake::dial(&mut stream, &me, DialRequest { role, to: self.node }, |identity, version| {
             if identity.cluster_id != self.shared.config.cluster_id {
                 return Err(LinkRejection::WrongCluster);
             }
@@ -152,7 +153,8 @@ impl Dialer {
                 return Err(LinkRejection::WrongNode);
             }
             self.shared.members().verify_uuid(identity.node, identity.uuid)?;
-            self.shared.check_run(identity).map_err(|rejected| rejected.rejection)
+            self.shared.check_own_disk(identity)?;
+            self.shared.check_run(identity, version).map_err(|rejected| rejected.rejection)
         });
         let peer = handshake_result.await.inspect_err(|error| match error {
             HandshakeError::Rejected(rejection) => self.shared.rejections.record(peer_address, *rejection),

@@ -15,11 +15,12 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use super::config::LinkSecret;
 use super::hello::{
-    BODY_MAX_BYTES, CHALLENGE_BYTES, Hello, Identity, Nonce, PREFIX_BYTES, Role, read_challenge, read_identity, read_prefix,
+    BODY_MAX_BYTES, CHALLENGE_BYTES, Hello, HistoryCheck, Identity, Nonce, PREFIX_BYTES, Role, read_challenge, read_identity, read_prefix,
     write_challenge, write_identity,
 };
 use super::proof::{PROOF_BYTES, Proof, Side, matching_secret, prove, verify};
 use super::rejection::LinkRejection;
+use crate::cluster::known_disks::{DiskState, HistorySupport};
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
 use crate::util::rng::rng;
@@ -70,12 +71,23 @@ pub struct Peer {
     pub address: String,
     /// The newest protocol version that both sides support.
     pub version: u16,
+    pub disk_state: DiskState,
+    pub history: HistorySupport,
 }
 
 impl Peer {
     fn of(identity: &Identity<'_>, version: u16) -> Peer {
         let Identity { node, uuid, run, name, extension, .. } = *identity;
-        Peer { node, uuid: uuid.to_owned(), run, name: name.to_owned(), address: extension.address.to_owned(), version }
+        Peer {
+            node,
+            uuid: uuid.to_owned(),
+            run,
+            name: name.to_owned(),
+            address: extension.address.to_owned(),
+            version,
+            disk_state: identity.disk_state(),
+            history: if extension.history_check.is_some() { HistorySupport::Recorded } else { HistorySupport::Missing },
+        }
     }
 }
 
@@ -111,7 +123,7 @@ pub struct DialRequest {
     pub to: NodeId,
 }
 
-/// Runs the dialer's side of the handshake.
+/// Runs the dialer's side of the handshake. `check_peer` gets the acceptor and the negotiated version.
 ///
 /// # Errors
 /// [`HandshakeError`].
@@ -119,7 +131,7 @@ pub async fn dial<S: Wire>(
     stream: &mut S,
     me: &Me<'_>,
     request: DialRequest,
-    check_peer: impl FnOnce(&Identity<'_>) -> Result<(), LinkRejection> + Send,
+    check_peer: impl FnOnce(&Identity<'_>, u16) -> Result<(), LinkRejection> + Send,
 ) -> Result<Peer, HandshakeError> {
     let mut buffer = [0; PREFIX_BYTES + BODY_MAX_BYTES];
     let hello = Hello { role: request.role, to: request.to, from: me.identity, nonce: rng().random::<Nonce>() };
@@ -144,7 +156,7 @@ pub async fn dial<S: Wire>(
             me.secret.try_next_key();
         }
     })?;
-    if let Err(rejection) = check_peer(&identity) {
+    if let Err(rejection) = check_peer(&identity, version) {
         // Send the reason so that the peer can log it. If that fails, closing the connection is enough.
         let _ = stream.write_all(&[rejection as u8]).await;
         let _ = stream.flush().await;
@@ -187,15 +199,15 @@ async fn read_verdict<'b, S: Wire>(
     read_identity(body).map_err(HandshakeError::Rejected)
 }
 
-/// Runs the acceptor's side of the handshake. `check_peer` is only called for an authenticated dialer that belongs to
-/// this cluster or is a joiner.
+/// Runs the acceptor's side of the handshake. `check_peer` gets the negotiated version and an authenticated dialer, which
+/// may belong to another cluster. It returns the history check to send to an admitted member.
 ///
 /// # Errors
 /// [`HandshakeError`].
 pub async fn accept<S: Wire>(
     stream: &mut S,
     me: &Me<'_>,
-    check_peer: impl FnOnce(&Hello<'_>) -> Result<(), RejectedDialer> + Send,
+    check_peer: impl FnOnce(&Hello<'_>, u16) -> Result<Option<HistoryCheck>, RejectedDialer> + Send,
 ) -> Result<(Role, Peer), HandshakeError> {
     let mut buffer = [0; PREFIX_BYTES + BODY_MAX_BYTES];
     let (version, len) = match read_hello(stream, &mut buffer).await? {
@@ -203,7 +215,10 @@ pub async fn accept<S: Wire>(
         Err(rejection) => return reject_hello(stream, rejection).await,
     };
     let transcript = &buffer[..len];
-    let hello = match Hello::read(&transcript[PREFIX_BYTES..]).and_then(|hello| is_of_this_cluster(&hello, me).map(|()| hello)) {
+    let hello = match Hello::read(&transcript[PREFIX_BYTES..]) {
+        Ok(hello) if hello.role == Role::Joiner && hello.from.node != NodeId(0) => {
+            return reject_hello(stream, LinkRejection::Broken).await;
+        }
         Ok(hello) => hello,
         Err(rejection) => return reject_hello(stream, rejection).await,
     };
@@ -218,16 +233,20 @@ pub async fn accept<S: Wire>(
     // The dialer may have timed out, for example while this node was not yet accepting.
     proof_received.await.map_err(|_| HandshakeError::GivenUp)?;
     let Some(secret) = matching_secret(me.secret, Side::Dialer, &[transcript, &challenge], &proof) else {
+        // Another cluster normally has another secret too, and the address is the more likely mistake.
+        let is_foreign = hello.role != Role::Joiner && ![hello.from.cluster_id, ""].contains(&me.identity.cluster_id);
+        let rejection = if is_foreign { LinkRejection::WrongCluster } else { LinkRejection::WrongSecret };
         // Send no proof: an unauthenticated peer could use it to guess the secret.
         let mut verdict = [0; VERDICT_HEAD_BYTES + PROOF_BYTES];
-        verdict[0] = LinkRejection::WrongSecret as u8;
+        verdict[0] = rejection as u8;
         stream.write_all(&verdict).await?;
         stream.flush().await?;
-        return Err(HandshakeError::Rejected(LinkRejection::WrongSecret));
+        return Err(HandshakeError::Rejected(rejection));
     };
 
-    let rejected = check_peer(&hello).err();
-    write_verdict(stream, &Me { identity: me.identity, secret: &secret }, &[transcript, &challenge], rejected.as_ref()).await?;
+    let mut identity = me.identity;
+    let rejected = check_peer(&hello, version).map(|check| identity.extension.history_check = check).err();
+    write_verdict(stream, &Me { identity, secret: &secret }, &[transcript, &challenge], rejected.as_ref()).await?;
     if let Some(RejectedDialer { rejection, .. }) = rejected {
         return Err(HandshakeError::Rejected(rejection));
     }
@@ -258,16 +277,6 @@ async fn read_hello<S: Wire>(
     // Read the body even if the version is rejected: closing with unread data would discard the response.
     stream.read_exact(&mut body[..len]).await?;
     Ok(version.map(|version| (version, PREFIX_BYTES + len)))
-}
-
-fn is_of_this_cluster(hello: &Hello<'_>, me: &Me<'_>) -> Result<(), LinkRejection> {
-    match hello.role {
-        Role::Joiner if hello.from.node == NodeId(0) => Ok(()),
-        Role::Joiner => Err(LinkRejection::Broken),
-        // A node without a cluster lets any member authenticate, to detect that a cluster is looking for it.
-        Role::Member | Role::Knock if [hello.from.cluster_id, ""].contains(&me.identity.cluster_id) => Ok(()),
-        Role::Member | Role::Knock => Err(LinkRejection::WrongCluster),
-    }
 }
 
 async fn reject_hello<S: Wire, T>(stream: &mut S, rejection: LinkRejection) -> Result<T, HandshakeError> {

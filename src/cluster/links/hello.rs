@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::rejection::LinkRejection;
+use crate::cluster::known_disks::DiskState;
 use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::EdgeId;
 use crate::ledger::model::version::Version;
@@ -55,6 +56,16 @@ pub struct Identity<'a> {
 }
 
 impl Identity<'_> {
+    /// The state of this node's disk.
+    pub fn disk_state(&self) -> DiskState {
+        DiskState { run: self.run, began_at: self.extension.began_at, sync_count: self.extension.sync_count }
+    }
+
+    /// The state of the receiver's disk that this node last saw.
+    pub fn last_seen(&self) -> Option<DiskState> {
+        self.extension.history_check?.last_seen
+    }
+
     /// Whether the strings are within their limits and safe to log.
     fn is_valid(&self) -> bool {
         let is_plain = |text: &str| !text.contains(char::is_control);
@@ -87,6 +98,16 @@ pub struct HelloExtension<'a> {
     pub address: &'a str,
     /// In a rejection, the address of the process that is accepted instead. Otherwise empty.
     pub other: &'a str,
+    /// Encoded separately, after the other fields. `None` from joiners and from versions without a run history.
+    #[serde(skip)]
+    pub history_check: Option<HistoryCheck>,
+}
+
+/// Asks the peer to check its run history, and shows that the sender keeps one too.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HistoryCheck {
+    /// The last state of the peer's disk that the sender saw.
+    pub last_seen: Option<DiskState>,
 }
 
 impl HelloExtension<'_> {
@@ -94,8 +115,11 @@ impl HelloExtension<'_> {
     fn write(&self, buffer: &mut [u8], len: usize) -> usize {
         let bare = HelloExtension { address: "", other: "", ..*self };
         let written = [self, &bare].into_iter().find_map(|extension| {
-            let written = postcard::to_slice(extension, &mut buffer[len..]).ok()?;
-            Some(written.len())
+            let written = match self.history_check {
+                Some(check) => postcard::to_slice(&(extension, check), &mut buffer[len..]),
+                None => postcard::to_slice(extension, &mut buffer[len..]),
+            };
+            Some(written.ok()?.len())
         });
         len + written.unwrap_or(0)
     }
@@ -107,7 +131,11 @@ fn read_body<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<(T, HelloExtensio
     if rest.is_empty() {
         return Ok((read, HelloExtension::default()));
     }
-    Ok((read, postcard::from_bytes(rest).map_err(|_| LinkRejection::Broken)?))
+    let (mut extension, rest): (HelloExtension<'a>, _) = postcard::take_from_bytes(rest).map_err(|_| LinkRejection::Broken)?;
+    if !rest.is_empty() {
+        extension.history_check = Some(postcard::from_bytes(rest).map_err(|_| LinkRejection::Broken)?);
+    }
+    Ok((read, extension))
 }
 
 impl<'a> Hello<'a> {
@@ -219,7 +247,8 @@ mod tests {
     use super::*;
 
     fn identity(name: &str) -> Identity<'_> {
-        let extension = HelloExtension { began_at: 7, sync_count: u64::MAX, address: "10.0.0.1:7401", other: "" };
+        let history_check = Some(HistoryCheck { last_seen: Some(DiskState { run: EdgeId(u64::MAX), began_at: 3, sync_count: 9 }) });
+        let extension = HelloExtension { began_at: 7, sync_count: u64::MAX, address: "10.0.0.1:7401", other: "", history_check };
         Identity { cluster_id: "c", node: NodeId(2), uuid: "u", run: EdgeId(u64::MAX), name, extension }
     }
 
@@ -232,6 +261,14 @@ mod tests {
     }
 
     #[test]
+    fn hello_without_history_check_is_accepted() {
+        let mut hello = Hello { role: Role::Member, to: NodeId(1), from: identity("n1"), nonce: [7; 32] };
+        let bytes = postcard::to_stdvec(&(hello, 7_u64, u64::MAX, "10.0.0.1:7401", "")).unwrap();
+        hello.from.extension.history_check = None;
+        assert_eq!(Hello::read(&bytes), Ok(hello));
+    }
+
+    #[test]
     fn oversized_address_is_omitted() {
         let (name, address) = ("n".repeat(128), "a".repeat(400));
         let mut from = identity(&name);
@@ -239,7 +276,7 @@ mod tests {
         let mut buffer = [0; PREFIX_BYTES + BODY_MAX_BYTES];
         let len = Hello { role: Role::Member, to: NodeId(1), from, nonce: [255; 32] }.write(&mut buffer).unwrap();
         let read = Hello::read(&buffer[PREFIX_BYTES..len]).unwrap();
-        assert_eq!(read.from.extension, HelloExtension { began_at: 7, sync_count: u64::MAX, address: "", other: "" });
+        assert_eq!(read.from.extension, HelloExtension { address: "", ..from.extension });
     }
 
     #[test]

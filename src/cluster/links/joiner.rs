@@ -249,7 +249,7 @@ async fn run_handshake(stream: TcpStream, address: &str, config: &JoinerConfig) 
     let me = Me { identity, secret: &config.secret };
     let request = DialRequest { role: Role::Joiner, to: NodeId(0) };
     let mut cluster_id = String::new();
-    let handshake_result = handshake::dial(&mut stream, &me, request, |host| {
+    let handshake_result = handshake::dial(&mut stream, &me, request, |host, _| {
         host.cluster_id.clone_into(&mut cluster_id);
         Ok(())
     });

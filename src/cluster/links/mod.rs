@@ -224,7 +224,7 @@ impl Network for Links {
     }
 
     fn is_heard(&self) -> bool {
-        self.shared.is_accepted()
+        self.shared.is_accepted() && !self.shared.is_rejected()
     }
 
     fn unheard(&self) -> watch::Receiver<Option<IdentityRejection>> {

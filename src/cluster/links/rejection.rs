@@ -48,10 +48,12 @@ pub enum LinkRejection {
     RunsElsewhere = 13,
     #[error("the node's disk has gone back in time and lost acknowledged writes")]
     DiskWentBack = 14,
+    #[error("the node's data was rejected, and it is stopping; hint: its log has the cause")]
+    Stopping = 15,
 }
 
 impl LinkRejection {
-    pub const ALL: [LinkRejection; 14] = [
+    pub const ALL: [LinkRejection; 15] = [
         LinkRejection::Stranger,
         LinkRejection::WrongSecret,
         LinkRejection::WrongCluster,
@@ -66,6 +68,7 @@ impl LinkRejection {
         LinkRejection::Busy,
         LinkRejection::RunsElsewhere,
         LinkRejection::DiskWentBack,
+        LinkRejection::Stopping,
     ];
 
     /// Decodes a wire number. Unknown numbers map to [`LinkRejection::Broken`].
@@ -99,6 +102,7 @@ impl LinkRejection {
             LinkRejection::Busy => "busy",
             LinkRejection::RunsElsewhere => "runs_elsewhere",
             LinkRejection::DiskWentBack => "disk_went_back",
+            LinkRejection::Stopping => "stopping",
         }
     }
 }

@@ -14,7 +14,7 @@ use super::super::known_disks::DiskState;
 use super::config::LinkConfig;
 use super::dispatch::Services;
 use super::handshake::{Me, Peer, RejectedDialer, RejectingPeer};
-use super::hello::{HelloExtension, Identity};
+use super::hello::{HelloExtension, HistoryCheck, Identity};
 use super::link::Link;
 use super::members::Members;
 use super::rejection::{LinkRejection, RejectionLog};
@@ -65,7 +65,7 @@ enum Registration {
     Link(Arc<Link>),
     /// This older link must close first.
     Blocked(Arc<Link>),
-    /// The node is no longer a member, its version is too old, or the links are stopped.
+    /// The node is no longer a member, or the links are stopped.
     NotNeeded,
 }
 
@@ -96,7 +96,7 @@ impl LinkState {
         let extension = {
             let own = disks.own();
             let DiskState { began_at, sync_count, .. } = if self.is_accepted() { own } else { own.without_a_part() };
-            HelloExtension { began_at, sync_count, address, other: "" }
+            HelloExtension { began_at, sync_count, address, ..HelloExtension::default() }
         };
         Me { identity: Identity { cluster_id, node: *me, uuid: node_uuid, run: *run, name, extension }, secret }
     }
@@ -141,13 +141,50 @@ impl LinkState {
         self.removed.send_replace(true);
     }
 
-    /// Checks that no other process is linked under the same identity and that the peer's disk has not gone back in
-    /// time.
+    /// Returns the check that a member must pass against its own run history.
+    pub fn history_check(&self, node: NodeId) -> HistoryCheck {
+        HistoryCheck { last_seen: self.config.disks.last_seen(node) }
+    }
+
+    /// Checks this node's disk against what an authenticated member knows about it.
     ///
     /// # Errors
-    /// [`LinkRejection::RunsElsewhere`], [`LinkRejection::DiskWentBack`].
-    pub fn check_run(&self, from: &Identity<'_>) -> Result<(), RejectedDialer> {
+    /// [`LinkRejection::Stopping`] if this member or an earlier one has caused this process to be rejected.
+    pub fn check_own_disk(&self, member: &Identity<'_>) -> Result<(), LinkRejection> {
+        let disks = &self.config.disks;
+        // A node that has joined advertises its address.
+        let has_joined = !member.extension.address.is_empty();
+        if disks.has_diverged(member.last_seen()) || (has_joined && disks.has_missed_join_of(member.node)) {
+            self.reject_self(IdentityRejection::DiskWentBack);
+        }
+        if self.is_rejected() { Err(LinkRejection::Stopping) } else { Ok(()) }
+    }
+
+    /// Handles a call from an authenticated member of another cluster. If this node is alone, it has probably lost its
+    /// data and created a second cluster. After a restore, the caller belongs to the cluster that was replaced.
+    pub fn handle_foreign_member(&self, caller: &Identity<'_>) {
+        if self.config.disks.only_member().is_some_and(|only_member| !only_member.is_restored) {
+            self.reject_self(IdentityRejection::FormerMember {
+                peer: caller.name.to_owned(),
+                address: caller.extension.address.to_owned(),
+            });
+        }
+    }
+
+    /// Checks that the peer can read the cluster's data, that no other process is linked under the same identity, and
+    /// that the peer's disk has not gone back in time.
+    ///
+    /// # Errors
+    /// [`LinkRejection::Version`], [`LinkRejection::RunsElsewhere`], [`LinkRejection::DiskWentBack`].
+    pub fn check_run(&self, from: &Identity<'_>, version: u16) -> Result<(), RejectedDialer> {
         let (node, name) = (from.node, from.name);
+        // Reject this in the handshake. A peer whose link closes after the handshake would redial without a pause.
+        if version < self.least_version.load(Ordering::Relaxed) {
+            if self.rejections.should_log(node, LinkRejection::Version) {
+                warn!(%node, name, "member's version is too old to read the cluster's data; hint: upgrade that node");
+            }
+            return Err(LinkRejection::Version.into());
+        }
         // This process may be a copy. A member that has just restarted does not know the original yet, so let the
         // original link to it first (simulation seed 829589480793).
         if self.should_defer_to(from.run) {
@@ -162,8 +199,7 @@ impl LinkState {
             self.config.disks.refused_second_run();
             return Err(RejectedDialer { rejection: LinkRejection::RunsElsewhere, other });
         }
-        let disk_state = DiskState { run: from.run, began_at: from.extension.began_at, sync_count: from.extension.sync_count };
-        self.config.disks.check(node, disk_state).map_err(|why| {
+        self.config.disks.check(node, from.disk_state()).map_err(|why| {
             if self.rejections.should_log(node, LinkRejection::DiskWentBack) {
                 error!(%node, name, address = from.extension.address, %why, "the disk of a member has gone back in time");
             }
@@ -213,9 +249,18 @@ impl LinkState {
         // Of two processes with one identity, the newcomer stops. The accepted one continues while it has a link,
         // unless its disk is now behind the newcomer's.
         if why == IdentityRejection::DiskWentBack || !self.is_accepted() || self.links().is_empty() {
-            self.identity_rejection
-                .send_if_modified(|identity_rejection| identity_rejection.is_none() && identity_rejection.replace(why).is_none());
+            self.reject_self(why);
         }
+    }
+
+    /// Records that this process must stop. The first reason is kept.
+    fn reject_self(&self, why: IdentityRejection) {
+        self.identity_rejection.send_if_modified(|rejection| rejection.is_none() && rejection.replace(why).is_none());
+    }
+
+    /// Whether this process has been rejected. It must then take part in no group until it has exited.
+    pub fn is_rejected(&self) -> bool {
+        self.identity_rejection.borrow().is_some()
     }
 
     /// Records a conflict. Returns whether it has lasted longer than a stale link to a crashed run could.
@@ -279,15 +324,12 @@ impl LinkState {
         if members.is_stopped {
             return Registration::NotNeeded;
         }
-        if peer.version < self.least_version.load(Ordering::Relaxed) {
-            warn!(node = %peer.node, name = peer.name, "member's version is too old to read the cluster's data; hint: upgrade that node");
-            return Registration::NotNeeded;
-        }
         let Some(member) = members.member(peer.node) else { return Registration::NotNeeded };
         let mut established = LinkTable::clone(&self.established.load());
         if let Some(old) = established.get(&peer.node) {
             return Registration::Blocked(Arc::clone(old));
         }
+        self.config.disks.admit(peer.node, peer.disk_state, peer.history);
         member.link_count += 1;
         member.has_accepted = true;
         member.version = Some(peer.version);

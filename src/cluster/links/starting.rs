@@ -82,7 +82,7 @@ impl Starting {
         let identity = Identity { cluster_id, node: *node, uuid, run: EdgeId(0), name, extension: HelloExtension::default() };
         // A member retries and then reaches the links.
         let check_dialer =
-            |hello: &Hello<'_>| if hello.role == Role::Joiner { Ok(()) } else { Err(RejectedDialer::from(LinkRejection::Busy)) };
+            |hello: &Hello<'_>, _| if hello.role == Role::Joiner { Ok(None) } else { Err(RejectedDialer::from(LinkRejection::Busy)) };
         handshake::accept(&mut stream, &Me { identity, secret: &self.secret }, check_dialer).await.ok()?;
         // Closing with an unread request would discard the handshake data already sent.
         read(&mut stream).await.ok().map(drop)

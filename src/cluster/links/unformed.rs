@@ -58,8 +58,8 @@ impl Unformed {
         let mut stream = secure_accepted(stream, self.tls.as_ref()).await.ok()?;
         let (uuid, name) = (self.uuid.as_str(), self.name.as_str());
         let identity = Identity { cluster_id: "", node: NodeId(0), uuid, run: EdgeId(0), name, extension: HelloExtension::default() };
-        let check_dialer = |hello: &super::hello::Hello<'_>| match hello.role {
-            Role::Joiner => Ok(()),
+        let check_dialer = |hello: &super::hello::Hello<'_>, _| match hello.role {
+            Role::Joiner => Ok(None),
             Role::Member | Role::Knock => {
                 self.is_looked_for.store(true, Ordering::Release);
                 Err(RejectedDialer::from(LinkRejection::WrongCluster))

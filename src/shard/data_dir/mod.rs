@@ -6,4 +6,4 @@
 pub mod home;
 pub mod identity;
 pub mod set_aside;
-pub(super) mod files;
+pub(crate) mod files;

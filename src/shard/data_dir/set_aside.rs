@@ -16,7 +16,19 @@ const UNFINISHED: &str = "unfinished";
 /// unnoticed.
 const TIMES_MAX: usize = 4;
 /// The files and folders that make up a node's data. Secrets and unrelated files are excluded.
-pub const DATA: [&str; 9] = ["node.json", "members.json", "disks.json", "log", "log.new", "log.old", "log.witness", "snapshots", "left"];
+pub const DATA: [&str; 11] = [
+    "node.json",
+    "members.json",
+    "disks.json",
+    "runs.json",
+    "rejected.json",
+    "log",
+    "log.new",
+    "log.old",
+    "log.witness",
+    "snapshots",
+    "left",
+];
 /// Staging folder of a restore. If it exists without `node.json`, a restore is unfinished. Otherwise it is ignored.
 pub const RESTORING: &str = "snapshots.unfinished";
 

@@ -79,7 +79,7 @@ pub fn handshake(data: &[u8]) {
     let me = Me { identity, secret: &secret };
     for proves in [None, Some(Side::Dialer)] {
         let mut stream = ScriptedPeer { proves, ..ScriptedPeer::of(data) };
-        match poll_once(handshake::accept(&mut stream, &me, |_| Ok(()))) {
+        match poll_once(handshake::accept(&mut stream, &me, |_, _| Ok(None))) {
             Ok((role, peer)) => assert!(proves.is_some() && !peer.name.is_empty() && (role != Role::Joiner || peer.node == NodeId(0))),
             Err(error) => check_error(&error),
         }
@@ -88,7 +88,7 @@ pub fn handshake(data: &[u8]) {
     for proves in [None, Some(Side::Acceptor)] {
         let mut stream = ScriptedPeer { proves, ..ScriptedPeer::of(data) };
         let request = DialRequest { role: Role::Member, to: NodeId(2) };
-        match poll_once(handshake::dial(&mut stream, &me, request, |_| Ok(()))) {
+        match poll_once(handshake::dial(&mut stream, &me, request, |_, _| Ok(()))) {
             Ok(peer) => assert!(proves.is_some() && !peer.name.is_empty()),
             Err(error) => check_error(&error),
         }
@@ -264,7 +264,10 @@ mod tests {
             let secret = LinkSecret::new("the secret of the cluster");
             let me = Me { identity: Identity { node: NodeId(1), name: "n1", uuid: "u1", ..from }, secret: &secret };
             let mut stream = ScriptedPeer { proves: Some(Side::Dialer), ..ScriptedPeer::of(bytes) };
-            assert!(poll_once(handshake::accept(&mut stream, &me, |_| Ok(()))).is_ok(), "{name}: the scripted peer's proof was rejected");
+            assert!(
+                poll_once(handshake::accept(&mut stream, &me, |_, _| Ok(None))).is_ok(),
+                "{name}: the scripted peer's proof was rejected"
+            );
         }
         walk("handshake", samples, handshake);
     }

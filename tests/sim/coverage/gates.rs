@@ -115,6 +115,8 @@ pub const PATHS: &[(&str, u64)] = &[
     ("unsynced_lost", 5),
     ("clock_jump_of_an_owner", 1),
     ("old_disk_refused", 1),
+    ("old_disk_stayed_rejected", 1),
+    ("lone_copy_overtook", 1),
     ("copy_refused", 1),
 ];
 

@@ -203,7 +203,11 @@ impl Draft<'_> {
             Kind::Drain => Fault::Drain { node, ms: ms.max(2_000) },
             Kind::Remove => Fault::Remove { node },
             Kind::Wipe => Fault::Wipe { node, down_ms: ms },
-            Kind::RollBack => Fault::RollBack { node, age_ms: self.rng.random_range(500..=10_000), down_ms: ms },
+            Kind::RollBack => match self.rng.random_range(500..=10_000) {
+                // Take the first node back to the time before the others joined, for long enough to serve alone.
+                age_ms if node == 0 && age_ms % 3 > 0 => Fault::RollBack { node, age_ms: at_ms, down_ms: ms.max(6_000) },
+                age_ms => Fault::RollBack { node, age_ms, down_ms: ms },
+            },
             Kind::Twin => Fault::Twin { node, ms: ms.max(4_000) },
             Kind::ZoneLoss => {
                 let nodes = available.into_iter().filter(|machine| zone_of(*machine) == zone_of(node)).collect();

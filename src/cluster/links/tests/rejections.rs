@@ -1,6 +1,7 @@
 //! Tests that invalid peers are rejected, given the reason where useful, and counted.
 
 use std::net::SocketAddr;
+use std::sync::atomic::AtomicU64;
 
 use bytes::Bytes;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -10,8 +11,11 @@ use super::super::handshake::{HandshakeError, Proven};
 use super::super::hello::{PREFIX_BYTES, Role};
 use super::super::*;
 use super::support::{Forged, Node, SOON, config, pair, reserve_port, skip_long_timeout, until};
+use crate::cluster::known_disks::{DiskState, HistorySupport, OnlyMember};
+use crate::cluster::run_history::RunHistory;
 use crate::cluster::testing::Logged;
 use crate::interfaces::network::IdentityRejection;
+use crate::ledger::model::ids::EdgeId;
 
 /// Starts node 1 with node 9 as a known member.
 fn node() -> Node {
@@ -39,8 +43,9 @@ async fn invalid_peers_are_rejected_with_a_reason() {
         (Forged { role: Role::Knock, ..Forged::MEMBER }, LinkRejection::Broken, Proven::Yes),
         (Forged { secret: "another secret", ..Forged::MEMBER }, LinkRejection::WrongSecret, Proven::No),
         (Forged { secret: "another secret", ..Forged::JOINER }, LinkRejection::WrongSecret, Proven::No),
-        (Forged { cluster_id: "another cluster", ..Forged::MEMBER }, LinkRejection::WrongCluster, Proven::No),
-        (Forged { cluster_id: "", ..Forged::MEMBER }, LinkRejection::WrongCluster, Proven::No),
+        (Forged { cluster_id: "another cluster", secret: "another secret", ..Forged::MEMBER }, LinkRejection::WrongCluster, Proven::No),
+        (Forged { cluster_id: "another cluster", ..Forged::MEMBER }, LinkRejection::WrongCluster, Proven::Yes),
+        (Forged { cluster_id: "", ..Forged::MEMBER }, LinkRejection::WrongCluster, Proven::Yes),
     ];
     for (forged, rejection, proof) in cases {
         let before = node.links.refused_count(rejection);
@@ -104,6 +109,53 @@ async fn rolled_back_disk_is_rejected() {
     let old = Forged { run: 2, sync_count: 40, ..Forged::MEMBER };
     assert_eq!(rejected_by(&old, node.address).await, (LinkRejection::DiskWentBack, Proven::Yes));
     assert!(Forged { run: 2, sync_count: 61, ..Forged::MEMBER }.dial(node.address).await.is_ok(), "a restart");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn copy_that_overtook_its_original_is_rejected() {
+    // Only the copy dials, or only the member does, each with the lower and with the higher ID.
+    for (copied, member, does_copy_dial) in [(1, 2, true), (2, 1, true), (1, 2, false), (2, 1, false)] {
+        let (copy, member) = (config(copied), config(member));
+        let (copy_id, member_id, disks) = (copy.me, member.me, Arc::clone(&member.disks));
+        let original = DiskState { run: EdgeId(10), began_at: 1, sync_count: 60 };
+        disks.admit(copy_id, original, HistorySupport::Recorded);
+        let mut history = RunHistory::default();
+        [(original.run, 1), (EdgeId(11), 20), (copy.run, 400)].into_iter().for_each(|(run, began_at)| history.add(run, began_at));
+        copy.disks.count_own(Arc::new(AtomicU64::new(400)));
+        copy.disks.set_history(history);
+        let (copy, member) = (Node::start(copy), Node::start(member));
+        copy.links.know(member_id, if does_copy_dial { member.address } else { reserve_port() }.to_string());
+        member.links.know(copy_id, if does_copy_dial { reserve_port() } else { copy.address }.to_string());
+        until("the rejection", || *copy.links.unheard().borrow() == Some(IdentityRejection::DiskWentBack)).await;
+        assert!(!copy.links.is_heard() && member.watcher.0.lock().unwrap().is_empty());
+        assert_eq!((disks.last_seen(copy_id), member.links.unheard().borrow().clone()), (Some(original), None));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn lone_node_stops_only_for_authenticated_callers() {
+    let foreign = Forged { cluster_id: "another cluster", ..Forged::MEMBER };
+    let former_member = IdentityRejection::FormerMember { peer: "forged".to_owned(), address: String::new() };
+    for (caller, is_restored, expected) in [
+        (Forged { secret: "another secret", ..foreign }, false, None),
+        (Forged { secret: "another secret", ..Forged::MEMBER }, false, None),
+        (foreign.clone(), true, None),
+        (foreign, false, Some(former_member)),
+        (Forged { address: "n9:7401", ..Forged::MEMBER }, false, Some(IdentityRejection::DiskWentBack)),
+    ] {
+        let config = config(1);
+        config.disks.ask_if_only_member(move || Some(OnlyMember { last_node: NodeId(1), is_restored }));
+        let node = Node::start(config);
+        rejected_by(&caller, node.address).await;
+        assert_eq!(*node.links.unheard().borrow(), expected, "{caller:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn member_with_an_old_version_is_rejected_in_the_handshake() {
+    let node = node();
+    node.links.require(Version(Version::NEWEST.0 + 1));
+    assert_eq!(rejected_by(&Forged::MEMBER, node.address).await, (LinkRejection::Version, Proven::Yes));
 }
 
 fn tuned(node: u64) -> LinkConfig {

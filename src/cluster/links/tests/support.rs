@@ -213,20 +213,31 @@ pub struct Forged {
     /// Identifies the process.
     pub run: u64,
     pub sync_count: u64,
+    pub address: &'static str,
 }
 
 impl Forged {
     /// A valid node 9 that dials node 1.
-    pub const MEMBER: Forged =
-        Forged { cluster_id: "cluster", node: 9, uuid: "uuid-9", secret: SECRET, role: Role::Member, to: 1, run: 1, sync_count: 0 };
+    pub const MEMBER: Forged = Forged {
+        cluster_id: "cluster",
+        node: 9,
+        uuid: "uuid-9",
+        secret: SECRET,
+        role: Role::Member,
+        to: 1,
+        run: 1,
+        sync_count: 0,
+        address: "",
+    };
     pub const JOINER: Forged =
-        Forged { cluster_id: "", node: 0, uuid: "uuid-g", secret: SECRET, role: Role::Joiner, to: 0, run: 1, sync_count: 0 };
+        Forged { cluster_id: "", node: 0, uuid: "uuid-g", secret: SECRET, role: Role::Joiner, to: 0, run: 1, sync_count: 0, address: "" };
 
     /// Connects and runs the handshake.
     pub async fn dial(&self, address: SocketAddr) -> Result<(TcpStream, Peer), HandshakeError> {
         let mut stream = TcpStream::connect(address).await?;
         let secret = LinkSecret::new(self.secret);
-        let extension = HelloExtension { began_at: self.sync_count, sync_count: self.sync_count, address: "", other: "" };
+        let extension =
+            HelloExtension { began_at: self.sync_count, sync_count: self.sync_count, address: self.address, ..HelloExtension::default() };
         let identity = Identity {
             cluster_id: self.cluster_id,
             node: NodeId(self.node),
@@ -236,7 +247,7 @@ impl Forged {
             extension,
         };
         let me = Me { identity, secret: &secret };
-        let peer = handshake::dial(&mut stream, &me, DialRequest { role: self.role, to: NodeId(self.to) }, |_| Ok(())).await?;
+        let peer = handshake::dial(&mut stream, &me, DialRequest { role: self.role, to: NodeId(self.to) }, |_, _| Ok(())).await?;
         Ok((stream, peer))
     }
 }
