@@ -33,13 +33,13 @@ test("login explains why a key is rejected", async (t) => {
 });
 
 test("the console works without the functions that the oldest supported browsers lack", async (t) => {
-  const page = await openConsole(t, browser, node, { path: "/operations", key: null });
+  const page = await openConsole(t, browser, node, { path: "/nodes", key: null });
   await page.addInitScript(() => {
     delete AbortSignal.any;
     for (const name of ["toReversed", "toSorted", "toSpliced", "with"]) delete Array.prototype[name];
   });
   await page.reload();
-  await logIn(page, READ_KEY);
+  await logIn(page, ADMIN_KEY);
   await page.getByRole("table").first().waitFor();
   const copies = await page.evaluate((list) => [list.toReversed(), list.toSorted(), list.toSpliced(1, 1), list.with(-1, 0), list], [2, 3, 1]);
   assert.deepEqual(copies, [[1, 3, 2], [1, 2, 3], [2, 1], [2, 3, 0], [2, 3, 1]]);
