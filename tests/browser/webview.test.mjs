@@ -133,6 +133,15 @@ test("a survey reports each step, and its thank-you message outlives a withdraw"
   ]);
 });
 
+test("a survey thanks the user only after a host with reports_saved has sent saved", async () => {
+  const host = await load();
+  await host.offer(SURVEY, { reports_saved: true, step: 2, data: { score: 7 } });
+  await host.tap("Skip");
+  await host.page.getByText("Your answer has not been sent yet.").waitFor();
+  await host.send({ type: "saved", ...KEY });
+  await host.page.getByText("Thank you!").waitFor();
+});
+
 test("a draft restores a survey in a new WebView, even if the engagement has no steps to ack", async () => {
   const options = { steps: 1, settle_on: "shown" };
   const first = await load();

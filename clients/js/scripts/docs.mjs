@@ -14,8 +14,6 @@ const ENTRIES = [
 ];
 /** Of the testing entry these are shown; the rest of its files is nobody's business. */
 const TESTING = ["FakeServer", "FakeOptions", "Engagement", "Stored", "Connection", "TrackedEvent"];
-/** Shapes of things of the platform: named where they are used, of interest to nobody else. */
-const PLATFORM = /^(Handler|SocketLike|LocksLike|ChannelLike|RequestLike|IndexedDbLike|Target|Connect)$/;
 
 const commentOf = (node) =>
   ts
@@ -64,7 +62,7 @@ function entryOf({ title, files }) {
     for (const node of source.statements) {
       const isExported = node.modifiers?.some(({ kind }) => kind === ts.SyntaxKind.ExportKeyword);
       const name = node.name?.text ?? "";
-      const isWanted = title.endsWith("testing") ? TESTING.includes(name) : !PLATFORM.test(name);
+      const isWanted = title.endsWith("testing") ? TESTING.includes(name) : name !== "Connect";
       if (isExported && name && isWanted) lines.push(...sectionOf(node, source));
     }
   }

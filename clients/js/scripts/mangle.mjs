@@ -7,7 +7,7 @@ import { basename, dirname, resolve } from "node:path";
 import ts from "typescript";
 
 /** Files whose names others rely on. */
-const SHARED = ["types.ts", "wire.ts", "hub.ts", "token.ts"];
+const SHARED = ["types.ts", "platform-types.ts", "wire.ts", "hub.ts", "token.ts"];
 
 /** Returns the name and the declarations of the property that a node reads or writes, if it is such a node. */
 function propertyUsedBy(node, checker) {

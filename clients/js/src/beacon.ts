@@ -19,8 +19,9 @@ export function sendByBeacon(environment: Found, url: string, identity: object, 
   const address = addressOf(url, "http", "messages");
   const body = JSON.stringify({ ...identity, messages });
   const abort = new AbortController();
-  // Node and React Native have no beacons, and a browser rejects a beacon above its quota.
-  const send = async (): Promise<unknown> =>
-    sendBeacon?.(address, body) || (await fetch?.(address, { method: "POST", body, signal: abort.signal }))?.text();
+  const post = async (keepalive: boolean): Promise<unknown> =>
+    (await fetch?.(address, { method: "POST", body, keepalive, signal: abort.signal }))?.text();
+  // A browser rejects `keepalive` above a quota that all scripts of the page share.
+  const send = async (): Promise<unknown> => sendBeacon?.(address, body) || post(true).catch(() => post(false));
   if (messages.length) inTime(environment, TIMEOUT_MS, send()).catch(() => abort.abort());
 }

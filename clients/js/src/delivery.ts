@@ -10,8 +10,8 @@ import { offeredOf } from "./words.ts";
 
 /** What a delivery needs of the page that shows it. */
 export interface Shower {
-  /** Rejects only for good. */
-  say(word: Word): Promise<Confirmed>;
+  /** Rejects only for good. `onSaved` is called if the word is stored before it is confirmed. */
+  say(word: Word, onSaved: () => void): Promise<Confirmed>;
   /** It is off the screen; `isForNow`: it may come again. */
   left(isForNow?: boolean): void;
   /** It is on the screen now, or no longer, and nobody is done with it. */
@@ -47,6 +47,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
   let last: Confirmed | undefined;
   let isDone = false;
   let isWaiting = false;
+  let calls = 0;
 
   const take = (next: OfferMessage): void => {
     Object.assign(delivery, offeredOf((message = next)));
@@ -58,13 +59,21 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
   const tell = async (step: number | undefined, data: unknown): Promise<Confirmed> => {
     // The server keeps late data, unless the delivery was completed.
     if (last && (data === undefined || last.state === "completed")) return last;
+    const call = ++calls;
+    delivery.saved = false;
+    const onSaved = (): void => {
+      if (call < calls || delivery.saved) return;
+      delivery.saved = true;
+      emit("saved");
+    };
     // One that is refused must not take the place of one that is not, nor may one be kept for ever that fits into no frame.
     if (step !== undefined && !(step >= 0 && step <= steps)) throw failure("step_out_of_range");
     if (sizeOf(JSON.stringify([data])) > DATA_MAX_BYTES + 2) throw failure("too_large");
     if (step !== undefined) take(advanced(message, step, data));
     const finished = step === undefined && data !== undefined ? message.step - 1 : undefined;
-    const confirmed = await shower.say({ id, window, step, finished, data, revision: message.revision });
+    const confirmed = await shower.say({ id, window, step, finished, data, revision: message.revision }, onSaved);
     delivery.state = confirmed.state;
+    onSaved();
     return confirmed;
   };
 
@@ -82,6 +91,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
     confirmed: step - 1,
     resumed: step > 1 || message.data !== null,
     state: "offered",
+    saved: true,
     signal: abort.signal,
     on,
     shown: () => say(0),

@@ -3,13 +3,13 @@
  */
 import type { FromTab, Presence, QueuedEvent, ToTab } from "./hub.ts";
 import type { Line } from "./line.ts";
-import type { Kept } from "./storage.ts";
 
 export interface DeviceEvents {
-  /** The id to take, where neither the app nor the token says one. */
-  ownId(store: Kept): Promise<string>;
+  isCached(): boolean;
+  /** Returns the device ID for the browser's generated ID. They differ if each tab is a separate device. */
+  ownId(browserId: string): Promise<string>;
   /** Resolves when this device may speak for the user and device that the name stands for, with what is to be done before it connects. That tells whether another one led before. */
-  lead(name: string): Promise<(() => Promise<boolean>) | undefined>;
+  lead(name: string): Promise<() => Promise<boolean> | undefined>;
   tell(tab: string, message: ToTab): void;
   /** This tab's token is gone, or no good. That says nothing of the others': they go on without it. */
   resign(): void;
@@ -25,6 +25,10 @@ export interface Device {
   flush(tab?: Presence): void;
   /** Others go on: what is kept is in the storage, what is shown is known to the tabs. */
   forget(): void;
+  /** Disconnects and forgets everything, so that another tab can lead. A cached page also releases the stores. */
+  stepDown(): void;
+  /** Resumes after the back/forward cache. The device rejoins its tabs and reads the store without waiting for a token. */
+  wake(): void;
   /** Ends it; resolves when what is kept is kept. */
   close(): Promise<void>;
 }

@@ -7,30 +7,27 @@ import { inTime } from "./deadline.ts";
 import { createDeferrals } from "./deferrals.ts";
 import type { Device, DeviceEvents } from "./device-types.ts";
 import type { Found } from "./environment.ts";
-import { createEventQueue, type EventQueue, EVENTS_KEY } from "./event-queue.ts";
+import { createEventQueue, type EventQueue } from "./event-queue.ts";
 import { buildHello } from "./hello.ts";
 import { ALL, type QueuedEvent } from "./hub.ts";
 import { createLine, type Line } from "./line.ts";
-import { type Answer, createOutbox, fitting, isDismissal, KEPT, messageOf, type Word } from "./outbox.ts";
+import { type Answer, createOutbox, fitting, isDismissal, messageOf, type Word } from "./outbox.ts";
 import { createResponseDeadline } from "./overdue.ts";
 import { BURST, PACE_MS, PER_MS, RESERVED, RETRY_MS } from "./pacing.ts";
 import { createScreen } from "./screen.ts";
-import { CLOSE_MS, openStore, readList } from "./storage.ts";
+import { createSession } from "./session.ts";
+import { CLOSE_MS, openStore } from "./storage.ts";
 import { claimsOf } from "./token.ts";
 import type { Options, State } from "./types.ts";
 import { type ClientMessage, type Key, keyOf, type OfferMessage, type ServerMessage, sizeOf } from "./wire.ts";
 import { windowOf } from "./words.ts";
 
-export function createDevice(options: Options, environment: Found, { ownId, lead, tell, resign }: DeviceEvents): Device {
+export function createDevice(options: Options, environment: Found, host: DeviceEvents): Device {
+  const { isCached, tell, resign } = host;
   const { now, random, setTimeout, clearTimeout } = environment;
   let outbox = createOutbox();
   let screen = createScreen(outbox);
   let state: State | undefined;
-  let user: string | undefined;
-  let device = "";
-  let bearer = "";
-  /** Where the outbox is kept; nowhere while this device may not speak. */
-  let room = "";
   /** None: the node can't take now what has no answer of its own. Nobody knows whether that is this or the token: both are said again. */
   let toldVisible: boolean | undefined = true;
   let helloRefs: number[] = [];
@@ -40,11 +37,17 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
   let budgetAt = now();
 
   const failed = (code: string, thrown: unknown, retry = true): void => tell(ALL, { type: "error", code, message: `${thrown}`, retry });
-  const store = openStore(environment, options.storage, (thrown) => failed("storage", thrown));
+  const store = openStore(environment, options.storage, (thrown) => failed("storage", thrown), isCached);
   const newQueue = (): EventQueue => createEventQueue(environment, store, (result) => tell(ALL, result), () => void pump());
   let events = newQueue();
+  const session = createSession(options, random, store, host, (words, stored, eventKeys) => {
+    events.restore(eventKeys, stored);
+    // The same step said in this page is newer.
+    for (const word of [...(words as Word[]), ...outbox.words()]) outbox.add(word);
+    save();
+  });
   const unconfirmed = (): number => outbox.size() + events.size();
-  const deadline = createResponseDeadline(environment, () => room && state?.name !== "closed" && unconfirmed(), () => {
+  const deadline = createResponseDeadline(environment, () => session.outboxKeys && state?.name !== "closed" && unconfirmed(), () => {
     flush();
     // The ping detects a dead connection. On a live one, the resend gets a response.
     if (line.phase() === "open") line.resume();
@@ -55,7 +58,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
   });
 
   const status = (tab = ALL): void => {
-    if (state) tell(tab, { type: "status", status: { state, user, device, pending: outbox.size(), isResting: !line.isSure(), canDefer: true } });
+    if (state) tell(tab, { type: "status", status: { state, user: session.userId, device: session.deviceId, pending: outbox.size(), isResting: !line.isSure(), canDefer: true } });
   };
 
   const move = ({ id, window }: OfferMessage, from: string): void => tell(from, { type: "withdraw", id, window, reason: "moved" });
@@ -67,7 +70,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
 
   const save = (): void => {
     status();
-    if (room) store.setItem(room, outbox.words);
+    session.saveOutbox(outbox.words);
   };
 
   const pumpIn = (ms = RETRY_MS * (1 + random())): void => {
@@ -83,7 +86,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
     budget = Math.min(BURST, budget + (now() - budgetAt) * PER_MS);
     budgetAt = now();
     const messages: ClientMessage[] = [];
-    if (toldVisible === undefined) messages.push({ type: "token", token: bearer });
+    if (toldVisible === undefined) messages.push({ type: "token", token: session.bearer });
     if (screen.isVisible() !== toldVisible) messages.push({ type: "visible", visible: (toldVisible = screen.isVisible()) });
     const entries = outbox.unsent(line.count());
     const leaving = fitting(entries.slice(0, Math.max(0, budget - messages.length)), 0, messageOf);
@@ -109,6 +112,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
 
   const say = (from: string, n: number, word: Word): void => {
     outbox.add(word, (answer) => tell(from, { type: "answer", n, answer }));
+    session.markUnsaved(from, n);
     save();
     // The page goes, perhaps, or is hidden and may be killed: this is the last that is heard of it.
     if (line.phase() === "paused" || screen.tabs.get(from)?.visible === false) flush(outbox.words().filter((one) => keyOf(one) === keyOf(word)), []);
@@ -137,33 +141,25 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
 
   /** What a token says of its user, before it is used. */
   const identify = async (token: string): Promise<unknown> => {
-    const { sub, device: bound } = claimsOf(token);
-    const fixed = options.device ?? bound;
-    if (user && sub !== user) return line.finish("other_user", "");
-    user = sub;
-    bearer = token;
-    const gather = room ? undefined : await lead("engage:" + [[options.url].flat()[0], sub, fixed].join("\n"));
-    if (room) return undefined;
-    const loading = outbox;
-    device = fixed ?? (await ownId(store));
-    // Tabs that are devices of their own keep it in one place: what a killed one has not said, the next one says.
-    const owner = [sub, fixed ?? device.split(".")[0]].join("\n");
-    const [kept, keptEvents] = await Promise.all([readList(store, KEPT + owner), readList(store, EVENTS_KEY + owner)]);
-    // The tab gave up the lead during a slow read, so it must neither write nor connect.
-    if (outbox !== loading) return new Promise(() => {});
-    events.restore(EVENTS_KEY + owner, keptEvents);
-    // The same step said in this page is newer.
-    for (const word of kept as Word[]) if (!word.step || outbox.ack(word)?.step !== word.step) outbox.add(word);
-    room = KEPT + owner;
-    save();
-    return gather?.();
+    const { sub } = claimsOf(token);
+    if (session.userId && sub !== session.userId) return line.finish("other_user", "");
+    session.userId = sub;
+    session.bearer = token;
+    return session.load();
+  };
+
+  const forget = (): void => {
+    outbox = createOutbox();
+    screen = createScreen(outbox);
+    events.cancel();
+    events = newQueue();
   };
 
   const hello = (token: string): ClientMessage => {
     outbox.again();
     deferrals.reset();
     toldVisible = screen.isVisible();
-    const [message, refs] = buildHello(options, { token, device, visible: toldVisible, open: screen.open() }, outbox.unsent(line.count()));
+    const [message, refs] = buildHello(options, { token, device: session.deviceId, visible: toldVisible, open: screen.open() }, outbox.unsent(line.count()));
     helloRefs = refs;
     return message;
   };
@@ -205,10 +201,10 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
   };
 
   const flush = (words = outbox.words(), tracked: readonly QueuedEvent[] = events.unanswered()): void => {
-    if (bearer && device) sendByBeacon(environment, line.url(), identity(), words, tracked);
+    if (session.bearer && session.deviceId) sendByBeacon(environment, line.url(), identity(), words, tracked);
   };
 
-  const identity = (): object => ({ token: bearer, device });
+  const identity = (): object => ({ token: session.bearer, device: session.deviceId });
 
   /** A browser has six connections to a host of HTTP/1.1, for all its tabs. A stream takes one for itself: not while nobody looks, and nothing is to be said. */
   const rest = (): void => {
@@ -251,12 +247,10 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
       } else {
         if (message.type === "here") {
           const { visible, usedAt = now(), open, waiting = [], requests = [], words, isBeat } = message;
-          device ||= message.device;
+          session.deviceId ||= message.device;
           screen.tabs.set(from, { visible, usedAt });
-          for (const offer of open) {
-            // It went to another tab while this one was away.
-            if ((screen.hold(offer, from) ?? from) !== from) move(offer, from);
-          }
+          // A restored page may show a delivery that has ended since. Only a hello can find that out.
+          if (open.filter((offer) => screen.adopt(offer, from, move)).length && /^open/.test(line.phase())) line.restart();
           screen.setTabState(from, waiting, requests);
           for (const [n, word] of words) say(from, n, word);
           events.enqueue(message.events ?? []);
@@ -277,15 +271,21 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
       void pump(true);
     },
     flush(tab) {
-      device ||= tab?.device ?? "";
+      session.deviceId ||= tab?.device ?? "";
       flush(tab?.words.map(([, word]) => word), tab?.events);
     },
-    forget() {
-      outbox = createOutbox();
-      screen = createScreen(outbox);
-      events.cancel();
-      events = newQueue();
-      room = "";
+    forget,
+    stepDown() {
+      line.pause();
+      forget();
+      session.unload();
+      if (isCached()) store.suspend();
+    },
+    wake() {
+      const isSignedIn = session.bearer && line.phase() !== "closed";
+      session.unload();
+      line.restart();
+      if (isSignedIn) void session.load();
     },
     async close() {
       clearTimeout(pumpTimer as never);

@@ -4,14 +4,15 @@ import { createEmitter } from "./emitter.ts";
 import { findEnvironment } from "./environment.ts";
 import { failure, guarded } from "./error.ts";
 import type { Presence, Status, ToTab, Word } from "./hub.ts";
-import { watch, type Watched } from "./page.ts";
+import { type LifeCycle, watchLifeCycle } from "./life-cycle.ts";
+import { createOfferHandlers } from "./offers.ts";
 import { type Pending, rejectPending, settlePending } from "./pending.ts";
 import { whenReady } from "./ready.ts";
 import { createRequests } from "./requests.ts";
 import { createTabs, type Tabs } from "./tabs.ts";
 import { createTracker } from "./tracker.ts";
 import type { Confirmed, Connect, Engage, Events, WithdrawReason } from "./types.ts";
-import { changed, type ConfirmedMessage, keyOf, type OfferMessage, type ProgressMessage, type UpdateMessage } from "./wire.ts";
+import { type ConfirmedMessage, keyOf, type OfferMessage } from "./wire.ts";
 import { confirmedOf } from "./words.ts";
 
 /** How long a view may be away, and come back, before others are let in. */
@@ -39,7 +40,7 @@ export const connect: Connect = (options) => {
   let usedAt = 0;
   /** None before somebody listens: what is made while something is rendered may never be used. */
   let tabs: Tabs | undefined;
-  let page: Watched | undefined;
+  let page: LifeCycle | undefined;
   let isClosed = false;
 
   const refresh = (): void => {
@@ -81,12 +82,18 @@ export const connect: Connect = (options) => {
     engage.look();
   };
 
+  const restored = (): void => {
+    usedAt = now();
+    tabs?.back();
+    engage.look();
+  };
+
   const listened = (): Tabs | undefined => {
     if (isClosed) return undefined;
     if (!tabs) {
       used();
-      page = watch(environment, { looked, focused: used, left: () => tabs?.leave(), back: () => tabs?.back() });
-      tabs = createTabs(options, environment, { told, presence });
+      page = watchLifeCycle(environment, { onVisibility: looked, onActivity: used, onLeave: () => tabs?.leave(), onRestore: restored });
+      tabs = createTabs(options, environment, { pageState: page.pageState, told, presence });
     } else if (isSeen !== isVisible()) looked();
     show();
     return tabs;
@@ -106,9 +113,9 @@ export const connect: Connect = (options) => {
     tracker.abandon(code);
   };
 
-  const say = (word: Word): Promise<Confirmed> =>
+  const say = (word: Word, onSaved: () => void): Promise<Confirmed> =>
     new Promise((resolve, reject) => {
-      pending.set(++said, [word, resolve, reject]);
+      pending.set(++said, [word, resolve, reject, onSaved]);
       if (engage.state.name === "closed") abandon(engage.state.code);
       else tabs?.post({ type: "say", n: said, word });
       refresh();
@@ -173,32 +180,7 @@ export const connect: Connect = (options) => {
     leave(key);
   };
 
-  /** There is news of something that is here. */
-  const change = (message: ProgressMessage | UpdateMessage): void => {
-    const key = keyOf(message);
-    const shown = screen.get(key);
-    const queued = queue.get(key);
-    if (queued) {
-      queue.set(key, changed(queued, message));
-      show();
-    }
-    if (!shown?.changed(message)) return;
-    emit(message.type, shown.delivery);
-    refresh();
-  };
-
-  const offered = (message: OfferMessage): void => {
-    const key = keyOf(message);
-    // What is on the screen is not offered again: only what is new about it is told.
-    if (screen.has(key)) {
-      change({ ...message, type: "update" });
-      return change({ ...message, type: "progress", step: message.step - 1 });
-    }
-    queue.set(key, message);
-    released.delete(key);
-    if (message.deferred) setDeferred(message, true);
-    show();
-  };
+  const { offered, change } = createOfferHandlers(screen, queue, released, setDeferred, show, refresh, emit);
 
   const confirmed = (message: ConfirmedMessage): void => {
     const key = keyOf(message);
@@ -243,6 +225,9 @@ export const connect: Connect = (options) => {
         return show();
       case "answer":
         return settlePending(pending, message.n, message.answer, (error) => emit("error", error));
+      case "saved":
+        for (const [n, [, , , onSaved]] of pending) if (n <= message.n) onSaved();
+        return;
       case "tracked":
         return tracker.settle(message);
       case "notice":

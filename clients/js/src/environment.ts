@@ -16,7 +16,11 @@ export function findEnvironment(given?: Partial<Environment>): Found {
   const found: { -readonly [Name in keyof Found]: Found[Name] } = { WebSocket, fetch, setTimeout, clearTimeout, now: Date.now, random: Math.random };
   // Elsewhere there may be things of these names, but they are not a page's.
   if (document) {
-    const sendBeacon = (url: string, body: string): boolean | undefined => navigator.sendBeacon?.(url, body);
+    // Content blockers drop beacons and still return true, so the client always uses `fetch`. It adds a beacon only in
+    // browsers without `keepalive`, where a request ends with its page.
+    const sendBeacon = (url: string, body: string): void => {
+      if (!("keepalive" in Object(globalThis.Request?.prototype))) navigator.sendBeacon?.(url, body);
+    };
     Object.assign(found, { document, BroadcastChannel, locks: navigator.locks, window: globals, sendBeacon });
     // If site data is blocked, reading `sessionStorage` throws. IndexedDB would only fail later, so it comes last.
     try {

@@ -35,8 +35,8 @@ export interface EventQueue {
   size(): number;
   /** Adds events, ignoring IDs that are already queued. */
   enqueue(events: readonly QueuedEvent[]): void;
-  /** Adds the events that were stored under `key`, and saves the queue there from now on. */
-  restore(key: string, stored: unknown): void;
+  /** Adds the events that were stored under `keys`, and saves the queue there from now on. */
+  restore(keys: readonly string[], stored: unknown[]): void;
   /** Returns up to `capacity` messages that fit in a frame after `usedBytes`, and marks them as in flight. */
   nextBatch(connection: number, capacity: number, usedBytes: number): ClientMessage[];
   /** Returns the unexpired events, oldest first. */
@@ -61,14 +61,12 @@ export function createEventQueue(
   /** Oldest first. */
   let entries: Entry[] = [];
   let lastRef = FIRST_REF;
-  let storageKey = "";
+  let storageKeys: readonly string[] = [];
   let timer: unknown;
 
   const events = (): QueuedEvent[] => entries.map(({ queued }) => queued);
 
-  const save = (): void => {
-    if (storageKey) store.setItem(storageKey, events);
-  };
+  const save = (): void => store.writeLists(storageKeys, events);
 
   const remove = (removed: readonly Entry[], error?: EventError): void => {
     if (!removed.length) return;
@@ -100,8 +98,8 @@ export function createEventQueue(
   return {
     size: () => entries.length,
     enqueue,
-    restore(key, stored) {
-      storageKey = key;
+    restore(keys, stored) {
+      storageKeys = keys;
       enqueue([stored as QueuedEvent[], events()].flat());
     },
     nextBatch(connection, capacity, usedBytes) {

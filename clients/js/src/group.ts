@@ -4,7 +4,7 @@
  */
 import type { Found } from "./environment.ts";
 import { ALL, type FromTab, type Presence, type ToTab } from "./hub.ts";
-import type { Environment } from "./types.ts";
+import type { Environment, LocksLike } from "./types.ts";
 
 /** How long a new leader waits for the others to say what they show. */
 const GATHER_MS = 150;
@@ -26,7 +26,6 @@ export interface GroupEvents {
 }
 
 export interface Group {
-  readonly name: string;
   isLeader(): boolean;
   /** Resolves when this tab leads; never, if it ends before. Rejects where the browser gives no locks. */
   lead(): Promise<void>;
@@ -46,6 +45,8 @@ export function createGroup(name: string, me: string, environment: Found, events
   const channel = openChannel();
   const frees: (() => void)[] = [];
   const known = new Set<string>();
+  /** Cancels the waiting lock requests. A cached page would be granted the lock, and could never release it. */
+  const waiting = new AbortController();
   let isLeader = false;
   let isOver = false;
   let hasOthers: boolean;
@@ -59,13 +60,14 @@ export function createGroup(name: string, me: string, environment: Found, events
   const ask = (message: FromTab): void => post({ from: me, message });
 
   /** Resolves when the lock is granted, or can't be had now. What fails after that was taken away. */
-  const request = (lock: string, how: { ifAvailable?: boolean; steal?: boolean }, run: (lock: unknown) => unknown): Promise<void> =>
+  const request = (lock: string, how: Parameters<LocksLike["request"]>[1], run: (lock: unknown) => unknown): Promise<void> =>
     new Promise((resolve, reject) => {
       const held = locks.request(lock, how, (granted) => {
         resolve();
         return isOver ? undefined : run(granted);
       });
       held.catch((thrown) => {
+        if (isOver) return;
         if (thrown.name === "AbortError") events.lost();
         else reject(thrown);
       });
@@ -94,7 +96,7 @@ export function createGroup(name: string, me: string, environment: Found, events
   /** Its lock is granted when the tab has gone. */
   const watch = (tab: string): void => {
     known.add(tab);
-    void request(name + "\n" + tab, {}, () => {
+    void request(name + "\n" + tab, { signal: waiting.signal }, () => {
       known.delete(tab);
       events.asked(tab, { type: "gone" });
     });
@@ -114,7 +116,6 @@ export function createGroup(name: string, me: string, environment: Found, events
   };
 
   return {
-    name,
     ask(message) {
       if (!isOver) return ask(message);
       const late = openChannel();
@@ -130,7 +131,7 @@ export function createGroup(name: string, me: string, environment: Found, events
       if (isLeader) return;
       ask(events.presence(true));
       setTimeout(beat, BEAT_MS);
-      void request(name, {}, grant);
+      void request(name, { signal: waiting.signal }, grant);
       await won;
     },
     async gather() {
@@ -145,6 +146,7 @@ export function createGroup(name: string, me: string, environment: Found, events
       isOver = true;
       isLeader = false;
       channel.close();
+      waiting.abort();
       for (const free of frees) free();
     },
   };

@@ -76,6 +76,8 @@ export type ToTab =
   | EventResult
   | { readonly type: "window"; readonly event: Window }
   | { readonly type: "answer"; readonly n: number; readonly answer: Answer }
+  /** The tab's acks and dismissals up to `n` are in a store that the next visit reads. Earlier versions ignore this. */
+  | { readonly type: "saved"; readonly n: number }
   | { readonly type: "status"; readonly status: Status }
   | { readonly type: "message"; readonly event: Traffic }
   | { readonly type: "error"; readonly code: string; readonly message: string; readonly retry: boolean }

@@ -158,7 +158,7 @@ export function createLine({ transport = "auto", url, token, getToken }: Options
     count: () => count,
     send,
     async start() {
-      const until = transports[1] && (await store.getItem(REMEMBER_KEY));
+      const until = transports[1] && (await store.read(REMEMBER_KEY))[0];
       if (Number(until) > now()) transports.reverse();
       // It may have been closed meanwhile.
       if (machine.phase() === "paused") machine.connect();

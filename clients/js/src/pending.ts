@@ -6,7 +6,7 @@ import type { Answer, Word } from "./outbox.ts";
 import type { Confirmed, EngageError } from "./types.ts";
 import { confirmedOf } from "./words.ts";
 
-type Entry = readonly [word: Word, resolve: (confirmed: Confirmed) => void, reject: (error: EngageError) => void];
+type Entry = readonly [word: Word, resolve: (confirmed: Confirmed) => void, reject: (error: EngageError) => void, onSaved: () => void];
 
 /** The entries, by the page's sequence number. */
 export type Pending = Map<number, Entry>;

@@ -32,11 +32,13 @@ export interface Screen {
   readonly isNewNotice: NoticeFilter;
   /** The visible tab that was used last; where none is visible, the one that was last. */
   active(): string | undefined;
+  /** The server hands out a delivery. Returns the tab that has it already. One that was settled is not handed out any more. */
+  hold(offer: OfferMessage): string | undefined;
   /**
-   * The server hands out a delivery, or a tab says that it shows one. Returns the tab that has it already. One that was settled is not handed out any more; a tab that shows
-   * it hears so at the next hello.
+   * Takes over a delivery that a tab has, or calls `withdraw` if that tab must remove it. Returns whether the server must
+   * check the device's deliveries again.
    */
-  hold(offer: OfferMessage, tab?: string): string | undefined;
+  adopt(offer: OfferMessage, tab: string, withdraw: (offer: OfferMessage, tab: string) => void): boolean;
   /** Records which of a tab's deliveries are waiting rather than on screen, by key, and its requests to defer or resume. */
   setTabState(tab: string, waiting: readonly string[], requests: readonly DeferMessage[]): void;
   /** Returns the current requests, each with its offer, highest priority first. */
@@ -102,14 +104,24 @@ export function createScreen(outbox: Outbox): Screen {
       [...held.values()]
         .sort((one, other) => other.offer.priority - one.offer.priority)
         .flatMap(({ request, offer }) => (request ? [[request, offer] as [DeferMessage, OfferMessage]] : [])),
-    hold(offer, tab) {
+    hold(offer) {
       const key = keyOf(offer);
-      if (!tab && settled.has(key)) return undefined;
+      if (settled.has(key)) return undefined;
       const known = held.get(key);
-      const has = known?.tab;
-      // A tab that was away may know less than the one that has it.
-      if (!tab || !has) held.set(key, { ...known, offer, tab: has ?? tab });
-      return has;
+      held.set(key, { ...known, offer });
+      return known?.tab;
+    },
+    adopt(offer, tab, withdraw) {
+      const key = keyOf(offer);
+      const known = held.get(key);
+      // It went to another tab while this one was away.
+      const isElsewhere = (known?.tab ?? tab) !== tab;
+      // The user continued it in another page, and the server may not know that yet.
+      const isStale = !isElsewhere && (!!outbox.dismissal(offer) || (outbox.ack(offer)?.step ?? 0) >= offer.step);
+      if (isStale) held.delete(key);
+      else if (!known?.tab) held.set(key, { ...known, offer, tab });
+      if (isElsewhere || isStale) withdraw(offer, tab);
+      return isStale || !known;
     },
     confirmed(confirm, isDismissal) {
       const key = keyOf(confirm);

@@ -7,10 +7,12 @@ import { createDevice } from "./device.ts";
 import type { Found } from "./environment.ts";
 import { createGroup, type Group } from "./group.ts";
 import { ALL, type FromTab, type Presence, type QueuedEvent, type ToTab } from "./hub.ts";
+import type { PageState } from "./life-cycle.ts";
 import { isToken } from "./token.ts";
-import type { Options, Store } from "./types.ts";
+import type { Options } from "./types.ts";
 
 export interface PageEvents {
+  pageState(): PageState;
   told(message: ToTab): void;
   presence(whole?: boolean): Presence;
 }
@@ -31,15 +33,13 @@ export interface Tabs {
 /** Where a tab that is a device of its own keeps its id for the next page. */
 const TAB = "engage:tab";
 
-export function createTabs(given: Options, environment: Found, { told, presence }: PageEvents): Tabs {
+export function createTabs(given: Options, environment: Found, { pageState, told, presence }: PageEvents): Tabs {
   // The user of an unreadable token is unknown, so the client must not share data with any other client.
   const options: Options = given.token && !isToken(given.token) ? { ...given, storage: "memory", tabs: false } : given;
   const { locks, BroadcastChannel, sessionStorage, random } = environment;
   let isShared = options.tabs !== false && locks && BroadcastChannel;
   const newId = (): string => random().toString(36).slice(2);
   const me = newId();
-  /** The generated device ID. It is read once, so that a later storage failure cannot change it. */
-  let browserId: Promise<string> | undefined;
   /** Of a tab that is a device of its own. */
   let own: string | undefined;
   let group: Group | undefined;
@@ -49,13 +49,6 @@ export function createTabs(given: Options, environment: Found, { told, presence 
   /** Another tab leads. */
   const isLed = (): boolean => !!group && !group.isLeader();
 
-  const keptId = async (where: Store, key: string): Promise<string> => {
-    const stored = await where.getItem(key);
-    const id = stored || newId();
-    if (!stored) void where.setItem(key, id);
-    return id;
-  };
-
   /** A follower sends its own messages, because the leader may be frozen. */
   const flush = (): void => device.flush(isLed() ? presence(true) : undefined);
 
@@ -63,23 +56,25 @@ export function createTabs(given: Options, environment: Found, { told, presence 
     left = isLed() ? group : undefined;
     group?.end();
     group = undefined;
-    device.line.pause();
-    device.forget();
+    device.stepDown();
   };
 
   const device = createDevice(options, environment, {
-    async ownId(store) {
-      browserId ??= keptId(store, "engage:device");
-      const id = await browserId;
+    isCached: () => pageState() === "cached",
+    async ownId(id) {
       if (isShared || !sessionStorage) return id;
       // It survives reloads. While the page is there it has the id alone: a copy of the tab gets a copy of what is kept.
-      own ??= await keptId(sessionStorage, TAB).catch(newId);
+      try {
+        own ||= (await sessionStorage.getItem(TAB)) as string;
+      } catch {}
+      own ||= newId();
       keep("");
       return id + "." + own;
     },
     async lead(name) {
-      if (isShared && !(group?.name === name && group.isLeader())) {
-        group?.end();
+      // A page that has left must not request a lock. If it is restored, it starts again.
+      if (pageState() !== "live") await new Promise(() => {});
+      if (isShared) {
         try {
           group = createGroup(name, me, environment, {
             asked: device.receive,
@@ -100,7 +95,11 @@ export function createTabs(given: Options, environment: Found, { told, presence 
       }
       left = undefined;
       device.receive(me, presence(true));
-      return group?.gather;
+      return () => {
+        // The device has read the store by now, and can tell which of this page's deliveries are outdated.
+        device.receive(me, { ...presence(true), isBeat: true, words: [], events: [] });
+        return group?.gather();
+      };
     },
     tell(tab, message) {
       // A tab that is led speaks through its leader, but for its own mishaps.
@@ -143,7 +142,7 @@ export function createTabs(given: Options, environment: Found, { told, presence 
       // The leader has heard what was said since: here it would be said again, at any time.
       if (left) device.forget();
       left = undefined;
-      device.line.restart();
+      device.wake();
     },
     async close() {
       flush();

@@ -2,6 +2,10 @@
  * The public interface of the client. Types only: everything that an app can see or pass in stands here, and nothing else does.
  */
 
+import type { ChannelLike, IndexedDbLike, LocksLike, SocketLike, Target } from "./platform-types.ts";
+
+export type * from "./platform-types.ts";
+
 /** Starts a client. It connects by itself, and again after every loss, until {@link Engage.close}. */
 export type Connect = (options: Options) => Engage;
 
@@ -45,7 +49,7 @@ export interface Options {
    * counts as visible on platforms that have no such state.
    */
   visible?: boolean | "page" | undefined;
-  /** Storage for unconfirmed acks and events. Defaults to the first available of IndexedDB, localStorage and memory. */
+  /** Storage for unconfirmed acks and events. Defaults to both IndexedDB and localStorage, or else to memory. */
   storage?: Store | "memory" | undefined;
   /**
    * Whether the tabs of a browser share one device and one connection. On by default if Web Locks and BroadcastChannel
@@ -199,6 +203,11 @@ export interface Delivery<Payload = unknown, Data = unknown> {
   readonly expiresInMs: number;
   /** The latest state that the server has confirmed. */
   readonly state: DeliveryState;
+  /**
+   * False from an ack or a dismissal until it is confirmed or in a store that the next visit reads. Thank the user only
+   * while this is true.
+   */
+  readonly saved: boolean;
   /** Aborted when the delivery must be removed from the screen. `signal.reason` is a {@link WithdrawReason}. */
   readonly signal: AbortSignal;
   /** Acks that the delivery is on screen. */
@@ -259,6 +268,8 @@ export interface DeliveryEvents {
   resume: undefined;
   /** The delivery expired. A `withdraw` event follows. */
   expire: undefined;
+  /** {@link Delivery.saved} became true. This can fire before the call that made the ack returns. */
+  saved: undefined;
   /** The server confirmed an ack or a dismissal. */
   confirm: Confirmed;
 }
@@ -368,55 +379,11 @@ export interface Store {
   setItem(key: string, value: string): unknown;
 }
 
-/** A function that takes an event, whatever more the platform says about that event. */
-export type Handler<Event> = { handle(event: Event): void }["handle"] | null;
-
-/** A WebSocket, as far as it is used. */
-export interface SocketLike {
-  onopen: Handler<unknown>;
-  onmessage: Handler<{ readonly data: unknown }>;
-  onclose: Handler<{ readonly code: number; readonly reason: string }>;
-  onerror: Handler<unknown>;
-  send(text: string): void;
-  close(code?: number, reason?: string): void;
-}
-
-/** Web Locks, as far as they are used. */
-export interface LocksLike {
-  request(name: string, options: { ifAvailable?: boolean; steal?: boolean }, run: (lock: unknown) => unknown): Promise<unknown>;
-}
-
-/** A BroadcastChannel, as far as it is used. */
-export interface ChannelLike {
-  onmessage: Handler<{ readonly data: unknown }>;
-  postMessage(message: unknown): void;
-  close(): void;
-}
-
-/** An IndexedDB request, as far as it is used. */
-export interface RequestLike {
-  readonly result: unknown;
-  readonly error: unknown;
-  onsuccess: Handler<unknown>;
-  onerror: Handler<unknown>;
-}
-
-/** IndexedDB, as far as it is named here. */
-export interface IndexedDbLike {
-  open(name: string, version?: number): RequestLike;
-}
-
-/** Something that tells of events, like `window`. */
-export interface Target {
-  addEventListener(name: string, listener: (event: unknown) => void): unknown;
-  removeEventListener(name: string, listener: (event: unknown) => void): unknown;
-}
-
 /** The platform APIs that the client uses. Override them in tests or on other platforms. */
 export interface Environment {
   WebSocket: new (url: string, protocols: string[]) => SocketLike;
   fetch: typeof fetch;
-  /** Sends a request that outlives the page. If it is missing or returns false, the client uses `fetch`. */
+  /** Sends a request that outlives the page. Unless it returns true, the client uses `fetch` with `keepalive`. */
   sendBeacon: (url: string, body: string) => boolean;
   setTimeout: (run: () => void, ms: number) => unknown;
   clearTimeout: (timer: never) => void;

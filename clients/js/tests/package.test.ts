@@ -25,9 +25,9 @@ function typecheck(folder: string, files: Record<string, string>, options: objec
   return stdout;
 }
 
-test("the main entry has at most 12 KB, gzipped", () => {
+test("the main entry has at most 13 KB, gzipped", () => {
   const bytes = gzipSync(read("dist/index.js"), { level: 9 }).length;
-  assert.ok(bytes <= 12_000, `${bytes} bytes`);
+  assert.ok(bytes <= 13_000, `${bytes} bytes`);
 });
 
 test("it needs no package", () => {

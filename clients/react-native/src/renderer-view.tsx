@@ -91,7 +91,7 @@ export function RendererView({ view, language, colorScheme, cssProperties, onOpe
     if (!bridge) return undefined;
     const { subject } = view;
     const { id, window, payload, revision, nextStep: step, steps, settleOn: settle_on, data } = subject;
-    bridge.send({ type: "offer", id, window, payload, revision, step, steps, settle_on, data, draft: view.draft() });
+    bridge.send({ type: "offer", id, window, payload, revision, step, steps, settle_on, data, draft: view.draft(), reports_saved: true });
     const stops = [
       subject.on("update", () => bridge.send({ type: "update", id, window, payload: subject.payload, revision: subject.revision })),
       subject.on("progress", () => bridge.send({ type: "progress", id, window, step: subject.nextStep - 1, data: subject.data })),
@@ -121,6 +121,13 @@ export function RendererView({ view, language, colorScheme, cssProperties, onOpe
     }
   };
 
+  const reportSaved = (): void => {
+    const { subject } = view;
+    const send = (): void => bridge?.send({ type: "saved", id: subject.id, window: subject.window });
+    if (subject.saved === false) subject.on("saved", send);
+    else send();
+  };
+
   const receive = (message: RendererMessage): void => {
     if (message.type === "ready") {
       // Encoding twice makes the message a string literal, so no payload can become code.
@@ -135,6 +142,7 @@ export function RendererView({ view, language, colorScheme, cssProperties, onOpe
       // A screen reader does not notice a view that leaves the focus where it is.
       if (message.type === "shown" && size?.slot !== "center") AccessibilityInfo.announceForAccessibility(message.title);
       view.apply(message);
+      if (message.type === "complete") reportSaved();
     }
   };
 

@@ -15,7 +15,7 @@ export function asDelivery({ id, payload, seen }: Notice, close: () => void): De
   };
   const end: () => Promise<Confirmed> = unconfirmed(close);
   return {
-    ...{ id, payload, window: "", scope: "device", offer: 1, priority: 0, data: null, resumed: false },
+    ...{ id, payload, window: "", scope: "device", offer: 1, priority: 0, data: null, resumed: false, saved: true },
     ...{ nextStep: 1, confirmed: 0, steps: 1, settleOn: "shown", state: "completed", expiresInMs: NOTICE_WAIT_MS },
     signal: new AbortController().signal,
     on: () => ignore,

@@ -13,28 +13,28 @@ export interface Speech {
   word(word: Word, count?: number): string;
 }
 
-const NAMES = ["close", "back", "next", "skip", "send", "done", "other", "least", "most", "open", "required", "format", "full"] as const;
+const NAMES = ["close", "back", "next", "skip", "send", "done", "other", "least", "most", "open", "required", "format", "full", "unsent"] as const;
 export type Word = (typeof NAMES)[number];
 
 const WORDS: Readonly<Record<string, string>> = {
-  en: "Close|Back|Next|Skip|Send|Done|Other|Choose at least #.|Choose at most #.|Open|Please answer this question.|Please check the format.|Maximum length reached.",
-  de: "Schließen|Zurück|Weiter|Überspringen|Senden|Fertig|Anderes|Bitte mindestens # auswählen.|Bitte höchstens # auswählen.|Öffnen|Bitte diese Frage beantworten.|Bitte das Format prüfen.|Maximale Länge erreicht.",
-  fr: "Fermer|Retour|Suivant|Passer|Envoyer|Terminé|Autre|Choisissez-en au moins #.|Choisissez-en au plus #.|Ouvrir|Veuillez répondre à cette question.|Veuillez vérifier le format.|Longueur maximale atteinte.",
-  es: "Cerrar|Atrás|Siguiente|Omitir|Enviar|Listo|Otro|Elige al menos #.|Elige como máximo #.|Abrir|Responde a esta pregunta.|Revisa el formato.|Se ha alcanzado la longitud máxima.",
-  it: "Chiudi|Indietro|Avanti|Salta|Invia|Fine|Altro|Scegline almeno #.|Scegline al massimo #.|Apri|Rispondi a questa domanda.|Controlla il formato.|Lunghezza massima raggiunta.",
-  pt: "Fechar|Voltar|Seguinte|Saltar|Enviar|Concluir|Outro|Escolha pelo menos #.|Escolha no máximo #.|Abrir|Responda a esta pergunta.|Verifique o formato.|Tamanho máximo atingido.",
-  nl: "Sluiten|Terug|Volgende|Overslaan|Versturen|Klaar|Anders|Kies er minstens #.|Kies er hoogstens #.|Openen|Beantwoord deze vraag.|Controleer de notatie.|Maximale lengte bereikt.",
-  pl: "Zamknij|Wstecz|Dalej|Pomiń|Wyślij|Gotowe|Inne|Wybierz co najmniej #.|Wybierz co najwyżej #.|Otwórz|Odpowiedz na to pytanie.|Sprawdź format.|Osiągnięto maksymalną długość.",
-  sv: "Stäng|Tillbaka|Nästa|Hoppa över|Skicka|Klar|Annat|Välj minst #.|Välj högst #.|Öppna|Svara på frågan.|Kontrollera formatet.|Maxlängden har nåtts.",
-  tr: "Kapat|Geri|İleri|Atla|Gönder|Bitti|Diğer|En az # seçin.|En çok # seçin.|Aç|Lütfen bu soruyu yanıtlayın.|Lütfen biçimi kontrol edin.|Maksimum uzunluğa ulaşıldı.",
-  ru: "Закрыть|Назад|Далее|Пропустить|Отправить|Готово|Другое|Выберите не менее #.|Выберите не более #.|Открыть|Ответьте на этот вопрос.|Проверьте формат.|Достигнута максимальная длина.",
-  uk: "Закрити|Назад|Далі|Пропустити|Надіслати|Готово|Інше|Виберіть щонайменше #.|Виберіть щонайбільше #.|Відкрити|Дайте відповідь на це запитання.|Перевірте формат.|Досягнуто максимальної довжини.",
-  ar: "إغلاق|رجوع|التالي|تخطي|إرسال|تم|غير ذلك|اختر # على الأقل.|اختر # على الأكثر.|فتح|يرجى الإجابة عن هذا السؤال.|يرجى التحقق من التنسيق.|تم بلوغ الحد الأقصى للطول.",
-  he: "סגירה|חזרה|הבא|דילוג|שליחה|סיום|אחר|יש לבחור לפחות #.|יש לבחור לכל היותר #.|פתיחה|יש לענות על שאלה זו.|יש לבדוק את הפורמט.|הגעת לאורך המרבי.",
-  ja: "閉じる|戻る|次へ|スキップ|送信|完了|その他|#個以上選んでください。|#個以内で選んでください。|開く|この質問に回答してください。|形式を確認してください。|文字数の上限に達しました。",
-  zh: "关闭|返回|下一步|跳过|提交|完成|其他|请至少选择#项。|请最多选择#项。|打开|请回答此问题。|请检查格式。|已达到字数上限。",
-  "zh-TW": "關閉|返回|下一步|略過|送出|完成|其他|請至少選擇#項。|請最多選擇#項。|開啟|請回答此問題。|請檢查格式。|已達字數上限。",
-  ko: "닫기|뒤로|다음|건너뛰기|보내기|완료|기타|#개 이상 선택하세요.|#개까지 선택하세요.|열기|이 질문에 답해 주세요.|형식을 확인해 주세요.|최대 길이에 도달했습니다.",
+  en: "Close|Back|Next|Skip|Send|Done|Other|Choose at least #.|Choose at most #.|Open|Please answer this question.|Please check the format.|Maximum length reached.|Your answer has not been sent yet.",
+  de: "Schließen|Zurück|Weiter|Überspringen|Senden|Fertig|Anderes|Bitte mindestens # auswählen.|Bitte höchstens # auswählen.|Öffnen|Bitte diese Frage beantworten.|Bitte das Format prüfen.|Maximale Länge erreicht.|Die Antwort wurde noch nicht gesendet.",
+  fr: "Fermer|Retour|Suivant|Passer|Envoyer|Terminé|Autre|Choisissez-en au moins #.|Choisissez-en au plus #.|Ouvrir|Veuillez répondre à cette question.|Veuillez vérifier le format.|Longueur maximale atteinte.|Votre réponse n’a pas encore été envoyée.",
+  es: "Cerrar|Atrás|Siguiente|Omitir|Enviar|Listo|Otro|Elige al menos #.|Elige como máximo #.|Abrir|Responde a esta pregunta.|Revisa el formato.|Se ha alcanzado la longitud máxima.|Tu respuesta aún no se ha enviado.",
+  it: "Chiudi|Indietro|Avanti|Salta|Invia|Fine|Altro|Scegline almeno #.|Scegline al massimo #.|Apri|Rispondi a questa domanda.|Controlla il formato.|Lunghezza massima raggiunta.|La risposta non è ancora stata inviata.",
+  pt: "Fechar|Voltar|Seguinte|Saltar|Enviar|Concluir|Outro|Escolha pelo menos #.|Escolha no máximo #.|Abrir|Responda a esta pergunta.|Verifique o formato.|Tamanho máximo atingido.|A resposta ainda não foi enviada.",
+  nl: "Sluiten|Terug|Volgende|Overslaan|Versturen|Klaar|Anders|Kies er minstens #.|Kies er hoogstens #.|Openen|Beantwoord deze vraag.|Controleer de notatie.|Maximale lengte bereikt.|Je antwoord is nog niet verstuurd.",
+  pl: "Zamknij|Wstecz|Dalej|Pomiń|Wyślij|Gotowe|Inne|Wybierz co najmniej #.|Wybierz co najwyżej #.|Otwórz|Odpowiedz na to pytanie.|Sprawdź format.|Osiągnięto maksymalną długość.|Odpowiedź nie została jeszcze wysłana.",
+  sv: "Stäng|Tillbaka|Nästa|Hoppa över|Skicka|Klar|Annat|Välj minst #.|Välj högst #.|Öppna|Svara på frågan.|Kontrollera formatet.|Maxlängden har nåtts.|Ditt svar har inte skickats än.",
+  tr: "Kapat|Geri|İleri|Atla|Gönder|Bitti|Diğer|En az # seçin.|En çok # seçin.|Aç|Lütfen bu soruyu yanıtlayın.|Lütfen biçimi kontrol edin.|Maksimum uzunluğa ulaşıldı.|Yanıtınız henüz gönderilmedi.",
+  ru: "Закрыть|Назад|Далее|Пропустить|Отправить|Готово|Другое|Выберите не менее #.|Выберите не более #.|Открыть|Ответьте на этот вопрос.|Проверьте формат.|Достигнута максимальная длина.|Ответ ещё не отправлен.",
+  uk: "Закрити|Назад|Далі|Пропустити|Надіслати|Готово|Інше|Виберіть щонайменше #.|Виберіть щонайбільше #.|Відкрити|Дайте відповідь на це запитання.|Перевірте формат.|Досягнуто максимальної довжини.|Відповідь ще не надіслано.",
+  ar: "إغلاق|رجوع|التالي|تخطي|إرسال|تم|غير ذلك|اختر # على الأقل.|اختر # على الأكثر.|فتح|يرجى الإجابة عن هذا السؤال.|يرجى التحقق من التنسيق.|تم بلوغ الحد الأقصى للطول.|لم يتم إرسال إجابتك بعد.",
+  he: "סגירה|חזרה|הבא|דילוג|שליחה|סיום|אחר|יש לבחור לפחות #.|יש לבחור לכל היותר #.|פתיחה|יש לענות על שאלה זו.|יש לבדוק את הפורמט.|הגעת לאורך המרבי.|התשובה עדיין לא נשלחה.",
+  ja: "閉じる|戻る|次へ|スキップ|送信|完了|その他|#個以上選んでください。|#個以内で選んでください。|開く|この質問に回答してください。|形式を確認してください。|文字数の上限に達しました。|回答はまだ送信されていません。",
+  zh: "关闭|返回|下一步|跳过|提交|完成|其他|请至少选择#项。|请最多选择#项。|打开|请回答此问题。|请检查格式。|已达到字数上限。|回答尚未提交。",
+  "zh-TW": "關閉|返回|下一步|略過|送出|完成|其他|請至少選擇#項。|請最多選擇#項。|開啟|請回答此問題。|請檢查格式。|已達字數上限。|回答尚未送出。",
+  ko: "닫기|뒤로|다음|건너뛰기|보내기|완료|기타|#개 이상 선택하세요.|#개까지 선택하세요.|열기|이 질문에 답해 주세요.|형식을 확인해 주세요.|최대 길이에 도달했습니다.|답변이 아직 전송되지 않았습니다.",
 };
 
 const isRightToLeft = (lang: string): boolean => /^(ar|fa|he|iw|ps|sd|ug|ur|yi)\b/i.test(lang);

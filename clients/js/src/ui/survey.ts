@@ -13,6 +13,9 @@ import { button, cross, headline, logo, onPages, overline, paragraph, picture, t
 /** So many bytes each question that is still to come can count on. */
 const SPARE_BYTES = 48;
 
+/** The last question stays for this long while its answer is being saved. Then the view reports that it is not sent. */
+const SAVE_WAIT_MS = 1000;
+
 const copyOf = (answers: unknown): Answers => Object.assign(Object.create(null), answers);
 
 export function createSurvey({ subject, panel, speech: speechOf, isPreview, draft, over }: Stage): View {
@@ -88,7 +91,20 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     over();
   };
 
+  /** Thanks the user, but only once the answers cannot be lost. */
+  const finish = (): void => {
+    if (subject.saved === false) {
+      const timer = setTimeout(() => draw(true), SAVE_WAIT_MS);
+      subject.on?.("saved", () => {
+        clearTimeout(timer);
+        finish();
+      });
+    } else if (speechOf(payload()).text(payload().thanks)) draw(true);
+    else over();
+  };
+
   const goOn = (speech: Speech, answer: Answers): void => {
+    if (isDone) return;
     const { id } = questions()[at] as Question;
     take(answer, given, known);
     trail.push(at);
@@ -97,17 +113,17 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     if (at >= questions().length) {
       isDone = true;
       void subject.complete(data);
-      if (!speech.text(payload().thanks)) return over();
+      finish();
     } else {
       highest = Math.max(highest, at);
       // One that ends by being shown would end with its first answer: that is kept, until all are there.
       if (subject.settleOn === "completed" && subject.steps > 1) void subject.step(Math.min(highest, subject.steps - 1), data);
+      draw(true);
     }
-    draw(true);
   };
 
   const drawThanks = (speech: Speech): Node[] => [
-    make("div", { class: "body" }, logo(payload()), headline(speech, payload().thanks, true)),
+    make("div", { class: "body" }, logo(payload()), headline(speech, subject.saved === false ? speech.word("unsent") : payload().thanks, true)),
     make("div", { class: "foot" }, button(speech.word("close"), "quiet", "close", close)),
   ];
 

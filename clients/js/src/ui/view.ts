@@ -11,7 +11,11 @@ import { belongs } from "./where.ts";
 import type { Speech } from "./speech.ts";
 
 /** What a view says about what it shows. A delivery is one, and so is what a preview makes. */
-export type Subject = Pick<Delivery, "payload" | "data" | "nextStep" | "steps" | "settleOn" | "step" | "complete" | "dismiss">;
+export type Subject = Pick<Delivery, "payload" | "data" | "nextStep" | "steps" | "settleOn" | "step" | "complete" | "dismiss"> & {
+  /** A subject without these counts as always saved. */
+  readonly saved?: boolean;
+  on?(name: "saved", listener: () => void): unknown;
+};
 
 /** What is around a view. */
 export interface Stage {

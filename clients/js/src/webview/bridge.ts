@@ -37,6 +37,8 @@ export interface Configure {
 /** The server's offer, and the last draft if the view was open before. */
 export interface Offer extends Pick<OfferMessage, "type" | "step" | "steps" | "settle_on" | "data" | "payload">, Revised {
   readonly draft?: Draft | undefined;
+  /** Whether the host sends `saved` after `complete`. The survey then waits for it before it thanks the user. */
+  readonly reports_saved?: boolean | undefined;
 }
 
 export type HostMessage =
@@ -44,7 +46,7 @@ export type HostMessage =
   | Offer
   | UpdateMessage
   | ProgressMessage
-  | (Key & { readonly type: "withdraw" })
+  | (Key & { readonly type: "withdraw" | "saved" })
   | { readonly type: "back" };
 
 /** A message about the open view. The renderer adds the delivery's key and the revision on screen. */

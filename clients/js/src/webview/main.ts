@@ -89,6 +89,9 @@ function handle(message: HostMessage): void {
     case "progress":
       view?.progress(message);
       break;
+    case "saved":
+      view?.saved();
+      break;
     case "withdraw":
       if (view && !view.isFinished()) view.remove(true);
       break;

@@ -20,6 +20,8 @@ export interface OpenView {
   isFinished(): boolean;
   update(message: UpdateMessage): void;
   progress(message: ProgressMessage): void;
+  /** The host has stored the completion, or the server has confirmed it. */
+  saved(): void;
   redraw(): void;
   /** Sends `size` if it has changed. */
   measure(): void;
@@ -45,6 +47,8 @@ export function openView(
   const { signal } = lifetime;
   let lastSize = "";
   let isShown = false;
+  let isSaved = !offer.reports_saved;
+  let onSaved: (() => void) | undefined;
 
   const send = (event: ViewEvent): void => post({ ...event, id: offer.id, window: offer.window, revision: offer.revision });
   const draft = (): Draft => ({ step: offer.step, data: offer.data, input: view.draft?.() ?? {} });
@@ -67,6 +71,12 @@ export function openView(
     },
     get nextStep() {
       return offer.step;
+    },
+    get saved() {
+      return isSaved;
+    },
+    on(_name, listener) {
+      onSaved = listener;
     },
     // The survey then reports every answer, so that the draft has it even if the engagement has no step for it.
     steps: Infinity,
@@ -155,6 +165,11 @@ export function openView(
       if (step < offer.step - 1) return;
       offer = { ...offer, step: step + 1, data: data ?? offer.data };
       view.progress?.();
+    },
+    saved() {
+      if (isSaved || !view.isDone) return;
+      isSaved = true;
+      onSaved?.();
     },
     redraw: () => view.draw(),
     measure,

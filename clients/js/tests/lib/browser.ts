@@ -35,7 +35,7 @@ export class Browser {
 
   locks(tab: Tab): LocksLike {
     return {
-      request: (name, { ifAvailable, steal }, run) =>
+      request: (name, { ifAvailable, steal, signal }, run) =>
         new Promise((resolve, reject) => {
           if (this.options.locks === "forbidden") return reject(Object.assign(new Error("denied"), { name: "SecurityError" }));
           const grant = (): void => {
@@ -45,6 +45,11 @@ export class Browser {
           };
           if (ifAvailable && this.held.has(name)) return void Promise.resolve(run(null)).then(resolve, reject);
           const one = { tab, name, grant, lose: reject };
+          signal?.addEventListener("abort", () => {
+            if (!this.waiting.includes(one)) return;
+            this.waiting.splice(this.waiting.indexOf(one), 1);
+            reject(signal.reason);
+          });
           if (steal) {
             const before = this.held.get(name);
             this.held.delete(name);
