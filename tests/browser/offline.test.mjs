@@ -1,14 +1,14 @@
-// A user answers a survey on a phone and a laptop, through network faults and page kills.
+// A user answers a survey on a phone and a laptop, through network faults, page kills, Back, tabs and failing stores.
+//   ENGINE              chromium (the default), firefox or webkit
 //   ENGAGE_TEST_SEED    the seed of the random test. It fixes the actions, but not their timing.
 //   ENGAGE_TEST_ROUNDS  the minimum number of users in the random test
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { after, before, describe, test } from "node:test";
-import { openBrowser } from "./lib/browser.mjs";
 import { FAULTS } from "./lib/fault-proxy.mjs";
 import { startNode } from "./lib/node.mjs";
-import { createDevice, SURVEY } from "./lib/survey-device.mjs";
+import { createDevice, ENGINE, openEngine, SURVEY } from "./lib/survey-device.mjs";
 import { startPages } from "./lib/ui-site.mjs";
 import { until } from "./lib/wait.mjs";
 
@@ -16,11 +16,15 @@ const SEED = process.env.ENGAGE_TEST_SEED ?? "12";
 const ROUNDS = Number(process.env.ENGAGE_TEST_ROUNDS ?? 12);
 /** The random test adds up to this many rounds until every case in `CASES` has occurred. */
 const EXTRA_ROUNDS = 100;
-const CONCURRENT_ROUNDS = 6;
+/** WebDriver runs one command at a time for the whole browser. */
+const CONCURRENT_ROUNDS = ENGINE === "chromium" ? 6 : 2;
 /** How long a user looks at the app before moving on. A handover takes a ping timeout and a lease. */
 const PATIENCE_MS = 6000;
 /** The faults during which a device is offline. They are chosen twice as often as the others. */
 const OUTAGES = ["stall", "kill", "portal"];
+
+/** The choices for what else happens in the browser during a visit. */
+const BROWSER_EVENTS = [["back"], ["tab"], ["tab", "back", "tab"], ["store"], ["store", "back"], []];
 
 const CASES = {
   offline: "the user was thanked while offline",
@@ -29,6 +33,9 @@ const CASES = {
   resumed: "a device continued the other device's answers",
   late: "a completion arrived after a dismissal",
   competing: "both devices completed the survey",
+  back: "the user was thanked offline after going back",
+  tab: "the user was thanked with two tabs open",
+  store: "the user was thanked offline with a failing store",
 };
 
 const CAMPAIGN = "survey";
@@ -41,7 +48,7 @@ before(async () => {
   const settings = { "cluster.lease": "2s", "limits.heartbeat": "5m" };
   node = await startNode({ settings });
   site = await startPages();
-  browser = await openBrowser();
+  browser = await openEngine();
   const body = { audience: "everyone", engagement: { payload: SURVEY } };
   const response = await node.api.call("PUT", `/v1/campaigns/${CAMPAIGN}`, { body });
   assert.equal(response.status, 201, JSON.stringify(response.body));
@@ -49,7 +56,7 @@ before(async () => {
 
 after(() => Promise.all([browser?.close(), node?.remove(), site?.close()]));
 
-describe("network faults", { concurrency: true }, () => {
+describe("network faults", { concurrency: CONCURRENT_ROUNDS }, () => {
   test("an offline completion is stored after a dismissal on another device", () =>
     withDevices("late", async (phone, laptop, user) => {
       await openSurvey(phone);
@@ -106,16 +113,15 @@ describe("network faults", { concurrency: true }, () => {
     withDevices("portal", async (phone) => {
       await openSurvey(phone);
       await answerQuestions(phone, { rating: 9 });
-      await phone.page.getByRole("textbox").fill("Half a sentence");
+      await phone.page.evaluate(() => probe.type("Half a sentence"));
       phone.setFault("portal");
-      const tokenResponse = phone.page.waitForResponse(/engage-token/);
       await phone.page.evaluate(() => probe.renewToken());
-      assert.equal((await tokenResponse).status(), 403);
+      await until("the portal has answered the token request", () => phone.refusedRequests > 0);
       await phone.waitFor("has read the portal's page", ({ state }) => state !== "connecting");
       assert.notEqual((await phone.status()).state, "closed");
 
       await phone.reconnect();
-      assert.equal(await phone.page.getByRole("textbox").inputValue(), "Half a sentence");
+      assert.equal((await phone.status()).typed, "Half a sentence");
     }));
 });
 
@@ -153,6 +159,9 @@ class Round {
   /** Every submission for which the user was thanked: `{device, data}`. */
   #completions = [];
   #draws = 0;
+  /** The pages that have gone back, and those with a failing store. */
+  #wentBack = new Set();
+  #hasFailingStore = new Set();
 
   constructor(user) {
     this.user = user;
@@ -177,7 +186,7 @@ class Round {
     const intention = this.#pick(intentions);
     const actions = Array(intention === "complete" ? 3 : this.#pick([0, 1, 1, 2])).fill("answer");
     if (intention === "close") actions.push("close");
-    for (const action of ["fault", ...this.#pick([["fault"], ["restart"], [], []])]) {
+    for (const action of ["fault", ...this.#pick([["fault"], ["restart"], [], []]), ...this.#pick(BROWSER_EVENTS)]) {
       actions.splice(this.#pick([0, ...actions.keys()]), 0, action);
     }
     actions.push(...this.#pick([["kill"], ["kill"], ["hide"], ["hide", "kill"], []]));
@@ -194,7 +203,27 @@ class Round {
     if (action === "close") await device.dismiss();
     if (action === "hide") await device.hide();
     if (action === "kill" || action === "restart") await this.#kill(device);
-    if (action === "restart") await this.#open(device);
+    if (action === "tab") await device.switchTab();
+    if (action === "restart" || action === "tab") await this.#open(device);
+    if (action === "back") await this.#goBack(device);
+    if (action === "store") await this.#breakStore(device);
+  }
+
+  async #goBack(device) {
+    await device.waitUntilSaved();
+    await device.leave();
+    await device.goBack();
+    this.#wentBack.add(device.page);
+    await this.#open(device);
+  }
+
+  /** Breaks at most one store of a page, so that the user can still be thanked. */
+  async #breakStore(device) {
+    const name = this.#pick(["indexedDB", "indexedDB", "localStorage"]);
+    if (this.#hasFailingStore.has(device.page)) return;
+    this.#hasFailingStore.add(device.page);
+    this.#record(`${device.name}: ${name} fails`);
+    await device.breakStore(name);
   }
 
   /** Opens the app, and gives the survey time to appear if it can. The checks do not depend on whether it does. */
@@ -220,7 +249,11 @@ class Round {
     assert.equal(submitted.comment, values.comment);
     this.#record(`${device.name}: thanked for ${JSON.stringify(submitted)}`);
     this.#completions.push({ device, data: submitted });
-    if (isOffline(device)) this.cases.add(CASES.offline);
+    if (device.otherTab) this.cases.add(CASES.tab);
+    if (!isOffline(device)) return;
+    this.cases.add(CASES.offline);
+    if (this.#wentBack.has(device.page)) this.cases.add(CASES.back);
+    if (this.#hasFailingStore.has(device.page)) this.cases.add(CASES.store);
   }
 
   async #kill(device) {

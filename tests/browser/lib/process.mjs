@@ -77,7 +77,7 @@ export function clear(directory) {
 }
 
 /** A shell that waits for the end of the test process (then its stdin closes), and ends the node and its data after it. */
-function watch(pid, directory) {
+export function watch(pid, directory) {
   const script = 'cat >/dev/null; kill -9 "$1"; rm -rf -- "$2"';
   const watcher = spawn("sh", ["-c", script, "sh", String(pid), directory], { stdio: ["pipe", "ignore", "ignore"] });
   watcher.unref();

@@ -1,8 +1,20 @@
 // One device of a user: a browser context that shows the built-in survey and has its own faulty network.
 
 import assert from "node:assert/strict";
+import { openBrowser } from "./browser.mjs";
 import { startFaultProxy } from "./fault-proxy.mjs";
-import { until } from "./wait.mjs";
+import { installProbe } from "./survey-probe.mjs";
+import { DEADLINE_MS, until } from "./wait.mjs";
+import { openWebDriver } from "./webdriver.mjs";
+
+/** `chromium`, `firefox` or `webkit`. */
+export const ENGINE = process.env.ENGINE ?? "chromium";
+
+/** Opens the engine's browser with its back/forward cache, which Playwright and the headless shell both turn off. */
+export function openEngine() {
+  if (ENGINE !== "chromium") return openWebDriver(ENGINE);
+  return openBrowser({ ignoreDefaultArgs: ["--disable-back-forward-cache"], args: ["--enable-bfcache"] });
+}
 
 /** Each question's title is its ID, so a heading identifies the question. */
 export const SURVEY = {
@@ -15,40 +27,52 @@ export const SURVEY = {
   thanks: "thanks",
 };
 
-/** Creates a device without an open page. `site` comes from `startPages`. */
-export async function createDevice({ browser, site, node, user, name }) {
+/** Creates a device without an open page. `site` comes from `startPages`. `script` runs before the client loads. */
+export async function createDevice({ browser, site, node, user, name, script = "" }) {
   const [context, nodeProxy, siteProxy] = await Promise.all([
     browser.newContext({ viewport: { width: 390, height: 760 }, reducedMotion: "reduce" }),
     startFaultProxy(node.url),
     startFaultProxy(site.origin),
   ]);
-  await context.addInitScript(instrumentPage);
   const attributes = `data-url="${nodeProxy.url}" data-token-url="/engage-token?user=${user}"`;
   const tag = `<script type="module" src="/engage-ui.js" ${attributes}></script>`;
-  const url = site.add({ tag, policy: "connect-src *" }).replace(site.origin, siteProxy.url);
-  return new Device({ name, context, nodeProxy, siteProxy, url });
+  // The proxy's port gives each device its own origin.
+  const addPage = (page) => site.add({ ...page, isCacheable: true }).replace(site.origin, siteProxy.url);
+  const url = addPage({ tag, script: `(${installProbe})(); ${script}`, policy: "connect-src *" });
+  return new Device({ name, context, nodeProxy, siteProxy, url, otherUrl: addPage({ tag: "" }) });
 }
 
 class Device {
-  /** The open page, if any. */
+  /** The tab in use, if any. */
   page;
+  /** The other tab, if there are two. */
+  otherTab;
   /** Whether the user has completed or closed the survey on this device. */
   isFinished = false;
   #context;
   #nodeProxy;
   #siteProxy;
   #url;
+  /** A page of the app without the client. */
+  #otherUrl;
+  #loads = 0;
 
-  constructor({ name, context, nodeProxy, siteProxy, url }) {
+  constructor({ name, context, nodeProxy, siteProxy, url, otherUrl }) {
     this.name = name;
     this.#context = context;
     this.#nodeProxy = nodeProxy;
     this.#siteProxy = siteProxy;
     this.#url = url;
+    this.#otherUrl = otherUrl;
   }
 
   get fault() {
     return this.#nodeProxy.fault;
+  }
+
+  /** The number of the app's requests that got a portal's page. */
+  get refusedRequests() {
+    return this.#siteProxy.refused;
   }
 
   /** Applies a fault to the connections to both the node and the app's token URL. */
@@ -57,30 +81,87 @@ class Device {
     this.#siteProxy.set(fault);
   }
 
-  /** Opens the app, or makes its page visible. The app loads during any fault, as it would from a cache. */
+  /** Opens the app, or makes its page visible. */
   async open() {
     if (this.page) return this.page.evaluate(() => probe.setVisibility("visible"));
     this.page = await this.#context.newPage();
+    await this.load();
+  }
+
+  /** Loads the app in the current tab, as a link does. */
+  load() {
+    return this.#navigate(() => this.page.goto(`${this.#url}/${++this.#loads}`));
+  }
+
+  /** Follows a link to a page without the client. */
+  leave() {
+    return this.#navigate(() => this.page.goto(this.#otherUrl));
+  }
+
+  /** Presses Back. Returns whether the page came from the back/forward cache. */
+  async goBack() {
+    await this.#navigate(async () => {
+      await this.page.goBack({ waitUntil: "commit" });
+      await until(`the ${this.name} is back`, () => this.page.evaluate(() => window.probe?.isLoaded()));
+    });
+    await this.page.evaluate(() => probe.resumeTokens());
+    return (await this.status()).isRestored;
+  }
+
+  /** Pages load during any fault, as they would from a cache. */
+  async #navigate(action) {
     this.#siteProxy.set("none");
-    await this.page.goto(this.#url);
+    await action();
     if (this.fault !== "half-open") this.#siteProxy.set(this.fault);
+  }
+
+  /** Continues in the other tab, and opens it if necessary. */
+  async switchTab() {
+    await this.page.evaluate(() => window.probe?.setVisibility("hidden"));
+    [this.page, this.otherTab] = [this.otherTab, this.page];
+    if (this.page) await this.page.evaluate(() => window.probe?.setVisibility("visible"));
+    else await this.open();
+  }
+
+  /** Closes the tab in use, and continues in the other one, if any. */
+  async closeTab() {
+    await this.page.close();
+    [this.page, this.otherTab] = [this.otherTab, undefined];
+    if (this.page) await this.open();
+  }
+
+  /** Makes `indexedDB` or `localStorage` fail for the rest of the page's life. */
+  breakStore(name) {
+    return this.page.evaluate((name) => probe.breakStore(name), name);
   }
 
   async hide() {
     await this.page.evaluate(() => probe.setVisibility("hidden"));
   }
 
-  /** Crashes the page, so that it gets no `pagehide`. */
+  /** Waits until the client reports that the user's last action is saved. No client can keep it before then. */
+  waitUntilSaved() {
+    return this.waitFor("has saved the last action", ({ saved }) => saved);
+  }
+
+  /** Ends all tabs without `pagehide`. Only Chromium can be made to crash. */
   async kill() {
-    // No client can keep an answer if it is killed before the browser has written it.
-    await until(`the ${this.name}'s storage is idle`, () => this.page.evaluate(() => probe.transactions === 0));
+    await this.waitUntilSaved();
     await this.assertNotAskedAgain();
-    const session = await this.#context.newCDPSession(this.page);
-    const crashed = this.page.waitForEvent("crash");
-    session.send("Page.crash").catch(() => {});
-    await crashed;
-    await this.page.close();
-    this.page = undefined;
+    for (const page of this.#tabs()) {
+      if (ENGINE === "chromium") {
+        const session = await this.#context.newCDPSession(page);
+        const crashed = page.waitForEvent("crash");
+        session.send("Page.crash").catch(() => {});
+        await crashed;
+      } else await page.evaluate(() => probe.silence());
+      await page.close();
+    }
+    this.page = this.otherTab = undefined;
+  }
+
+  #tabs() {
+    return [this.page, this.otherTab].filter(Boolean);
   }
 
   /** Returns the question on screen and the client's status. */
@@ -93,6 +174,8 @@ class Device {
     return until(
       async () => `the ${this.name} ${description}; its status is ${JSON.stringify(await this.status())}`,
       async () => matches(await this.status()),
+      // The client waits 16 s for a lost store.
+      DEADLINE_MS * 2,
     );
   }
 
@@ -113,12 +196,14 @@ class Device {
 
   /**
    * Answers the question on screen with its entry in `answers`. Returns nothing if there is no question, and otherwise
-   * `{question, submitted}`. If the user was thanked, `submitted` has all answers that the view submitted.
+   * `{question, submitted}`. After the last question, it waits for the thanks, and `submitted` has all answers.
    */
   async answer(answers) {
     await this.assertNotAskedAgain();
     const result = await this.page.evaluate((answers) => probe.answer(answers), answers);
-    if (result?.submitted) this.isFinished = true;
+    if (!result?.submitted) return result;
+    await this.#finish();
+    await this.waitFor("thanks the user", ({ heading }) => heading === "thanks");
     return result;
   }
 
@@ -126,71 +211,25 @@ class Device {
   async dismiss() {
     await this.assertNotAskedAgain();
     const wasOpen = await this.page.evaluate(() => probe.dismiss());
-    if (wasOpen) this.isFinished = true;
+    if (wasOpen) await this.#finish();
     return wasOpen;
+  }
+
+  async #finish() {
+    this.isFinished = true;
+    await this.otherTab?.evaluate(() => window.probe?.resetOffers());
   }
 
   async assertNotAskedAgain() {
     if (!this.isFinished) return;
-    const { question, offers } = await this.status();
-    assert.ok(!question && offers === 0, `the ${this.name} asked again after the user had finished`);
+    for (const page of this.#tabs()) {
+      const { question, offers } = (await page.evaluate(() => window.probe?.status())) ?? {};
+      assert.ok(!question && !offers, `the ${this.name} asked again after the user had finished`);
+    }
   }
 
   async close() {
     await this.#context.close();
     await Promise.all([this.#nodeProxy.close(), this.#siteProxy.close()]);
   }
-}
-
-/** Runs in the page. Each action is synchronous, because the server can withdraw the survey between any two tasks. */
-function instrumentPage() {
-  let client;
-  /** Counts offers since the page loaded or the user finished. */
-  let offers = 0;
-  const find = (selector) =>
-    [...document.querySelectorAll("engage-view")].map((view) => view.shadowRoot.querySelector(selector)).find(Boolean);
-  const question = () => find("form h2")?.textContent;
-
-  window.probe = {
-    transactions: 0,
-    status() {
-      const { name, code, transport } = client.state;
-      return { question: question(), state: name, code, transport, pending: client.pending, offers };
-    },
-    renewToken: () => client.reconnect(),
-    setVisibility(value) {
-      Object.defineProperty(document, "visibilityState", { value, configurable: true });
-      document.dispatchEvent(new Event("visibilitychange"));
-    },
-    answer(answers) {
-      const id = question();
-      if (!id) return undefined;
-      const [delivery] = client.deliveries;
-      if (id === "rating") find(`input[value="${answers[id]}"]`).click();
-      else find(".field").value = answers[id];
-      find("[name=next]").click();
-      if (find("h2")?.textContent !== "thanks") return { question: id };
-      offers = 0;
-      return { question: id, submitted: delivery.data };
-    },
-    dismiss() {
-      if (!question()) return false;
-      find("[name=close]").click();
-      offers = 0;
-      return true;
-    },
-  };
-
-  addEventListener("engage", ({ detail }) => {
-    client = detail;
-    client.on("offer", () => offers++);
-  });
-
-  const begin = IDBDatabase.prototype.transaction;
-  IDBDatabase.prototype.transaction = function (...args) {
-    const transaction = begin.apply(this, args);
-    probe.transactions++;
-    for (const type of ["complete", "abort"]) transaction.addEventListener(type, () => probe.transactions--);
-    return transaction;
-  };
 }

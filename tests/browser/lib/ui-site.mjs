@@ -21,8 +21,9 @@ export async function startPages({ nodes = [] } = {}) {
   const sites = new Map();
   const server = createServer(async (request, response) => {
     const url = new URL(request.url, "http://site");
-    const own = sites.get(url.pathname.split("/")[1])?.policy;
-    const send = (type, body, status = 200) => response.writeHead(status, { "content-type": `${type}; charset=utf-8`, "cache-control": "no-store", "content-security-policy": own ?? policy(nodes) }).end(body);
+    // Browsers keep a `no-store` page out of the back/forward cache.
+    const { policy: own, isCacheable } = sites.get(url.pathname.split("/")[1]) ?? {};
+    const send = (type, body, status = 200) => response.writeHead(status, { "content-type": `${type}; charset=utf-8`, "cache-control": isCacheable ? "no-cache" : "no-store", "content-security-policy": own ?? policy(nodes) }).end(body);
     if (url.pathname === "/engage-ui.js") return send("text/javascript", await readFile(KIT));
     if (url.pathname === "/engage-picker.js") return send("text/javascript", await readFile(PICKER));
     if (url.pathname === "/stand-in.js") return send("text/javascript", await readFile(STAND_IN));
