@@ -3,7 +3,7 @@
 //
 // Bundles have no types, so features are found by name: globals, their static members, methods of the language and of
 // common interfaces, and CSS properties, selectors, functions and at-rules. An optional call, `a.b?.()`, counts as a
-// feature test. Any other use needs a reason among the exceptions. A call's options and most CSS values are not checked.
+// feature test. Any other use needs a reason among the exceptions. Options and most CSS values are not checked.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -56,7 +56,9 @@ const child = (parent, name) => (parent && Object.hasOwn(parent, name) && parent
  * @returns {Tree[]}
  */
 const descendants = (parent, name) =>
-  Object.entries(parent).flatMap(([key, value]) => (key === "__compat" ? [] : key === name ? [value] : descendants(value, name)));
+  Object.entries(parent)
+    .filter(([key]) => key !== "__compat")
+    .flatMap(([key, value]) => (key === name ? [value] : descendants(value, name)));
 
 /** The methods of rarer interfaces mostly collide with the names of libraries' own methods. */
 const COMMON_INTERFACE = /^(HTML(Dialog|Form|Input|Select|TextArea)?Element|Element|Node|Document|ShadowRoot|Window|Navigator|URL\w*|Request|Response|Headers|Blob|Crypto|IDB\w+|ReadableStream)$/;

@@ -37,7 +37,7 @@ export function observe(engage) {
   engage.on("withdraw", ({ delivery }) => emit("hide", { id: delivery.id }));
 }
 
-/** Carries out commands until stdin closes. `app` has `extensions`, `signIn`, `setWhen`, `background` and `foreground`. */
+/** Runs commands until stdin closes. `app` has `extensions`, `signIn`, `setWhen`, `background` and `foreground`. */
 export async function serve(app) {
   for await (const line of createInterface(process.stdin)) {
     const { command, id, ids, step, data, url, user, token_file, storage } = JSON.parse(line);
