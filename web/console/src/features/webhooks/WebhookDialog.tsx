@@ -103,7 +103,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
         <summary>Advanced</summary>
         <TextArea
           label="Answer condition"
-          hint={'Optional. For example: {"answer.score": {"$lte": 6}}'}
+          hint={'Optional. For example: {"answer.nps": {"$lte": 6}}'}
           value={match}
           onChange={setMatch}
         />

@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-D1jCN0sr.js";import{Dn as t,Q as n}from"./index-BhnrLsf6.js";var r=t();function i(){return r.jsx(n,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};
