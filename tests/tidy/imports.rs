@@ -28,7 +28,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "services/webhooks",
         "services/outcome_feed ledger interfaces protocol config telemetry util/clock util/rng util/backoff util/outbound",
     ),
-    ("services/campaigns", "ledger interfaces telemetry util/clock"),
+    ("services/campaigns", "ledger interfaces telemetry util/clock util/rng"),
     ("services/audiences", "ledger interfaces util/blocking"),
     ("services/merges", "ledger interfaces"),
     ("services/tracking", "ledger interfaces telemetry util/clock util/rng"),
