@@ -1,8 +1,9 @@
 //! Detects members whose disk was rolled back or copied, by tracking each disk's sync count.
 //!
 //! A disk that returns with a lower count has lost votes and log entries that its node acknowledged, so the cluster
-//! must not rely on it. Nodes report their count in the link handshake and then as it grows. In the handshake, each node
-//! also learns what its peer last saw of it, and checks that against its [`RunHistory`]. This module reads no files.
+//! must not rely on it. Nodes report their count in the link handshake and then as it grows. In the handshake, each
+//! node also learns what its peer last saw of it, and checks that against its [`RunHistory`]. This module reads no
+//! files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

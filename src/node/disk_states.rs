@@ -1,5 +1,5 @@
-//! Persists what is needed to detect a rolled-back disk: the last known disk state of the other members, and the runs of
-//! this node.
+//! Persists what is needed to detect a rolled-back disk: the last known disk state of the other members, and the runs
+//! of this node.
 
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};

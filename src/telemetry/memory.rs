@@ -20,7 +20,8 @@ fn available_under(root: &Path) -> Option<u64> {
     limits.chain(physical_memory(&read("proc/meminfo")).or_else(installed_memory)).min()
 }
 
-/// Asks the kernel for the physical memory. This works where `/proc/meminfo` is hidden, as by systemd's `ProcSubset=pid`.
+/// Asks the kernel for the physical memory. This works where `/proc/meminfo` is hidden, as by systemd's
+/// `ProcSubset=pid`.
 fn installed_memory() -> Option<u64> {
     #[expect(unsafe_code, reason = "the standard library has no call for this")]
     // SAFETY: `sysconf` takes no pointers and has no preconditions.

@@ -16,7 +16,7 @@ fn snapshot_disk(cluster: &mut Cluster, load: &Load, node: usize, into: &Path) {
     load.fault(&cluster.name(node), Fault::Resume);
 }
 
-/// Waits until a node exits with an error that contains `cause` and says what to do.
+/// Waits until a node exits with an error that contains `cause` and the remedy.
 fn assert_rejected(cluster: &mut Cluster, index: usize, cause: &str) {
     let (status, _) = cluster.member_mut(index).wait_for_exit();
     let (last_line, log) = (cluster.member(index).log_tail(1), cluster.member(index).log_tail(20));

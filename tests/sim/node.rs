@@ -68,8 +68,8 @@ pub struct NodeSpec {
     pub status: Rc<RefCell<Status>>,
 }
 
-/// A rolled-back disk that starts as a single node. The guarantees do not cover what it serves while no peer can reach it,
-/// so it gets its own publisher instead of the checked clients, joins and webhook receiver.
+/// A rolled-back disk that starts as a single node. The guarantees do not cover what it serves while no peer can reach
+/// it, so it gets its own publisher instead of the checked clients, joins and webhook receiver.
 #[derive(Clone, Copy)]
 pub struct LoneCopy {
     /// The sync count that the original disk had reached.

@@ -199,8 +199,8 @@ async fn read_verdict<'b, S: Wire>(
     read_identity(body).map_err(HandshakeError::Rejected)
 }
 
-/// Runs the acceptor's side of the handshake. `check_peer` gets the negotiated version and an authenticated dialer, which
-/// may belong to another cluster. It returns the history check to send to an admitted member.
+/// Runs the acceptor's side of the handshake. `check_peer` gets the negotiated version and an authenticated dialer,
+/// which may belong to another cluster. It returns the history check to send to an admitted member.
 ///
 /// # Errors
 /// [`HandshakeError`].

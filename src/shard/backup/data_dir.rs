@@ -239,7 +239,8 @@ fn lock_for_reading(folder: &Path) -> Result<Option<File>, ShardError> {
     }
 }
 
-/// Names the original instead of its copy. Removes the hint, which is meant for a node that still has a cluster to join.
+/// Names the original instead of its copy. Removes the hint, which is meant for a node that still has a cluster to
+/// join.
 fn cause_of(error: &ShardError, copy: &Path, original: &Path) -> String {
     let text = error.to_string().replace(&*copy.to_string_lossy(), &original.to_string_lossy());
     text.split_once("; hint:").map_or(text.as_str(), |(cause, _)| cause).to_owned()

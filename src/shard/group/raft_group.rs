@@ -127,7 +127,8 @@ pub fn raft_config(tuning: &Tuning) -> Result<Arc<Config>, ShardError> {
         election_timeout_max: tuning.election_max_ms,
         enable_pre_vote: Some(true),
         // A leader without a quorum sends nothing in every second interval, so that the followers that it still reaches
-        // can elect another. That also delays its recovery, so this is openraft's minimum plus a margin for late timers.
+        // can elect another. That also delays its recovery, so this is openraft's minimum plus a margin for late
+        // timers.
         quorum_loss_probe_interval: Some(2 * tuning.election_max_ms + tuning.heartbeat_ms),
         enable_leader_restore: Some(false),
         // Each entry is at most 64 KiB plus one command, so an append stays well below a link's frame limit.

@@ -137,7 +137,7 @@ impl ServiceParts {
 
 /// Decodes and checks a vote or pre-vote request.
 ///
-/// The wire format does not name the leader that a transfer replaces, so this node's own vote stands in for it. That
+/// The wire format does not name the leader that a transfer replaces, so this node's own vote is used instead. That
 /// vote is either the replaced leader's, or an older one whose lease protects nothing, or too new for the candidate.
 async fn read_vote_request(message: &[u8], endpoint: &GroupEndpoint) -> Result<VoteRequest<TypeConfig>, GroupRejection> {
     let request: WireVoteRequest = wire::message(message)?;

@@ -73,7 +73,8 @@ impl Damage {
         if is_damage(&error) {
             self.record(|| find().unwrap_or_else(|| damaged_file(&tree.tree_config().path, &error)).to_string());
         } else if is_unreadable(&error)
-            // The error may have been temporary, or come from a compaction's write. It counts only if a table confirms it.
+            // The error may have been temporary, or come from a compaction's write. It counts only if a table confirms
+            // it.
             && let Some(reason) = self.reason().map(str::to_owned).or_else(|| Some(find()?.to_string()))
         {
             self.record(|| reason.clone());

@@ -79,8 +79,8 @@ pub enum Fault {
     /// removed.
     Wipe { node: MachineIndex, down_ms: u64 },
     /// Kills the node and restores its disk to the state of `age_ms` earlier. After `down_ms` the node restarts. The
-    /// other members reject it, and the machine joins as a new node. A copy from before the first join instead runs alone
-    /// for `down_ms`.
+    /// other members reject it, and the machine joins as a new node. A copy from before the first join instead runs
+    /// alone for `down_ms`.
     RollBack { node: MachineIndex, age_ms: u64, down_ms: u64 },
     /// Runs a second process on a copy of the node's disk for `ms`.
     Twin { node: MachineIndex, ms: u64 },
