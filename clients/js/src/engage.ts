@@ -259,7 +259,14 @@ export const connect: Connect = (options) => {
         setTimeout(listened, UNHEARD_MS);
       };
     },
-    allows: (delivery) => !options.when || !!guarded(() => options.when?.(delivery)),
+    allows(delivery) {
+      // A `when` that limits how many deliveries are shown must not count the one that it is asked about.
+      const all = engage.deliveries;
+      const others = (engage.deliveries = all.filter((other) => other !== delivery));
+      const isAllowed = !options.when || !!guarded(() => options.when?.(delivery));
+      if (engage.deliveries === others) engage.deliveries = all;
+      return isAllowed;
+    },
     look() {
       released.clear();
       show();

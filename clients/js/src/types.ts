@@ -41,7 +41,8 @@ export interface Options {
   /**
    * Returns whether a delivery may be shown now. If false, the delivery waits without blocking others, even in its
    * group. Called again when the client's state changes, and by {@link Engage.look}. The built-in views also call it
-   * until a waiting view appears, and pass a notice in the form of a delivery. An open view stays open.
+   * until a waiting view appears, and pass a notice in the form of a delivery. An open view stays open. During the call,
+   * {@link Engage.deliveries} does not include the delivery itself.
    */
   when?: ((delivery: Delivery) => boolean) | undefined;
   /**

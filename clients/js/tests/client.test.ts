@@ -461,6 +461,13 @@ describe("what does not belong on this page", () => {
     assert.equal(client.offers[1]?.priority, 1);
   });
 
+  test("`when` does not count the delivery that it is asked about", async () => {
+    world.server.publish("ann", { id: "survey", steps: 2 });
+    const client = world.connect({ when: (): boolean => client.engage.deliveries.length === 0 });
+    const survey = await client.offered("survey");
+    assert.deepEqual([client.engage.allows(survey), client.engage.deliveries], [true, [survey]]);
+  });
+
   test("is asked about again when the app says so, and when its payload changes", async () => {
     let isThere = false;
     for (const id of ["one", "two"]) world.server.publish("ann", { id, steps: 2, payload: "old" });
