@@ -135,6 +135,11 @@ impl<'a> Connection<'a> {
             match message["type"].as_str() {
                 Some("withdraw") => self.on_withdraw(&message),
                 Some("confirm") => self.on_confirm(&message),
+                // A late welcome confirms the hello's acks, which the checker needs before the offers that follow.
+                Some("welcome") => {
+                    let replies = message["acks"].as_array().into_iter().flatten();
+                    replies.filter(|reply| reply["type"] == "confirm").for_each(|confirm| self.on_confirm(confirm));
+                }
                 Some("offer") => self.record(offer_of(self.session, &self.client.user, &message)),
                 _ => {}
             }
