@@ -21,10 +21,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stages: [format lint, clippy, rust, s3 client, browser, simulation]
+        stages: [format lint, clippy rust, s3 client, browser, simulation]
     env:
       # Ubuntu packages Chromium only as a snap.
       CHROMIUM: /usr/bin/google-chrome
+      # The cache action saves only this folder.
+      CARGO_BUILD_BUILD_DIR: ${{ github.workspace }}/target
     steps:
       - uses: actions/checkout@v4
         with:
