@@ -86,7 +86,12 @@ pub trait Propose: Send + Sync {
 pub trait EffectSink: Send + Sync {
     /// Passes effects to their users' actors. A user without an actor has no connections, so that user's effects are
     /// dropped. Never blocks.
-    fn carry_out(&self, effects: Vec<Effect>);
+    fn dispatch_effects(&self, effects: Vec<Effect>);
+    /// The released name of [`EffectSink::dispatch_effects`].
+    #[doc(hidden)]
+    fn carry_out(&self, effects: Vec<Effect>) {
+        self.dispatch_effects(effects);
+    }
     /// Whether the actors have yet to run earlier effects.
     fn has_backlog(&self) -> bool {
         false

@@ -318,7 +318,7 @@ impl Node {
         &self.config
     }
 
-    /// The source of the node's secrets. [`secrets::Origin::Made`] indicates a first start.
+    /// The source of the node's secrets. [`secrets::Origin::Created`] indicates a first start.
     #[must_use]
     pub fn secrets(&self) -> &secrets::Origin {
         &self.secrets

@@ -36,7 +36,7 @@ const USERS: u64 = 10_000;
 pub struct DiscardEffects;
 
 impl EffectSink for DiscardEffects {
-    fn carry_out(&self, _effects: Vec<Effect>) {}
+    fn dispatch_effects(&self, _effects: Vec<Effect>) {}
     fn owned(&self, _shard: ShardId, _term: u64) {}
     fn disowned(&self, _shard: ShardId) {}
 }

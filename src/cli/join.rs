@@ -139,7 +139,7 @@ impl Join {
     /// Ensures that the node has the cluster secret, either configured or copied from another node.
     fn agree_on_secrets(&self, config: &Config) -> anyhow::Result<()> {
         if let Some(from) = &self.secrets {
-            if let Origin::Made(path) = secrets::adopt(config, from)? {
+            if let Origin::Created(path) = secrets::adopt(config, from)? {
                 output::note(format_args!("copied the secrets in {} to {}", from.display(), path.display()));
             }
             return Ok(());

@@ -95,7 +95,7 @@ impl Started {
         if node.has_made_cluster() {
             output::note(format_args!("{NEW_CLUSTER}"));
         }
-        if matches!(node.secrets(), Origin::Made(_)) {
+        if matches!(node.secrets(), Origin::Created(_)) {
             output::note(format_args!("{}", greeting.first_start()));
         }
         let storage = match node.config().node.storage {

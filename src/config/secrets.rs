@@ -50,7 +50,7 @@ pub enum Origin {
     /// Some secrets were read from this existing file.
     Kept(PathBuf),
     /// This file was just created, so this is the node's first start.
-    Made(PathBuf),
+    Created(PathBuf),
 }
 
 /// An error in reading or writing the secrets file.
@@ -160,7 +160,7 @@ fn write(data_dir: &Path, path: PathBuf, secrets: Secrets) -> Result<(Secrets, O
     match written {
         Ok(()) => {
             fs::File::open(data_dir).and_then(|dir| dir.sync_all()).map_err(failed)?;
-            Ok((secrets, Origin::Made(path)))
+            Ok((secrets, Origin::Created(path)))
         }
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => match read(data_dir)? {
             Some(stored) => Ok((stored, Origin::Kept(path))),

@@ -95,11 +95,17 @@ impl TokenKeys {
     }
 
     /// Waits until a token with an unknown key triggers a refresh.
-    pub async fn wanted(&self) {
+    pub async fn refresh_requested(&self) {
         match &self.refresh {
             Some(refresh) => refresh.requested.notified().await,
             None => std::future::pending().await,
         }
+    }
+
+    /// The released name of [`TokenKeys::refresh_requested`].
+    #[doc(hidden)]
+    pub async fn wanted(&self) {
+        self.refresh_requested().await;
     }
 
     /// Reports that a fetch succeeded or failed, and releases the waiting clients.

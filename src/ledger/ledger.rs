@@ -177,7 +177,7 @@ impl Ledger {
             }
             Command::Note { name, seen, text } => Reply::Note(self.notes.write(name, seen, text)),
             Command::ChangeCampaign { id, change } => Reply::Campaign(self.change_campaign(&id, change)),
-            Command::BringCampaign(campaign) => {
+            Command::CopyCampaign(campaign) => {
                 self.campaigns.upsert(campaign, self.moment());
                 Reply::Done
             }
@@ -608,7 +608,7 @@ impl Ledger {
     pub(crate) fn needs_newest_rules(&self, command: &Command) -> bool {
         match command {
             Command::Forget { .. } | Command::ChangeCampaign { change: Change::Edit(_), .. } => true,
-            Command::BringCampaign(campaign) => {
+            Command::CopyCampaign(campaign) => {
                 self.campaigns.by_number(campaign.number).is_none_or(|known| known.revision < campaign.revision)
             }
             _ => false,

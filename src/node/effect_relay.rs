@@ -55,9 +55,9 @@ impl EffectRelay {
 }
 
 impl EffectSink for EffectRelay {
-    fn carry_out(&self, effects: Vec<Effect>) {
+    fn dispatch_effects(&self, effects: Vec<Effect>) {
         if let Some(registry) = self.registry_or_buffer(|_| {}) {
-            registry.carry_out(effects);
+            registry.dispatch_effects(effects);
         }
     }
 

@@ -81,7 +81,7 @@ impl JwksSource {
             edge.keys.answered();
             tokio::select! {
                 () = tokio::time::sleep(age) => {}
-                () = edge.keys.wanted() => {}
+                () = edge.keys.refresh_requested() => {}
             }
         }
     }

@@ -75,7 +75,7 @@ impl Caller {
 async fn fresh_node_starts_and_serves() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::start(config(dir.path(), Storage::Memory)).await.unwrap();
-    assert!(matches!(node.secrets(), secrets::Origin::Made(_)));
+    assert!(matches!(node.secrets(), secrets::Origin::Created(_)));
     let caller = Caller::new(&node);
     assert_eq!(caller.get("/readyz").await, (200, json!({ "status": "ready" })));
     let (status, published) = caller.publish("u1", "tour").await;

@@ -224,7 +224,7 @@ impl Registry {
                 if !applied.effects.is_empty()
                     && let Some(registry) = me.upgrade()
                 {
-                    registry.carry_out(std::mem::take(&mut applied.effects));
+                    registry.dispatch_effects(std::mem::take(&mut applied.effects));
                 }
                 if matches!(applied.reply, Reply::NotYet) { Err(CallError::Unavailable) } else { Ok(applied) }
             });
@@ -363,7 +363,7 @@ impl Users for Registry {
 }
 
 impl EffectSink for Registry {
-    fn carry_out(&self, effects: Vec<Effect>) {
+    fn dispatch_effects(&self, effects: Vec<Effect>) {
         let mut by_user: HashMap<UserId, Vec<Effect>> = HashMap::new();
         for effect in effects {
             by_user.entry(effect.user.clone()).or_default().push(effect);

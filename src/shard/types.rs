@@ -174,7 +174,7 @@ pub fn command_bytes(command: &Command) -> u64 {
         Command::ChangeCampaign { change: Change::Put(spec) | Change::Replace(spec), .. } => campaign_bytes(spec),
         Command::ChangeCampaign { change: Change::Edit(edit), .. } => 64 + edit.author.len() + campaign_bytes(&edit.spec),
         Command::ChangeCampaign { .. } => 64,
-        Command::BringCampaign(campaign) => campaign_bytes(campaign.spec()),
+        Command::CopyCampaign(campaign) => campaign_bytes(campaign.spec()),
         Command::SetAttributes { patch, .. } | Command::Identify { identify: Identify { patch, .. }, .. } => 16 + patch.bytes(),
         Command::Track { track, .. } => 32 + track.event.as_str().len() + size_of_val(&*track.evaluations),
         Command::Audit(entry) => 64 + entry.key.len() + entry.target.len() + entry.request_id.len(),

@@ -47,7 +47,7 @@ fn change(harness: &mut Harness, change: Change) -> CampaignReply {
 /// Creates or edits the campaign and runs the sweep. Returns the effects.
 pub fn put(harness: &mut Harness, spec: CampaignSpec) -> Vec<String> {
     let reply = change(harness, Change::Put(Box::new(spec)));
-    assert!(matches!(reply, CampaignReply::Made(_) | CampaignReply::Changed(_)), "{reply:?}");
+    assert!(matches!(reply, CampaignReply::Created(_) | CampaignReply::Changed(_)), "{reply:?}");
     harness.advance(0)
 }
 
@@ -65,12 +65,12 @@ fn campaign_over_the_limit_is_rejected_until_another_ends() {
     let put = |id: EngagementId| Change::Put(Box::new(CampaignSpec { engagement: Engagement { id, ..nps().engagement }, ..nps() }));
     harness.bulk(|harness| {
         for number in 0..256 {
-            assert!(matches!(change(harness, number, put), Reply::Campaign(CampaignReply::Made(_))), "{number}");
+            assert!(matches!(change(harness, number, put), Reply::Campaign(CampaignReply::Created(_))), "{number}");
         }
     });
     assert!(matches!(change(&mut harness, 256, put), Reply::Campaign(CampaignReply::Full)));
     change(&mut harness, 0, |_| Change::TakeBack);
-    assert!(matches!(change(&mut harness, 256, put), Reply::Campaign(CampaignReply::Made(_))));
+    assert!(matches!(change(&mut harness, 256, put), Reply::Campaign(CampaignReply::Created(_))));
 }
 
 #[test]
@@ -651,11 +651,11 @@ fn restarting_an_ended_campaign_respects_the_campaign_limit() {
         other => panic!("{other:?}"),
     };
     let ends_at = Some(LedgerTime(harness.now + 1));
-    assert!(matches!(put_of(&mut harness, CampaignSpec { ends_at, ..nps() }), CampaignReply::Made(_)));
+    assert!(matches!(put_of(&mut harness, CampaignSpec { ends_at, ..nps() }), CampaignReply::Created(_)));
     harness.now += 1;
     harness.bulk(|harness| {
         for number in 0..256 {
-            assert!(matches!(put_of(harness, named(&format!("c{number}"))), CampaignReply::Made(_)));
+            assert!(matches!(put_of(harness, named(&format!("c{number}"))), CampaignReply::Created(_)));
         }
     });
     assert_eq!(put_of(&mut harness, named("more")), CampaignReply::Full);
@@ -795,13 +795,13 @@ fn user_at_the_record_limit_does_not_delay_the_sweep() {
 #[test]
 fn shard_keeps_the_newest_copy_of_a_campaign() {
     let (mut home, mut other) = (Harness::new(), Harness::new());
-    let CampaignReply::Made(first) = change(&mut home, Change::Put(Box::new(nps()))) else { panic!("the campaign was not created") };
+    let CampaignReply::Created(first) = change(&mut home, Change::Put(Box::new(nps()))) else { panic!("the campaign was not created") };
     let CampaignReply::Changed(second) = change(&mut home, Change::Put(Box::new(edited("2", 2)))) else {
         panic!("the campaign was not edited")
     };
     other.attach("phone");
     for campaign in [&second, &first, &second] {
-        other.apply(Command::BringCampaign(campaign.clone()));
+        other.apply(Command::CopyCampaign(campaign.clone()));
     }
     assert_eq!(other.advance(0), ["phone: offer nps #1 step 1/3 of 2"]);
     other.apply(Command::DropCampaign { id: id(), number: second.number + 1 });

@@ -722,7 +722,7 @@ fn random_commands_cover_every_reply_effect_and_outcome() {
         "Publish(Full(BufferDeliveries))",
         "Publish(Full(Records))",
         "Publish(Updated",
-        "Campaign(Made(Campaign",
+        "Campaign(Created(Campaign",
         "Campaign(Changed(Campaign",
         "Campaign(Same(Campaign",
         "Campaign(Fixed(SettleOn))",

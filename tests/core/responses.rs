@@ -150,19 +150,19 @@ fn campaign_limit_evicts_only_deleted_campaigns() {
     change(&mut harness, "nps", Change::End);
     harness.bulk(|harness| {
         for id in (1..1_024).map(|number| format!("c{number}")) {
-            assert!(matches!(create(harness, &id), CampaignReply::Made(_)), "{id}");
+            assert!(matches!(create(harness, &id), CampaignReply::Created(_)), "{id}");
             change(harness, &id, Change::End);
         }
     });
     assert_eq!(create(&mut harness, "new"), CampaignReply::TooManyStored);
 
     change(&mut harness, "c7", Change::TakeBack);
-    assert!(matches!(create(&mut harness, "new"), CampaignReply::Made(_)));
+    assert!(matches!(create(&mut harness, "new"), CampaignReply::Created(_)));
     assert!(harness.ledger.campaigns(&CampaignFilter::Brief(EngagementId::parse("c7").unwrap())).is_empty());
     assert_eq!(stored(&harness), ["u1 Completed 9"]);
 
     change(&mut harness, "nps", Change::TakeBack);
-    assert!(matches!(create(&mut harness, "newer"), CampaignReply::Made(_)));
+    assert!(matches!(create(&mut harness, "newer"), CampaignReply::Created(_)));
     assert!(stored(&harness).is_empty());
 }
 

@@ -81,7 +81,7 @@ fn edits_beyond_the_limits_keep_the_oldest_and_newest_layouts() {
                 let choices: Vec<Value> = (0..choice_count).map(|index| json!({"id": choice(edit, index), "text": "Topic"})).collect();
                 let questions = ["next", "last"].map(|id| json!({"id": id, "type": "one", "title": "Topic?", "choices": choices}));
                 let poll = json!({"kind": "survey", "questions": questions});
-                assert!(matches!(put(harness, spec("nps", &poll)), CampaignReply::Made(_) | CampaignReply::Changed(_)));
+                assert!(matches!(put(harness, spec("nps", &poll)), CampaignReply::Created(_) | CampaignReply::Changed(_)));
             }
         });
         let query = TargetingQuery::History(HistoryQuery::Layouts(1));
@@ -112,7 +112,7 @@ fn rule_version_8_limits_layouts_but_not_texts_and_drafts() {
 
     change(&mut harness, id(), Change::TakeBack);
     assert_eq!(revisions(&harness.ledger, 1).len(), REVISIONS_MAX);
-    assert!(matches!(put(&mut harness, with_button(LAYOUTS_MAX)), CampaignReply::Made(_)));
+    assert!(matches!(put(&mut harness, with_button(LAYOUTS_MAX)), CampaignReply::Created(_)));
     assert!(revisions(&harness.ledger, 1).is_empty());
 }
 
@@ -127,7 +127,7 @@ fn retried_edit_neither_fails_nor_overwrites_a_later_one() {
         change(&mut harness, id(), step);
     }
     harness.ledger = restored(&snapshot_chunks(&harness.ledger)).unwrap();
-    assert!(matches!(change(&mut harness, id(), create), CampaignReply::Made(campaign) if campaign.revision == 3));
+    assert!(matches!(change(&mut harness, id(), create), CampaignReply::Created(campaign) if campaign.revision == 3));
     assert!(matches!(change(&mut harness, id(), update), CampaignReply::Same(campaign) if campaign.revision == 3));
     assert_eq!(change(&mut harness, id(), edit(4, Precondition::Unchanged(vec![(1, 1)]))), CampaignReply::PreconditionFailed);
 }

@@ -9,7 +9,7 @@
 //! - Cluster: [`world`], [`machines`], [`host`], [`node`], [`fault_injector`], [`operator`].
 //! - Network: [`net`], [`message`], [`peers`], [`client_net`], [`pending`].
 //! - Users: [`users`], [`device`], [`device_state`], [`connection`], [`record`].
-//! - API workloads: [`publisher`], [`campaigns`], [`visitors`], [`survey`], [`triggers`], [`backups`], [`webhook`].
+//! - API workloads: [`publisher`], [`campaigns`], [`sign_ins`], [`survey`], [`triggers`], [`backups`], [`webhook`].
 //! - Workload helpers: [`context`], [`caller`], [`engagements`], [`posted_ack`], [`export`].
 //! - Checks: [`final_checks`], [`majority`], [`zone_spread`], [`coverage`], [`planted`].
 
@@ -53,7 +53,7 @@ mod time;
 mod trace;
 mod triggers;
 mod users;
-mod visitors;
+mod sign_ins;
 mod watchdog;
 mod webhook;
 mod world;

@@ -33,7 +33,7 @@ pub fn plant(planted: PlantedViolation, entries: &mut Vec<Entry>) {
 
 /// Finds the first confirm that settled a delivery, and offers that delivery on the user's next connection.
 fn offer_again(entries: &mut Vec<Entry>) -> bool {
-    // Visitors and respondents settle deliveries without an offer.
+    // Anonymous users and respondents settle deliveries without an offer.
     let was_offered = |key| entries.iter().any(|entry| matches!(entry.what, Event::Offer { .. }) && entry.what.key() == Some(key));
     let settling = entries.iter().enumerate().find_map(|(index, entry)| match &entry.what {
         Event::Confirm { key, state, .. } if is_settled(state) && was_offered(key) => Some((index, key.clone())),

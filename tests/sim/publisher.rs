@@ -213,7 +213,7 @@ impl Publisher {
             200 => {
                 let state = parse_json(&response)["state"].as_str().expect("the response has a state").to_owned();
                 coverage::count("taken_back");
-                self.context.record(Event::TakenBack { call, user, id, state });
+                self.context.record(Event::Withdrawn { call, user, id, state });
             }
             404 => coverage::count("take_back_unknown"),
             status => self.context.report_violation(format!("withdrawal {call} returned {status}")),

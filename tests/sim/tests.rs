@@ -94,7 +94,7 @@ fn posted_acks_record_their_node() {
             _ => {}
         }
     }
-    assert!(!posted_to.is_empty(), "no visitor posted an ack; hint: choose another seed");
+    assert!(!posted_to.is_empty(), "no anonymous user posted an ack; hint: choose another seed");
     assert!(posted_to.iter().all(|node| nodes.contains(node)), "acks were posted to {posted_to:?}, but the nodes are {nodes:?}");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }

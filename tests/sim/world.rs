@@ -34,11 +34,11 @@ use crate::net::Net;
 use crate::plan::Plan;
 use crate::planted::{self, PlantedViolation};
 use crate::publisher;
+use crate::sign_ins;
 use crate::survey;
 use crate::trace;
 use crate::triggers;
 use crate::users;
-use crate::visitors;
 use crate::webhook;
 
 /// The virtual time that each host runs per turn.
@@ -258,7 +258,7 @@ async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan) {
     let mut workloads = publisher::start(&context, seed ^ 0x7075_626c);
     let start_campaigns = if plan.has_experiment { experiment::start } else { campaigns::start };
     workloads.push(start_campaigns(&context, seed ^ 0x6361_6d70));
-    workloads.push(visitors::start(&context, seed ^ 0x7669_7369));
+    workloads.push(sign_ins::start(&context, seed ^ 0x7669_7369));
     if responses.has_survey {
         workloads.push(survey::start(&context, seed ^ 0x7375_7276));
     } else if seed % 2 == 1 {

@@ -13,7 +13,7 @@ fn secrets_are_generated_once() {
     let dir = tempfile::tempdir().unwrap();
     let mut first = config_in(dir.path());
     let path = first.node.data_dir.join(FILE_NAME);
-    assert_eq!(fill(&mut first).unwrap(), Origin::Made(path.clone()));
+    assert_eq!(fill(&mut first).unwrap(), Origin::Created(path.clone()));
     assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
     first.check().unwrap();
 
@@ -51,7 +51,7 @@ fn configured_secrets_override_the_file() {
     let mut config = config_in(dir.path());
     let jwt_secret = Secret::new("a configured token key of 34 bytes");
     config.auth.jwt_secret = Some(jwt_secret.clone());
-    assert!(matches!(fill(&mut config).unwrap(), Origin::Made(_)));
+    assert!(matches!(fill(&mut config).unwrap(), Origin::Created(_)));
     assert_eq!(config.auth.jwt_secret, Some(jwt_secret));
     assert_eq!(config.auth.api_keys.len(), 1);
 }
@@ -95,7 +95,7 @@ fn adopt_copies_secrets() {
     fill(&mut first).unwrap();
     let theirs = first.node.data_dir.join(FILE_NAME);
     let ours = second.node.data_dir.join(FILE_NAME);
-    assert_eq!(adopt(&second, &theirs).unwrap(), Origin::Made(ours.clone()));
+    assert_eq!(adopt(&second, &theirs).unwrap(), Origin::Created(ours.clone()));
     assert_eq!(adopt(&second, &theirs).unwrap(), Origin::Kept(ours.clone()), "adopting is idempotent");
     assert_eq!(fs::metadata(&ours).unwrap().permissions().mode() & 0o777, 0o600);
     fill(&mut second).unwrap();

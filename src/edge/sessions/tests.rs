@@ -121,7 +121,7 @@ async fn term_change_is_invisible_to_client() {
     until("the ack is confirmed", || outbox.kinds() == ["welcome", "offer", "confirm"]).await;
     until("the session re-attaches", || node.attaches().len() == 2).await;
     assert!(matches!(&node.attaches()[1].greeting, Greeting::Again { steps, .. } if steps.len() == 1));
-    node.registry.carry_out(vec![effect(connection(1), Action::CaughtUp)]);
+    node.registry.dispatch_effects(vec![effect(connection(1), Action::CaughtUp)]);
     until("the effect arrives", || outbox.kinds().len() == 4).await;
     assert!(node.detaches().is_empty() && outbox.close_code().is_none());
 }
@@ -132,12 +132,12 @@ async fn message_after_owner_lease_triggers_reattach() {
     let node = TestNode::new(offering());
     let (outbox, _) = node.welcomed().await;
     node.owners.valid_from(2);
-    node.registry.carry_out(vec![effect(connection(1), offer("b", Scope::User, 5))]);
+    node.registry.dispatch_effects(vec![effect(connection(1), offer("b", Scope::User, 5))]);
     until("the session re-attaches", || node.attaches().len() > 1).await;
     assert_eq!(outbox.kinds(), ["welcome", "offer"]);
     node.owners.valid_from(1);
     until("the attach succeeds", || {
-        node.registry.carry_out(vec![effect(connection(1), Action::CaughtUp)]);
+        node.registry.dispatch_effects(vec![effect(connection(1), Action::CaughtUp)]);
         outbox.kinds().len() > 2
     })
     .await;
@@ -213,7 +213,7 @@ async fn idle_sessions_reattach_in_turns() {
     let node = TestNode::new(FakeLedger::new(|command| Some(Ok(success(command)))));
     let sessions: Vec<_> = (1..=COUNT as u64 + 1).map(|number| node.connect(attach(&format!("d{number}"), number))).collect();
     until("all are welcomed", || sessions.iter().all(|(outbox, _)| outbox.kinds() == ["welcome"])).await;
-    node.registry.carry_out(vec![effect(connection(1), offer("a", Scope::User, 5))]);
+    node.registry.dispatch_effects(vec![effect(connection(1), offer("a", Scope::User, 5))]);
     until("one holds a delivery", || sessions[0].0.kinds().len() == 2).await;
 
     node.registry.disowned(SHARD);
@@ -448,7 +448,7 @@ async fn effects_before_attach_result_are_dropped() {
     }));
     node.receive(remote_hello(1));
     until("the attach is proposed", || node.ledger.held_count() == 1).await;
-    node.registry.carry_out(vec![effect(remote(1), Action::CaughtUp)]);
+    node.registry.dispatch_effects(vec![effect(remote(1), Action::CaughtUp)]);
     node.receive(remote_hello(2));
     until("the second attach is proposed", || node.ledger.held_count() == 2).await;
     for _ in 0..2 {
@@ -458,7 +458,7 @@ async fn effects_before_attach_result_are_dropped() {
     // The result of the first attempt is ignored.
     let welcome = node.next_sent().await;
     assert_eq!((welcome.attempt, welcome.items.len()), (attempt(2), 1));
-    node.registry.carry_out(vec![effect(remote(1), Action::CaughtUp)]);
+    node.registry.dispatch_effects(vec![effect(remote(1), Action::CaughtUp)]);
     assert_eq!(node.next_sent().await.items, [Item::Do(Action::CaughtUp)]);
 }
 
@@ -515,7 +515,7 @@ async fn lost_shard_releases_connections_and_callers() {
     node.registry.disowned(SHARD);
     assert_eq!(waiting.await, Err(CallError::Unavailable));
     node.registry.owned(SHARD, 2);
-    node.registry.carry_out(vec![effect(remote(1), Action::CaughtUp)]);
+    node.registry.dispatch_effects(vec![effect(remote(1), Action::CaughtUp)]);
     node.ledger.release(Err(ProposeError::Unknown));
     assert_eq!(proposed.await, Err(CallError::Unknown));
     // The connection belongs to an earlier epoch, so it gets neither effects nor a re-attach request.
@@ -533,7 +533,7 @@ async fn broken_link_loses_only_its_connections() {
     until("both are welcomed", || !outbox.kinds().is_empty() && !node.sent().is_empty()).await;
     node.registry.edge_lost(OTHER);
     until("the remote connection is detached", || node.detaches() == [(remote(1), Departure::Lost)]).await;
-    node.registry.carry_out(vec![effect(connection(1), Action::CaughtUp), effect(remote(1), Action::CaughtUp)]);
+    node.registry.dispatch_effects(vec![effect(connection(1), Action::CaughtUp), effect(remote(1), Action::CaughtUp)]);
     until("the local connection gets its effect", || outbox.kinds().len() == 2).await;
     assert!(node.sent().is_empty());
 }
@@ -545,7 +545,7 @@ async fn acks_racing_with_merge_are_applied() {
     let users: Arc<dyn Users> = node.registry.clone();
     node.registry.lead_to(&users);
     let (outbox, handle) = node.welcomed().await;
-    node.registry.carry_out(vec![effect(connection(1), Action::Close(CloseReason::Merged))]);
+    node.registry.dispatch_effects(vec![effect(connection(1), Action::Close(CloseReason::Merged))]);
     // The owner receives this ack after it has detached the connection.
     send_ack(&handle, "a");
     until("the connection closes", || outbox.close_code() == Some(4409)).await;
@@ -566,7 +566,7 @@ async fn missed_message_triggers_reattach_when_link_recovers() {
     node.receive(remote_hello(1));
     node.next_sent().await;
     node.peers.go_down();
-    node.registry.carry_out(vec![effect(remote(1), Action::CaughtUp)]);
+    node.registry.dispatch_effects(vec![effect(remote(1), Action::CaughtUp)]);
     until("the connection is detached", || node.detaches() == [(remote(1), Departure::Lost)]).await;
     node.peers.come_up();
     let to_edge = node.next_sent().await;

@@ -110,7 +110,7 @@ impl User {
         }
         let record = self.settled.of(id).filter(|record| is_blocking(context, record)).last()?;
         let done_at = is_done(record.state).then_some(record.times.settled_at);
-        Some(CurrentDelivery { arm: record.arm, window: record.window, is_seen: record.turn?.was_seen, done_at })
+        Some(CurrentDelivery { arm: record.arm, window: record.window, is_seen: record.campaign_delivery?.was_seen, done_at })
     }
 
     /// Returns the participations as items of a merge, which must follow the deliveries and records.

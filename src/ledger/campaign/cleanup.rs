@@ -97,5 +97,5 @@ impl User {
 }
 
 fn is_leftover(record: &Settled, campaigns: &Campaigns) -> bool {
-    record.turn.is_some_and(|turn| !turn.was_offered && !turn.was_seen && campaigns.is_gone(&record.id, turn.campaign_number))
+    record.campaign_delivery.is_some_and(|past| !past.was_offered && !past.was_seen && campaigns.is_gone(&record.id, past.campaign_number))
 }

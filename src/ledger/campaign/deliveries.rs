@@ -16,7 +16,7 @@ use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::user::context::{Context, OutcomeSubject};
 use crate::ledger::user::delivery::{Delivery, Ending};
 use crate::ledger::user::profile::Listing;
-use crate::ledger::user::settled::{Settled, Turn};
+use crate::ledger::user::settled::{CampaignDelivery, Settled};
 use crate::ledger::user::spread::Spread;
 use crate::ledger::user::state::User;
 
@@ -149,8 +149,9 @@ impl User {
         let is_void = |record: &Settled| version.postponed_campaign_redelivers() && campaigns.expired_prematurely(id, record, version);
         // A campaign delivery has its own window, so no carry applies.
         let is_over = |record: &Settled| {
-            let until = |turn: Turn| if turn.was_seen { campaigns.counts_until(record, version) } else { record.times.closes_at };
-            record.turn.is_some_and(|turn| until(turn) <= at)
+            let until =
+                |past: CampaignDelivery| if past.was_seen { campaigns.counts_until(record, version) } else { record.times.closes_at };
+            record.campaign_delivery.is_some_and(|past| until(past) <= at)
         };
         let is_blocking_campaign =
             |record: &Settled| campaigns.is_blocked_by(id, record) && !is_void(record) && !is_over(record) && !mutant!(CampaignAsksAgain);
@@ -165,7 +166,7 @@ impl User {
     fn remove_premature_record(&mut self, context: &mut Context<'_>, due: &Due) -> Option<bool> {
         let (id, version) = (due.content.id(), context.settings.version);
         let is_early = |record: &Settled| {
-            record.turn.is_some_and(|turn| due.content.campaign() == Some(turn.campaign_number))
+            record.campaign_delivery.is_some_and(|past| due.content.campaign() == Some(past.campaign_number))
                 && context.campaigns.expired_prematurely(&id, record, version)
         };
         let early = self.settled.of(&id).find(is_early)?;
@@ -173,7 +174,7 @@ impl User {
         if early.data.is_some_and(|data| data.is_target_missing) {
             context.campaigns.count(&due.content, |totals| totals.add_missing(early.step, -1));
         }
-        early.turn.map(|turn| turn.was_offered)
+        early.campaign_delivery.map(|past| past.was_offered)
     }
 
     /// Ends a control user's wait for a campaign.

@@ -166,7 +166,7 @@ impl Campaign {
     pub(super) fn active_goal(&self, at: LedgerTime) -> Option<&Goal> {
         let goal = self.spec().options.goal.as_ref().filter(|_| !self.spec().options.is_draft)?;
         let ended_at = match self.ended {
-            Some(CampaignEnd::TakenBack(_)) => return None,
+            Some(CampaignEnd::Deleted(_)) => return None,
             Some(CampaignEnd::Reached(ended_at) | CampaignEnd::Stopped(ended_at)) => Some(ended_at),
             None => self.spec().ends_at,
         };

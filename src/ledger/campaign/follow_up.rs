@@ -38,7 +38,8 @@ pub(crate) struct CampaignResult {
 impl CampaignResult {
     /// Returns `None` if the delivery was never offered, was reset, or belongs to an earlier campaign with the same ID.
     fn of(record: &Settled, campaign: &Campaign) -> Option<CampaignResult> {
-        let is_received = record.turn.is_none_or(|turn| turn.campaign_number == campaign.number && (turn.was_offered || turn.was_seen));
+        let is_received =
+            record.campaign_delivery.is_none_or(|past| past.campaign_number == campaign.number && (past.was_offered || past.was_seen));
         let is_reset = record.state == State::Withdrawn && record.reason == Some(Reason::Reset);
         (is_received && !is_reset).then(|| CampaignResult { state: record.state, at: record.times.settled_at, answers: Vec::new() })
     }

@@ -137,7 +137,8 @@ impl Reached {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Campaign {
     /// The publisher's settings.
-    pub wanted: CampaignSpec,
+    #[serde(rename = "wanted")]
+    pub spec: CampaignSpec,
     /// The internal identity, unique within the cluster and never reused.
     pub number: u64,
     /// The version of the whole campaign. The copy with the highest edition wins.
@@ -157,7 +158,8 @@ pub struct Campaign {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CampaignEnd {
     /// The publisher deleted it.
-    TakenBack(LedgerTime),
+    #[serde(rename = "TakenBack")]
+    Deleted(LedgerTime),
     /// It reached a `stop_after` count. Users who were already offered it may finish.
     Reached(LedgerTime),
     /// The publisher ended it. Its open deliveries are withdrawn, and its results are kept.
@@ -179,7 +181,7 @@ impl Campaign {
     /// The settings that the publisher supplied.
     #[must_use]
     pub fn spec(&self) -> &CampaignSpec {
-        &self.wanted
+        &self.spec
     }
 
     /// Returns the ID chosen by the publisher.
@@ -191,13 +193,13 @@ impl Campaign {
     /// Returns whether the campaign was deleted. Reusing its ID then creates a new campaign.
     #[must_use]
     pub fn is_taken_back(&self) -> bool {
-        matches!(self.ended, Some(CampaignEnd::TakenBack(_)))
+        matches!(self.ended, Some(CampaignEnd::Deleted(_)))
     }
 
     /// Returns whether the publisher ended or deleted the campaign. Both withdraw its deliveries and are final.
     #[must_use]
     pub fn is_withdrawn(&self) -> bool {
-        matches!(self.ended, Some(CampaignEnd::TakenBack(_) | CampaignEnd::Stopped(_)))
+        matches!(self.ended, Some(CampaignEnd::Deleted(_) | CampaignEnd::Stopped(_)))
     }
 
     /// Returns whether the engagement expects input: it waits for the user to finish it, and it is not a tour.
@@ -262,7 +264,7 @@ impl Campaign {
     #[must_use]
     pub fn without_payload(&self) -> Campaign {
         let engagement = Engagement { payload: Payload(bytes::Bytes::new()), ..self.spec().engagement.clone() };
-        Campaign { wanted: CampaignSpec { engagement, ..self.spec().clone() }, ..self.clone() }
+        Campaign { spec: CampaignSpec { engagement, ..self.spec().clone() }, ..self.clone() }
     }
 }
 
@@ -289,7 +291,8 @@ pub enum Change {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CampaignReply {
     /// The campaign was created. Its ID was unused or belonged to a withdrawn campaign.
-    Made(Arc<Campaign>),
+    #[serde(rename = "Made")]
+    Created(Arc<Campaign>),
     Changed(Arc<Campaign>),
     /// Nothing changed.
     Same(Arc<Campaign>),
@@ -361,8 +364,8 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
         (Some(before), change) => (before, change),
         (None, Change::Put(spec) | Change::Replace(spec)) if is_late(&spec) => return CampaignReply::Late,
         (None, Change::Put(spec) | Change::Replace(spec)) => {
-            return CampaignReply::Made(Arc::new(Campaign {
-                wanted: *spec,
+            return CampaignReply::Created(Arc::new(Campaign {
+                spec: *spec,
                 number: next_number,
                 edition: 1,
                 revision: 1,
@@ -386,7 +389,7 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
         Change::Put(spec) | Change::Replace(spec) if is_same(&spec) => return CampaignReply::Same(Arc::clone(before)),
         // The definition stays the same, but the next `again` is no longer a retry of the last one.
         Change::Put(spec) | Change::Replace(spec) if omits_again(&spec) => {
-            Campaign { wanted: CampaignSpec { again: false, ..before.spec().clone() }, ..next }
+            Campaign { spec: CampaignSpec { again: false, ..before.spec().clone() }, ..next }
         }
         Change::Put(_) | Change::Replace(_) if before.is_withdrawn() => return CampaignReply::Ended,
         Change::Put(spec) | Change::Replace(spec) if before.spec().options.is_draft && is_late(&spec) => return CampaignReply::Late,
@@ -405,7 +408,7 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
                 round: before.round + u32::from(spec.again),
                 // A changed `stop_after` may not have been reached yet, so the campaign reopens.
                 ended: before.ended.filter(|_| spec.stop_after == before.spec().stop_after),
-                wanted: CampaignSpec { engagement, options, ..*spec },
+                spec: CampaignSpec { engagement, options, ..*spec },
                 ..next
             }
         }
@@ -418,7 +421,7 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
         Change::Pause(is_paused) => Campaign { is_paused, ..next },
         Change::End if before.is_withdrawn() => return CampaignReply::Same(Arc::clone(before)),
         Change::End => Campaign { ended: Some(CampaignEnd::Stopped(at)), ..next },
-        Change::TakeBack => Campaign { ended: Some(CampaignEnd::TakenBack(at)), ..next },
+        Change::TakeBack => Campaign { ended: Some(CampaignEnd::Deleted(at)), ..next },
         Change::Reached { number, revision } => {
             if (number, revision) != (before.number, before.revision) || before.ended.is_some() {
                 return CampaignReply::Same(Arc::clone(before));

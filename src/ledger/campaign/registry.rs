@@ -149,14 +149,14 @@ impl Campaigns {
         let has_ended = before.is_some_and(|before| before.state(at) == CampaignState::Ended) && moment.version.limits_reopened_campaigns();
         let reply = changed(before, change, (moment, self.meta.last_campaign_number + 1));
         let begins = match &reply {
-            CampaignReply::Made(_) => true,
+            CampaignReply::Created(_) => true,
             CampaignReply::Changed(campaign) => has_ended && campaign.state(at) != CampaignState::Ended,
             _ => false,
         };
         if begins && self.running_count(at) >= RUNNING_MAX {
             return CampaignReply::Full;
         }
-        if let CampaignReply::Made(campaign) | CampaignReply::Changed(campaign) = &reply
+        if let CampaignReply::Created(campaign) | CampaignReply::Changed(campaign) = &reply
             && campaign.spec().targeting_bytes() > 0
             && self.iter().filter(|other| other.id() != id).chain([campaign]).map(|any| any.spec().targeting_bytes()).sum::<usize>()
                 > TARGETING_MAX_BYTES
@@ -164,7 +164,7 @@ impl Campaigns {
             return CampaignReply::TooLarge;
         }
         match &reply {
-            CampaignReply::Made(campaign) => {
+            CampaignReply::Created(campaign) => {
                 if !self.make_room(id, moment) {
                     return CampaignReply::TooManyStored;
                 }
@@ -429,9 +429,9 @@ impl Campaigns {
 
     /// Returns whether a record counts against the current campaign and round with this ID.
     pub fn is_blocked_by(&self, id: &EngagementId, record: &Settled) -> bool {
-        if let (Some(turn), Some(stored)) = (&record.turn, self.by_id.get(id)) {
+        if let (Some(past), Some(stored)) = (&record.campaign_delivery, self.by_id.get(id)) {
             let campaign = &stored.snapshot.campaign;
-            let is_current_round = turn.campaign_number == campaign.number && turn.round >= campaign.round;
+            let is_current_round = past.campaign_number == campaign.number && past.round >= campaign.round;
             return record.reason != Some(Reason::Reset) && (is_current_round || mutant!(FormerTurnCounts));
         }
         let round_boundary = self.by_id.get(id).map(|stored| stored.snapshot.round_boundary).unwrap_or_default();
@@ -445,9 +445,9 @@ impl Campaigns {
     pub fn expired_prematurely(&self, id: &EngagementId, record: &Settled, version: Version) -> bool {
         let starts_at = self.by_id.get(id).and_then(|stored| stored.snapshot.campaign.spec().starts_at);
         let is_early = starts_at.is_some_and(|starts_at| record.times.settled_at < starts_at);
-        let was_premature = match record.turn.filter(|_| version.tracks_campaign_turns()) {
-            Some(turn) => !turn.was_seen && (is_early || turn.is_cut_off),
-            // Without a turn, the record does not store whether the delivery was seen.
+        let was_premature = match record.campaign_delivery.filter(|_| version.tracks_campaign_deliveries()) {
+            Some(past) => !past.was_seen && (is_early || past.is_cut_off),
+            // Without a `campaign_delivery`, the record does not store whether the delivery was seen.
             None => is_early,
         };
         record.state == State::Expired && was_premature
@@ -502,7 +502,7 @@ impl Campaigns {
             let CampaignSnapshot { campaign, totals, .. } = &stored.snapshot;
             let mut campaign = Arc::clone(campaign);
             if !matches!(which, CampaignFilter::Whole(_)) {
-                let spec = &mut Arc::make_mut(&mut campaign).wanted;
+                let spec = &mut Arc::make_mut(&mut campaign).spec;
                 spec.engagement.payload = stored.brief_payload.clone();
                 spec.options.variants.iter_mut().for_each(|variant| variant.payload = None);
             }

@@ -203,7 +203,7 @@ impl Ledger {
         if let (Some(edit), Some(before)) = (&edit, &before)
             && let Some(saved) = self.history.of(before.number).find(|saved| saved.edit == Some(edit.id))
         {
-            return if saved.revision == 1 { CampaignReply::Made(Arc::clone(before)) } else { CampaignReply::Same(Arc::clone(before)) };
+            return if saved.revision == 1 { CampaignReply::Created(Arc::clone(before)) } else { CampaignReply::Same(Arc::clone(before)) };
         }
         if edit.as_ref().is_some_and(|edit| !edit.precondition.holds(before.as_deref())) {
             return CampaignReply::PreconditionFailed;
@@ -215,7 +215,7 @@ impl Ledger {
             return CampaignReply::TooManyLayouts;
         }
         let reply = self.campaigns.change(id, change, self.moment());
-        if let CampaignReply::Made(campaign) | CampaignReply::Changed(campaign) = &reply {
+        if let CampaignReply::Created(campaign) | CampaignReply::Changed(campaign) = &reply {
             before.iter().for_each(|before| self.history.record(Revision::current(before)));
             let (author, edit) = edit.map(|edit| (edit.author, edit.id)).unzip();
             self.history.record(Revision { at: self.now, author, edit, ..Revision::current(campaign) });

@@ -95,7 +95,7 @@ impl Part {
             Moved::Participation { .. } | Moved::Settled(Settled { arm: Some(_), .. }) => Version::EXPERIMENTS,
             Moved::Targeting(targeting) => targeting.version(),
             Moved::Delivery(delivery) if delivery.was_snoozed || delivery.advanced_by != 0 => Version::EXTENDED_MERGE_PARTS,
-            Moved::Settled(record) if record.turn.is_some() => Version::EXTENDED_MERGE_PARTS,
+            Moved::Settled(record) if record.campaign_delivery.is_some() => Version::EXTENDED_MERGE_PARTS,
             _ => Version::MERGES,
         };
         self.items.iter().map(version_of).max().unwrap_or(Version::MERGES)
@@ -408,7 +408,9 @@ impl User {
             self.add_key_alias(context, &id, (own, window));
         } else if let Some(own) = self.blocking_record(context, &id, (record.scope, device_of(&record))) {
             let repeats = |record: &Settled| {
-                record.turn.is_some() && !record.times.is_forever() && context.settings.version.repeats_from_answer(record.state)
+                record.campaign_delivery.is_some()
+                    && !record.times.is_forever()
+                    && context.settings.version.repeats_from_answer(record.state)
             };
             let lasts_longer = match repeats(&record) && repeats(&own) {
                 true => record.times.settled_at > own.times.settled_at,

@@ -68,7 +68,8 @@ pub enum Command {
     /// Changes a campaign on the shard that decides campaign changes. Returns [`super::reply::Reply::Campaign`].
     ChangeCampaign { id: EngagementId, change: Change },
     /// Copies a changed campaign to one of the other shards. Returns [`super::reply::Reply::Done`].
-    BringCampaign(Arc<Campaign>),
+    #[serde(rename = "BringCampaign")]
+    CopyCampaign(Arc<Campaign>),
     /// Removes a campaign that was withdrawn long ago, if it still has this number. Returns
     /// [`super::reply::Reply::Done`].
     DropCampaign { id: EngagementId, number: u64 },
@@ -141,7 +142,7 @@ impl Command {
             | Command::Upgrade { .. }
             | Command::Reader { .. }
             | Command::ChangeCampaign { .. }
-            | Command::BringCampaign(_)
+            | Command::CopyCampaign(_)
             | Command::DropCampaign { .. }
             | Command::ResponseStore { .. }
             | Command::Audit(_)
@@ -229,7 +230,7 @@ impl Command {
             Command::ChangeCampaign { change: Change::Replace(spec), .. } => spec.version().max(Version::TARGETING),
             Command::ChangeCampaign { change: Change::Put(spec), .. } => spec.version(),
             Command::ChangeCampaign { change: Change::Edit(_), .. } => Version::REVISIONS,
-            Command::BringCampaign(campaign) => campaign.version(),
+            Command::CopyCampaign(campaign) => campaign.version(),
             Command::Reader { .. }
             | Command::Note { .. }
             | Command::ChangeCampaign { .. }

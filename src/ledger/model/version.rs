@@ -25,7 +25,7 @@ impl Version {
     pub const THIRD: Version = Version(3);
     /// Rule version 4: campaign edits apply to waiting deliveries, and withdrawals survive a merge.
     pub const FOURTH: Version = Version(4);
-    /// Rule version 5: campaign turns, progress that survives a merge, and a stricter size limit for outcomes.
+    /// Rule version 5: campaign deliveries, progress that survives a merge, and a stricter size limit for outcomes.
     pub const FIFTH: Version = Version(5);
     /// Rule version 6: merges handle device-scoped engagements per device, and a withdrawal waits for a merge.
     pub const SIXTH: Version = Version(6);
@@ -203,19 +203,19 @@ impl Version {
 
 // Rule version 5 and later.
 impl Version {
-    /// The first version that decodes campaign turns, snooze flags and device hashes in a merge part.
+    /// The first version that decodes campaign deliveries, snooze flags and device hashes in a merge part.
     pub(crate) const EXTENDED_MERGE_PARTS: Version = Version::FIFTH;
 
-    /// The first version whose snapshots store a user's `tags_issued_at` and `next_turn_at`.
+    /// The first version whose snapshots store a user's `tags_issued_at` and `next_repeat_at`.
     pub(crate) const EXTENDED_USER_SNAPSHOT: Version = Version::FIFTH;
 
-    /// Snapshots store a user's `tags_issued_at` and `next_turn_at`.
+    /// Snapshots store a user's `tags_issued_at` and `next_repeat_at`.
     pub(crate) fn has_extended_user_snapshot(self) -> bool {
         self >= Version::EXTENDED_USER_SNAPSHOT
     }
 
-    /// Settled records store their campaign turn, and whether the engagement had revisions.
-    pub(crate) fn tracks_campaign_turns(self) -> bool {
+    /// Settled records store their campaign delivery, and whether the engagement had revisions.
+    pub(crate) fn tracks_campaign_deliveries(self) -> bool {
         self >= Version::FIFTH
     }
 

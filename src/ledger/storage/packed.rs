@@ -8,7 +8,7 @@ use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::answers::SettledData;
-use crate::ledger::user::settled::{Settled, Times, Turn};
+use crate::ledger::user::settled::{CampaignDelivery, Settled, Times};
 
 /// An index into the user's table of device names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,9 +22,9 @@ const STATE_BITS: u8 = 0b0111;
 const DEVICE: u8 = 1 << 3;
 const MAY_BE_CARRIED: u8 = 1 << 4;
 const OF_CAMPAIGN: u8 = 1 << 5;
-/// The record ends with a campaign turn, then with facts about its data, if these bits are set.
+/// The record ends with a campaign delivery, then with facts about its data, if these bits are set.
 /// One further byte, if present, is the index of its variant.
-const TURN: u8 = 1 << 6;
+const CAMPAIGN_DELIVERY: u8 = 1 << 6;
 const DATA: u8 = 1 << 7;
 
 /// Maximum size of a record, because its length prefix is one byte.
@@ -53,15 +53,15 @@ impl Packed {
         let device = flag(record.scope == Scope::Device, DEVICE);
         let carried = flag(record.times.may_be_carried, MAY_BE_CARRIED);
         let campaign = flag(record.is_of_campaign, OF_CAMPAIGN);
-        let turn = flag(record.turn.is_some(), TURN);
+        let campaign_delivery = flag(record.campaign_delivery.is_some(), CAMPAIGN_DELIVERY);
         let data = flag(record.data.is_some(), DATA);
-        packed.put(&[state as u8 | device | carried | campaign | turn | data, reason as u8, record.step, record.steps]);
+        packed.put(&[state as u8 | device | carried | campaign | campaign_delivery | data, reason as u8, record.step, record.steps]);
         let Times { settled_at, closes_at, .. } = record.times;
         packed.put_number(settled_at.0);
         packed.put_number(zigzag(closes_at.0.wrapping_sub(settled_at.0)));
         packed.put_number(record.sequence);
         packed.put_number(name.map_or(0, |name| u64::from(name.0) + 1));
-        if let Some(Turn { campaign_number, round, was_offered, was_seen, is_cut_off }) = record.turn {
+        if let Some(CampaignDelivery { campaign_number, round, was_offered, was_seen, is_cut_off }) = record.campaign_delivery {
             packed.put_number(campaign_number);
             let marks = u64::from(was_offered) << 2 | u64::from(is_cut_off) << 1 | u64::from(was_seen);
             packed.put_number(u64::from(round) << 3 | marks);
@@ -152,7 +152,7 @@ impl<'a> Slot<'a> {
     /// Decodes the record, except for the device, which the caller looks up in the name table.
     pub fn record(self) -> Settled {
         let id = EngagementId::checked(std::str::from_utf8(self.id_bytes()).expect("invariant: an id is UTF-8"));
-        let (marks, Tail { times, sequence, turn, data, arm, .. }) = (self.marks(), self.tail());
+        let (marks, Tail { times, sequence, campaign_delivery, data, arm, .. }) = (self.marks(), self.tail());
         Settled {
             id,
             window: self.window(),
@@ -166,7 +166,7 @@ impl<'a> Slot<'a> {
             step: marks[2],
             steps: marks[3],
             is_of_campaign: marks[0] & OF_CAMPAIGN != 0,
-            turn,
+            campaign_delivery,
             data,
             arm,
         }
@@ -195,9 +195,9 @@ impl<'a> Slot<'a> {
         let (sequence, name) = (number(&mut rest), number(&mut rest));
         let may_be_carried = self.marks()[0] & MAY_BE_CARRIED != 0;
         let times = Times { settled_at: LedgerTime(settled_at), closes_at: LedgerTime(closes_at), may_be_carried };
-        let turn = (self.marks()[0] & TURN != 0).then(|| {
+        let campaign_delivery = (self.marks()[0] & CAMPAIGN_DELIVERY != 0).then(|| {
             let (campaign_number, round) = (number(&mut rest), number(&mut rest));
-            Turn {
+            CampaignDelivery {
                 campaign_number,
                 round: (round >> 3) as u32,
                 was_offered: round & 4 != 0,
@@ -215,7 +215,7 @@ impl<'a> Slot<'a> {
             }
         });
         let arm = rest.first().map(|index| Arm::at(usize::from(*index)));
-        Tail { times, sequence, name: name.checked_sub(1).map(|index| Name(index as u32)), turn, data, arm }
+        Tail { times, sequence, name: name.checked_sub(1).map(|index| Name(index as u32)), campaign_delivery, data, arm }
     }
 }
 
@@ -224,7 +224,7 @@ struct Tail {
     times: Times,
     sequence: u64,
     name: Option<Name>,
-    turn: Option<Turn>,
+    campaign_delivery: Option<CampaignDelivery>,
     data: Option<SettledData>,
     arm: Option<Arm>,
 }
@@ -270,7 +270,7 @@ mod tests {
                         steps: index as u8,
                         is_of_campaign: index % 2 == 1,
                         arm: (index % 2 == 1).then(|| Arm::at(index)),
-                        turn: (index % 2 == 1).then_some(Turn {
+                        campaign_delivery: (index % 2 == 1).then_some(CampaignDelivery {
                             campaign_number: closes_at,
                             round: u32::MAX,
                             was_offered: index > 0,
@@ -311,7 +311,7 @@ mod tests {
             steps: 1,
             is_of_campaign: false,
             arm: None,
-            turn: None,
+            campaign_delivery: None,
             data: None,
         };
         assert_eq!(Packed::of(&record, Some(Name(0))).as_bytes().len(), 50);

@@ -215,18 +215,18 @@ pub(crate) struct UserExtension<'a>(pub &'a User, pub Version);
 
 impl Serialize for UserExtension<'_> {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let User { reset_in, evaluated_change, profile, tags_issued_at, next_turn_at, participations, .. } = self.0;
+        let User { reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, participations, .. } = self.0;
         let reset_in = Some(*reset_in).filter(|window| *window != WindowId::default());
         match self.1 {
             version if version.uses_original_format() => serializer.serialize_unit(),
             version if !version.has_extended_user_snapshot() => (reset_in, evaluated_change, profile).serialize(serializer),
             version if version < Version::TARGETING => {
-                (reset_in, evaluated_change, profile, tags_issued_at, next_turn_at).serialize(serializer)
+                (reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at).serialize(serializer)
             }
             version if version < Version::EXPERIMENTS => {
-                (reset_in, evaluated_change, profile, tags_issued_at, next_turn_at, self.0.targeting()).serialize(serializer)
+                (reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, self.0.targeting()).serialize(serializer)
             }
-            _ => (reset_in, evaluated_change, profile, tags_issued_at, next_turn_at, self.0.targeting(), participations)
+            _ => (reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, self.0.targeting(), participations)
                 .serialize(serializer),
         }
     }
@@ -243,9 +243,9 @@ fn read_newer(bytes: &[u8], format: u16) -> postcard::Result<(DecodedUserExtensi
     }
     let ((reset_in, evaluated_change, profile), rest) = postcard::take_from_bytes(bytes)?;
     let is_extended = format >= format_of(Version::EXTENDED_USER_SNAPSHOT);
-    let ((tags_issued_at, next_turn_at), rest) = if is_extended { postcard::take_from_bytes(rest)? } else { (Default::default(), rest) };
+    let ((tags_issued_at, next_repeat_at), rest) = if is_extended { postcard::take_from_bytes(rest)? } else { (Default::default(), rest) };
     let (targeting, rest) = if format >= format_of(Version::TARGETING) { postcard::take_from_bytes(rest)? } else { (None, rest) };
-    Ok(((reset_in, evaluated_change, profile, tags_issued_at, next_turn_at, targeting, Participations::default()), rest))
+    Ok(((reset_in, evaluated_change, profile, tags_issued_at, next_repeat_at, targeting, Participations::default()), rest))
 }
 
 fn format_of(version: Version) -> u16 {
@@ -518,7 +518,7 @@ impl User {
     /// Sets the fields that are serialized separately, by [`UserExtension`].
     pub(crate) fn take_newer(&mut self, newer: DecodedUserExtension) {
         let (reset_in, targeting);
-        (reset_in, self.evaluated_change, self.profile, self.tags_issued_at, self.next_turn_at, targeting, self.participations) = newer;
+        (reset_in, self.evaluated_change, self.profile, self.tags_issued_at, self.next_repeat_at, targeting, self.participations) = newer;
         self.reset_in = reset_in.unwrap_or_default();
         if let Some(profile) = &mut self.profile {
             profile.targeting = targeting;

@@ -8,7 +8,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::context::{Context, OutcomeSubject};
 use super::delivery::Delivery;
-use super::settled::{Settled, Turn};
+use super::settled::{CampaignDelivery, Settled};
 use super::state::User;
 use crate::ledger::campaign::registry::Campaigns;
 use crate::ledger::model::command::Ack;
@@ -107,7 +107,8 @@ impl Settled {
     /// Returns whether late answers apply: the delivery was not completed or reset, and its campaign still exists.
     fn takes_late_answers(&self, campaigns: &Campaigns) -> bool {
         let campaign = campaigns.get(&self.id).filter(|campaign| !campaign.is_taken_back());
-        let has_campaign = campaign.is_some_and(|campaign| self.turn.is_none_or(|turn| turn.campaign_number == campaign.number));
+        let has_campaign =
+            campaign.is_some_and(|campaign| self.campaign_delivery.is_none_or(|past| past.campaign_number == campaign.number));
         self.state != State::Completed && self.reason != Some(Reason::Reset) && (has_campaign || !self.is_of_campaign)
     }
 }
@@ -131,11 +132,15 @@ impl User {
         );
         self.remove_record(context, &record);
         // The answer proves that the user saw the delivery, so a postponed or triggered campaign must not repeat it.
-        let turn = record.turn.map(|turn| Turn { was_seen: true, ..turn });
+        let campaign_delivery = record.campaign_delivery.map(|past| CampaignDelivery { was_seen: true, ..past });
         let is_target_missing = record.data.is_some_and(|data| data.is_target_missing);
-        let record = Settled { data: Some(SettledData { hash: hash_of(data), step, sent_revision, is_target_missing }), turn, ..record };
+        let record = Settled {
+            data: Some(SettledData { hash: hash_of(data), step, sent_revision, is_target_missing }),
+            campaign_delivery,
+            ..record
+        };
         self.remember(&record, context);
-        self.count_shown(context, turn.map(|turn| turn.campaign_number), record.arm);
+        self.count_shown(context, campaign_delivery.map(|past| past.campaign_number), record.arm);
         self.remember_answers(context.campaigns, &record, Some(data));
         record
     }

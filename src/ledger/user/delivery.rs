@@ -6,7 +6,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::answers::DataSource;
 use super::context::Context;
 use super::due::NEVER;
-use super::settled::{REVISED, Settled, Times, Turn};
+use super::settled::{CampaignDelivery, REVISED, Settled, Times};
 use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::model::command::{By, Key};
 use crate::ledger::model::effect::{Offer, PersonalValues, Resume};
@@ -451,24 +451,24 @@ impl Delivery {
     /// Returns the delivery's settled record.
     pub fn to_settled(&self, ending: &Ending, context: &Context<'_>) -> Settled {
         let is_seen = self.is_seen() || ending.state == State::Completed || ending.state == State::Dismissed;
-        let tracks_turns = context.settings.version.tracks_campaign_turns();
-        let has_revisions = tracks_turns && self.content.revision() > 0;
+        let tracks_deliveries = context.settings.version.tracks_campaign_deliveries();
+        let has_revisions = tracks_deliveries && self.content.revision() > 0;
         let is_missed = ending.reason == Some(Reason::WindowClosed) && !is_seen;
         let counts = if context.settings.version.carries_unseen_deliveries() { !is_missed } else { is_seen };
         let may_be_carried = !self.content.has_own_window() && counts;
-        let turn = self.content.campaign().filter(|_| tracks_turns);
+        let campaign_number = self.content.campaign().filter(|_| tracks_deliveries);
         let ends_with_campaign = ending.state == State::Expired
             && self.expires_at == self.closes_at
             && self.closes_at <= context.at
             && context.campaigns.ends_at(&self.content) == Some(self.closes_at);
-        let turn = turn.map(|campaign_number| Turn {
+        let campaign_delivery = campaign_number.map(|campaign_number| CampaignDelivery {
             campaign_number,
             round: context.campaigns.round_of(&self.content),
             was_offered: self.state > State::Queued,
             was_seen: is_seen,
             is_cut_off: ends_with_campaign || ending.state == State::Expired && context.campaigns.has_trigger(&self.content),
         });
-        let closes_at = match turn.and(self.content.window()) {
+        let closes_at = match campaign_delivery.and(self.content.window()) {
             _ if self.content.is_forever() => LedgerTime(u64::MAX),
             Some(window) if context.settings.version.repeats_from_answer(ending.state) => context.at.plus(window),
             Some(window) if self.was_snoozed && context.settings.version.snooze_delays_next_round() => {
@@ -493,7 +493,7 @@ impl Delivery {
             step: self.step,
             steps: self.content.steps(),
             is_of_campaign: self.is_of_campaign(),
-            turn,
+            campaign_delivery,
             data: (needs_data && context.settings.version.keeps_offline_answers()).then(|| self.settled_data()),
             arm: self.arm,
         }

@@ -37,7 +37,7 @@ impl User {
             }
         }
         self.report_unseen(context);
-        self.process_due_turns(at);
+        self.process_due_repeats(at);
         self.pass_triggers(context);
         if self.settled.forget_due().is_some_and(|due| due <= at) {
             self.keep_followed_results(context);
@@ -62,7 +62,7 @@ impl User {
         let counts = |record: &Settled| {
             record.is_of_campaign
                 && record.times.forget_at(context.settings.window_carry) <= context.at
-                && record.turn.is_none_or(|turn| turn.was_seen)
+                && record.campaign_delivery.is_none_or(|past| past.was_seen)
                 && counts_until(record) > context.at
                 && context.campaigns.is_blocked_by(&record.id, record)
         };
@@ -184,10 +184,10 @@ impl User {
         let unseen = self.replay.iter().map(|delivery| delivery.unseen_at).filter(|at| *at > LedgerTime(0));
         let spaced =
             self.replay.iter().filter(|delivery| delivery.content.spacing().is_some()).filter_map(|delivery| self.spaced_until(delivery));
-        let turn = Some(self.next_turn_at).filter(|turn_at| *turn_at > at && self.may_get_campaigns());
+        let repeat = Some(self.next_repeat_at).filter(|repeat_at| *repeat_at > at && self.may_get_campaigns());
         let profile = self.profile.as_ref().and_then(|profile| profile.next_due());
         let profile = profile.into_iter().chain(self.merge_wait_until(settings).filter(|until| *until > at));
-        let waits = waits.chain(turn).chain(unseen).chain(spaced.filter(|until| *until > at)).chain(profile);
+        let waits = waits.chain(repeat).chain(unseen).chain(spaced.filter(|until| *until > at)).chain(profile);
         leases.chain(expiries).chain(waits).chain(spreads).chain(window).chain(self.settled.forget_due()).min()
     }
 }

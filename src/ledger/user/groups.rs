@@ -10,7 +10,7 @@ use crate::ledger::storage::content::Content;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum GroupWait {
     /// Another engagement of the group is on screen.
-    Turn,
+    OnScreen,
     /// Another engagement of the group was shown too recently. The wait ends at this time.
     Spacing(LedgerTime),
 }
@@ -19,7 +19,7 @@ impl User {
     /// Returns why the delivery's group prevents an offer or a grant at `at`, if it does.
     pub fn group_wait(&self, delivery: &Delivery, at: LedgerTime) -> Option<GroupWait> {
         if self.is_group_on_screen(delivery) {
-            return Some(GroupWait::Turn);
+            return Some(GroupWait::OnScreen);
         }
         self.spaced_until(delivery).filter(|until| *until > at && !mutant!(SpacingIgnored)).map(GroupWait::Spacing)
     }

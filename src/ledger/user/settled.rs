@@ -37,7 +37,7 @@ pub(crate) struct Settled {
     pub is_of_campaign: bool,
     /// `None` for a direct publish, or if the delivery settled before rule version 5.
     #[serde(default)]
-    pub turn: Option<Turn>,
+    pub campaign_delivery: Option<CampaignDelivery>,
     /// `None` for a test, a completion without data, or if the delivery settled before rule version 8.
     #[serde(default)]
     pub data: Option<SettledData>,
@@ -50,13 +50,13 @@ impl_extensible!(
     released: 11,
     first: &'de str,
     as_released: |record| !record.is_of_campaign && record.data.is_none() && record.arm.is_none(),
-    until 12: |record| record.turn.is_none() && record.data.is_none() && record.arm.is_none(),
+    until 12: |record| record.campaign_delivery.is_none() && record.data.is_none() && record.arm.is_none(),
     until 13: |record| record.data.is_none() && record.arm.is_none()
 );
 
-/// A turn: one delivery of a campaign to one user.
+/// The details of one settled delivery of a campaign to one user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Turn {
+pub(crate) struct CampaignDelivery {
     pub campaign_number: u64,
     /// The campaign's round when the delivery settled.
     pub round: u32,

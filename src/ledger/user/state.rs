@@ -53,7 +53,7 @@ pub(crate) struct User {
     /// When campaigns are next evaluated, or 0. By then the window of a settled delivery closes, so that its campaign
     /// may repeat, or the audience of an unseen delivery changes with time.
     #[serde(skip)]
-    pub next_turn_at: LedgerTime,
+    pub next_repeat_at: LedgerTime,
     #[serde(skip)]
     pub participations: Participations,
     /// The next due time, as stored in the shard's expiry index. Recomputed only when the user is processed.
@@ -372,29 +372,29 @@ impl User {
     /// Stores the record of a settled delivery.
     pub fn remember(&mut self, record: &Settled, context: &Context<'_>) {
         self.settled.insert(record, context.settings.window_carry);
-        self.schedule_next_turn(record, context.at);
+        self.schedule_repeat(record, context.at);
     }
 
-    fn schedule_next_turn(&mut self, record: &Settled, at: LedgerTime) {
-        if record.turn.is_some() && !record.times.is_forever() && record.times.closes_at > at {
+    fn schedule_repeat(&mut self, record: &Settled, at: LedgerTime) {
+        if record.campaign_delivery.is_some() && !record.times.is_forever() && record.times.closes_at > at {
             self.evaluate_campaigns_at(record.times.closes_at);
         }
     }
 
     /// Schedules an evaluation of the campaigns, unless an earlier one is scheduled.
     pub fn evaluate_campaigns_at(&mut self, at: LedgerTime) {
-        self.next_turn_at = if self.next_turn_at > LedgerTime(0) { self.next_turn_at.min(at) } else { at };
+        self.next_repeat_at = if self.next_repeat_at > LedgerTime(0) { self.next_repeat_at.min(at) } else { at };
     }
 
-    /// Re-evaluates campaigns once `next_turn_at` has passed.
-    pub fn process_due_turns(&mut self, at: LedgerTime) {
-        if self.next_turn_at == LedgerTime(0) || self.next_turn_at > at {
+    /// Re-evaluates campaigns once `next_repeat_at` has passed.
+    pub fn process_due_repeats(&mut self, at: LedgerTime) {
+        if self.next_repeat_at == LedgerTime(0) || self.next_repeat_at > at {
             return;
         }
         self.evaluated_change = 0;
-        self.next_turn_at = LedgerTime(0);
-        let turns: Vec<Settled> = self.settled.iter().filter(|record| record.turn.is_some()).collect();
-        turns.iter().for_each(|record| self.schedule_next_turn(record, at));
+        self.next_repeat_at = LedgerTime(0);
+        let records: Vec<Settled> = self.settled.iter().filter(|record| record.campaign_delivery.is_some()).collect();
+        records.iter().for_each(|record| self.schedule_repeat(record, at));
     }
 
     /// Notifies the holders and reports the outcome of a delivery that is not in the replay buffer. Stores no record.

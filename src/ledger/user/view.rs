@@ -78,7 +78,7 @@ impl User {
             return Some(if delivery.offers == 0 { Waits::NotBefore(until) } else { Waits::Snooze(until) });
         }
         self.group_wait(delivery, at).map(|wait| match wait {
-            GroupWait::Turn => Waits::Group,
+            GroupWait::OnScreen => Waits::Group,
             GroupWait::Spacing(until) => Waits::Spacing(until),
         })
     }
@@ -86,7 +86,7 @@ impl User {
 
 fn settled_view(record: Settled, campaigns: &Campaigns) -> DeliveryView {
     // A later campaign with the same ID has other variants.
-    let variant = record.turn.and_then(|turn| campaigns.by_number(turn.campaign_number)?.variant(record.arm));
+    let variant = record.campaign_delivery.and_then(|past| campaigns.by_number(past.campaign_number)?.variant(record.arm));
     DeliveryView {
         sequence: record.sequence,
         id: record.id,

@@ -369,11 +369,11 @@ async fn timer_effects_reach_connected_devices() {
     tokio::time::pause();
     let node = TestNode::new(FakeLedger::accepting_all());
     let expired = || Action::Withdraw { id: engagement("a"), window: window("w1"), reason: WithdrawReason::Expired, at: LedgerTime(1) };
-    node.registry.carry_out(vec![effect(connection(1), expired())]);
+    node.registry.dispatch_effects(vec![effect(connection(1), expired())]);
     assert_eq!(node.registry.actor_count(), 0);
     let (outbox, handle) = node.connect(attach("phone", 1));
     until("the welcome arrives", || outbox.kinds().len() == 1).await;
-    node.registry.carry_out(vec![
+    node.registry.dispatch_effects(vec![
         effect(connection(1), expired()),
         effect(connection(9), expired()),
         effect(connection(1), Action::CaughtUp),

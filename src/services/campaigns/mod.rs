@@ -126,8 +126,8 @@ fn restriction_of(fixed: Fixed) -> &'static str {
 /// Whether a change created the campaign or found an existing one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PutOutcome {
-    Made,
-    There,
+    Created,
+    Existing,
 }
 
 /// Dependencies of [`Campaigns`].
@@ -203,8 +203,8 @@ impl Campaigns {
         }
         let Reply::Campaign(reply) = reply else { return Err(CallError::Unknown.into()) };
         Err(match reply {
-            CampaignReply::Made(campaign) => return Ok((PutOutcome::Made, campaign)),
-            CampaignReply::Changed(campaign) | CampaignReply::Same(campaign) => return Ok((PutOutcome::There, campaign)),
+            CampaignReply::Created(campaign) => return Ok((PutOutcome::Created, campaign)),
+            CampaignReply::Changed(campaign) | CampaignReply::Same(campaign) => return Ok((PutOutcome::Existing, campaign)),
             CampaignReply::Unknown => CampaignError::NotFound,
             CampaignReply::Ended => CampaignError::Ended,
             CampaignReply::Fixed(fixed) => CampaignError::Fixed(fixed),
@@ -226,7 +226,7 @@ impl Campaigns {
     }
 
     async fn replicate(&self, campaign: &Arc<Campaign>) -> Result<(), CallError> {
-        let others = self.other_shards().map(|shard| self.parts.users.call_shard(shard, Command::BringCampaign(Arc::clone(campaign))));
+        let others = self.other_shards().map(|shard| self.parts.users.call_shard(shard, Command::CopyCampaign(Arc::clone(campaign))));
         try_join_all(others).await.map(drop)
     }
 
@@ -368,7 +368,7 @@ impl Campaigns {
             for CampaignView { campaign, .. } in full_views {
                 info!(campaign = id.as_str(), shard = shard.0, "completing interrupted campaign change");
                 // Failures are retried at the next check.
-                self.parts.users.call_shard(shard, Command::BringCampaign(campaign)).await.ok();
+                self.parts.users.call_shard(shard, Command::CopyCampaign(campaign)).await.ok();
             }
         }
         for (id, (number, _)) in known.iter().filter(|(id, _)| !desired.contains_key(*id)) {
@@ -395,7 +395,7 @@ impl Campaigns {
     async fn drop_deleted(&self, home: &[CampaignView], keep: Millis) {
         let at = now();
         for CampaignView { campaign, .. } in home {
-            if let Some(CampaignEnd::TakenBack(ended_at)) = campaign.ended
+            if let Some(CampaignEnd::Deleted(ended_at)) = campaign.ended
                 && ended_at.plus(keep) <= at
             {
                 let command = Command::DropCampaign { id: campaign.id().clone(), number: campaign.number };

@@ -45,7 +45,7 @@ impl NewestCampaigns {
             move |campaign: &Campaign| campaign.number > last_number || first.is_some_and(|first| first.contains_key(campaign.id()));
         self.ranks.iter().map(move |ranks| {
             let newer = self.newest.values().filter(|campaign| is_current(campaign) && ranks.get(campaign.id()) != Some(&rank(campaign)));
-            newer.map(|campaign| Command::BringCampaign(Arc::clone(campaign))).collect()
+            newer.map(|campaign| Command::CopyCampaign(Arc::clone(campaign))).collect()
         })
     }
 }

@@ -541,7 +541,7 @@ impl Proposer {
         for (command, waiter) in batch.commands.iter().zip(waiters) {
             let applied = ledger.apply(command.clone(), batch.at);
             match waiter {
-                Waiter::Caller(_) if mutant!(OfferWithoutCommit) => self.carry_out(applied.effects),
+                Waiter::Caller(_) if mutant!(OfferWithoutCommit) => self.dispatch_effects(applied.effects),
                 Waiter::Caller(done) => std::mem::replace(done, Box::new(|_| ()))(Ok(applied)),
                 Waiter::Advance(_) | Waiter::RenewLeases { .. } | Waiter::Upgrade { .. } | Waiter::Takeover { .. } => {}
             }
@@ -556,7 +556,7 @@ impl Proposer {
                     self.pace.finish(effects.len());
                     // Discard the effects if ownership was lost, because the connections were lost with it.
                     if matches!(stage, Stage::Serving { .. }) {
-                        self.carry_out(effects);
+                        self.dispatch_effects(effects);
                         for reader in readers {
                             // The reader may have timed out.
                             reader.send(()).ok();
@@ -567,7 +567,7 @@ impl Proposer {
                 (OwnResult::LeasesRenewed { jump, effects }, stage) => {
                     self.jumps.renewed = self.jumps.renewed.max(jump);
                     if matches!(stage, Stage::Serving { .. }) {
-                        self.carry_out(effects);
+                        self.dispatch_effects(effects);
                     }
                 }
                 (OwnResult::Upgraded { version }, _) => self.record_upgrade(version),
@@ -583,9 +583,9 @@ impl Proposer {
         }
     }
 
-    fn carry_out(&self, effects: Vec<Effect>) {
+    fn dispatch_effects(&self, effects: Vec<Effect>) {
         if !effects.is_empty() {
-            self.parts.effects.carry_out(effects);
+            self.parts.effects.dispatch_effects(effects);
         }
     }
 
@@ -600,7 +600,7 @@ impl Proposer {
         // All entries from earlier leaders are now applied.
         self.resume_ledger_time();
         self.parts.effects.owned(shard, term);
-        self.carry_out(effects);
+        self.dispatch_effects(effects);
         self.parts.serving.send_replace(Some(leadership));
         self.notify_ownership_changed();
         // At startup all shards become owned together, and one summary line covers them.

@@ -37,7 +37,7 @@ pub enum OwnershipEvent {
 pub struct EffectRecorder(pub Mutex<Vec<OwnershipEvent>>);
 
 impl EffectSink for EffectRecorder {
-    fn carry_out(&self, _effects: Vec<Effect>) {
+    fn dispatch_effects(&self, _effects: Vec<Effect>) {
         self.0.lock().unwrap().push(OwnershipEvent::Effects);
     }
     fn owned(&self, shard: ShardId, term: u64) {

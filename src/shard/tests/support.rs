@@ -30,7 +30,7 @@ const DEADLINE: Duration = Duration::from_secs(120);
 pub struct EffectLog(pub Mutex<Vec<Effect>>);
 
 impl EffectSink for EffectLog {
-    fn carry_out(&self, effects: Vec<Effect>) {
+    fn dispatch_effects(&self, effects: Vec<Effect>) {
         self.0.lock().unwrap().extend(effects);
     }
     fn owned(&self, _shard: ShardId, _term: u64) {}

@@ -159,12 +159,12 @@ impl SimulatedUser {
             })
             .await?;
         for what in actions {
-            self.carry_out(what, socket).await?;
+            self.perform(what, socket).await?;
         }
         Ok(is_caught_up)
     }
 
-    async fn carry_out(&mut self, what: Action, socket: &Socket) -> io::Result<()> {
+    async fn perform(&mut self, what: Action, socket: &Socket) -> io::Result<()> {
         match what {
             Action::Ack { number, window } => {
                 if let Some(intended) = self.begun.borrow().get(&number) {

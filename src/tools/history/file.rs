@@ -139,7 +139,7 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Unanswered { call, .. }
         | Event::GaveUp { call, .. }
         | Event::TakeBack { call, .. }
-        | Event::TakenBack { call, .. } => call,
+        | Event::Withdrawn { call, .. } => call,
         Event::Hello { session, .. }
         | Event::Welcome { session, .. }
         | Event::CaughtUp { session }

@@ -195,7 +195,8 @@ pub enum Event {
         user: String,
         id: String,
     },
-    TakenBack {
+    #[serde(rename = "taken_back")]
+    Withdrawn {
         call: u64,
         user: String,
         id: String,
@@ -386,7 +387,7 @@ impl Event {
             Event::Unanswered { .. } => "unanswered",
             Event::GaveUp { .. } => "gave_up",
             Event::TakeBack { .. } => "take_back",
-            Event::TakenBack { .. } => "taken_back",
+            Event::Withdrawn { .. } => "taken_back",
             Event::Hello { .. } => "hello",
             Event::Welcome { .. } => "welcome",
             Event::CaughtUp { .. } => "caught_up",

@@ -133,7 +133,7 @@ pub fn call_of(what: &Event) -> Option<u64> {
         | Event::Unanswered { call, .. }
         | Event::GaveUp { call, .. }
         | Event::TakeBack { call, .. }
-        | Event::TakenBack { call, .. } => Some(*call),
+        | Event::Withdrawn { call, .. } => Some(*call),
         _ => None,
     }
 }

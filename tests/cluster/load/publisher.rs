@@ -116,7 +116,7 @@ impl Publisher {
         let response = self.call(call, |api| api.request(Method::DELETE, &path)).await;
         if let Some(response) = response.filter(|response| response.status == 200) {
             let state = response.json()["state"].as_str().expect("a state").to_owned();
-            self.shared.history.note(Event::TakenBack { call, user, id, state });
+            self.shared.history.note(Event::Withdrawn { call, user, id, state });
         }
     }
 

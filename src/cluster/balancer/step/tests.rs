@@ -23,7 +23,7 @@ impl Model {
         Model { leader: N(leader), members: GroupMembers { term: 1, voters: ids(voters), lags, ..GroupMembers::default() } }
     }
 
-    fn carry_out(&mut self, step: Step) {
+    fn apply_step(&mut self, step: Step) {
         let GroupMembers { voters, learners, lags, .. } = &mut self.members;
         match step {
             Step::AddLearner { node, .. } => {
@@ -57,7 +57,7 @@ impl Model {
                 NextAction::Wait => self.members.lags.values_mut().for_each(|lag| *lag = 0),
                 NextAction::Do(step) => {
                     steps.push(step.clone());
-                    self.carry_out(step);
+                    self.apply_step(step);
                 }
             }
         }

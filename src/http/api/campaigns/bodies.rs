@@ -289,7 +289,7 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
     let (spec, now) = (campaign.spec(), LedgerTime(clock::cluster_ms()));
     let state = campaign.state(now);
     let ended_by = match campaign.ended {
-        Some(CampaignEnd::TakenBack(_) | CampaignEnd::Stopped(_)) => Some("publisher"),
+        Some(CampaignEnd::Deleted(_) | CampaignEnd::Stopped(_)) => Some("publisher"),
         Some(CampaignEnd::Reached(_)) => Some("stop_after"),
         None => (state == CampaignState::Ended).then_some("ends_at"),
     };
@@ -319,7 +319,7 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         stop_after: stop_after(spec),
         ended_by,
         created_at: campaign.created_at.0,
-        deleted_at: if let Some(CampaignEnd::TakenBack(at)) = campaign.ended { Some(at.0) } else { None },
+        deleted_at: if let Some(CampaignEnd::Deleted(at)) = campaign.ended { Some(at.0) } else { None },
         blocked_by,
         responses: storage.responses_of(&campaign),
         totals: totals.into(),

@@ -84,8 +84,8 @@ pub async fn put(
         Run::Dry => campaigns.try_change(&id, change).await.map_err(|error| to_problem(&api, error).with("dry_run", true))?,
     };
     let (status, action) = match outcome {
-        PutOutcome::Made => (StatusCode::CREATED, "campaign.create"),
-        PutOutcome::There => (StatusCode::OK, if is_launch { "campaign.launch" } else { "campaign.update" }),
+        PutOutcome::Created => (StatusCode::CREATED, "campaign.create"),
+        PutOutcome::Existing => (StatusCode::OK, if is_launch { "campaign.launch" } else { "campaign.update" }),
     };
     audit::set_action(&request, action);
     let mut response = HttpResponse::build(status);

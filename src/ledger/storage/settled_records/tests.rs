@@ -5,7 +5,7 @@ use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::WindowId;
 use crate::ledger::model::reply::State;
 use crate::ledger::user::answers::SettledData;
-use crate::ledger::user::settled::{Times, Turn};
+use crate::ledger::user::settled::{CampaignDelivery, Times};
 
 const CARRY: Millis = Millis(100);
 
@@ -25,7 +25,7 @@ fn record(number: u64, settled_at: u64) -> Settled {
         steps: 1,
         arm: None,
         is_of_campaign: number.is_multiple_of(5),
-        turn: number.is_multiple_of(5).then_some(Turn {
+        campaign_delivery: number.is_multiple_of(5).then_some(CampaignDelivery {
             campaign_number: number,
             round: 1,
             was_offered: true,

@@ -42,7 +42,7 @@ fn settled_user(number: u64) -> User {
         steps: 1,
         arm: None,
         is_of_campaign: true,
-        turn: None,
+        campaign_delivery: None,
         data: None,
     };
     user.settled.insert(&record, CARRY);

@@ -51,7 +51,7 @@ pub fn with_final_ids(entries: &[Entry]) -> Option<Vec<Entry>> {
 /// Returns the user IDs in an entry.
 fn users(what: &mut Event) -> Vec<&mut String> {
     match what {
-        Event::Publish(Publish { user, .. }) | Event::TakeBack { user, .. } | Event::TakenBack { user, .. } | Event::Merge { user, .. } => {
+        Event::Publish(Publish { user, .. }) | Event::TakeBack { user, .. } | Event::Withdrawn { user, .. } | Event::Merge { user, .. } => {
             vec![user]
         }
         Event::Track { user, .. } | Event::Tracked { user, .. } | Event::Variant { user, .. } => vec![user],

@@ -54,7 +54,7 @@ fn offered_later(facts: &Facts<'_>, name: &Name<'_>, withdrawal: &Call<'_>, answ
 
 /// Compares the state in the response with the outcome feed, if the withdrawal can refer to only one delivery.
 fn wrong_state(facts: &Facts<'_>, name: &Name<'_>, answered: usize) -> Option<Violation> {
-    let Entry { t, what: Event::TakenBack { call, state, .. }, .. } = &facts.entries[answered] else { return None };
+    let Entry { t, what: Event::Withdrawn { call, state, .. }, .. } = &facts.entries[answered] else { return None };
     let report = |text: String| Some(Violation::new("G10", *t, text));
     if !is_settled(state) {
         return report(format!("call {call} withdrew {}/{}, but the response reported the unsettled state {state}", name.user, name.id));

@@ -191,7 +191,7 @@ impl Sample {
 
     pub fn taken_back(self, call: u64, state: &str) -> Sample {
         let (user, id) = ("u".to_owned(), "x".to_owned());
-        self.then(Event::TakeBack { call, user: user.clone(), id: id.clone() }).then(Event::TakenBack {
+        self.then(Event::TakeBack { call, user: user.clone(), id: id.clone() }).then(Event::Withdrawn {
             call,
             user,
             id,

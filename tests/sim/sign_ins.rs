@@ -1,5 +1,5 @@
-//! Simulates anonymous visitors who sign in. Their completed engagements must count for the signed-in user, and their
-//! open ones must continue, even if a fault interrupts the merge. Visitors ack over HTTP, like a page without a
+//! Simulates anonymous users who sign in. Their completed engagements must count for the signed-in user, and their
+//! open ones must continue, even if a fault interrupts the merge. They ack over HTTP, like a page without a
 //! connection.
 
 use engage::tools::history::key::Key;
@@ -15,10 +15,10 @@ use crate::context::{Context, sleep_ms};
 use crate::coverage;
 use crate::posted_ack::PostedAck;
 
-const VISITORS_MAX: u32 = 2;
+const SIGN_INS_MAX: u32 = 2;
 const ENGAGEMENTS_MAX: u32 = 3;
 const FOREVER_MS: u64 = 366 * 24 * 3_600_000;
-/// The delay between two actions of a visitor.
+/// The delay between two actions of a user.
 const BETWEEN_ACTIONS_MS: std::ops::Range<u64> = 200..4_000;
 /// The delay before a failed merge is first retried.
 const MERGE_RETRY_DELAY_MS: std::ops::Range<u64> = 0..10_000;
@@ -26,7 +26,7 @@ const MERGE_RETRY_DELAY_MS: std::ops::Range<u64> = 0..10_000;
 const RETRY_DELAY_MS: std::ops::Range<u64> = 50..1_000;
 
 /// A user who starts as `anonymous_id` and signs in as `user_id`.
-struct Visitor {
+struct AnonymousUser {
     context: Context,
     caller: Caller,
     rng: StdRng,
@@ -34,21 +34,23 @@ struct Visitor {
     user_id: String,
 }
 
-/// Starts a task that runs a few visitors in sequence. It ends after the active phase.
+/// Starts a task that runs a few anonymous users in sequence. It ends after the active phase.
 pub fn start(context: &Context, seed: u64) -> JoinHandle<()> {
     let (mut rng, context) = (StdRng::seed_from_u64(seed), context.clone());
     tokio::task::spawn_local(async move {
-        for number in 1..=rng.random_range(0..=VISITORS_MAX) {
+        for number in 1..=rng.random_range(0..=SIGN_INS_MAX) {
             let users = context.users();
             let user_id = users[rng.random_range(0..users.len())].clone();
             let caller = Caller::new(context.clone(), StdRng::seed_from_u64(rng.random()));
-            let visitor_rng = StdRng::seed_from_u64(rng.random());
-            Visitor { context: context.clone(), caller, rng: visitor_rng, anonymous_id: format!("visitor-{number}"), user_id }.run().await;
+            let user_rng = StdRng::seed_from_u64(rng.random());
+            AnonymousUser { context: context.clone(), caller, rng: user_rng, anonymous_id: format!("visitor-{number}"), user_id }
+                .run()
+                .await;
         }
     })
 }
 
-impl Visitor {
+impl AnonymousUser {
     async fn run(&mut self) {
         self.context.record(Event::Merge { user: self.user_id.clone(), from: self.anonymous_id.clone() });
         let mut published = Vec::new();
