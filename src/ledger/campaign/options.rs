@@ -15,7 +15,7 @@ use crate::ledger::targeting::trigger::Trigger;
 /// A rollout to all users, in hundredths of a percent.
 pub const ROLLOUT_ALL: u16 = 10_000;
 
-/// Optional campaign settings.
+/// Optional campaign settings. CONTRIBUTING.md lists the steps for adding one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct CampaignOptions {
@@ -39,11 +39,22 @@ pub struct CampaignOptions {
     #[serde(default)]
     pub personalize: Vec<String>,
 }
-impl_extensible!(CampaignOptions, released: 0, first: u64, as_released: |_| false, until 5: CampaignOptions::fits_5_fields);
+impl_extensible!(
+    CampaignOptions, released: 0, first: u64, as_released: |_| false,
+    until 5: |options| options.version() <= Version::TARGETING
+);
 
 impl CampaignOptions {
-    fn fits_5_fields(&self) -> bool {
-        self.variants.is_empty() && self.goal.is_none() && self.remember.is_empty() && self.personalize.is_empty()
+    /// Returns the lowest rule version that has every field in use. It also decides how many fields are stored.
+    fn version(&self) -> Version {
+        let CampaignOptions { name, is_draft, rollout, trigger, record, variants, goal, remember, personalize } = self;
+        if !variants.is_empty() || goal.is_some() || !remember.is_empty() || !personalize.is_empty() {
+            Version::EXPERIMENTS
+        } else if name.is_some() || *is_draft || rollout.is_some() || trigger.is_some() || !record.is_empty() {
+            Version::TARGETING
+        } else {
+            Version::EXTENDED_COMMANDS
+        }
     }
 }
 
@@ -51,9 +62,8 @@ impl CampaignSpec {
     /// Returns the lowest rule version that can decode the spec.
     #[must_use]
     pub fn version(&self) -> Version {
-        let is_extended = self.options != CampaignOptions::default() || matches!(self.audience, Audience::Match(_));
-        let version = self.engagement.version().max(if is_extended { Version::TARGETING } else { Version::EXTENDED_COMMANDS });
-        let version = if self.options.fits_5_fields() { version } else { version.max(Version::EXPERIMENTS) };
+        let audience = if matches!(self.audience, Audience::Match(_)) { Version::TARGETING } else { Version::EXTENDED_COMMANDS };
+        let version = self.engagement.version().max(self.options.version()).max(audience);
         self.conditions().map(Condition::version).fold(version, Version::max)
     }
 
@@ -76,7 +86,7 @@ impl CampaignSpec {
     /// Returns the size of the conditions and of the names in the options.
     #[must_use]
     pub fn targeting_bytes(&self) -> usize {
-        let CampaignOptions { name, record, remember, personalize, variants, .. } = &self.options;
+        let CampaignOptions { name, is_draft: _, rollout: _, trigger: _, record, variants, goal: _, remember, personalize } = &self.options;
         let names = name.iter().chain(record).chain(remember).chain(personalize).map(String::len);
         names.chain(variants.iter().map(|variant| variant.id.as_bytes().len())).sum::<usize>()
             + self.conditions().map(|condition| condition.text().len()).sum::<usize>()

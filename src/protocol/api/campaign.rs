@@ -98,7 +98,7 @@ pub(crate) fn read_with_schemes(body: &[u8], id: &EngagementId, link_schemes: &[
     }
     let audience = fields.raw("audience").filter(|audience| audience.get() != "null");
     let ((engagement, mut warnings), _) = engagement.map_err(|error| error.under("engagement"))?;
-    let options = targeting::options(&fields)?;
+    let options = options(&fields)?;
     for fault in &mut warnings {
         // A PUT can fix every other warning.
         if fault.field == "settle_on" && !options.is_draft {
@@ -122,6 +122,20 @@ pub(crate) fn read_with_schemes(body: &[u8], id: &EngagementId, link_schemes: &[
     warnings.extend(targeting::warnings(&spec));
     warnings.extend(experiment::check(&spec, link_schemes)?);
     Ok((spec, warnings))
+}
+
+fn options(fields: &Fields<'_>) -> Result<CampaignOptions, BodyError> {
+    Ok(CampaignOptions {
+        name: targeting::display_name(fields)?,
+        is_draft: fields.flag("draft")?,
+        rollout: fields.value("percent").map(targeting::rollout).transpose()?,
+        trigger: fields.value("trigger").map(targeting::trigger).transpose().map_err(|error| error.under("trigger"))?,
+        record: targeting::recorded(fields)?,
+        variants: experiment::variants(fields)?,
+        goal: fields.value("goal").map(experiment::goal).transpose().map_err(|error| error.under("goal"))?,
+        remember: experiment::remembered(fields)?,
+        personalize: experiment::personalized(fields)?,
+    })
 }
 
 /// Completes a PUT with which an older client launches `draft`: one that differs from the draft only by leaving out

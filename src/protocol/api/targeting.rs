@@ -6,9 +6,8 @@ use std::ops::RangeInclusive;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
-use super::experiment;
 use super::fields::{BodyError, Fields, text_of};
-use crate::ledger::campaign::options::{CampaignOptions, ROLLOUT_ALL};
+use crate::ledger::campaign::options::ROLLOUT_ALL;
 use crate::ledger::campaign::{Audience, CampaignSpec};
 use crate::ledger::model::ids::{EventId, EventName};
 use crate::ledger::model::time::Millis;
@@ -27,28 +26,21 @@ const DELAY: RangeInclusive<Millis> = Millis(0)..=Millis(30 * DAY);
 const EXPIRES: RangeInclusive<Millis> = Millis(1_000)..=Millis(30 * DAY);
 const EXPIRES_DEFAULT: Millis = Millis(3_600_000);
 
-/// Parses a campaign's optional settings.
-pub(super) fn options(fields: &Fields<'_>) -> Result<CampaignOptions, BodyError> {
+pub(super) fn display_name(fields: &Fields<'_>) -> Result<Option<String>, BodyError> {
     let name = fields.text("name")?;
     if name.as_ref().is_some_and(|name| name.trim().is_empty() || name.chars().count() > NAME_MAX_CHARS || name.contains(char::is_control))
     {
         return Err(BodyError::bad("name", format!("must have 1 to {NAME_MAX_CHARS} characters and no control characters")));
     }
-    let recorded = |(index, name): (usize, &RawValue)| {
+    Ok(name.map(String::from))
+}
+
+pub(super) fn recorded(fields: &Fields<'_>) -> Result<Vec<String>, BodyError> {
+    let attribute = |(index, name): (usize, &RawValue)| {
         let must = || BodyError::bad(format!("record[{index}]"), format!("must be an attribute name of 1 to {NAME_MAX_BYTES} bytes"));
         text_of(name).filter(|name| is_name(name)).map(String::from).ok_or_else(must)
     };
-    Ok(CampaignOptions {
-        name: name.map(String::from),
-        is_draft: fields.flag("draft")?,
-        rollout: fields.value("percent").map(rollout).transpose()?,
-        trigger: fields.value("trigger").map(trigger).transpose().map_err(|error| error.under("trigger"))?,
-        record: fields.list("record", RECORDED_MAX)?.into_iter().flatten().enumerate().map(recorded).collect::<Result<_, _>>()?,
-        variants: experiment::variants(fields)?,
-        goal: fields.value("goal").map(experiment::goal).transpose().map_err(|error| error.under("goal"))?,
-        remember: experiment::remembered(fields)?,
-        personalize: experiment::personalized(fields)?,
-    })
+    fields.list("record", RECORDED_MAX)?.into_iter().flatten().enumerate().map(attribute).collect()
 }
 
 pub(super) fn rollout(percent: &RawValue) -> Result<u16, BodyError> {
@@ -58,7 +50,7 @@ pub(super) fn rollout(percent: &RawValue) -> Result<u16, BodyError> {
     share.ok_or_else(|| BodyError::bad("percent", "must be a number from 0 to 100 with at most two decimals"))
 }
 
-fn trigger(trigger: &RawValue) -> Result<Trigger, BodyError> {
+pub(super) fn trigger(trigger: &RawValue) -> Result<Trigger, BodyError> {
     let fields = Fields::read(trigger.get().as_bytes(), &["event", "match", "count", "delay", "expires"])?;
     Ok(Trigger {
         event: fields.id("event", EventName::parse)?,

@@ -19,6 +19,7 @@ const WARNING_PERCENT: u64 = 80;
 
 /// The contents of the response store, and the capacity of the ledgers.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(test, derive(Default))]
 pub struct Storage {
     /// Indexed by shard. `None` for a shard that runs older rules and has no store.
     shards: Vec<Option<StoreUsage>>,

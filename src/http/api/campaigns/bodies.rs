@@ -7,7 +7,7 @@ use serde_json::value::RawValue;
 use serde_json::{Number, Value};
 use utoipa::ToSchema;
 
-use crate::ledger::campaign::experiment::{Goal, Variant};
+use crate::ledger::campaign::options::CampaignOptions;
 use crate::ledger::campaign::registry::CampaignView;
 use crate::ledger::campaign::totals::Totals;
 use crate::ledger::campaign::{Audience, CampaignEnd, CampaignSpec, CampaignState, Reached};
@@ -20,8 +20,9 @@ use crate::protocol::duration;
 use crate::services::campaigns::Storage;
 use crate::util::clock;
 
+use super::definition::{GoalBody, VariantBody};
 use crate::http::api::delivery_responses::raw_json;
-use crate::http::spec::openapi::{enums, schemas};
+use crate::http::spec::openapi::enums;
 
 /// A campaign and its progress.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -45,10 +46,8 @@ pub struct CampaignBody {
     pub record: Vec<String>,
     /// Lists omit the variants' payloads.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[schema(value_type = Vec<schemas::CampaignVariant>)]
     pub variants: Vec<VariantBody>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<schemas::CampaignGoal>)]
     pub goal: Option<GoalBody>,
     /// The questions whose answers follow-ups can test.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -126,44 +125,7 @@ impl From<&Trigger> for TriggerBody {
     }
 }
 
-/// A variant, as in a PUT.
-#[derive(Clone, Debug, Serialize)]
-pub struct VariantBody {
-    id: String,
-    weight: u32,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    payload: Option<Box<RawValue>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    control: Option<bool>,
-}
-
-impl From<&Variant> for VariantBody {
-    fn from(Variant { id, weight, payload, is_control }: &Variant) -> VariantBody {
-        VariantBody {
-            id: id.to_string(),
-            weight: *weight,
-            payload: payload.as_ref().and_then(raw_json),
-            control: is_control.then_some(true),
-        }
-    }
-}
-
-/// A goal, as in a PUT.
-#[derive(Clone, Debug, Serialize)]
-pub struct GoalBody {
-    event: String,
-    #[serde(rename = "match", skip_serializing_if = "Option::is_none")]
-    condition: Option<Box<RawValue>>,
-    within: String,
-}
-
-impl From<&Goal> for GoalBody {
-    fn from(Goal { event, condition, within }: &Goal) -> GoalBody {
-        GoalBody { event: event.to_string(), condition: condition.as_ref().map(condition_json), within: duration::format(*within) }
-    }
-}
-
-fn condition_json(condition: &Condition) -> Box<RawValue> {
+pub(super) fn condition_json(condition: &Condition) -> Box<RawValue> {
     RawValue::from_string(condition.text().to_owned()).expect("a parsed condition is valid JSON")
 }
 
@@ -298,21 +260,22 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         _ if storage.blocks(&campaign) => Some("storage"),
         _ => storage.ledger.blocks(&campaign).then_some("ledger"),
     };
+    let CampaignOptions { name, is_draft, rollout, trigger, record, variants, goal, remember, personalize } = &spec.options;
     CampaignBody {
         id: campaign.id().to_string(),
-        name: spec.options.name.clone(),
+        name: name.clone(),
         kind: kind_of(&spec.engagement),
         state,
         revision: campaign.revision,
         audience: AudienceBody::from(&spec.audience),
-        percent: spec.options.rollout.and_then(percent),
-        trigger: campaign.trigger().map(TriggerBody::from),
-        record: spec.options.record.clone(),
-        variants: spec.options.variants.iter().map(VariantBody::from).collect(),
-        goal: spec.options.goal.as_ref().map(GoalBody::from),
-        remember: spec.options.remember.clone(),
-        personalize: spec.options.personalize.clone(),
-        draft: spec.options.is_draft,
+        percent: rollout.and_then(percent),
+        trigger: trigger.as_ref().map(TriggerBody::from),
+        record: record.clone(),
+        variants: variants.iter().map(VariantBody::from).collect(),
+        goal: goal.as_ref().map(GoalBody::from),
+        remember: remember.clone(),
+        personalize: personalize.clone(),
+        draft: *is_draft,
         engagement: (detail == Detail::Whole).then(|| CampaignEngagement::of(&spec.engagement)),
         starts_at: spec.starts_at.map(|at| at.0),
         ends_at: spec.ends_at.map(|at| at.0),

@@ -1,22 +1,16 @@
 //! A campaign's definition and revisions, and the entity tags with which a PUT detects a concurrent edit.
 
-use std::collections::BTreeMap;
-
 use actix_web::http::header::{CACHE_CONTROL, ETAG, HeaderName, IF_MATCH, IF_NONE_MATCH};
 use actix_web::{HttpRequest, HttpResponse, web};
 use serde::Serialize;
-use serde_json::value::RawValue;
-use serde_json::{Number, Value};
 use utoipa::ToSchema;
 
+use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::revisions::{Precondition, Revision};
-use crate::ledger::campaign::{Campaign, CampaignSpec};
-use crate::ledger::model::engagement::{SettleOn, Targets};
-use crate::protocol::api::publish::{FOREVER, campaign_defaults};
 use crate::protocol::code::Code;
 use crate::services::campaigns::Campaigns;
 
-use super::bodies::{AudienceBody, CampaignEngagement, GoalBody, TriggerBody, VariantBody, percent, stop_after};
+use super::definition::Definition;
 use super::to_problem;
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
@@ -26,38 +20,6 @@ use crate::http::state::Api;
 
 /// Maximum number of entity tags in `If-Match`.
 const TAGS_MAX: usize = 16;
-
-/// A body for PUT. Defaults are left out, so that they follow the payload when someone edits it.
-#[derive(Clone, Debug, Serialize)]
-pub struct Definition {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    name: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    draft: Option<bool>,
-    audience: AudienceBody,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    percent: Option<Number>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    trigger: Option<TriggerBody>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    starts_at: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    ends_at: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    stop_after: Option<BTreeMap<&'static str, u64>>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    record: Vec<String>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    remember: Vec<String>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    personalize: Vec<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    goal: Option<GoalBody>,
-    /// Raw values keep the payload's text.
-    engagement: BTreeMap<String, Box<RawValue>>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    variants: Vec<VariantBody>,
-}
 
 /// A campaign's stored revisions.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -76,36 +38,7 @@ pub struct RevisionBody {
     pub at: u64,
     /// The name of the API key that saved it. `null` for a revision from before the upgrade to 0.3.0.
     pub by: Option<String>,
-    #[schema(value_type = schemas::Campaign)]
     pub definition: Definition,
-}
-
-impl From<&CampaignSpec> for Definition {
-    fn from(spec: &CampaignSpec) -> Definition {
-        let all = serde_json::to_string(&CampaignEngagement::of(&spec.engagement)).expect("an engagement serializes");
-        let mut engagement: BTreeMap<String, Box<RawValue>> = serde_json::from_str(&all).expect("an engagement is a JSON object");
-        let (steps, settle_on): (Option<u8>, Option<SettleOn>) = campaign_defaults(&spec.engagement).unzip();
-        let defaults = serde_json::json!({
-            "steps": steps, "settle_on": settle_on, "targets": Targets::Active, "window": FOREVER, "priority": 0, "max_offers": 0,
-        });
-        engagement.retain(|name, value| name == "payload" || value.get() != Value::to_string(&defaults[name]));
-        Definition {
-            name: spec.options.name.clone(),
-            draft: spec.options.is_draft.then_some(true),
-            audience: AudienceBody::from(&spec.audience),
-            percent: spec.options.rollout.and_then(percent),
-            trigger: spec.options.trigger.as_ref().map(TriggerBody::from),
-            starts_at: spec.starts_at.map(|at| at.0),
-            ends_at: spec.ends_at.map(|at| at.0),
-            stop_after: stop_after(spec),
-            record: spec.options.record.clone(),
-            variants: spec.options.variants.iter().map(VariantBody::from).collect(),
-            goal: spec.options.goal.as_ref().map(GoalBody::from),
-            remember: spec.options.remember.clone(),
-            personalize: spec.options.personalize.clone(),
-            engagement,
-        }
-    }
 }
 
 /// Returns the `ETag` header of a campaign's definition.
@@ -143,7 +76,7 @@ pub(super) fn precondition(request: &HttpRequest) -> Result<Precondition, Proble
     get, path = "/v1/campaigns/{id}/definition", tag = "campaigns", operation_id = "campaignDefinition",
     params(schemas::CampaignPath),
     responses(
-        (status = 200, description = "The definition.", body = schemas::Campaign,
+        (status = 200, description = "The definition.", body = Definition,
             headers(("ETag" = String, description = "Send it as `If-Match`, so that a PUT does not overwrite another edit."))),
         (status = 404, description = "`not_found`: the campaign does not exist or was deleted."),
     ),

@@ -1,6 +1,7 @@
 //! Campaign routes. The ledger implements campaign behaviour, and [`crate::services::campaigns`] keeps the shards consistent.
 
 pub(crate) mod put;
+pub(crate) mod definition;
 pub(crate) mod history;
 pub(crate) mod answers;
 pub(crate) mod responses;

@@ -16,6 +16,7 @@ use crate::services::campaigns::{CampaignError, Campaigns, PutOutcome};
 use crate::util::rng::rng;
 
 use super::bodies::CampaignBody;
+use super::definition::Definition;
 use super::history::{entity_tag, precondition};
 use super::{Size, read, to_problem};
 use crate::http::middleware::auth::Caller;
@@ -40,7 +41,7 @@ const DROPPED_LAYOUT: &str = "has changed its questions or buttons so often that
         ("If-Match" = Option<String>, Header, description = "The `ETag` of the definition that this edit is based on."),
         ("If-None-Match" = Option<String>, Header, description = "`*` only creates a campaign, and never edits one."),
     ),
-    request_body(content = schemas::Campaign, example = json!({"audience": "everyone", "engagement": {"payload": {"title": "How do you like it?"}}})),
+    request_body(content = Definition, example = json!({"audience": "everyone", "engagement": {"payload": {"title": "How do you like it?"}}})),
     responses(
         (status = 201, description = "The campaign was created. Unless it is a draft, it starts immediately or at `starts_at`.", body = CampaignBody,
             headers(("ETag" = String, description = "Identifies the saved definition. A dry run has none."))),

@@ -11,6 +11,10 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::enums;
 
+// Names of released versions.
+#[doc(hidden)]
+pub use crate::http::api::campaigns::definition::Definition as Campaign;
+
 /// An engagement and its delivery options. `null` is the same as omitting a field, except for `payload`.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -64,79 +68,6 @@ pub struct Publish {
     unseen_after: Option<String>,
     #[schema(schema_with = enums::show_on_option)]
     show_on: Option<String>,
-}
-
-/// Campaign settings.
-#[derive(Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Campaign {
-    /// The engagement delivered to each user: a publish without `id`. `window` defaults to `forever`.
-    #[schema(schema_with = enums::campaign_engagement)]
-    engagement: String,
-    #[schema(schema_with = enums::audience)]
-    audience: String,
-    /// Start time, in milliseconds since the Unix epoch. 0 means immediately.
-    #[schema(minimum = 0, maximum = 253_402_300_799_999_i64)]
-    starts_at: Option<i64>,
-    /// Time after which the campaign is not offered to new users, in milliseconds since the Unix epoch.
-    #[schema(minimum = 978_307_200_000_i64, maximum = 253_402_300_799_999_i64)]
-    ends_at: Option<i64>,
-    stop_after: Option<Goals>,
-    /// Whether to offer the campaign again to users who have settled it.
-    again: Option<bool>,
-    /// A display name.
-    #[schema(min_length = 1, max_length = 200, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
-    name: Option<String>,
-    /// A draft is offered to no one. A PUT without this flag launches it.
-    draft: Option<bool>,
-    /// The share of users who can receive the campaign, with up to two decimals. Raising it keeps all selected users.
-    #[schema(minimum = 0, maximum = 100)]
-    percent: Option<f64>,
-    trigger: Option<Trigger>,
-    /// The stored attributes to copy into each response.
-    #[schema(max_items = 16)]
-    record: Option<Vec<String>>,
-    /// Each user is assigned one variant. Only their payloads can change after the first assignment.
-    #[schema(min_items = 2, max_items = 8)]
-    variants: Option<Vec<CampaignVariant>>,
-    goal: Option<CampaignGoal>,
-    /// The ratings, single choices or `button` whose answers `$campaign` rules can test.
-    #[schema(max_items = 4)]
-    remember: Option<Vec<String>>,
-    /// The attributes that replace placeholders in the payload's text.
-    #[schema(max_items = 16)]
-    personalize: Option<Vec<String>>,
-}
-
-/// One version of a campaign, or its control group. A `payload` replaces the campaign's, and needs the same steps and
-/// question IDs.
-#[derive(Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct CampaignVariant {
-    #[schema(min_length = 1, max_length = 64, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
-    id: String,
-    /// The share of users, relative to the other variants.
-    #[schema(minimum = 1, maximum = 10_000)]
-    weight: u32,
-    #[schema(schema_with = enums::payload)]
-    payload: Option<String>,
-    /// Whether the variant's users are offered nothing. At most one variant is the control.
-    control: Option<bool>,
-}
-
-/// The event that counts as a conversion, at most once per user.
-#[derive(Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct CampaignGoal {
-    /// The event's name.
-    #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
-    event: String,
-    #[serde(rename = "match")]
-    #[schema(schema_with = enums::condition_option)]
-    condition: Option<String>,
-    /// How long after the user's assignment the event counts. 1s to 365d. Defaults to 3d.
-    #[schema(pattern = r"^(0|[1-9][0-9]*)(ms|s|m|h|d)$", examples("3d"))]
-    within: Option<String>,
 }
 
 /// The events after which a campaign is offered to a user.
