@@ -13,31 +13,21 @@ pub mod members;
 pub mod owners;
 pub mod peers;
 pub mod network;
+pub mod read;
 pub mod replicas;
 pub mod session;
 pub mod shed;
 #[cfg(test)]
 pub mod testing;
 
-use async_trait::async_trait;
-use std::sync::Arc;
-use tokio::sync::watch;
-
-use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::effect::Effect;
-use crate::ledger::model::engagement::Engagement;
-use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
-use crate::ledger::model::reply::PublishReply;
+use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::view::{Counts, DeliveryView, EngagementView, FeedState, MergeView, UserView};
+use crate::ledger::model::view::Counts;
 use crate::ledger::model::window::Window;
-use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
-use crate::ledger::outcomes::past::PastView;
-use crate::ledger::privacy::export::ExportPage;
-use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ledger::{Applied, Command};
 use peers::NodeId;
+pub use read::{Read, ReadError};
 
 /// Callback that receives the result of a proposed command, exactly once. It runs on a Raft runtime thread, so it must
 /// only forward the result, for example to an actor or a oneshot channel.
@@ -102,60 +92,6 @@ pub trait EffectSink: Send + Sync {
     /// Reports that this node no longer owns `shard`, which invalidates the state of its user actors. Called before the
     /// node can own the shard again. Never blocks.
     fn disowned(&self, shard: ShardId);
-}
-
-/// A linearizable read failed because the shard has no leader or no quorum. Safe to retry.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the shard is unavailable for reads; hint: try again in a second")]
-pub struct ReadError;
-
-/// Linearizable reads. A result reflects everything that was confirmed or due before the call.
-#[async_trait]
-pub trait Read: Send + Sync {
-    fn shard_of(&self, user: &UserId) -> ShardId;
-    /// Returns the number of shards. Shards are numbered from 0.
-    fn shard_count(&self) -> u16;
-    /// See [`crate::ledger::Ledger::user`].
-    async fn user(&self, user: &UserId) -> Result<Option<UserView>, ReadError>;
-    /// See [`crate::ledger::Ledger::deliveries`].
-    async fn deliveries(&self, user: &UserId, after: u64, limit: usize) -> Result<Vec<DeliveryView>, ReadError>;
-    /// Returns the deliveries of one engagement and their retained history.
-    async fn engagement(&self, user: &UserId, id: &EngagementId) -> Result<Option<EngagementView>, ReadError>;
-    /// Returns the history of an engagement, even if the ledger no longer has its deliveries.
-    async fn past(&self, user: &UserId, id: &EngagementId) -> Result<PastView, ReadError>;
-    /// Returns the reply that a publish would get now. See [`crate::ledger::Ledger::try_publish`].
-    async fn try_publish(&self, user: &UserId, engagement: &Arc<Engagement>) -> Result<PublishReply, ReadError>;
-    /// Returns the outcomes after a sequence number. See [`crate::ledger::outcomes::log::OutcomeLog::after`].
-    async fn outcomes(&self, shard: ShardId, after: u64, limit: usize) -> Result<Result<Vec<(u64, Outcome)>, CursorExpired>, ReadError>;
-    /// Returns the sequence number that precedes the shard's oldest retained outcome.
-    async fn outcomes_before_oldest(&self, shard: ShardId) -> Result<u64, ReadError>;
-    /// See [`crate::ledger::Ledger::feed_state`].
-    async fn feed_state(&self, shard: ShardId) -> Result<FeedState, ReadError>;
-    /// See [`crate::ledger::Ledger::campaigns`].
-    async fn campaigns(&self, shard: ShardId, which: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError>;
-    /// Returns the shard's unfinished merges.
-    async fn merges(&self, shard: ShardId) -> Result<Vec<MergeView>, ReadError>;
-    /// Returns the ID that `user` was merged into, if any.
-    async fn merged_into(&self, user: &UserId) -> Result<Option<UserId>, ReadError>;
-    /// Searches a shard's user IDs by substring. See [`crate::ledger::storage::snapshot::View::users_with`].
-    async fn users_with(&self, shard: ShardId, part: &str, limit: usize) -> Result<Vec<UserId>, ReadError>;
-    /// Queries a shard's response store. The default is for implementations without one.
-    async fn responses(&self, _shard: ShardId, _query: &ResponseQuery) -> Result<ResponseReply, ReadError> {
-        Ok(ResponseReply::NoStore)
-    }
-    /// Returns a page of what the ledger holds about a user, starting after the outcome `after`. The first page starts
-    /// after 0. Returns `None` if the shard's owner is too old to export users.
-    async fn export(&self, _user: &UserId, _after: u64) -> Result<Option<ExportPage>, ReadError> {
-        Ok(None)
-    }
-    /// See [`crate::ledger::Ledger::query_targeting`]. A query about a user must go to that user's shard.
-    async fn targeting(&self, _shard: ShardId, _query: &TargetingQuery) -> Result<TargetingReply, ReadError> {
-        Ok(TargetingReply::Unsupported)
-    }
-    /// Returns a receiver that changes whenever any shard has new outcomes.
-    fn outcomes_changed(&self) -> watch::Receiver<u64>;
-    /// Returns the status of the shards on this node.
-    fn status(&self) -> Vec<ShardStatus>;
 }
 
 /// The status of a shard, as seen by this node's replica.

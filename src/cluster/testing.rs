@@ -18,7 +18,8 @@ use super::meta::command::{Command, Introduction, Reply};
 use super::meta::group::{Meta, MetaLog};
 use crate::interfaces::ProposeError;
 use crate::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
-use crate::ledger::model::ids::{EdgeId, ShardId, UserId};
+pub use crate::interfaces::testing::shard_of;
+use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ledger::model::version::Version;
 use crate::shard::Replicated as _;
 
@@ -96,11 +97,6 @@ pub fn directory(node: u64, meta: &Arc<Meta>) -> Arc<Directory> {
         shard_of,
         meta: Arc::clone(meta),
     }))
-}
-
-/// Maps a user to a shard by the length of its ID.
-pub fn shard_of(user: &UserId, shard_count: u16) -> ShardId {
-    ShardId(u16::try_from(user.as_str().len()).unwrap() % shard_count)
 }
 
 type Services = BTreeMap<(NodeId, u8), Arc<dyn Serve>>;

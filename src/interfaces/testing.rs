@@ -1,29 +1,70 @@
 //! An in-memory ledger for tests, called and read directly without Raft.
 
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Mutex, MutexGuard};
 
 use async_trait::async_trait;
 use tokio::sync::watch;
 
 use super::calls::{CallError, Users};
+use super::read::{Answer, Lookup, Query};
 use super::{Read, ReadError, ShardStatus};
-use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
-use crate::ledger::model::engagement::{Engagement, Payload, Targets};
+use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
-use crate::ledger::model::reply::PublishReply;
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
-use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
-use crate::ledger::outcomes::past::PastView;
+use crate::ledger::responses::query::ResponseReply;
+use crate::ledger::targeting::query::TargetingReply;
 use crate::ledger::{Applied, Command, Ledger};
 
-/// A single ledger that implements [`Users`] and [`Read`].
-#[derive(Default)]
-pub struct LoneLedger(Mutex<Ledger>);
+/// The data behind [`FakeShards`].
+pub trait Source: Send + Sync {
+    fn answer(&self, query: &Query) -> Result<Answer, ReadError>;
+}
+
+impl Source for Mutex<Ledger> {
+    fn answer(&self, query: &Query) -> Result<Answer, ReadError> {
+        answer_from(&self.lock().unwrap(), query)
+    }
+}
+
+/// Answers a query as of the ledger's last command.
+pub fn answer_from(ledger: &Ledger, query: &Query) -> Result<Answer, ReadError> {
+    Ok(match query.look_up(ledger, || ledger.now().max(LedgerTime(1)))? {
+        Lookup::Ready(answer) => answer,
+        Lookup::Unlocked(finish) | Lookup::Blocking(finish) => finish(),
+    })
+}
+
+/// Returns a user's shard in tests: the length of the ID modulo the shard count.
+pub fn shard_of(user: &UserId, shard_count: u16) -> ShardId {
+    ShardId(u16::try_from(user.as_str().len()).unwrap() % shard_count)
+}
+
+/// Implements [`Read`] over a [`Source`]. Like an older owner, it has no exports, targeting or response store.
+pub struct FakeShards<S> {
+    pub source: S,
+    pub shard_count: u16,
+    pub status: Vec<ShardStatus>,
+    pub outcomes_changed: watch::Sender<u64>,
+}
+
+impl<S> FakeShards<S> {
+    pub fn new(source: S, shard_count: u16) -> FakeShards<S> {
+        FakeShards { source, shard_count, status: Vec::new(), outcomes_changed: watch::Sender::new(0) }
+    }
+}
+
+/// A single ledger that serves all shards, and also implements [`Users`].
+pub type LoneLedger = FakeShards<Mutex<Ledger>>;
+
+impl Default for LoneLedger {
+    fn default() -> LoneLedger {
+        FakeShards::new(Mutex::default(), 1)
+    }
+}
 
 impl LoneLedger {
     pub fn ledger(&self) -> MutexGuard<'_, Ledger> {
-        self.0.lock().unwrap()
+        self.source.lock().unwrap()
     }
 
     pub fn apply(&self, command: Command, at: LedgerTime) -> Applied {
@@ -46,70 +87,30 @@ impl Users for LoneLedger {
     }
 }
 
-/// Reads that no test needs return [`ReadError`].
 #[async_trait]
-impl Read for LoneLedger {
-    fn shard_of(&self, _: &UserId) -> ShardId {
-        ShardId(0)
+impl<S: Source> Read for FakeShards<S> {
+    fn shard_of(&self, user: &UserId) -> ShardId {
+        shard_of(user, self.shard_count)
     }
 
     fn shard_count(&self) -> u16 {
-        1
-    }
-
-    async fn user(&self, user: &UserId) -> Result<Option<UserView>, ReadError> {
-        Ok(self.ledger().user(user))
-    }
-
-    async fn deliveries(&self, user: &UserId, after: u64, limit: usize) -> Result<Vec<DeliveryView>, ReadError> {
-        Ok(self.ledger().deliveries(user, after, limit))
-    }
-
-    async fn engagement(&self, _: &UserId, _: &EngagementId) -> Result<Option<EngagementView>, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn past(&self, _: &UserId, _: &EngagementId) -> Result<PastView, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn try_publish(&self, _: &UserId, _: &Arc<Engagement>) -> Result<PublishReply, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn outcomes(&self, _: ShardId, _: u64, _: usize) -> Result<Result<Vec<(u64, Outcome)>, CursorExpired>, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn outcomes_before_oldest(&self, _: ShardId) -> Result<u64, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn feed_state(&self, _: ShardId) -> Result<FeedState, ReadError> {
-        Ok(self.ledger().feed_state())
-    }
-
-    async fn campaigns(&self, _: ShardId, which: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
-        Ok(self.ledger().campaigns(which))
-    }
-
-    async fn merges(&self, _: ShardId) -> Result<Vec<MergeView>, ReadError> {
-        Ok(self.ledger().merges())
-    }
-
-    async fn merged_into(&self, user: &UserId) -> Result<Option<UserId>, ReadError> {
-        Ok(self.ledger().merged_into(user))
-    }
-
-    async fn users_with(&self, _: ShardId, _: &str, _: usize) -> Result<Vec<UserId>, ReadError> {
-        Err(ReadError)
+        self.shard_count
     }
 
     fn outcomes_changed(&self) -> watch::Receiver<u64> {
-        watch::channel(0).1
+        self.outcomes_changed.subscribe()
     }
 
     fn status(&self) -> Vec<ShardStatus> {
-        Vec::new()
+        self.status.clone()
+    }
+
+    async fn query(&self, query: &Query) -> Result<Answer, ReadError> {
+        match query {
+            Query::Export { .. } => Ok(Answer::Export(None)),
+            Query::Targeting(..) => Ok(Answer::Targeting(TargetingReply::Unsupported)),
+            Query::Responses(..) => Ok(Answer::Responses(ResponseReply::NoStore)),
+            _ => self.source.answer(query),
+        }
     }
 }

@@ -6,6 +6,7 @@
 pub mod serve;
 pub(super) mod wire;
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -14,23 +15,19 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use tokio::sync::watch;
 
-use self::wire::{Call, DELIVERIES_MAX, OUTCOMES_MAX, OutcomesOrOldest, OwnerRequest, OwnerResponse};
+use self::wire::{Call, DELIVERIES_MAX, OUTCOMES_MAX, OwnerRequest, OwnerResponse};
 use super::format;
 use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::{Owner, Owners};
 use crate::interfaces::peers::{Lane, PeerError, Peers, Service};
+use crate::interfaces::read::{Answer, Query, Scope};
 use crate::interfaces::{Read, ReadError, ShardStatus};
-use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
-use crate::ledger::model::engagement::{Engagement, Payload, Targets};
+use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
-use crate::ledger::model::reply::{PublishReply, Reply};
+use crate::ledger::model::reply::Reply;
 use crate::ledger::model::version::Version;
-use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
+use crate::ledger::model::view::DeliveryView;
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
-use crate::ledger::outcomes::past::PastView;
-use crate::ledger::privacy::export::ExportPage;
-use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ledger::{Applied, Command};
 use crate::util::backoff::Backoff;
 use crate::util::clock;
@@ -224,32 +221,6 @@ impl Router {
             }
         }
     }
-
-    async fn read<T, LocalFuture>(
-        &self,
-        (shard, build_request): (ShardId, &(dyn Fn() -> OwnerRequest + Sync)),
-        extract: fn(OwnerResponse) -> Option<T>,
-        run_locally: impl Fn() -> LocalFuture,
-    ) -> Result<T, ReadError>
-    where
-        LocalFuture: Future<Output = Result<T, ReadError>>,
-    {
-        let request = RoutedCall { shard, build_request, retry: RetryPolicy::UnlessFull, extract };
-        let read = self.route(request, || async { run_locally().await.map_err(|ReadError| CallError::Unavailable) });
-        read.await.map_err(|_| ReadError)
-    }
-
-    async fn deliveries_page(&self, user: &UserId, after: u64, limit: usize) -> Result<Vec<DeliveryView>, ReadError> {
-        let build_request = || OwnerRequest::Deliveries { user: user.clone(), after, limit };
-        let extract = |response| if let OwnerResponse::Deliveries(deliveries) = response { Some(deliveries) } else { None };
-        self.read((self.shard_of(user), &build_request), extract, || self.parts.read.deliveries(user, after, limit)).await
-    }
-
-    async fn outcomes_page(&self, shard: ShardId, after: u64, limit: usize) -> Result<OutcomesOrOldest, ReadError> {
-        let extract = |response| if let OwnerResponse::Outcomes(outcomes) = response { Some(outcomes) } else { None };
-        let run_locally = || async move { Ok(self.parts.read.outcomes(shard, after, limit).await?.map_err(|expired| expired.oldest)) };
-        self.read((shard, &|| OwnerRequest::Outcomes { shard, after, limit }), extract, run_locally).await
-    }
 }
 
 /// A request to route to a shard's owner.
@@ -332,9 +303,23 @@ impl Read for Router {
         self.parts.read.shard_count()
     }
 
-    async fn user(&self, user: &UserId) -> Result<Option<UserView>, ReadError> {
-        let extract = |response| if let OwnerResponse::User(view) = response { Some(view) } else { None };
-        self.read((self.shard_of(user), &|| OwnerRequest::User(user.clone())), extract, || self.parts.read.user(user)).await
+    async fn query(&self, query: &Query) -> Result<Answer, ReadError> {
+        let shard = match query.scope() {
+            Scope::Shard(shard) => shard,
+            Scope::User(user) | Scope::UserWithDevices(user) => self.shard_of(user),
+        };
+        let query = match query.for_version(self.owner_version(shard)) {
+            ControlFlow::Continue(query) => query,
+            ControlFlow::Break(fallback) => return fallback,
+        };
+        let request = RoutedCall {
+            shard,
+            build_request: &|| OwnerRequest::from(query.clone()),
+            retry: RetryPolicy::UnlessFull,
+            extract: OwnerResponse::into_read,
+        };
+        let run_locally = || async { self.parts.read.query(&query).await.map_err(|ReadError| CallError::Unavailable) };
+        self.route(request, run_locally).await.map_err(|_| ReadError)
     }
 
     async fn deliveries(&self, user: &UserId, after: u64, limit: usize) -> Result<Vec<DeliveryView>, ReadError> {
@@ -343,7 +328,8 @@ impl Read for Router {
         while page.len() < limit {
             let part = DELIVERIES_MAX.min(limit - page.len());
             let after = page.last().map_or(after, |last| last.sequence);
-            let more = self.deliveries_page(user, after, part).await?;
+            let query = Query::Deliveries { user: user.clone(), after, limit: part };
+            let Answer::Deliveries(more) = self.query(&query).await? else { return Err(ReadError) };
             let is_last = more.len() < part;
             page.extend(more);
             if is_last {
@@ -353,38 +339,14 @@ impl Read for Router {
         Ok(page)
     }
 
-    async fn engagement(&self, user: &UserId, id: &EngagementId) -> Result<Option<EngagementView>, ReadError> {
-        let build_request = || OwnerRequest::Engagement { user: user.clone(), id: id.clone() };
-        let extract = |response| if let OwnerResponse::Engagement(view) = response { Some(view) } else { None };
-        self.read((self.shard_of(user), &build_request), extract, || self.parts.read.engagement(user, id)).await
-    }
-
-    async fn past(&self, user: &UserId, id: &EngagementId) -> Result<PastView, ReadError> {
-        let shard = self.shard_of(user);
-        // An older owner cannot serve this request, so the history is empty until it is upgraded.
-        if self.is_owner_older_than(shard, Version::PAST_QUERY) {
-            return Ok(PastView::default());
-        }
-        let build_request = || OwnerRequest::Past { user: user.clone(), id: id.clone() };
-        let extract = |response| if let OwnerResponse::Past(past) = response { Some(past) } else { None };
-        self.read((shard, &build_request), extract, || self.parts.read.past(user, id)).await
-    }
-
-    async fn try_publish(&self, user: &UserId, engagement: &Arc<Engagement>) -> Result<PublishReply, ReadError> {
-        if self.is_owner_older_than(self.shard_of(user), engagement.version().max(Version::DRY_RUN_QUERY)) {
-            return Err(ReadError);
-        }
-        let build_request = || OwnerRequest::TryPublish { user: user.clone(), engagement: Arc::clone(engagement) };
-        let extract = |response| if let OwnerResponse::TryPublish(reply) = response { Some(reply) } else { None };
-        self.read((self.shard_of(user), &build_request), extract, || self.parts.read.try_publish(user, engagement)).await
-    }
-
     async fn outcomes(&self, shard: ShardId, after: u64, limit: usize) -> Result<Result<Vec<(u64, Outcome)>, CursorExpired>, ReadError> {
         let mut page: Vec<(u64, Outcome)> = Vec::new();
         while page.len() < limit {
             let part = OUTCOMES_MAX.min(limit - page.len());
             let after = page.last().map_or(after, |(sequence, _)| *sequence);
-            match self.outcomes_page(shard, after, part).await? {
+            let query = Query::Outcomes { shard, after, limit: part };
+            let Answer::Outcomes(outcomes) = self.query(&query).await? else { return Err(ReadError) };
+            match outcomes {
                 Ok(more) => {
                     let is_last = more.len() < part;
                     page.extend(more);
@@ -394,68 +356,10 @@ impl Read for Router {
                 }
                 // The outcomes read so far have no gap. The next call reports the expired cursor.
                 Err(_) if !page.is_empty() => break,
-                Err(oldest) => return Ok(Err(CursorExpired { oldest })),
+                Err(expired) => return Ok(Err(expired)),
             }
         }
         Ok(Ok(page))
-    }
-
-    async fn outcomes_before_oldest(&self, shard: ShardId) -> Result<u64, ReadError> {
-        let extract = |response| if let OwnerResponse::OutcomesBeforeOldest(sequence) = response { Some(sequence) } else { None };
-        self.read((shard, &|| OwnerRequest::OutcomesBeforeOldest(shard)), extract, || self.parts.read.outcomes_before_oldest(shard)).await
-    }
-
-    async fn feed_state(&self, shard: ShardId) -> Result<FeedState, ReadError> {
-        let extract = |response| if let OwnerResponse::FeedState(state) = response { Some(state) } else { None };
-        self.read((shard, &|| OwnerRequest::FeedState(shard)), extract, || self.parts.read.feed_state(shard)).await
-    }
-
-    async fn campaigns(&self, shard: ShardId, which: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
-        let extract = |response| if let OwnerResponse::Campaigns(views) = response { Some(views) } else { None };
-        self.read((shard, &|| OwnerRequest::Campaigns(shard, which.clone())), extract, || self.parts.read.campaigns(shard, which)).await
-    }
-
-    async fn merges(&self, shard: ShardId) -> Result<Vec<MergeView>, ReadError> {
-        let extract = |response| if let OwnerResponse::Merges(views) = response { Some(views) } else { None };
-        self.read((shard, &|| OwnerRequest::Merges(shard)), extract, || self.parts.read.merges(shard)).await
-    }
-
-    async fn merged_into(&self, user: &UserId) -> Result<Option<UserId>, ReadError> {
-        // An older owner does not support merges.
-        if self.is_owner_older_than(self.shard_of(user), Version::MERGES) {
-            return Ok(None);
-        }
-        let extract = |response| if let OwnerResponse::MergedInto(into) = response { Some(into) } else { None };
-        self.read((self.shard_of(user), &|| OwnerRequest::MergedInto(user.clone())), extract, || self.parts.read.merged_into(user)).await
-    }
-
-    async fn users_with(&self, shard: ShardId, part: &str, limit: usize) -> Result<Vec<UserId>, ReadError> {
-        let build_request = || OwnerRequest::UsersWith { shard, part: part.to_owned(), limit };
-        let extract = |response| if let OwnerResponse::Users(users) = response { Some(users) } else { None };
-        self.read((shard, &build_request), extract, || self.parts.read.users_with(shard, part, limit)).await
-    }
-
-    async fn responses(&self, shard: ShardId, query: &ResponseQuery) -> Result<ResponseReply, ReadError> {
-        let Some(query) = &query.for_version(self.owner_version(shard)) else { return Ok(ResponseReply::NoStore) };
-        let extract = |response| if let OwnerResponse::Responses(reply) = response { Some(reply) } else { None };
-        self.read((shard, &|| OwnerRequest::Responses(shard, query.clone())), extract, || self.parts.read.responses(shard, query)).await
-    }
-
-    async fn export(&self, user: &UserId, after: u64) -> Result<Option<ExportPage>, ReadError> {
-        let shard = self.shard_of(user);
-        if self.is_owner_older_than(shard, Version::RESPONSE_STORE) {
-            return Ok(None);
-        }
-        let extract = |response| if let OwnerResponse::Export(page) = response { Some(page.map(|page| *page)) } else { None };
-        self.read((shard, &|| OwnerRequest::Export { user: user.clone(), after }), extract, || self.parts.read.export(user, after)).await
-    }
-
-    async fn targeting(&self, shard: ShardId, query: &TargetingQuery) -> Result<TargetingReply, ReadError> {
-        if self.is_owner_older_than(shard, query.version()) {
-            return Ok(TargetingReply::Unsupported);
-        }
-        let extract = |response| if let OwnerResponse::Targeting(reply) = response { Some(reply) } else { None };
-        self.read((shard, &|| OwnerRequest::Targeting(shard, query.clone())), extract, || self.parts.read.targeting(shard, query)).await
     }
 
     fn outcomes_changed(&self) -> watch::Receiver<u64> {

@@ -8,7 +8,7 @@ use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tracing::debug;
 
-use super::wire::{Call, DELIVERIES_MAX, OUTCOMES_MAX, OwnerRequest, OwnerResponse, SEARCH_RESULTS_MAX, encode_response};
+use super::wire::{Call, OwnerRequest, OwnerResponse, cap_limit, encode_response};
 use crate::cluster::format;
 use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::peers::{NodeId, PeerResponder, Serve};
@@ -68,45 +68,20 @@ fn without_effects(applied: Applied) -> Applied {
 
 impl Local {
     async fn handle(&self, request: OwnerRequest) -> Result<OwnerResponse, CallError> {
-        let response = match request {
-            OwnerRequest::Command(command) => {
-                return self.users.call(command).await.map(without_effects).map(OwnerResponse::Applied);
-            }
+        match request {
+            OwnerRequest::Command(command) => self.users.call(command).await.map(without_effects).map(OwnerResponse::Applied),
             OwnerRequest::Commands(commands) => {
                 let results = self.users.call_many(commands).await;
-                return Ok(OwnerResponse::Results(results.into_iter().map(|result| result.map(without_effects)).collect()));
+                Ok(OwnerResponse::Results(results.into_iter().map(|result| result.map(without_effects)).collect()))
             }
-            OwnerRequest::ShardCommand(shard, command) => return self.users.call_shard(shard, command).await.map(OwnerResponse::Applied),
-            OwnerRequest::Campaigns(shard, which) => self.read.campaigns(shard, &which).await.map(OwnerResponse::Campaigns),
-            OwnerRequest::Merges(shard) => self.read.merges(shard).await.map(OwnerResponse::Merges),
-            OwnerRequest::MergedInto(user) => self.read.merged_into(&user).await.map(OwnerResponse::MergedInto),
-            OwnerRequest::UsersWith { shard, part, limit } => {
-                self.read.users_with(shard, &part, limit.min(SEARCH_RESULTS_MAX)).await.map(OwnerResponse::Users)
-            }
-            OwnerRequest::FeedState(shard) => self.read.feed_state(shard).await.map(OwnerResponse::FeedState),
+            OwnerRequest::ShardCommand(shard, command) => self.users.call_shard(shard, command).await.map(OwnerResponse::Applied),
             OwnerRequest::Notice { user, id, payload, targets } => {
-                return self.users.notice(user, id, payload, targets).await.map(OwnerResponse::Sent);
+                self.users.notice(user, id, payload, targets).await.map(OwnerResponse::Sent)
             }
-            OwnerRequest::User(user) => self.read.user(&user).await.map(OwnerResponse::User),
-            OwnerRequest::Deliveries { user, after, limit } => {
-                self.read.deliveries(&user, after, limit.min(DELIVERIES_MAX)).await.map(OwnerResponse::Deliveries)
+            request => {
+                let query = request.into_read().map(cap_limit).ok_or(CallError::TooNew)?;
+                self.read.query(&query).await.map(OwnerResponse::from).map_err(|ReadError| CallError::Unavailable)
             }
-            OwnerRequest::Engagement { user, id } => self.read.engagement(&user, &id).await.map(OwnerResponse::Engagement),
-            OwnerRequest::Past { user, id } => self.read.past(&user, &id).await.map(OwnerResponse::Past),
-            OwnerRequest::Responses(shard, query) => self.read.responses(shard, &query).await.map(OwnerResponse::Responses),
-            OwnerRequest::Targeting(shard, query) => self.read.targeting(shard, &query).await.map(OwnerResponse::Targeting),
-            OwnerRequest::Export { user, after } => {
-                self.read.export(&user, after).await.map(|page| OwnerResponse::Export(page.map(Box::new)))
-            }
-            OwnerRequest::Outcomes { shard, after, limit } => {
-                let outcomes = self.read.outcomes(shard, after, limit.min(OUTCOMES_MAX)).await;
-                outcomes.map(|outcomes| OwnerResponse::Outcomes(outcomes.map_err(|expired| expired.oldest)))
-            }
-            OwnerRequest::OutcomesBeforeOldest(shard) => {
-                self.read.outcomes_before_oldest(shard).await.map(OwnerResponse::OutcomesBeforeOldest)
-            }
-            OwnerRequest::TryPublish { user, engagement } => self.read.try_publish(&user, &engagement).await.map(OwnerResponse::TryPublish),
-        };
-        response.map_err(|ReadError| CallError::Unavailable)
+        }
     }
 }

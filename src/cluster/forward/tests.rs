@@ -10,8 +10,7 @@ use super::*;
 use crate::cluster::forward::serve::ServeCalls;
 use crate::cluster::testing::{Net, shard_of, until};
 use crate::interfaces::peers::NodeId;
-use crate::ledger::Ledger;
-use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
+use crate::interfaces::testing::LoneLedger;
 use crate::ledger::model::command::{Ack, By};
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{DeviceId, EdgeId};
@@ -22,44 +21,42 @@ const SHARDS: u16 = 4;
 
 /// The users of one node, backed by a single ledger.
 struct FakeOwner {
-    ledger: Mutex<Ledger>,
+    shards: Arc<LoneLedger>,
     is_able: AtomicBool,
     is_silent: AtomicBool,
     /// Number of upcoming calls that fail with a full queue.
     full_count: AtomicU64,
     calls: AtomicU64,
-    outcomes: watch::Sender<u64>,
 }
 
 impl FakeOwner {
     fn new() -> Arc<FakeOwner> {
         Arc::new(FakeOwner {
-            ledger: Mutex::default(),
+            shards: Arc::new(LoneLedger { shard_count: SHARDS, ..LoneLedger::default() }),
             is_able: AtomicBool::new(true),
             is_silent: AtomicBool::new(false),
             full_count: AtomicU64::new(0),
             calls: AtomicU64::new(0),
-            outcomes: watch::Sender::new(0),
         })
     }
 
-    fn check(&self) -> Result<(), ReadError> {
+    fn check(&self) -> Result<(), CallError> {
         self.calls.fetch_add(1, Ordering::Relaxed);
-        if self.is_able.load(Ordering::Relaxed) { Ok(()) } else { Err(ReadError) }
+        if self.is_able.load(Ordering::Relaxed) { Ok(()) } else { Err(CallError::Unavailable) }
     }
 }
 
 #[async_trait]
 impl Users for FakeOwner {
     async fn call(&self, command: Command) -> Result<Applied, CallError> {
-        self.check().map_err(|_| CallError::Unavailable)?;
+        self.check()?;
         if self.is_silent.load(Ordering::Relaxed) {
             return std::future::pending().await;
         }
         if self.full_count.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |count| count.checked_sub(1)).is_ok() {
             return Err(CallError::Overloaded);
         }
-        Ok(self.ledger.lock().unwrap().apply(command, LedgerTime(1_000)))
+        Ok(self.shards.apply(command, LedgerTime(1_000)))
     }
 
     async fn call_shard(&self, _shard: ShardId, command: Command) -> Result<Applied, CallError> {
@@ -67,92 +64,11 @@ impl Users for FakeOwner {
     }
 
     async fn notice(&self, _user: UserId, _id: EngagementId, _payload: Payload, _targets: Targets) -> Result<u32, CallError> {
-        self.check().map_err(|_| CallError::Unavailable)?;
+        self.check()?;
         if self.is_silent.load(Ordering::Relaxed) {
             return std::future::pending().await;
         }
         Ok(3)
-    }
-}
-
-#[async_trait]
-impl Read for FakeOwner {
-    fn shard_of(&self, user: &UserId) -> ShardId {
-        shard_of(user, SHARDS)
-    }
-
-    fn shard_count(&self) -> u16 {
-        SHARDS
-    }
-
-    async fn user(&self, user: &UserId) -> Result<Option<UserView>, ReadError> {
-        self.check()?;
-        Ok(self.ledger.lock().unwrap().user(user))
-    }
-
-    async fn deliveries(&self, user: &UserId, after: u64, limit: usize) -> Result<Vec<DeliveryView>, ReadError> {
-        self.check()?;
-        Ok(self.ledger.lock().unwrap().deliveries(user, after, limit))
-    }
-
-    async fn engagement(&self, user: &UserId, id: &EngagementId) -> Result<Option<EngagementView>, ReadError> {
-        self.check()?;
-        let parts = self.ledger.lock().unwrap().engagement_parts(user, id);
-        Ok(parts.map(|(deliveries, outcomes)| EngagementView::new(deliveries, &outcomes, user, id)))
-    }
-
-    async fn past(&self, user: &UserId, id: &EngagementId) -> Result<PastView, ReadError> {
-        self.check()?;
-        let (past, outcomes) = self.ledger.lock().unwrap().past(user);
-        Ok(past.with_timeline(&outcomes, user, id))
-    }
-
-    async fn try_publish(&self, user: &UserId, engagement: &Arc<Engagement>) -> Result<PublishReply, ReadError> {
-        self.check()?;
-        self.ledger.lock().unwrap().try_publish(user, engagement, LedgerTime(1_000)).ok_or(ReadError)
-    }
-
-    async fn outcomes(&self, _: ShardId, after: u64, limit: usize) -> Result<Result<Vec<(u64, Outcome)>, CursorExpired>, ReadError> {
-        self.check()?;
-        Ok(self.ledger.lock().unwrap().outcomes().after(after, limit))
-    }
-
-    async fn outcomes_before_oldest(&self, _: ShardId) -> Result<u64, ReadError> {
-        self.check()?;
-        Ok(self.ledger.lock().unwrap().outcomes().before_oldest())
-    }
-
-    async fn feed_state(&self, _: ShardId) -> Result<FeedState, ReadError> {
-        self.check()?;
-        Ok(self.ledger.lock().unwrap().feed_state())
-    }
-
-    async fn campaigns(&self, _: ShardId, which: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
-        self.check()?;
-        Ok(self.ledger.lock().unwrap().campaigns(which))
-    }
-
-    async fn merges(&self, _: ShardId) -> Result<Vec<MergeView>, ReadError> {
-        self.check()?;
-        Ok(self.ledger.lock().unwrap().merges())
-    }
-
-    async fn users_with(&self, _: ShardId, part: &str, limit: usize) -> Result<Vec<UserId>, ReadError> {
-        self.check()?;
-        Ok(self.ledger.lock().unwrap().view().users_with(part, limit))
-    }
-
-    async fn merged_into(&self, user: &UserId) -> Result<Option<UserId>, ReadError> {
-        self.check()?;
-        Ok(self.ledger.lock().unwrap().merged_into(user))
-    }
-
-    fn outcomes_changed(&self) -> watch::Receiver<u64> {
-        self.outcomes.subscribe()
-    }
-
-    fn status(&self) -> Vec<ShardStatus> {
-        Vec::new()
     }
 }
 
@@ -217,12 +133,12 @@ fn nodes(owner: Option<u64>, timeout_ms: u64) -> (Arc<Net>, Vec<Node>) {
         let owners = Arc::new(FakeOwners { me: NodeId(me), owner: Mutex::default(), changed: watch::Sender::new(0) });
         owners.now(owner);
         let local = FakeOwner::new();
-        net.serve(me, Service::Call, Arc::new(ServeCalls::new(local.clone(), local.clone(), Handle::current())));
+        net.serve(me, Service::Call, Arc::new(ServeCalls::new(local.clone(), local.shards.clone(), Handle::current())));
         let parts = RouterParts {
             owners: owners.clone(),
             peers: net.peers_of(me),
             users: local.clone(),
-            read: local.clone(),
+            read: local.shards.clone(),
             timeout: Duration::from_millis(timeout_ms),
             holds_all: Box::new(|| false),
         };
@@ -262,7 +178,7 @@ async fn reads_on_any_node_return_the_owners_data() {
     // More than fit in one response.
     let count = 260_usize;
     for index in 0..count {
-        let _ = nodes[1].local.ledger.lock().unwrap().apply(publish(&format!("e{index}")), LedgerTime(1_000));
+        let _ = nodes[1].local.shards.apply(publish(&format!("e{index}")), LedgerTime(1_000));
     }
     let here = nodes[1].router.as_ref();
     for node in [0, 2] {
@@ -409,7 +325,7 @@ async fn remote_outcomes_are_polled_while_watched() {
     let watching = tokio::spawn(nodes[0].router.clone().watch_outcomes());
     let mut changed = nodes[0].router.outcomes_changed();
     tokio::time::timeout(Duration::from_secs(5), changed.changed()).await.unwrap().unwrap();
-    nodes[0].local.outcomes.send_modify(|count| *count += 1);
+    nodes[0].local.shards.outcomes_changed.send_modify(|count| *count += 1);
     tokio::time::timeout(Duration::from_secs(5), changed.changed()).await.unwrap().unwrap();
     watching.abort();
 }

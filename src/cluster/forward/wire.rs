@@ -8,12 +8,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster::format;
 use crate::interfaces::calls::CallError;
+use crate::interfaces::read::{Answer, Query};
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::{Engagement, Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::PublishReply;
 use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
-use crate::ledger::outcomes::outcome::Outcome;
+use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::outcomes::past::PastView;
 use crate::ledger::privacy::export::ExportPage;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
@@ -25,7 +26,7 @@ const RESPONSE_MAX_BYTES: usize = 4 * 1024 * 1024;
 /// Maximum deliveries per request. Each has up to 4 KiB of data.
 pub(crate) const DELIVERIES_MAX: usize = 256;
 /// Maximum user IDs per search.
-pub(crate) const SEARCH_RESULTS_MAX: usize = 1_024;
+const SEARCH_RESULTS_MAX: usize = 1_024;
 /// Maximum outcomes per request.
 pub(crate) const OUTCOMES_MAX: usize = 1_024;
 
@@ -72,9 +73,6 @@ pub(crate) enum OwnerRequest {
     Commands(Vec<Command>),
 }
 
-/// Outcomes, or the oldest valid cursor if the requested one has expired.
-pub(crate) type OutcomesOrOldest = Result<Vec<(u64, Outcome)>, u64>;
-
 /// The response to a [`OwnerRequest`].
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum OwnerResponse {
@@ -84,7 +82,7 @@ pub(crate) enum OwnerResponse {
     User(Option<UserView>),
     Deliveries(Vec<DeliveryView>),
     Engagement(Option<EngagementView>),
-    Outcomes(OutcomesOrOldest),
+    Outcomes(Result<Vec<(u64, Outcome)>, CursorExpired>),
     OutcomesBeforeOldest(u64),
     TryPublish(PublishReply),
     FeedState(FeedState),
@@ -98,6 +96,79 @@ pub(crate) enum OwnerResponse {
     Targeting(TargetingReply),
     /// One result for each command, without its effects.
     Results(Vec<Result<Applied, CallError>>),
+}
+
+/// Converts between the variants that an enum of reads shares with a message. The message keeps its own order, which
+/// is its encoding.
+macro_rules! convert_reads {
+    ($read:ident, $message:ident: $($variant:ident $fields:tt,)*) => {
+        impl From<$read> for $message {
+            fn from(read: $read) -> $message {
+                match read {
+                    $($read::$variant $fields => $message::$variant $fields,)*
+                }
+            }
+        }
+
+        impl $message {
+            /// Returns `None` if the message is not part of a read.
+            pub fn into_read(self) -> Option<$read> {
+                match self {
+                    $($message::$variant $fields => Some($read::$variant $fields),)*
+                    _ => None,
+                }
+            }
+        }
+    };
+}
+
+convert_reads! {
+    Query, OwnerRequest:
+    User(user),
+    Deliveries { user, after, limit },
+    Engagement { user, id },
+    Outcomes { shard, after, limit },
+    OutcomesBeforeOldest(shard),
+    TryPublish { user, engagement },
+    FeedState(shard),
+    Campaigns(shard, which),
+    Merges(shard),
+    MergedInto(user),
+    UsersWith { shard, part, limit },
+    Past { user, id },
+    Responses(shard, query),
+    Export { user, after },
+    Targeting(shard, query),
+}
+
+convert_reads! {
+    Answer, OwnerResponse:
+    User(view),
+    Deliveries(views),
+    Engagement(view),
+    Outcomes(outcomes),
+    OutcomesBeforeOldest(sequence),
+    TryPublish(reply),
+    FeedState(state),
+    Campaigns(views),
+    Merges(views),
+    MergedInto(user),
+    Users(users),
+    Past(view),
+    Responses(reply),
+    Export(page),
+    Targeting(reply),
+}
+
+/// Lowers the limit of a query from another node, so that its answer fits in a response.
+pub(crate) fn cap_limit(mut query: Query) -> Query {
+    match &mut query {
+        Query::Deliveries { limit, .. } => *limit = DELIVERIES_MAX.min(*limit),
+        Query::Outcomes { limit, .. } => *limit = OUTCOMES_MAX.min(*limit),
+        Query::UsersWith { limit, .. } => *limit = SEARCH_RESULTS_MAX.min(*limit),
+        _ => {}
+    }
+    query
 }
 
 /// Returns the part of a response that can be too long.
@@ -131,6 +202,14 @@ mod tests {
     use super::*;
     use crate::ledger::model::time::LedgerTime;
     use crate::ledger::outcomes::outcome::OutcomeKind;
+
+    #[test]
+    fn reads_keep_their_released_encoding() {
+        let query = Query::UsersWith { shard: ShardId(3), part: "a".to_owned(), limit: 5 };
+        assert_eq!(format::encode(&OwnerRequest::from(query))[..], [1, 13, 3, 1, b'a', 5]);
+        let expired = Answer::Outcomes(Err(CursorExpired { oldest: 7 }));
+        assert_eq!(encode_response(Ok(expired.into()))[..], [1, 0, 5, 1, 7]);
+    }
 
     #[test]
     fn long_timeline_keeps_newest_entries() {

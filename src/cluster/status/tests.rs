@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use tokio::runtime::Handle;
-use tokio::sync::watch;
 
 use super::*;
 use crate::cluster::balancer::ops::GroupMembers;
@@ -13,105 +12,10 @@ use crate::cluster::meta::ShardPlacement;
 use crate::cluster::meta::command::Command;
 use crate::cluster::meta::group::Meta;
 use crate::cluster::testing::{FakeMetaLog, Net, SHARDS, apply_to, directory, meta_of};
-use crate::interfaces::ReadError;
-use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
-use crate::ledger::model::engagement::Engagement;
-use crate::ledger::model::ids::{EdgeId, EngagementId, UserId};
-use crate::ledger::model::reply::PublishReply;
-use crate::ledger::model::view::{Counts, DeliveryView, EngagementView, FeedState, MergeView, UserView};
-use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
-use crate::ledger::outcomes::past::PastView;
+use crate::interfaces::testing::LoneLedger;
+use crate::ledger::model::ids::EdgeId;
+use crate::ledger::model::view::Counts;
 use crate::util::clock;
-
-/// Replicas that only report their status.
-struct Replicas;
-
-#[async_trait]
-impl Read for Replicas {
-    fn shard_of(&self, _: &UserId) -> ShardId {
-        ShardId(0)
-    }
-
-    fn shard_count(&self) -> u16 {
-        SHARDS
-    }
-
-    async fn user(&self, _: &UserId) -> Result<Option<UserView>, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn deliveries(&self, _: &UserId, _: u64, _: usize) -> Result<Vec<DeliveryView>, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn engagement(&self, _: &UserId, _: &EngagementId) -> Result<Option<EngagementView>, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn past(&self, _: &UserId, _: &EngagementId) -> Result<PastView, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn try_publish(&self, _: &UserId, _: &Arc<Engagement>) -> Result<PublishReply, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn outcomes(&self, _: ShardId, _: u64, _: usize) -> Result<Result<Vec<(u64, Outcome)>, CursorExpired>, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn outcomes_before_oldest(&self, _: ShardId) -> Result<u64, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn feed_state(&self, _: ShardId) -> Result<FeedState, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn campaigns(&self, _: ShardId, _: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn merges(&self, _: ShardId) -> Result<Vec<MergeView>, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn merged_into(&self, _: &UserId) -> Result<Option<UserId>, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn users_with(&self, _: ShardId, _: &str, _: usize) -> Result<Vec<UserId>, ReadError> {
-        Err(ReadError)
-    }
-
-    fn outcomes_changed(&self) -> watch::Receiver<u64> {
-        watch::channel(0).1
-    }
-
-    fn status(&self) -> Vec<ShardStatus> {
-        vec![ShardStatus {
-            shard: ShardId(3),
-            is_leader: false,
-            is_owner: false,
-            leader: None,
-            term: 9,
-            voters: Vec::new(),
-            learners: Vec::new(),
-            lag: Vec::new(),
-            quorum_age_ms: None,
-            applied_index: 77,
-            log_bytes: 0,
-            snapshot_index: 0,
-            counts: Counts { users: 5, ..Counts::default() },
-            outcome_totals: Vec::new(),
-            last_outcome: 0,
-            queued_count: 0,
-            merging: 0,
-            ledger_ahead_ms: 0,
-            is_fatal: false,
-        }]
-    }
-}
 
 fn status_of(node: u64, meta: &Arc<Meta>) -> ClusterStatus {
     let (directory, peers) = (directory(node, meta), Arc::new(Net::default()).peers_of(node));
@@ -123,7 +27,10 @@ fn status_of(node: u64, meta: &Arc<Meta>) -> ClusterStatus {
         runtime: Handle::current(),
     };
     let clocks = WallClocks::new(directory.clone(), peers, Handle::current());
-    ClusterStatus::new(directory, Membership::new(parts), Arc::new(Replicas), clocks)
+    let counts = Counts { users: 5, ..Counts::default() };
+    let replica = ShardStatus { shard: ShardId(3), term: 9, applied_index: 77, counts, ..ShardStatus::default() };
+    let replicas = LoneLedger { shard_count: SHARDS, status: vec![replica], ..LoneLedger::default() };
+    ClusterStatus::new(directory, Membership::new(parts), Arc::new(replicas), clocks)
 }
 
 fn owned(term: u64, voters: &[u64], lags: &[(u64, u64)]) -> Owned {

@@ -1,21 +1,21 @@
 //! Fakes for the route tests: user actors with scripted replies, and a ledger that returns preset data.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use tokio::sync::watch;
 
 use crate::config::{ApiKey, Role, Secret};
-use crate::interfaces::{Read, ReadError, ShardStatus};
-use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
-use crate::ledger::model::engagement::{Engagement, Payload, Targets};
+use crate::interfaces::read::{Answer, Query};
+use crate::interfaces::testing::{FakeShards, Source, answer_from, shard_of};
+use crate::interfaces::{Read, ReadError};
+use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{DeviceId, EngagementId, ReaderName, ShardId, UserId};
-use crate::ledger::model::reply::{PublishReply, Reply};
+use crate::ledger::model::reply::Reply;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::time::Millis;
-use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
+use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, UserView};
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome, OutcomeKind};
 use crate::ledger::outcomes::past::PastView;
 use crate::ledger::search;
@@ -122,23 +122,20 @@ pub struct Facts {
     pub after_next_read: Option<Command>,
 }
 
-/// A fake implementation of ledger reads.
-pub struct FakeRead {
+/// Preset data, and the ledgers of the fake users.
+pub struct Presets {
     users: Arc<FakeUsers>,
     facts: Mutex<Facts>,
-    changed: watch::Sender<u64>,
 }
 
-impl FakeRead {
-    fn facts(&self) -> Result<MutexGuard<'_, Facts>, ReadError> {
-        let facts = self.facts.lock().unwrap();
-        if facts.is_down { Err(ReadError) } else { Ok(facts) }
-    }
+/// Shards that are read from [`Presets`].
+pub type FakeRead = FakeShards<Presets>;
 
+impl FakeRead {
     /// Modifies the data and notifies watchers.
     pub fn change(&self, change: impl FnOnce(&mut Facts)) {
-        change(&mut self.facts.lock().unwrap());
-        self.changed.send_modify(|count| *count += 1);
+        change(&mut self.source.facts.lock().unwrap());
+        self.outcomes_changed.send_modify(|count| *count += 1);
     }
 
     /// Appends an `offered` outcome for a user at time `at`.
@@ -154,7 +151,7 @@ impl FakeRead {
 
     /// Returns the number of outcome reads so far.
     pub fn outcome_reads(&self) -> u64 {
-        self.facts.lock().unwrap().outcome_reads
+        self.source.facts.lock().unwrap().outcome_reads
     }
 
     /// Appends an `other` outcome every millisecond for one second, and returns the number of reads per shard.
@@ -171,112 +168,81 @@ impl FakeRead {
     }
 }
 
-#[async_trait]
-impl Read for FakeRead {
-    fn shard_of(&self, user: &UserId) -> ShardId {
-        ShardId(u16::try_from(user.as_str().len()).unwrap() % SHARD_COUNT)
+impl Facts {
+    fn deliveries_of(&self, user: &UserId) -> impl Iterator<Item = &DeliveryView> {
+        self.deliveries.get(user).into_iter().flatten()
     }
 
-    fn shard_count(&self) -> u16 {
-        SHARD_COUNT
+    fn timeline(&self, user: &UserId, id: &EngagementId) -> Vec<Outcome> {
+        self.logs.iter().flat_map(|log| &log.retained).filter(|outcome| outcome.user == *user && outcome.id == *id).cloned().collect()
     }
+}
 
-    async fn user(&self, user: &UserId) -> Result<Option<UserView>, ReadError> {
-        Ok(self.facts()?.users.get(user).cloned())
-    }
-
-    async fn deliveries(&self, user: &UserId, after: u64, limit: usize) -> Result<Vec<DeliveryView>, ReadError> {
-        let facts = self.facts()?;
-        let mut views: Vec<_> = facts.deliveries.get(user).into_iter().flatten().filter(|view| view.sequence > after).cloned().collect();
-        // Like the real ledger, keep all devices of an engagement on one page.
-        if let Some(last) = views.get(limit - 1).map(|view| view.sequence) {
-            views.retain(|view| view.sequence <= last);
+impl Log {
+    fn after(&self, after: u64, limit: usize) -> Result<Vec<(u64, Outcome)>, CursorExpired> {
+        if after < self.dropped {
+            return Err(CursorExpired { oldest: self.dropped });
         }
-        Ok(views)
+        let numbered = (self.dropped + 1..).zip(&self.retained).filter(|(sequence, _)| *sequence > after);
+        Ok(numbered.take(limit).map(|(sequence, outcome)| (sequence, outcome.clone())).collect())
     }
+}
 
-    async fn engagement(&self, user: &UserId, id: &EngagementId) -> Result<Option<EngagementView>, ReadError> {
-        let facts = self.facts()?;
-        let deliveries: Vec<_> = facts.deliveries.get(user).into_iter().flatten().filter(|view| view.id == *id).cloned().collect();
-        let timeline =
-            facts.logs.iter().flat_map(|log| &log.retained).filter(|outcome| outcome.user == *user && outcome.id == *id).cloned().collect();
-        Ok((!deliveries.is_empty()).then_some(EngagementView { deliveries, timeline }))
-    }
-
-    async fn past(&self, user: &UserId, id: &EngagementId) -> Result<PastView, ReadError> {
-        let facts = self.facts()?;
-        let outcomes = facts.logs.iter().flat_map(|log| &log.retained);
-        let timeline = outcomes.filter(|outcome| outcome.user == *user && outcome.id == *id).cloned().collect();
-        Ok(PastView { timeline, ..facts.ledger.past(user).0 })
-    }
-
-    async fn try_publish(&self, user: &UserId, engagement: &Arc<Engagement>) -> Result<PublishReply, ReadError> {
-        self.facts()?.ledger.try_publish(user, engagement, LedgerTime(1)).ok_or(ReadError)
-    }
-
-    async fn outcomes(&self, shard: ShardId, after: u64, limit: usize) -> Result<Result<Vec<(u64, Outcome)>, CursorExpired>, ReadError> {
-        let mut facts = self.facts()?;
-        facts.outcome_reads += 1;
-        let log = &facts.logs[usize::from(shard.0)];
-        if after < log.dropped {
-            return Ok(Err(CursorExpired { oldest: log.dropped }));
-        }
-        let numbered = (log.dropped + 1..).zip(&log.retained).filter(|(sequence, _)| *sequence > after);
-        Ok(Ok(numbered.take(limit).map(|(sequence, outcome)| (sequence, outcome.clone())).collect()))
-    }
-
-    async fn outcomes_before_oldest(&self, shard: ShardId) -> Result<u64, ReadError> {
-        Ok(self.facts()?.logs[usize::from(shard.0)].dropped)
-    }
-
-    async fn feed_state(&self, shard: ShardId) -> Result<FeedState, ReadError> {
-        let facts = self.facts()?;
-        let log = &facts.logs[usize::from(shard.0)];
-        let mut own = self.users.shards.lock().unwrap().get(&shard).map(Ledger::feed_state).unwrap_or_default();
+impl FakeUsers {
+    fn feed_state(&self, shard: ShardId, log: &Log) -> FeedState {
+        let mut own = self.shards.lock().unwrap().get(&shard).map(Ledger::feed_state).unwrap_or_default();
         for (name, reader) in &mut own.readers {
-            reader.after = self.users.read_up_to.lock().unwrap()[&(shard, name.clone())];
+            reader.after = self.read_up_to.lock().unwrap()[&(shard, name.clone())];
         }
-        Ok(FeedState {
-            before_oldest: log.dropped,
-            last: log.dropped + log.retained.len() as u64,
-            ever: log.dropped + log.retained.len() as u64,
-            bytes_max: 1,
-            ..own
-        })
+        let last = log.dropped + log.retained.len() as u64;
+        FeedState { before_oldest: log.dropped, last, ever: last, bytes_max: 1, ..own }
     }
+}
 
-    async fn campaigns(&self, shard: ShardId, which: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
-        let pending = self.facts()?.after_next_read.take();
-        let mut shards = self.users.shards.lock().unwrap();
-        let found = shards.get(&shard).map(|ledger| ledger.campaigns(which)).unwrap_or_default();
-        if let Some(command) = pending {
-            for shard in 0..SHARD_COUNT {
-                shards.entry(ShardId(shard)).or_default().apply(command.clone(), LedgerTime(1));
+/// Queries without preset data are answered by [`Facts::ledger`].
+impl Source for Presets {
+    fn answer(&self, query: &Query) -> Result<Answer, ReadError> {
+        let mut facts = self.facts.lock().unwrap();
+        if facts.is_down {
+            return Err(ReadError);
+        }
+        Ok(match query {
+            Query::User(user) => Answer::User(facts.users.get(user).cloned()),
+            Query::Deliveries { user, after, limit } => {
+                let mut views: Vec<_> = facts.deliveries_of(user).filter(|view| view.sequence > *after).cloned().collect();
+                // Like the real ledger, keep all devices of an engagement on one page.
+                if let Some(last) = views.get(limit - 1).map(|view| view.sequence) {
+                    views.retain(|view| view.sequence <= last);
+                }
+                Answer::Deliveries(views)
             }
-        }
-        Ok(found)
-    }
-
-    async fn merges(&self, _: ShardId) -> Result<Vec<MergeView>, ReadError> {
-        self.facts().map(|facts| facts.ledger.merges())
-    }
-
-    async fn users_with(&self, shard: ShardId, part: &str, limit: usize) -> Result<Vec<UserId>, ReadError> {
-        let facts = self.facts()?;
-        let found = facts.users.keys().filter(|user| self.shard_of(user) == shard && search::rank(user, part).is_some());
-        Ok(found.take(limit).cloned().collect())
-    }
-
-    async fn merged_into(&self, user: &UserId) -> Result<Option<UserId>, ReadError> {
-        Ok(self.facts()?.ledger.merged_into(user))
-    }
-
-    fn outcomes_changed(&self) -> watch::Receiver<u64> {
-        self.changed.subscribe()
-    }
-
-    fn status(&self) -> Vec<ShardStatus> {
-        Vec::new()
+            Query::Engagement { user, id } => {
+                let deliveries: Vec<_> = facts.deliveries_of(user).filter(|view| view.id == *id).cloned().collect();
+                Answer::Engagement((!deliveries.is_empty()).then_some(EngagementView { deliveries, timeline: facts.timeline(user, id) }))
+            }
+            Query::Past { user, id } => Answer::Past(PastView { timeline: facts.timeline(user, id), ..facts.ledger.past(user).0 }),
+            Query::Outcomes { shard, after, limit } => {
+                facts.outcome_reads += 1;
+                Answer::Outcomes(facts.logs[usize::from(shard.0)].after(*after, *limit))
+            }
+            Query::OutcomesBeforeOldest(shard) => Answer::OutcomesBeforeOldest(facts.logs[usize::from(shard.0)].dropped),
+            Query::FeedState(shard) => Answer::FeedState(self.users.feed_state(*shard, &facts.logs[usize::from(shard.0)])),
+            Query::Campaigns(shard, which) => {
+                let mut shards = self.users.shards.lock().unwrap();
+                let found = shards.get(shard).map(|ledger| ledger.campaigns(which)).unwrap_or_default();
+                if let Some(command) = facts.after_next_read.take() {
+                    for shard in 0..SHARD_COUNT {
+                        shards.entry(ShardId(shard)).or_default().apply(command.clone(), LedgerTime(1));
+                    }
+                }
+                Answer::Campaigns(found)
+            }
+            Query::UsersWith { shard, part, limit } => {
+                let found = facts.users.keys().filter(|user| shard_of(user, SHARD_COUNT) == *shard && search::rank(user, part).is_some());
+                Answer::Users(found.take(*limit).cloned().collect())
+            }
+            _ => answer_from(&facts.ledger, query)?,
+        })
     }
 }
 
@@ -298,7 +264,7 @@ pub fn node() -> FakeNode {
 /// Like [`node`], with custom limits.
 pub fn node_with(bounds: Bounds) -> FakeNode {
     let users = Arc::new(FakeUsers::default());
-    let read = Arc::new(FakeRead { users: Arc::clone(&users), facts: Mutex::new(Facts::default()), changed: watch::Sender::new(0) });
+    let read = Arc::new(FakeShards::new(Presets { users: Arc::clone(&users), facts: Mutex::default() }, SHARD_COUNT));
     let members = Arc::new(FakeMembers::default());
     let keys = [
         ("shop", Role::Publish, "publish-key"),

@@ -9,19 +9,12 @@ use tokio::sync::watch;
 use tracing::error;
 
 use super::shard_group::Group;
+use crate::interfaces::read::{Answer, Lookup, Query, Scope};
 use crate::interfaces::{Read, ReadError, ShardStatus};
 use crate::ledger::Ledger;
-use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::campaign::sample::{Sample, SampleQuery};
-use crate::ledger::model::engagement::Engagement;
-use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
-use crate::ledger::model::reply::PublishReply;
+use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
-use crate::ledger::outcomes::log::OutcomePart;
-use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
-use crate::ledger::outcomes::past::PastView;
-use crate::ledger::privacy::export::ExportPage;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::shard::hash;
@@ -33,6 +26,47 @@ use crate::util::clock;
 const FAILED_READ_PAUSE: std::time::Duration = std::time::Duration::from_secs(1);
 
 impl Shards {
+    async fn query_ledger(&self, query: &Query) -> Result<Answer, ReadError> {
+        let now = || LedgerTime(clock::cluster_ms());
+        // Deliveries are listed as of the call. Timers that become due during the read may not have fired.
+        let called_at = matches!(query, Query::Deliveries { .. }).then(now);
+        let read = |ledger: &Ledger| query.look_up(ledger, || called_at.unwrap_or_else(now));
+        let lookup = match query.scope() {
+            Scope::Shard(shard) => self.read_shard(shard, read).await?,
+            Scope::User(user) => self.read_user(user, read).await?,
+            Scope::UserWithDevices(user) => {
+                self.apply_quiet_commands(self.shard_of(user)).await?;
+                self.read_user(user, read).await?
+            }
+        };
+        match lookup? {
+            Lookup::Ready(answer) => Ok(answer),
+            Lookup::Unlocked(finish) => Ok(finish()),
+            Lookup::Blocking(finish) => blocking::run(finish).await.map_err(|_| ReadError),
+        }
+    }
+
+    async fn query_store(&self, shard: ShardId, query: &ResponseQuery) -> Result<ResponseReply, ReadError> {
+        let (group, query) = (self.served(shard)?, query.clone());
+        let reading = async {
+            confirm_ownership(&group).await?;
+            if !group.ledger.read(|ledger| ledger.settings().version.stores_responses()) {
+                return Ok(ResponseReply::NoStore);
+            }
+            let is_scan = !matches!(query, ResponseQuery::Usage | ResponseQuery::User { .. });
+            let turn = if is_scan { Some(self.scans.acquire().await.map_err(|_| ReadError)?) } else { None };
+            let store = group.responses.clone();
+            let reply = blocking::run(move || store.query(&query)).await.map_err(|_| ReadError)?;
+            drop(turn);
+            if let Err(error) = &reply {
+                error!(shard = shard.0, %error, "cannot read the response store");
+                tokio::time::sleep(FAILED_READ_PAUSE).await;
+            }
+            reply.map_err(|_| ReadError)
+        };
+        tokio::time::timeout(self.read_timeout, reading).await.unwrap_or(Err(ReadError))
+    }
+
     async fn read_user<T>(&self, user: &UserId, read: impl FnOnce(&Ledger) -> T) -> Result<T, ReadError> {
         let group = self.served(self.shard_of(user))?;
         let reading = async {
@@ -106,103 +140,21 @@ impl Read for Shards {
         self.count()
     }
 
-    async fn user(&self, user: &UserId) -> Result<Option<UserView>, ReadError> {
-        self.apply_quiet_commands(self.shard_of(user)).await?;
-        self.read_user(user, |ledger| ledger.user(user)).await
-    }
-
-    async fn deliveries(&self, user: &UserId, after: u64, limit: usize) -> Result<Vec<DeliveryView>, ReadError> {
-        let at = LedgerTime(clock::cluster_ms());
-        self.read_user(user, |ledger| ledger.deliveries_at(at, user, (after, limit))).await
-    }
-
-    async fn engagement(&self, user: &UserId, id: &EngagementId) -> Result<Option<EngagementView>, ReadError> {
-        let parts = self.read_user(user, |ledger| ledger.engagement_parts(user, id)).await?;
-        // The outcomes are searched without the ledger's lock.
-        Ok(parts.map(|(deliveries, outcomes)| EngagementView::new(deliveries, &outcomes, user, id)))
-    }
-
-    async fn past(&self, user: &UserId, id: &EngagementId) -> Result<PastView, ReadError> {
-        let (past, outcomes) = self.read_user(user, |ledger| ledger.past(user)).await?;
-        Ok(past.with_timeline(&outcomes, user, id))
-    }
-
-    async fn try_publish(&self, user: &UserId, engagement: &Arc<Engagement>) -> Result<PublishReply, ReadError> {
-        self.read_user(user, |ledger| ledger.try_publish(user, engagement, LedgerTime(clock::cluster_ms()))).await?.ok_or(ReadError)
-    }
-
-    async fn outcomes(&self, shard: ShardId, after: u64, limit: usize) -> Result<Result<Vec<(u64, Outcome)>, CursorExpired>, ReadError> {
-        // Unpacked without the ledger's lock.
-        let part = self.read_shard(shard, |ledger| ledger.outcomes().part(after, limit)).await?;
-        Ok(part.map(OutcomePart::read))
-    }
-
-    async fn outcomes_before_oldest(&self, shard: ShardId) -> Result<u64, ReadError> {
-        self.read_shard(shard, |ledger| ledger.outcomes().before_oldest()).await
-    }
-
-    async fn feed_state(&self, shard: ShardId) -> Result<FeedState, ReadError> {
-        self.read_shard(shard, Ledger::feed_state).await
-    }
-
-    async fn campaigns(&self, shard: ShardId, which: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
-        self.read_shard(shard, |ledger| ledger.campaigns(which)).await
-    }
-
-    async fn merges(&self, shard: ShardId) -> Result<Vec<MergeView>, ReadError> {
-        self.read_shard(shard, Ledger::merges).await
-    }
-
-    async fn merged_into(&self, user: &UserId) -> Result<Option<UserId>, ReadError> {
-        self.read_user(user, |ledger| ledger.merged_into(user)).await
-    }
-
-    async fn users_with(&self, shard: ShardId, part: &str, limit: usize) -> Result<Vec<UserId>, ReadError> {
-        let part = part.to_owned();
-        let searching = async {
-            let _turn = self.searches.acquire().await.map_err(|_| ReadError)?;
-            let view = self.read_shard(shard, Ledger::view).await?;
-            blocking::run(move || view.users_with(&part, limit)).await.map_err(|_| ReadError)
-        };
-        tokio::time::timeout(self.read_timeout, searching).await.unwrap_or(Err(ReadError))
-    }
-
-    async fn responses(&self, shard: ShardId, query: &ResponseQuery) -> Result<ResponseReply, ReadError> {
-        let (group, query) = (self.served(shard)?, query.clone());
-        let reading = async {
-            confirm_ownership(&group).await?;
-            if !group.ledger.read(|ledger| ledger.settings().version.stores_responses()) {
-                return Ok(ResponseReply::NoStore);
+    async fn query(&self, query: &Query) -> Result<Answer, ReadError> {
+        match query {
+            Query::Responses(shard, query) => self.query_store(*shard, query).await.map(Answer::Responses),
+            Query::Targeting(shard, TargetingQuery::Sample(query)) => {
+                self.sample(*shard, query.clone()).await.map(TargetingReply::Sample).map(Answer::Targeting)
             }
-            let is_scan = !matches!(query, ResponseQuery::Usage | ResponseQuery::User { .. });
-            let turn = if is_scan { Some(self.scans.acquire().await.map_err(|_| ReadError)?) } else { None };
-            let store = group.responses.clone();
-            let reply = blocking::run(move || store.query(&query)).await.map_err(|_| ReadError)?;
-            drop(turn);
-            if let Err(error) = &reply {
-                error!(shard = shard.0, %error, "cannot read the response store");
-                tokio::time::sleep(FAILED_READ_PAUSE).await;
+            Query::UsersWith { .. } => {
+                let searching = async {
+                    let _permit = self.searches.acquire().await.map_err(|_| ReadError)?;
+                    self.query_ledger(query).await
+                };
+                tokio::time::timeout(self.read_timeout, searching).await.unwrap_or(Err(ReadError))
             }
-            reply.map_err(|_| ReadError)
-        };
-        tokio::time::timeout(self.read_timeout, reading).await.unwrap_or(Err(ReadError))
-    }
-
-    async fn export(&self, user: &UserId, after: u64) -> Result<Option<ExportPage>, ReadError> {
-        self.apply_quiet_commands(self.shard_of(user)).await?;
-        let read = |ledger: &Ledger| (if after == 0 { ledger.user_state(user) } else { None }, ledger.outcomes().clone());
-        let ((state, outcomes), user) = (self.read_user(user, read).await?, user.clone());
-        blocking::run(move || Some(ExportPage::new(state, &outcomes, &user, after))).await.map_err(|_| ReadError)
-    }
-
-    async fn targeting(&self, shard: ShardId, query: &TargetingQuery) -> Result<TargetingReply, ReadError> {
-        if let TargetingQuery::Sample(query) = query {
-            return self.sample(shard, query.clone()).await.map(TargetingReply::Sample);
+            _ => self.query_ledger(query).await,
         }
-        let read = |ledger: &Ledger| ledger.query_targeting(query, LedgerTime(clock::cluster_ms()));
-        let Some(user) = query.user() else { return self.read_shard(shard, read).await };
-        self.apply_quiet_commands(self.shard_of(user)).await?;
-        self.read_user(user, read).await
     }
 
     fn outcomes_changed(&self) -> watch::Receiver<u64> {

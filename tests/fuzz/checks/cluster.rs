@@ -89,6 +89,7 @@ mod tests {
     use crate::fuzz_corpus::walk;
     use crate::interfaces::peers::NodeId;
     use crate::ledger::model::ids::{EdgeId, EngagementId, ShardId, UserId};
+    use crate::ledger::outcomes::outcome::CursorExpired;
 
     fn body(kind: u8, message: &impl Serialize) -> Vec<u8> {
         [&[kind][..], &format::encode(message)].concat()
@@ -112,7 +113,7 @@ mod tests {
             ("call_engagement", call(OwnerRequest::Engagement { user, id })),
             ("call_outcomes", call(OwnerRequest::Outcomes { shard: ShardId(3), after: u64::MAX, limit: 10 })),
             ("found_deliveries", found(OwnerResponse::Deliveries(Vec::new()))),
-            ("found_outcomes", found(OwnerResponse::Outcomes(Err(7)))),
+            ("found_outcomes", found(OwnerResponse::Outcomes(Err(CursorExpired { oldest: 7 })))),
             ("found_nothing", body(1, &Err::<OwnerResponse, _>(CallError::Unknown))),
         ]
     }

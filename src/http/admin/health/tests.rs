@@ -3,91 +3,14 @@
 use actix_web::http::StatusCode;
 use actix_web::{App, test};
 use async_trait::async_trait;
-use std::sync::Mutex;
-use tokio::sync::watch;
 
 use super::*;
-use crate::interfaces::ReadError;
 use crate::interfaces::members::{MembershipError, NodeState, NodeView};
-use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
-use crate::ledger::model::engagement::Engagement;
-use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
-use crate::ledger::model::reply::PublishReply;
-use crate::ledger::model::view::{Counts, DeliveryView, EngagementView, FeedState, MergeView, UserView};
-use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
-use crate::ledger::outcomes::past::PastView;
+use crate::interfaces::testing::LoneLedger;
+use crate::ledger::model::ids::ShardId;
+use crate::ledger::model::view::Counts;
 
 const THIS_NODE: u64 = 1;
-
-/// Fake shards that only support reading their status.
-struct Shards(Mutex<Vec<ShardStatus>>);
-
-#[async_trait]
-impl Read for Shards {
-    fn shard_of(&self, _: &UserId) -> ShardId {
-        ShardId(0)
-    }
-
-    fn shard_count(&self) -> u16 {
-        2
-    }
-
-    async fn user(&self, _: &UserId) -> Result<Option<UserView>, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn deliveries(&self, _: &UserId, _: u64, _: usize) -> Result<Vec<DeliveryView>, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn engagement(&self, _: &UserId, _: &EngagementId) -> Result<Option<EngagementView>, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn past(&self, _: &UserId, _: &EngagementId) -> Result<PastView, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn try_publish(&self, _: &UserId, _: &Arc<Engagement>) -> Result<PublishReply, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn outcomes(&self, _: ShardId, _: u64, _: usize) -> Result<Result<Vec<(u64, Outcome)>, CursorExpired>, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn outcomes_before_oldest(&self, _: ShardId) -> Result<u64, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn feed_state(&self, _: ShardId) -> Result<FeedState, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn campaigns(&self, _: ShardId, _: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn merges(&self, _: ShardId) -> Result<Vec<MergeView>, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn merged_into(&self, _: &UserId) -> Result<Option<UserId>, ReadError> {
-        Err(ReadError)
-    }
-
-    async fn users_with(&self, _: ShardId, _: &str, _: usize) -> Result<Vec<UserId>, ReadError> {
-        Err(ReadError)
-    }
-
-    fn outcomes_changed(&self) -> watch::Receiver<u64> {
-        watch::channel(0).1
-    }
-
-    fn status(&self) -> Vec<ShardStatus> {
-        self.0.lock().unwrap().clone()
-    }
-}
 
 fn owned(shard: u16) -> ShardStatus {
     ShardStatus {
@@ -167,7 +90,8 @@ fn health(shards: Vec<ShardStatus>) -> web::Data<Health> {
 }
 
 fn health_for(shards: Vec<ShardStatus>, reasons: Vec<&'static str>) -> web::Data<Health> {
-    web::Data::new(Health::new(Arc::new(Shards(Mutex::new(shards))), Arc::new(NotReady(reasons)), Some(std::env::temp_dir())))
+    let read = LoneLedger { shard_count: 2, status: shards, ..LoneLedger::default() };
+    web::Data::new(Health::new(Arc::new(read), Arc::new(NotReady(reasons)), Some(std::env::temp_dir())))
 }
 
 async fn get(health: &web::Data<Health>, path: &str) -> (StatusCode, String) {
