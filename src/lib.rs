@@ -7,41 +7,63 @@
 //!
 //! The other modules implement the server and its tools. They are public so that the binary, tests and benchmarks can
 //! use them, and they are hidden from this documentation. Do not use them in new programs.
+//!
+//! # Features
+//!
+//! `server` is on by default, and builds those other modules and the `engage` binary. A program that only uses
+//! [`client`] should set `default-features = false`, which leaves out more than half of the dependencies.
 
 #[macro_use]
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod mutant;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod ledger;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod util;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod interfaces;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod protocol;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod shard;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod cluster;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod owner;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod edge;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod services;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod backup;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod http;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod config;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod telemetry;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod node;
 pub mod client;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod tools;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub mod cli;
 #[cfg(test)]
@@ -51,6 +73,8 @@ mod fuzz_corpus;
 #[path = "../tests/support/seeded.rs"]
 mod seeded;
 
+#[cfg(feature = "server")]
 mod compat;
+#[cfg(feature = "server")]
 #[doc(hidden)]
 pub use compat::*;

@@ -67,6 +67,7 @@ impl Api {
     }
 
     /// Returns the response of `GET /v1/cluster` with all its fields.
+    #[cfg(feature = "server")]
     pub(crate) async fn cluster_json(&self) -> Result<serde_json::Value, ApiError> {
         self.json(self.request(Method::GET, "/v1/cluster")).await
     }

@@ -1,8 +1,6 @@
 //! Endpoints for user attributes, events and campaign explanations.
 
-use bytes::Bytes;
 use reqwest::Method;
-use reqwest::header::CONTENT_TYPE;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
@@ -60,6 +58,7 @@ pub struct CampaignExplanation {
 }
 
 /// The response of `POST /v1/batch`.
+#[cfg(feature = "server")]
 #[derive(Debug, Deserialize)]
 pub(crate) struct BatchResult {
     pub(crate) accepted: u64,
@@ -68,6 +67,7 @@ pub(crate) struct BatchResult {
 }
 
 /// The reason why one batch item was rejected.
+#[cfg(feature = "server")]
 #[derive(Debug, Deserialize)]
 pub(crate) struct BatchError {
     pub(crate) detail: String,
@@ -115,7 +115,8 @@ impl Api {
     }
 
     /// Sends a JSON body in Segment's format: `POST /v1/batch`.
-    pub(crate) async fn batch(&self, body: Bytes) -> Result<BatchResult, ApiError> {
-        self.json(self.request(Method::POST, "/v1/batch").header(CONTENT_TYPE, "application/json").body(body)).await
+    #[cfg(feature = "server")]
+    pub(crate) async fn batch(&self, body: bytes::Bytes) -> Result<BatchResult, ApiError> {
+        self.json(self.request(Method::POST, "/v1/batch").header(reqwest::header::CONTENT_TYPE, "application/json").body(body)).await
     }
 }
