@@ -1,13 +1,24 @@
 //! Campaign endpoints and types.
 
+use std::collections::BTreeMap;
+
 use reqwest::header::ACCEPT;
 use reqwest::{Method, RequestBuilder};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::value::RawValue;
-use serde_json::{Number, Value, json};
+use serde_json::{Map, Number, Value, json};
 
 use super::pieces::{DOWNLOAD_TIMEOUT, Pieces};
 use super::{Api, ApiError, CampaignGoal, CampaignVariant, ManyItem, SaveOptions, address};
+
+/// The fields of a response that a PUT does not set, apart from those that [`parse_status`] reads itself.
+const READ_ONLY_FIELDS: [&str; 8] = ["id", "state", "revision", "ended_by", "created_at", "warnings", "missing", "dry_run"];
+/// The settings in [`Campaign`], which never gains a field.
+const CAMPAIGN_SETTINGS: [&str; 5] = ["audience", "engagement", "starts_at", "ends_at", "stop_after"];
+
+/// The fields of a JSON object, with the exact text of each value.
+type Fields = BTreeMap<String, Box<RawValue>>;
 
 /// A campaign's settings, state and totals.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -89,6 +100,11 @@ pub struct CampaignStatus {
     /// The API's `totals.missing`: the users who never found each step's target. Empty if there are none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<i64>,
+    /// The fields that this client does not know.
+    #[serde(flatten)]
+    pub other: BTreeMap<String, Box<RawValue>>,
+    #[serde(skip)]
+    settings: Fields,
 }
 
 /// The event after which a campaign is offered.
@@ -105,6 +121,9 @@ pub struct CampaignTrigger {
     pub delay: String,
     /// How long the offer waits to be shown, such as `1h`.
     pub expires: String,
+    /// The fields that this client does not know.
+    #[serde(flatten)]
+    pub other: Map<String, Value>,
 }
 
 /// The result of [`Api::test_campaign`].
@@ -118,73 +137,63 @@ pub struct CampaignTest {
     pub state: String,
 }
 
+impl CampaignStatus {
+    /// Returns the settings exactly as the node sent them, including those that this client does not know.
+    ///
+    /// The response does not mark its read-only fields, so one that is newer than this client is included. To edit a
+    /// campaign, start from [`Api::campaign_definition`].
+    #[must_use]
+    pub fn settings(&self) -> &BTreeMap<String, Box<RawValue>> {
+        &self.settings
+    }
+}
+
 /// Parses the JSON twice, because `#[serde(flatten)]` cannot deserialise the raw `engagement`.
 impl<'de> Deserialize<'de> for CampaignStatus {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        #[derive(Deserialize)]
-        struct Rest {
-            responses: Option<u64>,
-            blocked_by: Option<String>,
-            deleted_at: Option<u64>,
-            name: Option<String>,
-            #[serde(default)]
-            draft: bool,
-            kind: Option<String>,
-            percent: Option<Number>,
-            trigger: Option<CampaignTrigger>,
-            #[serde(default)]
-            record: Vec<String>,
-            #[serde(default)]
-            variants: Vec<CampaignVariant>,
-            goal: Option<CampaignGoal>,
-            #[serde(default)]
-            remember: Vec<String>,
-            #[serde(default)]
-            personalize: Vec<String>,
-            totals: RestOfTotals,
-        }
-        #[derive(Deserialize)]
-        struct RestOfTotals {
-            #[serde(default)]
-            missing: Vec<i64>,
-        }
-        let json = Box::<RawValue>::deserialize(deserializer)?;
-        let campaign = serde_json::from_str(json.get()).map_err(de::Error::custom)?;
-        let Rest {
-            responses,
-            blocked_by,
-            deleted_at,
-            name,
-            draft,
-            kind,
-            percent,
-            trigger,
-            record,
-            variants,
-            goal,
-            remember,
-            personalize,
-            totals,
-        } = serde_json::from_str(json.get()).map_err(de::Error::custom)?;
-        let missing = if totals.missing.iter().all(|count| *count == 0) { Vec::new() } else { totals.missing };
-        Ok(CampaignStatus {
-            campaign,
-            responses,
-            blocked_by,
-            deleted_at,
-            name,
-            draft,
-            kind,
-            percent,
-            trigger,
-            record,
-            variants,
-            goal,
-            remember,
-            personalize,
-            missing,
-        })
+        parse_status(Box::<RawValue>::deserialize(deserializer)?.get()).map_err(de::Error::custom)
     }
+}
+
+fn parse_status(json: &str) -> serde_json::Result<CampaignStatus> {
+    #[derive(Default, Deserialize)]
+    struct RestOfTotals {
+        #[serde(default)]
+        missing: Vec<i64>,
+    }
+    let mut fields: Fields = serde_json::from_str(json)?;
+    let RestOfTotals { missing } = take(&mut fields, "totals")?;
+    let responses = take(&mut fields, "responses")?;
+    let blocked_by = take(&mut fields, "blocked_by")?;
+    let deleted_at = take(&mut fields, "deleted_at")?;
+    let kind = take(&mut fields, "kind")?;
+    fields.retain(|name, _| !READ_ONLY_FIELDS.contains(&name.as_str()));
+    let settings = fields.clone();
+    fields.retain(|name, _| !CAMPAIGN_SETTINGS.contains(&name.as_str()));
+    Ok(CampaignStatus {
+        campaign: serde_json::from_str(json)?,
+        responses,
+        blocked_by,
+        deleted_at,
+        name: take(&mut fields, "name")?,
+        draft: take(&mut fields, "draft")?,
+        kind,
+        percent: take(&mut fields, "percent")?,
+        trigger: take(&mut fields, "trigger")?,
+        record: take(&mut fields, "record")?,
+        variants: take(&mut fields, "variants")?,
+        goal: take(&mut fields, "goal")?,
+        remember: take(&mut fields, "remember")?,
+        personalize: take(&mut fields, "personalize")?,
+        missing: if missing.iter().all(|count| *count == 0) { Vec::new() } else { missing },
+        other: fields,
+        settings,
+    })
+}
+
+/// Removes and parses a field. Returns the default if it is absent.
+fn take<T: DeserializeOwned + Default>(fields: &mut Fields, name: &str) -> serde_json::Result<T> {
+    fields.remove(name).map_or_else(|| Ok(T::default()), |value| serde_json::from_str(value.get()))
 }
 
 /// All campaigns, and the size of their responses.
@@ -322,45 +331,11 @@ impl Api {
 
     /// Launches a draft on a node older than 0.4.0, by sending the settings from [`Api::campaign_status`] back without
     /// `draft`. The payload keeps its exact text.
+    #[cfg(feature = "server")]
     pub(crate) async fn launch_with_put(&self, draft: &CampaignStatus) -> Result<CampaignStatus, ApiError> {
-        #[derive(Serialize)]
-        struct Settings<'a> {
-            engagement: Option<&'a RawValue>,
-            audience: &'a Value,
-            starts_at: Option<u64>,
-            ends_at: Option<u64>,
-            stop_after: Option<&'a Value>,
-            name: Option<&'a str>,
-            percent: Option<&'a Number>,
-            trigger: Option<&'a CampaignTrigger>,
-            record: &'a [String],
-            // Older nodes reject these fields.
-            #[serde(skip_serializing_if = "<[_]>::is_empty")]
-            variants: &'a [CampaignVariant],
-            #[serde(skip_serializing_if = "Option::is_none")]
-            goal: Option<&'a CampaignGoal>,
-            #[serde(skip_serializing_if = "<[_]>::is_empty")]
-            remember: &'a [String],
-            #[serde(skip_serializing_if = "<[_]>::is_empty")]
-            personalize: &'a [String],
-        }
-        let campaign = &draft.campaign;
-        let settings = Settings {
-            engagement: campaign.engagement.as_deref(),
-            audience: &campaign.audience,
-            starts_at: campaign.starts_at,
-            ends_at: campaign.ends_at,
-            stop_after: campaign.stop_after.as_ref(),
-            name: draft.name.as_deref(),
-            percent: draft.percent.as_ref(),
-            trigger: draft.trigger.as_ref(),
-            record: &draft.record,
-            variants: &draft.variants,
-            goal: draft.goal.as_ref(),
-            remember: &draft.remember,
-            personalize: &draft.personalize,
-        };
-        self.one_campaign(self.request(Method::PUT, &path(&campaign.id)).json(&settings)).await
+        let mut settings = draft.settings.clone();
+        settings.remove("draft");
+        self.one_campaign(self.request(Method::PUT, &path(&draft.campaign.id)).json(&settings)).await
     }
 
     pub(crate) async fn patch_campaign_with_status(&self, id: &str, change: &Value) -> Result<CampaignStatus, ApiError> {

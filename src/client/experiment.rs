@@ -33,6 +33,9 @@ pub struct CampaignGoal {
     pub condition: Option<Value>,
     /// How long after the assignment the event counts, such as `3d`.
     pub within: String,
+    /// The fields that this client does not know.
+    #[serde(flatten)]
+    pub other: serde_json::Map<String, Value>,
 }
 
 /// The result of [`Api::campaign_experiment`].

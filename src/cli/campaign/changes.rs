@@ -4,27 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::Serialize;
-use serde_json::{Value, json};
-
-use crate::client::CampaignStatus;
-
-/// The fields of a campaign's status that a PUT sets.
-const SETTINGS: [&str; 14] = [
-    "name",
-    "draft",
-    "audience",
-    "percent",
-    "trigger",
-    "starts_at",
-    "ends_at",
-    "stop_after",
-    "record",
-    "engagement",
-    "variants",
-    "goal",
-    "remember",
-    "personalize",
-];
+use serde_json::Value;
 
 /// A field that differs. A missing value is `null`.
 #[derive(Debug, Serialize)]
@@ -38,12 +18,6 @@ impl fmt::Display for FieldChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {} -> {}", self.field, self.before, self.after)
     }
-}
-
-/// Returns a campaign's settings, with the defaults filled in.
-pub(super) fn settings(status: &CampaignStatus) -> Value {
-    let mut all = json!(status);
-    SETTINGS.into_iter().map(|name| (name, all[name].take())).collect()
 }
 
 /// Returns the innermost fields that differ. A list whose length differs is one change.

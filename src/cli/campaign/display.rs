@@ -1,6 +1,6 @@
 //! Formats campaigns as a table and as text.
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use crate::cli::{escape, output};
 use crate::client::{Campaign, CampaignGoal, CampaignStatus, CampaignTrigger, CampaignVariant, ResponseStorage};
@@ -32,14 +32,19 @@ fn shortened(text: String, chars_max: usize) -> String {
 }
 
 fn trigger(trigger: &CampaignTrigger) -> String {
-    let CampaignTrigger { event, count, delay, expires, .. } = trigger;
+    let CampaignTrigger { event, count, delay, expires, other, .. } = trigger;
     let matching = trigger.condition.as_ref().map(|condition| format!(" matching {condition}")).unwrap_or_default();
-    format!("trigger {event}{matching}, count {count}, delay {delay}, expires {expires}")
+    format!("trigger {event}{matching}, count {count}, delay {delay}, expires {expires}{}", other_fields(other))
 }
 
-fn goal(CampaignGoal { event, condition, within }: &CampaignGoal) -> String {
+fn goal(CampaignGoal { event, condition, within, other }: &CampaignGoal) -> String {
     let matching = condition.as_ref().map(|condition| format!(" matching {condition}")).unwrap_or_default();
-    format!("goal {event}{matching}, within {within}")
+    format!("goal {event}{matching}, within {within}{}", other_fields(other))
+}
+
+/// Formats the fields that the client does not know, to continue a line.
+fn other_fields(fields: &Map<String, Value>) -> String {
+    fields.iter().filter(|(_, value)| !value.is_null()).map(|(name, value)| format!(", {name} {value}")).collect::<Vec<_>>().concat()
 }
 
 fn variant(CampaignVariant { id, weight, control, .. }: &CampaignVariant) -> String {
@@ -88,6 +93,7 @@ pub(super) fn sentences(status: &CampaignStatus) -> String {
     for (label, names) in [("record", &status.record), ("remember", &status.remember), ("personalize", &status.personalize)] {
         lines.extend((!names.is_empty()).then(|| format!("{label} {}", names.join(", "))));
     }
+    lines.extend(status.other.iter().filter(|(_, value)| value.get() != "null").map(|(name, value)| format!("{name} {value}")));
     lines.push(format!(
         "offered {}, shown {}, steps {}, completed {}, dismissed {}",
         totals.offered,
@@ -113,6 +119,32 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::cli::campaign::changes::changes;
+    use crate::client::CampaignTotals;
+
+    /// Parses the response of a node that has the settings `cap` and `trigger.cap`.
+    fn newer_status(cap: u64) -> CampaignStatus {
+        let response = json!({
+            "id": "nps", "state": "running", "revision": cap, "audience": "everyone", "created_at": 1, "responses": cap,
+            "totals": CampaignTotals::default(), "dry_run": true, "cap": cap, "unset": null,
+            "trigger": {"event": "export", "count": 1, "delay": "0s", "expires": "1h", "cap": cap},
+        });
+        serde_json::from_str(&response.to_string()).unwrap()
+    }
+
+    #[test]
+    fn unknown_settings_are_shown_and_compared() {
+        let (before, after) = (newer_status(1), newer_status(2));
+        let text = sentences(&after);
+        assert!(text.contains("expires 1h, cap 2\ncap 2\noffered 0"), "{text}");
+
+        let printed: Value = serde_json::from_str(&serde_json::to_string(&after).unwrap()).unwrap();
+        assert_eq!([&printed["cap"], &printed["trigger"]["cap"]].map(Value::as_u64), [Some(2); 2]);
+
+        assert_eq!(after.settings().keys().collect::<Vec<_>>(), ["audience", "cap", "trigger", "unset"]);
+        let changed = changes(&json!(before.settings()), &json!(after.settings()));
+        assert_eq!(changed.iter().map(ToString::to_string).collect::<Vec<_>>(), ["cap: 1 -> 2", "trigger.cap: 1 -> 2"]);
+    }
 
     #[test]
     fn storage_warning_starts_at_80_percent() {

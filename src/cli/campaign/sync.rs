@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::OutputOptions;
-use super::changes::{FieldChange, changes, settings};
+use super::changes::{FieldChange, changes};
 use super::files::{CampaignFile, file_name, indented, read_all};
 use crate::cli::target::Permission;
 use crate::cli::{escape, output};
@@ -162,7 +162,9 @@ impl Step {
         };
         Ok(match &before {
             None => step(Action::Create, Vec::new(), after.campaign.warnings),
-            Some(before) if is_edit(&after) => step(Action::Update, changes(&settings(before), &settings(&after)), after.campaign.warnings),
+            Some(before) if is_edit(&after) => {
+                step(Action::Update, changes(&json!(before.settings()), &json!(after.settings())), after.campaign.warnings)
+            }
             Some(_) => step(Action::Unchanged, Vec::new(), Vec::new()),
         })
     }
