@@ -156,6 +156,19 @@ pub struct Outcome {
     pub reason: Option<String>,
 }
 
+/// An [`Outcome`] and its variant.
+///
+/// New fields go here, because adding one to [`Outcome`] would break programs that construct or destructure it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct OutcomeDetails {
+    #[serde(flatten)]
+    pub outcome: Outcome,
+    /// The user's variant, if the campaign has variants.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub variant: Option<String>,
+}
+
 /// The nodes and shards of a cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Cluster {

@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::answer::{Cluster, ClusterStatus, Deliveries, Outcome, Reader, Timeline, User, Webhook, WithdrawnEnd};
+use super::answer::{Cluster, ClusterStatus, Deliveries, Outcome, OutcomeDetails, Reader, Timeline, User, Webhook, WithdrawnEnd};
 use super::pieces::{DOWNLOAD_TIMEOUT, Pieces};
 use super::publish::{ManyItem, Publish, Published};
 use super::{ApiError, ClientMessage, Credential, Problem, address};
@@ -73,7 +73,25 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `different_engagement` and `buffer_full`.
     pub async fn publish(&self, user: &str, publish: &Publish) -> Result<Published, ApiError> {
-        self.json(self.request(Method::POST, &format!("/v1/users/{}/engagements", address::segment(user))).json(publish)).await
+        self.publish_body(user, publish).await
+    }
+
+    /// Like [`Api::publish`], but only for devices whose context matches `show_on`, such as `{"platform":"ios"}`.
+    ///
+    /// # Errors
+    /// See [`Api::publish`].
+    pub async fn publish_with_show_on(&self, user: &str, publish: &Publish, show_on: &Value) -> Result<Published, ApiError> {
+        #[derive(Serialize)]
+        struct Body<'a> {
+            #[serde(flatten)]
+            publish: &'a Publish,
+            show_on: &'a Value,
+        }
+        self.publish_body(user, &Body { publish, show_on }).await
+    }
+
+    async fn publish_body(&self, user: &str, body: &impl Serialize) -> Result<Published, ApiError> {
+        self.json(self.request(Method::POST, &format!("/v1/users/{}/engagements", address::segment(user))).json(body)).await
     }
 
     /// Publishes the same engagement to many users: `POST /v1/engagements`.
@@ -172,6 +190,14 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `cursor_expired`.
     pub async fn outcomes(&self, query: &OutcomesQuery) -> Result<Vec<Outcome>, ApiError> {
+        self.outcome_details(query).await.map(|all| all.into_iter().map(|details| details.outcome).collect())
+    }
+
+    /// Like [`Api::outcomes`], with each outcome's variant.
+    ///
+    /// # Errors
+    /// See [`Api::outcomes`].
+    pub async fn outcome_details(&self, query: &OutcomesQuery) -> Result<Vec<OutcomeDetails>, ApiError> {
         let limit = query.limit.map(|limit| limit.to_string());
         let given = [("after", query.after.as_deref()), ("limit", limit.as_deref()), ("wait", query.wait.as_deref())];
         let request = self.request(Method::GET, &address::with_query("/v1/outcomes", &given));

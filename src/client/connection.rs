@@ -7,6 +7,7 @@ use std::fmt;
 use std::time::Duration;
 
 use futures_util::{SinkExt, StreamExt};
+use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
@@ -136,8 +137,23 @@ impl Connection {
     /// # Errors
     /// Returns [`ConnectError`] if the handshake fails or the hello cannot be sent.
     pub async fn connect(url: &str, hello: Hello) -> Result<Connection, ConnectError> {
+        Connection::open(url, &ClientMessage::Hello(hello)).await
+    }
+
+    /// Like [`Connection::connect`], with the device's context, such as `{"platform":"ios"}`. An engagement's `show_on`
+    /// is matched against it.
+    ///
+    /// # Errors
+    /// See [`Connection::connect`].
+    pub async fn connect_with_context(url: &str, hello: Hello, context: &Value) -> Result<Connection, ConnectError> {
+        let mut hello = json!(ClientMessage::Hello(hello));
+        hello["context"] = context.clone();
+        Connection::open(url, &hello).await
+    }
+
+    async fn open(url: &str, hello: &impl serde::Serialize) -> Result<Connection, ConnectError> {
         let mut connection = Connection::dial(&Dial::to(url)).await?;
-        let sent = connection.send(&ClientMessage::Hello(hello)).await;
+        let sent = connection.send_json(hello).await;
         sent.map_err(|left| ConnectError::Failed { url: url.to_owned(), cause: left.to_string() })?;
         Ok(connection)
     }

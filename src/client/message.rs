@@ -12,6 +12,16 @@ pub struct Received {
     pub json: String,
 }
 
+impl Received {
+    /// Returns the user's variant if the message is an [`Offer`] of a campaign with variants.
+    ///
+    /// It is not a field of [`Offer`], because adding one would break programs that construct or destructure it.
+    #[must_use]
+    pub fn variant(&self) -> Option<String> {
+        serde_json::from_str::<Value>(&self.json).ok()?["variant"].as_str().map(str::to_owned)
+    }
+}
+
 /// A message from the server.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ServerMessage {
@@ -58,7 +68,7 @@ pub struct Welcome {
     pub acks: Vec<ServerMessage>,
 }
 
-/// A delivery for this device to show.
+/// A delivery for this device to show. See also [`Received::variant`].
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 pub struct Offer {
     pub id: String,

@@ -1,5 +1,7 @@
 //! Rust client for the HTTP API and the device protocol. The CLI, the tests and the benchmarks use it.
 //!
+//! Depend on this crate with `default-features = false` to build the client without the server.
+//!
 //! # Publishing and operating
 //!
 //! [`Api`] has one method per HTTP endpoint. Start with [`Api::new`] and [`Api::publish`], which takes a [`Publish`].
@@ -16,8 +18,8 @@
 //!
 //! # Conventions
 //!
-//! Timestamps are milliseconds since the Unix epoch unless the name gives another unit. Unknown fields are ignored, so
-//! an older client works with a newer server.
+//! Timestamps are milliseconds since the Unix epoch unless the name gives another unit. Unknown fields are accepted, so
+//! an older client works with a newer server. [`CampaignStatus`] keeps them, and the other types ignore them.
 //!
 //! The types here are an independent implementation of the documented wire format, which lets tests detect unintended
 //! changes to it. This module must therefore not import server code.
@@ -50,8 +52,8 @@ mod address;
 
 pub use address::AddressError;
 pub use answer::{
-    Cluster, ClusterNode, ClusterStatus, Deliveries, Delivery, Ended, Event, Outcome, Reader, Shard, Timeline, User, UserDevice, Webhook,
-    WithdrawnEnd, Zone,
+    Cluster, ClusterNode, ClusterStatus, Deliveries, Delivery, Ended, Event, Outcome, OutcomeDetails, Reader, Shard, Timeline, User,
+    UserDevice, Webhook, WithdrawnEnd, Zone,
 };
 pub use api::{Api, OutcomesQuery};
 pub use audiences::{AttributeInUse, AttributesInUse, AudienceEstimate};

@@ -17,6 +17,7 @@ mod response_filters;
 mod response_store;
 mod responses;
 mod revisions;
+mod rust_client;
 mod roles;
 mod self_signed;
 mod span_export;
