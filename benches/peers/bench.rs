@@ -15,8 +15,9 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::link::Link;
-use crate::protocol::{Event, Protocol, Role};
+use crate::protocol::{Event, Role};
 use crate::servers::{Options, Servers};
+use crate::socketio::SocketIo;
 
 /// The maximum number of concurrent connection attempts outside a reconnect storm.
 pub const OPENING_MAX: usize = 64;
@@ -50,14 +51,14 @@ pub struct Rounds {
 }
 
 /// A user with one device.
-pub struct User<S> {
+pub struct User {
     pub number: usize,
-    pub protocol: S,
+    pub protocol: SocketIo,
 }
 
-impl<S: Protocol> User<S> {
-    pub fn new(number: usize) -> User<S> {
-        User { number, protocol: S::new(Role::User(number)) }
+impl User {
+    pub fn new(number: usize) -> User {
+        User { number, protocol: SocketIo::new(Role::User(number)) }
     }
 
     pub async fn connect(&mut self, bench: &Bench) -> io::Result<Link> {
@@ -144,7 +145,7 @@ impl Bench {
     }
 
     /// Connects the users, at most `OPENING_MAX` at a time.
-    pub async fn connect<S: Protocol>(self: &Rc<Bench>, users: Vec<User<S>>) -> Vec<(User<S>, Link)> {
+    pub async fn connect(self: &Rc<Bench>, users: Vec<User>) -> Vec<(User, Link)> {
         let mut connected = Vec::new();
         let mut tasks = JoinSet::new();
         for mut user in users {

@@ -13,8 +13,8 @@ use crate::socketio::SocketIo;
 
 pub async fn run(bench: Rc<Bench>) -> io::Result<Value> {
     let count = bench.options.user_count;
-    let publisher = Publisher::<SocketIo>::open(&bench.servers, |_| {}).await?;
-    for (mut user, mut link) in bench.connect((0..count).map(User::<SocketIo>::new).collect()).await {
+    let publisher = Publisher::open(&bench.servers, |_| {}).await?;
+    for (mut user, mut link) in bench.connect((0..count).map(User::new).collect()).await {
         let bench = Rc::clone(&bench);
         tokio::task::spawn_local(async move {
             let mut events = Vec::new();

@@ -13,17 +13,16 @@ use serde_json::Value;
 
 use crate::bench::{Bench, POLL_INTERVAL, Report, User, pace};
 use crate::link::{Link, Publisher};
-use crate::protocol::{Event, MessageId, Protocol, body};
+use crate::protocol::{Event, MessageId, body};
 
 /// The maximum number of rounds in flight per user. Further rounds are skipped and counted.
 const ROUNDS_MAX: usize = 16;
 /// How long to wait at the end for rounds that are still in flight.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
 
-pub async fn run<S: Protocol>(bench: Rc<Bench>) -> io::Result<Value> {
+pub async fn run(bench: Rc<Bench>) -> io::Result<Value> {
     let count = bench.options.user_count;
-    S::prepare(&bench.servers, 0..count).await?;
-    let publisher: Rc<Publisher<S>> = Rc::new(Publisher::open(&bench.servers, |_| {}).await?);
+    let publisher: Rc<Publisher> = Rc::new(Publisher::open(&bench.servers, |_| {}).await?);
     let users = bench.connect((0..count).map(User::new).collect()).await;
     for (user, link) in users {
         tokio::task::spawn_local(run_user(Rc::clone(&bench), user, link, Rc::clone(&publisher)));
@@ -63,15 +62,15 @@ pub async fn run<S: Protocol>(bench: Rc<Bench>) -> io::Result<Value> {
     Ok(report.end(&format!("deliver, {count} users"), &tally))
 }
 
-fn begin<S: Protocol>(bench: &Bench, publisher: &Publisher<S>, user: usize, intended: Instant) {
+fn begin(bench: &Bench, publisher: &Publisher, user: usize, intended: Instant) {
     let number = bench.begin(user, intended);
     publisher.publish(MessageId { user, number }, &body(number, bench.options.payload_bytes));
 }
 
 /// Starts rounds as they become due, cycling through the users.
-async fn start_scheduled_rounds<S: Protocol>(
+async fn start_scheduled_rounds(
     bench: Rc<Bench>,
-    publisher: Rc<Publisher<S>>,
+    publisher: Rc<Publisher>,
     mut due: tokio::sync::mpsc::Receiver<Instant>,
     skipped: Rc<Cell<u32>>,
 ) {
@@ -89,7 +88,7 @@ async fn start_scheduled_rounds<S: Protocol>(
 }
 
 /// Acks each offer. In a closed loop, starts the next round after each confirm.
-async fn run_user<S: Protocol>(bench: Rc<Bench>, mut user: User<S>, mut link: Link, publisher: Rc<Publisher<S>>) {
+async fn run_user(bench: Rc<Bench>, mut user: User, mut link: Link, publisher: Rc<Publisher>) {
     let mut events = Vec::new();
     loop {
         if let Err(error) = link.receive(&mut user.protocol, &mut events).await {

@@ -7,22 +7,17 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::bench::{Bench, Report, User};
-use crate::protocol::Protocol;
 
 /// Connections opened before the baseline is measured, to exclude one-time allocations.
 const WARM_COUNT: usize = 100;
 /// Gives the server time to free the memory used for handshakes.
 const PAUSE: Duration = Duration::from_secs(5);
 
-pub async fn run<S: Protocol>(bench: Rc<Bench>) -> io::Result<Value> {
+pub async fn run(bench: Rc<Bench>) -> io::Result<Value> {
     let count = bench.options.user_count.max(WARM_COUNT + 1);
-    S::prepare(&bench.servers, 0..WARM_COUNT).await?;
-    let mut open = bench.connect((0..WARM_COUNT).map(User::<S>::new).collect()).await;
+    let mut open = bench.connect((0..WARM_COUNT).map(User::new).collect()).await;
     tokio::time::sleep(PAUSE).await;
     let before = bench.servers.resident_bytes();
-    S::prepare(&bench.servers, WARM_COUNT..count).await?;
-    // State for offline users counts towards the total, and is also reported separately.
-    let prepared = bench.servers.resident_bytes();
     open.extend(bench.connect((WARM_COUNT..count).map(User::new).collect()).await);
     let connected = open.len();
     // Keep responding to pings.
@@ -43,7 +38,6 @@ pub async fn run<S: Protocol>(bench: Rc<Bench>) -> io::Result<Value> {
     let mut report = Report::default();
     let measured = connected.saturating_sub(WARM_COUNT).max(1) as f64;
     report.add("resident_kib_per_user", after.saturating_sub(before) as f64 / measured / 1_024.0);
-    report.add("prepared_kib_per_user", prepared.saturating_sub(before) as f64 / measured / 1_024.0);
     report.add("resident_mib", after as f64 / 1_048_576.0);
     report.add("idle_cpu_percent", cpu / PAUSE.as_secs_f64() * 100.0);
     report.add("not_connected", (count - connected) as f64);

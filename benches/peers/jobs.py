@@ -27,23 +27,18 @@ class Job:
     who: list
     figures: list
     users: int = 1000
-    # For servers that would need many minutes otherwise.
-    fewer: dict = dataclasses.field(default_factory=dict)
     rate: int | None = None
-    writers: int | None = None
     is_quick: bool = False
 
-    def users_of(self, name):
-        users = self.fewer.get(name, self.users)
+    def user_count(self):
         # With fewer users at the same rate, the page views of one user would overlap.
-        return max(users // 5, 200) if self.is_quick and self.job != "page-views" else users
+        return max(self.users // 5, 200) if self.is_quick and self.job != "page-views" else self.users
 
-    def arguments(self, name, second=""):
+    def arguments(self, second=""):
         """What both are told; durations with the unit that is asked for."""
         span, warm_up = ("3", "2") if self.is_quick else ("8", "3")
-        asked = ["--users", self.users_of(name), "--span", span + second, "--warm-up", warm_up + second]
+        asked = ["--users", self.user_count(), "--span", span + second, "--warm-up", warm_up + second]
         asked += ["--rate", self.rate] if self.rate else []
-        asked += ["--writers", self.writers] if self.writers else []
         return [str(word) for word in asked]
 
 
@@ -55,36 +50,31 @@ PACED = [("publish_to_offer_p99_ms", "publish → offer p99, ms"), ("publish_to_
 IDLE = [("resident_kib_per_user", "KiB resident per connection, all nodes"), ("idle_cpu_percent", "% of a core, idle")]
 RECOVERED = [("all_confirmed_s", "all confirmed after, s"), ("not_confirmed", "not confirmed"), ("repeats", "repeats"),
              ("second_offers", "offers at the second return"), ("peak_mib", "MiB at the peak, largest node")]
-COMMITTED = [("commits_per_second", "commits/s"), ("server_cpu_s_per_1000", "CPU s of all servers per 1,000"), ("commit_p50_ms", "p50, ms"),
-             ("commit_p99_ms", "p99, ms")]
 VIEWED = [("server_cpu_ms_per_view", "CPU ms of all servers per view"), ("disk_bytes_per_view", "bytes to disk per view"),
           ("hello_p50_ms", "connect → ready p50, ms"), ("hello_p99_ms", "p99, ms"), ("errors", "errors")]
 REACHED = [("all_reached_s", "all reached after, s"), ("half_reached_s", "half reached after, s"), ("server_cpu_s", "CPU s of all servers")]
-USERS_OF_ALL = ["engage", "engage-1", "engage-single", "nats", "mosquitto", "mosquitto-web", "socketio"]
+USERS_OF_ALL = ["engage", "engage-1", "engage-single", "socketio"]
 
 JOBS = {
     "deliver": Job("`deliver`, 1,000 users, closed loop", "deliver", USERS_OF_ALL, DELIVERED),
     "deliver-many": Job("`deliver`, 10,000 users, closed loop", "deliver", USERS_OF_ALL, DELIVERED, users=10_000),
     "rate": Job("`deliver`, 1,000 users, 1,000/s whatever the servers do", "deliver", USERS_OF_ALL, PACED, rate=1000),
-    "idle": Job("`idle`, 6,000 connected users", "idle", USERS_OF_ALL, IDLE, users=6000, fewer={"nats": 2000}),
+    "idle": Job("`idle`, 6,000 connected users", "idle", USERS_OF_ALL, IDLE, users=6000),
     "recover": Job("`recover`, 1,000 users × 20 waiting", "recover", USERS_OF_ALL, RECOVERED),
-    "recover-many": Job("`recover`, 10,000 users × 20 waiting", "recover", ["engage", "engage-1", "mosquitto", "mosquitto-web"], RECOVERED, users=10_000),
     "page-views": Job("`page-views`, 800 users × 5 views, 400/s", "page-views", ["engage", "engage-1", "socketio"], VIEWED, users=800, rate=400),
     "campaign": Job("`campaign`, 15,000 connected users", "campaign", ["engage", "socketio"], REACHED, users=15_000),
-    "commit": Job("`commit`, 1,024 writers", "commit", ["engage", "etcd", "nats", "nats-synced"], COMMITTED, writers=1024),
 }
 
 
 def ask(job, name, tools):
     """One run of a job on servers that are started for it and ended with it; its figures, or why there are none."""
     if name in ENGAGE:
-        return figures(job, [tools.engage, "bench", job.job, *job.arguments(name, "s"), *ENGAGE[name][1], "--json"])
+        return figures(job, [tools.engage, "bench", job.job, *job.arguments("s"), *ENGAGE[name][1], "--json"])
     peer = servers.PEERS[name]
     with peer.start() as running:
         doors = [word for door in running.doors for word in ("--door", door)]
-        doors += [word for door in running.publisher_doors for word in ("--publisher-door", door)]
         pids = [word for pid in servers.with_children(running.pids) for word in ("--pid", str(pid))]
-        return figures(job, [tools.generator, peer.word, job.job, *job.arguments(name), *doors, *pids])
+        return figures(job, [tools.generator, job.job, *job.arguments(), *doors, *pids])
 
 
 def figures(job, command):
@@ -97,8 +87,6 @@ def figures(job, command):
     except ValueError:
         return {"failed": "; ".join(ran.stderr.strip().splitlines()[-2:])[:300] or "it said nothing"}
     told = {key: value for key, value in found["figures"].items()}
-    # engage's nodes of this job live in the process of its writers.
-    told.setdefault("server_cpu_s_per_1000", told.get("cpu_s_per_1000"))
     if job.job == "recover":
         told["repeats"] = told["offered_again_after_confirm"] + told["offered_again_before_confirm"]
         told.setdefault("not_confirmed", 0)

@@ -1,4 +1,4 @@
-//! Connections for users and publishers, generic over the protocol.
+//! Connections for users and publishers.
 
 use std::cell::{Cell, RefCell};
 use std::io;
@@ -7,9 +7,10 @@ use std::rc::Rc;
 
 use tokio::sync::Notify;
 
-use crate::protocol::{Event, MessageId, Protocol, Role, protocol_error};
+use crate::protocol::{Event, MessageId, Role, protocol_error};
 use crate::servers::Servers;
 use crate::socket::{ReadBuffer, Socket};
+use crate::socketio::{PUBLISHER_CONNECTIONS, SocketIo};
 
 /// A connection on which one task reads and writes.
 pub struct Link {
@@ -19,26 +20,23 @@ pub struct Link {
 
 impl Link {
     /// Connects and completes the protocol's handshake.
-    pub async fn open<S: Protocol>(protocol: &mut S, servers: &Servers, role: Role) -> io::Result<Link> {
-        let address = match role {
-            Role::User(number) => servers.address(number),
-            Role::Publisher(number) => servers.publisher_address(number),
-        };
-        Link::open_at(protocol, address, role, &mut Vec::new()).await
+    pub async fn open(protocol: &mut SocketIo, servers: &Servers, role: Role) -> io::Result<Link> {
+        let (Role::User(number) | Role::Publisher(number)) = role;
+        Link::open_at(protocol, servers.address(number), &mut Vec::new()).await
     }
 
     /// Like `open`, for a user who may have queued messages. Appends the events that arrive with the handshake.
-    pub async fn open_into<S: Protocol>(protocol: &mut S, servers: &Servers, number: usize, events: &mut Vec<Event>) -> io::Result<Link> {
-        Link::open_at(protocol, servers.address(number), Role::User(number), events).await
+    pub async fn open_into(protocol: &mut SocketIo, servers: &Servers, number: usize, events: &mut Vec<Event>) -> io::Result<Link> {
+        Link::open_at(protocol, servers.address(number), events).await
     }
 
-    async fn open_at<S: Protocol>(protocol: &mut S, address: SocketAddr, role: Role, events: &mut Vec<Event>) -> io::Result<Link> {
-        let (socket, input) = Socket::open(address, S::framing(role)).await?;
+    async fn open_at(protocol: &mut SocketIo, address: SocketAddr, events: &mut Vec<Event>) -> io::Result<Link> {
+        let (socket, input) = Socket::open(address).await?;
         let mut link = Link { socket, input };
         let mut handshake = Vec::new();
         protocol.handshake(&mut handshake);
         link.socket.write(&handshake).await?;
-        // Data that arrived with the upgrade is decoded after the next read. Every server sends more after it.
+        // Data that arrived with the upgrade is decoded after the next read. The server sends more after it.
         while !events.contains(&Event::Ready) {
             link.receive(protocol, events).await?;
         }
@@ -46,7 +44,7 @@ impl Link {
     }
 
     /// Waits for data from the server, decodes it, and sends any replies that the protocol requires.
-    pub async fn receive<S: Protocol>(&mut self, protocol: &mut S, events: &mut Vec<Event>) -> io::Result<()> {
+    pub async fn receive(&mut self, protocol: &mut SocketIo, events: &mut Vec<Event>) -> io::Result<()> {
         self.socket.read(&mut self.input).await?;
         let mut out = Vec::new();
         let count = protocol.decode(&self.input.plain, events, &mut out)?;
@@ -61,26 +59,26 @@ impl Link {
 }
 
 /// One of a publisher's connections, with a shared output buffer, a writer task and a reader task.
-struct Lane<S> {
+struct Lane {
     socket: Socket,
-    protocol: RefCell<S>,
+    protocol: RefCell<SocketIo>,
     out: RefCell<Vec<u8>>,
     wake: Notify,
 }
 
-/// A pool of connections for publishing or writing.
-pub struct Publisher<S> {
-    lanes: Vec<Rc<Lane<S>>>,
+/// A pool of connections for publishing.
+pub struct Publisher {
+    lanes: Vec<Rc<Lane>>,
     failed: Rc<Cell<Option<&'static str>>>,
 }
 
-impl<S: Protocol> Publisher<S> {
+impl Publisher {
     /// Opens all connections. Calls `on_event` for each event that they receive.
-    pub async fn open(servers: &Servers, on_event: impl Fn(Event) + Clone + 'static) -> io::Result<Publisher<S>> {
+    pub async fn open(servers: &Servers, on_event: impl Fn(Event) + Clone + 'static) -> io::Result<Publisher> {
         let mut lanes = Vec::new();
         let failed = Rc::new(Cell::new(None));
-        for number in 0..S::PUBLISHER_CONNECTIONS {
-            let mut protocol = S::new(Role::Publisher(number));
+        for number in 0..PUBLISHER_CONNECTIONS {
+            let mut protocol = SocketIo::new(Role::Publisher(number));
             let Link { socket, input } = Link::open(&mut protocol, servers, Role::Publisher(number)).await?;
             let lane = Rc::new(Lane { socket, protocol: RefCell::new(protocol), out: RefCell::default(), wake: Notify::new() });
             let (reader, on_event, failing) = (Rc::clone(&lane), on_event.clone(), Rc::clone(&failed));
@@ -105,7 +103,7 @@ impl<S: Protocol> Publisher<S> {
     }
 
     /// Sends a protocol-specific message on the first connection.
-    pub fn send_with(&self, encode: impl FnOnce(&mut S, &mut Vec<u8>)) {
+    pub fn send_with(&self, encode: impl FnOnce(&mut SocketIo, &mut Vec<u8>)) {
         let lane = &self.lanes[0];
         encode(&mut lane.protocol.borrow_mut(), &mut lane.out.borrow_mut());
         lane.wake.notify_one();
@@ -117,7 +115,7 @@ impl<S: Protocol> Publisher<S> {
     }
 }
 
-impl<S: Protocol> Lane<S> {
+impl Lane {
     async fn read(&self, mut input: ReadBuffer, on_event: impl Fn(Event)) -> io::Result<()> {
         let mut events = Vec::new();
         loop {

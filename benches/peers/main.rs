@@ -1,13 +1,9 @@
-//! Puts the same load on other servers that `engage bench` puts on Engage, and prints the results as JSON.
-//! `benches/peers/run` starts the servers and passes their addresses and process IDs.
+//! Puts the same load on Socket.IO that `engage bench` puts on Engage, and prints the results as JSON.
+//! `benches/peers/run` starts the server and passes its address and process IDs.
 //!
-//! To keep the generator cheap, it uses one thread, raw sockets and minimal protocol clients. It only measures. Each
-//! server's guarantees are described in its protocol module and in `docs/operating/performance.md`.
+//! To keep the generator cheap, it uses one thread, raw sockets and a minimal protocol client. It only measures.
 //!
-//! `peers SERVER JOB --door ADDRESS… --pid PID…`
-//!
-//! - Servers: `nats`, `mosquitto`, `mosquitto-web`, `socketio`, `etcd`.
-//! - Jobs: `idle`, `deliver`, `recover`, `commit`, `page-views`, `campaign`.
+//! `peers JOB --door ADDRESS… --pid PID…`, where the job is `idle`, `deliver`, `recover`, `page-views` or `campaign`.
 
 mod servers;
 mod protocol;
@@ -17,28 +13,21 @@ mod bench;
 mod deliver;
 mod idle;
 mod recover;
-mod commit;
 mod page_views;
 mod campaign;
-mod nats;
-mod mqtt;
 mod socketio;
-mod etcd;
 
 use std::io;
 use std::process::ExitCode;
-use std::rc::Rc;
 use std::time::Duration;
 
 use bench::Bench;
-use protocol::Protocol;
 use serde_json::Value;
 use servers::{Options, Servers};
 use tokio::task::LocalSet;
 
 /// The parsed command line.
 struct Arguments {
-    server: String,
     job: String,
     servers: Servers,
     options: Options,
@@ -48,7 +37,7 @@ fn main() -> ExitCode {
     let args = match Arguments::from_arguments() {
         Ok(Some(args)) => args,
         Ok(None) => {
-            println!("other servers are measured by benches/peers/run, which starts them");
+            println!("Socket.IO is measured by benches/peers/run, which starts it");
             return ExitCode::SUCCESS;
         }
         Err(problem) => {
@@ -71,35 +60,21 @@ fn main() -> ExitCode {
 
 async fn run(args: Arguments) -> io::Result<Value> {
     let bench = Bench::new(args.servers, args.options);
-    match args.server.as_str() {
-        "nats" => job::<nats::Nats>(&args.job, bench).await,
-        "mosquitto" => job::<mqtt::Mqtt<false>>(&args.job, bench).await,
-        "mosquitto-web" => job::<mqtt::Mqtt<true>>(&args.job, bench).await,
-        "socketio" if args.job == "campaign" => campaign::run(bench).await,
-        "socketio" => job::<socketio::SocketIo>(&args.job, bench).await,
-        "etcd" => job::<etcd::Etcd>(&args.job, bench).await,
-        other => Err(protocol::protocol_error(format!("unknown server {other}; hint: nats, mosquitto, mosquitto-web, socketio, etcd"))),
-    }
-}
-
-async fn job<S: Protocol>(job: &str, bench: Rc<Bench>) -> io::Result<Value> {
-    match job {
-        "deliver" => deliver::run::<S>(bench).await,
-        "idle" => idle::run::<S>(bench).await,
-        "recover" => recover::run::<S>(bench).await,
-        "page-views" => page_views::run::<S>(bench).await,
-        "commit" => commit::run::<S>(bench).await,
-        other => Err(protocol::protocol_error(format!(
-            "unknown job {other}; hint: idle, deliver, recover, commit, page-views, campaign (socketio only)"
-        ))),
+    match args.job.as_str() {
+        "deliver" => deliver::run(bench).await,
+        "idle" => idle::run(bench).await,
+        "recover" => recover::run(bench).await,
+        "page-views" => page_views::run(bench).await,
+        "campaign" => campaign::run(bench).await,
+        other => Err(protocol::protocol_error(format!("unknown job {other}; hint: idle, deliver, recover, page-views, campaign"))),
     }
 }
 
 impl Arguments {
-    /// Parses the command line. Returns `None` if it names no server and job.
+    /// Parses the command line. Returns `None` if it names no job.
     fn from_arguments() -> Result<Option<Arguments>, String> {
         let mut arguments = std::env::args().skip(1).filter(|argument| argument != "--bench");
-        let Some((server, job)) = arguments.next().zip(arguments.next()) else { return Ok(None) };
+        let Some(job) = arguments.next() else { return Ok(None) };
         let mut servers = Servers::default();
         let mut options = Options {
             user_count: 1_000,
@@ -108,7 +83,6 @@ impl Arguments {
             rate: None,
             payload_bytes: 200,
             waiting_count: 20,
-            writer_count: 512,
             timeout: Duration::from_secs(100),
         };
         while let Some(argument) = arguments.next() {
@@ -116,7 +90,6 @@ impl Arguments {
             let seconds = || parsed(&value).and_then(|seconds| Duration::try_from_secs_f64(seconds).map_err(|error| error.to_string()));
             match argument.as_str() {
                 "--door" => servers.addresses.push(parsed(&value)?),
-                "--publisher-door" => servers.publisher_addresses.push(parsed(&value)?),
                 "--pid" => servers.pids.push(parsed(&value)?),
                 "--users" => options.user_count = parsed(&value)?,
                 "--span" => options.span = seconds()?,
@@ -124,16 +97,13 @@ impl Arguments {
                 "--rate" => options.rate = Some(parsed(&value)?),
                 "--payload" => options.payload_bytes = parsed(&value)?,
                 "--waiting" => options.waiting_count = parsed(&value)?,
-                "--writers" => options.writer_count = parsed(&value)?,
                 "--patience" => options.timeout = seconds()?,
                 other => return Err(format!("unknown argument {other}")),
             }
         }
-        match servers.addresses.iter().chain(&servers.publisher_addresses).all(|address| address.ip().is_loopback())
-            && !servers.addresses.is_empty()
-        {
-            true => Ok(Some(Arguments { server, job, servers, options })),
-            false => Err("only loopback addresses are allowed; hint: --door 127.0.0.1:1883".to_owned()),
+        match servers.addresses.iter().all(|address| address.ip().is_loopback()) && !servers.addresses.is_empty() {
+            true => Ok(Some(Arguments { job, servers, options })),
+            false => Err("only loopback addresses are allowed; hint: --door 127.0.0.1:3000".to_owned()),
         }
     }
 }

@@ -10,14 +10,12 @@ use serde_json::Value;
 use tokio::task::JoinSet;
 
 use crate::bench::{Bench, Report, User};
-use crate::protocol::Protocol;
 
 const VIEWS_PER_USER: usize = 5;
 const STAY: Duration = Duration::from_secs(1);
 
-pub async fn run<S: Protocol>(bench: Rc<Bench>) -> io::Result<Value> {
+pub async fn run(bench: Rc<Bench>) -> io::Result<Value> {
     let (count, rate) = (bench.options.user_count, bench.options.rate.unwrap_or(PAGE_VIEW_RATE));
-    S::prepare(&bench.servers, 0..count).await?;
     tokio::time::sleep(bench.options.warm_up).await;
     let (cpu_before, begun) = (bench.servers.cpu_seconds(), clock::monotonic());
     bench.from.set(Some(begun));
@@ -28,7 +26,7 @@ pub async fn run<S: Protocol>(bench: Rc<Bench>) -> io::Result<Value> {
             for pass in 0..VIEWS_PER_USER {
                 let intended = begun + Duration::from_secs_f64((pass * count + number) as f64 / rate);
                 tokio::time::sleep_until(intended.into()).await;
-                let viewed = tokio::time::timeout(bench.options.timeout, view::<S>(&bench, number, intended)).await;
+                let viewed = tokio::time::timeout(bench.options.timeout, view(&bench, number, intended)).await;
                 if let Err(error) = viewed.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
                     bench.error("page view", &error);
                 }
@@ -46,8 +44,8 @@ pub async fn run<S: Protocol>(bench: Rc<Bench>) -> io::Result<Value> {
     Ok(report.end(&format!("page-views, {count} users"), &tally))
 }
 
-async fn view<S: Protocol>(bench: &Bench, number: usize, intended: Instant) -> io::Result<()> {
-    let link = User::<S>::new(number).connect(bench).await?;
+async fn view(bench: &Bench, number: usize, intended: Instant) -> io::Result<()> {
+    let link = User::new(number).connect(bench).await?;
     bench.record_latency(intended, |tally| &mut tally.caught_up);
     tokio::time::sleep(STAY).await;
     link.close().await

@@ -1,8 +1,6 @@
-//! The interface that the jobs use for every server's protocol. Implementations only encode and decode bytes.
+//! The events and messages that the jobs exchange with the Socket.IO client.
 
 use std::io;
-
-use crate::servers::Servers;
 
 /// An event decoded from the server's messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,7 +13,7 @@ pub enum Event {
     Broadcast,
     /// The server recorded the ack.
     Confirmed(u64),
-    /// The server accepted a publish or a write.
+    /// The server accepted a publish.
     Accepted(MessageId),
     /// An error that does not end the connection.
     Warning(&'static str),
@@ -28,49 +26,12 @@ pub struct MessageId {
     pub number: u64,
 }
 
-/// How the protocol's bytes are transported.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Framing {
-    /// Plain TCP.
-    Stream,
-    /// Binary WebSocket frames. Frame boundaries have no meaning.
-    Bytes { path: &'static str, protocol: Option<&'static str> },
-    /// One WebSocket text frame per line. In local buffers, a line feed marks the end of a frame.
-    Lines { path: &'static str },
-}
-
 /// The kind of client on a connection.
 #[derive(Clone, Copy, Debug)]
 pub enum Role {
     User(usize),
-    /// A publisher's or writer's connection, with its index in the pool.
+    /// A publisher's connection, with its index in the pool.
     Publisher(usize),
-}
-
-/// The client state of one connection. A user's state survives reconnects, so that the next handshake can resume.
-pub trait Protocol: Sized + 'static {
-    /// The number of publisher connections with which the server performs best.
-    const PUBLISHER_CONNECTIONS: usize;
-
-    fn framing(role: Role) -> Framing;
-
-    fn new(role: Role) -> Self;
-
-    /// Writes the first messages of a connection to `out`.
-    fn handshake(&mut self, out: &mut Vec<u8>);
-
-    /// Decodes the complete messages at the start of `bytes`, and returns the number of bytes consumed. Writes an ack
-    /// to `out` for each offer.
-    fn decode(&mut self, bytes: &[u8], events: &mut Vec<Event>, out: &mut Vec<u8>) -> io::Result<usize>;
-
-    /// Writes a publish to `out`.
-    fn publish(&mut self, to: MessageId, body: &[u8], out: &mut Vec<u8>);
-
-    /// Creates the server-side state that the users need before they connect.
-    fn prepare(servers: &Servers, users: std::ops::Range<usize>) -> impl Future<Output = io::Result<()>> {
-        let _ = (servers, users);
-        std::future::ready(Ok(()))
-    }
 }
 
 /// Returns a payload of `length` bytes that contains `number`.

@@ -13,11 +13,11 @@ use tokio::task::JoinSet;
 
 use crate::bench::{Bench, POLL_INTERVAL, Report, User};
 use crate::link::{Link, Publisher};
-use crate::protocol::{Event, MessageId, Protocol, body};
+use crate::protocol::{Event, MessageId, body};
 
 /// Gives the servers time to notice closed connections.
 const PAUSE: Duration = Duration::from_secs(2);
-/// The other servers have no `caught_up` message, so wait this long for duplicates after all users reconnect.
+/// Socket.IO has no `caught_up` message, so wait this long for duplicates after all users reconnect.
 const REDELIVERY_WAIT: Duration = Duration::from_secs(3);
 /// The maximum number of publishes in flight.
 const PUBLISHING_MAX: u64 = 512;
@@ -32,14 +32,13 @@ struct Storm {
     confirmed_after: Cell<Duration>,
 }
 
-pub async fn run<S: Protocol>(bench: Rc<Bench>) -> io::Result<Value> {
+pub async fn run(bench: Rc<Bench>) -> io::Result<Value> {
     let (count, waiting) = (bench.options.user_count, bench.options.waiting_count);
     let expected = (count * waiting) as u64;
-    S::prepare(&bench.servers, 0..count).await?;
     let accepted = Rc::new(Cell::new(0));
     let counter = Rc::clone(&accepted);
     let on_event = move |event| counter.set(counter.get() + u64::from(matches!(event, Event::Accepted(_))));
-    let publisher: Publisher<S> = Publisher::open(&bench.servers, on_event).await?;
+    let publisher: Publisher = Publisher::open(&bench.servers, on_event).await?;
     let users = register_users(&bench, &publisher).await?;
     tokio::time::sleep(PAUSE).await;
     publish(&bench, &publisher, &accepted).await?;
@@ -62,10 +61,10 @@ pub async fn run<S: Protocol>(bench: Rc<Bench>) -> io::Result<Value> {
 }
 
 /// Connects every user, delivers one message and disconnects, so that the servers have a session for each.
-async fn register_users<S: Protocol>(bench: &Rc<Bench>, publisher: &Publisher<S>) -> io::Result<Vec<User<S>>> {
+async fn register_users(bench: &Rc<Bench>, publisher: &Publisher) -> io::Result<Vec<User>> {
     let now = clock::monotonic();
     let mut tasks = JoinSet::new();
-    for (mut user, mut link) in bench.connect((0..bench.options.user_count).map(User::<S>::new).collect()).await {
+    for (mut user, mut link) in bench.connect((0..bench.options.user_count).map(User::new).collect()).await {
         let number = bench.begin(user.number, now);
         publisher.publish(MessageId { user: user.number, number }, &body(number, bench.options.payload_bytes));
         let bench = Rc::clone(bench);
@@ -80,13 +79,13 @@ async fn register_users<S: Protocol>(bench: &Rc<Bench>, publisher: &Publisher<S>
             Ok(user)
         });
     }
-    let users: io::Result<Vec<User<S>>> = tasks.join_all().await.into_iter().collect();
+    let users: io::Result<Vec<User>> = tasks.join_all().await.into_iter().collect();
     bench.round_count.set(0);
     users
 }
 
 /// Queues messages for all users while they are offline.
-async fn publish<S: Protocol>(bench: &Rc<Bench>, publisher: &Publisher<S>, accepted: &Rc<Cell<u64>>) -> io::Result<()> {
+async fn publish(bench: &Rc<Bench>, publisher: &Publisher, accepted: &Rc<Cell<u64>>) -> io::Result<()> {
     let (now, mut sent) = (clock::monotonic(), bench.options.user_count as u64);
     for _ in 0..bench.options.waiting_count {
         for user in 0..bench.options.user_count {
@@ -106,7 +105,7 @@ async fn publish<S: Protocol>(bench: &Rc<Bench>, publisher: &Publisher<S>, accep
 }
 
 /// Connects all users simultaneously, and keeps them connected until `expected` deliveries are confirmed.
-async fn storm<S: Protocol>(bench: &Rc<Bench>, users: Vec<User<S>>, expected: u64) -> (Rc<Storm>, Vec<User<S>>) {
+async fn storm(bench: &Rc<Bench>, users: Vec<User>, expected: u64) -> (Rc<Storm>, Vec<User>) {
     let (count, begun) = (users.len(), clock::monotonic());
     let storm = Rc::new(Storm::default());
     let mut tasks = JoinSet::new();
@@ -122,7 +121,7 @@ async fn storm<S: Protocol>(bench: &Rc<Bench>, users: Vec<User<S>>, expected: u6
     (storm, tasks.join_all().await)
 }
 
-async fn reconnect<S: Protocol>(bench: Rc<Bench>, storm: Rc<Storm>, mut user: User<S>, begun: Instant) -> User<S> {
+async fn reconnect(bench: Rc<Bench>, storm: Rc<Storm>, mut user: User, begun: Instant) -> User {
     let mut over = bench.over.subscribe();
     let mut backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(30));
     loop {
@@ -138,7 +137,7 @@ async fn reconnect<S: Protocol>(bench: Rc<Bench>, storm: Rc<Storm>, mut user: Us
 }
 
 /// Connects and acks every offer.
-async fn run_connection<S: Protocol>(bench: &Bench, storm: &Storm, user: &mut User<S>, begun: Instant) -> io::Result<()> {
+async fn run_connection(bench: &Bench, storm: &Storm, user: &mut User, begun: Instant) -> io::Result<()> {
     let mut events = Vec::new();
     let mut link: Link = Link::open_into(&mut user.protocol, &bench.servers, user.number, &mut events).await?;
     storm.connected_count.set(storm.connected_count.get() + 1);

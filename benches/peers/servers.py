@@ -7,17 +7,14 @@ import dataclasses
 import json
 import os
 import pathlib
-import re
 import shutil
 import socket
 import subprocess
 import tempfile
 import time
-import urllib.request
 
 HERE = pathlib.Path(__file__).resolve().parent
 READY_WITHIN = 40
-NODES = 3
 
 
 class Missing(Exception):
@@ -26,25 +23,19 @@ class Missing(Exception):
 
 @dataclasses.dataclass
 class Running:
-    """A server that runs: where users and publishers connect to, and its processes."""
+    """A server that runs: where clients connect to, and its processes."""
 
     doors: list
-    publisher_doors: list
     pids: list
 
 
 def find(name):
-    """The path of a server; the variable (NATS_SERVER, MOSQUITTO, ETCD, NODE) goes first."""
+    """The path of a server; the variable (NODE) goes first."""
     given = os.environ.get(name.upper().replace("-", "_"))
-    path = given or shutil.which(name) or shutil.which(name, path="/usr/sbin:/usr/local/sbin")
+    path = given or shutil.which(name)
     if path is None:
         raise Missing(f"{name} is not installed; hint: benches/peers/install")
     return path
-
-
-def version_of(name):
-    said = subprocess.run([find(name), "-h" if name == "mosquitto" else "--version"], capture_output=True, text=True, timeout=20).stdout
-    return re.search(r"\d+\.\d+[\w.+-]*", said).group()
 
 
 def free_ports(count):
@@ -88,11 +79,6 @@ def wait_until(is_so, started, folder):
         time.sleep(0.1)
 
 
-def fetch(url):
-    with urllib.request.urlopen(url, timeout=5) as answer:
-        return json.load(answer)
-
-
 def is_open(port):
     with socket.create_connection(("127.0.0.1", port), 1):
         return True
@@ -119,64 +105,6 @@ def folder_of(name):
 
 
 @contextlib.contextmanager
-def nats(is_synced=False):
-    """Three servers with JetStream on disk. It doesn't sync each write unless it is told to, which servers before 2.10 can't be."""
-    ports = free_ports(4 * NODES)
-    clients, monitors, routes, websockets = (ports[first::4] for first in range(4))
-    with folder_of("nats") as folder:
-        for number in range(NODES):
-            others = ", ".join(f'"nats://127.0.0.1:{port}"' for port in routes)
-            sync = "sync_interval: always" if is_synced else ""
-            (folder / f"n{number}.conf").write_text(f"""
-                server_name: n{number}
-                listen: "127.0.0.1:{clients[number]}"
-                http: "127.0.0.1:{monitors[number]}"
-                max_connections: 100000
-                max_pending: 268435456
-                jetstream {{ store_dir: "{folder}/n{number}", max_mem: 1073741824, max_file: 17179869184, {sync} }}
-                cluster {{ name: bench, listen: "127.0.0.1:{routes[number]}", routes: [{others}] }}
-                websocket {{ listen: "127.0.0.1:{websockets[number]}", no_tls: true, compression: false }}
-            """)
-        server = find("nats-server")
-        if is_synced and subprocess.run([server, "-t", "-c", folder / "n0.conf"], capture_output=True, timeout=20).returncode != 0:
-            raise Missing(f"nats-server {version_of('nats-server')} can't sync each write; hint: 2.10 or newer, by NATS_SERVER")
-        with processes([[server, "-c", folder / f"n{number}.conf"] for number in range(NODES)], folder) as started:
-            def is_ready():
-                known = [fetch(f"http://127.0.0.1:{port}/jsz").get("meta_cluster", {}) for port in monitors]
-                return all(one.get("leader") and one.get("cluster_size") == NODES for one in known)
-            wait_until(is_ready, started, folder)
-            # A leader that was just elected doesn't know its peers' room yet.
-            time.sleep(2)
-            yield Running(local(websockets), local(clients), [process.pid for process in started])
-
-
-@contextlib.contextmanager
-def mosquitto(is_web=False):
-    """One broker, for users over TCP or through a WebSocket: it knows no others. It keeps sessions in memory, and saves them to disk as it ends and every half hour."""
-    port, web = free_ports(2)
-    with folder_of("mosquitto") as folder:
-        (folder / "mosquitto.conf").write_text(f"""
-listener {port} 127.0.0.1
-listener {web} 127.0.0.1
-protocol websockets
-user root
-allow_anonymous true
-persistence true
-persistence_location {folder}/
-set_tcp_nodelay true
-sys_interval 0
-max_connections -1
-max_inflight_messages 0
-max_queued_messages 0
-log_type error
-connection_messages false
-""".lstrip())
-        with processes([[find("mosquitto"), "-c", folder / "mosquitto.conf"]], folder) as started:
-            wait_until(lambda: is_open(port) and is_open(web), started, folder)
-            yield Running(local([web if is_web else port]), local([port]), [started[0].pid])
-
-
-@contextlib.contextmanager
 def socketio():
     """One process, in memory."""
     if not (HERE / "socketio" / "node_modules" / "socket.io").exists():
@@ -186,28 +114,7 @@ def socketio():
         command = [find("node"), "--max-old-space-size=6144", HERE / "socketio" / "server.js", str(port)]
         with processes([command], folder) as started:
             wait_until(lambda: is_open(port), started, folder)
-            yield Running(local([port]), [], [started[0].pid])
-
-
-@contextlib.contextmanager
-def etcd():
-    """Three members; each write is synced to disk by a majority before it is answered."""
-    ports = free_ports(2 * NODES)
-    clients, peers = ports[:NODES], ports[NODES:]
-    everybody = ",".join(f"n{number}=http://127.0.0.1:{port}" for number, port in enumerate(peers))
-    with folder_of("etcd") as folder:
-        commands = []
-        for number in range(NODES):
-            client, peer = (f"http://127.0.0.1:{some[number]}" for some in (clients, peers))
-            options = {
-                "name": f"n{number}", "data-dir": folder / f"n{number}", "listen-client-urls": client, "advertise-client-urls": client,
-                "listen-peer-urls": peer, "initial-advertise-peer-urls": peer, "initial-cluster": everybody, "initial-cluster-state": "new",
-                "log-level": "error", "logger": "zap", "quota-backend-bytes": 8 * 1024**3,
-            }
-            commands.append([find("etcd"), *(f"--{name}={value}" for name, value in options.items())])
-        with processes(commands, folder) as started:
-            wait_until(lambda: all(fetch(f"http://127.0.0.1:{port}/health")["health"] == "true" for port in clients), started, folder)
-            yield Running(local(clients), [], [process.pid for process in started])
+            yield Running(local([port]), [started[0].pid])
 
 
 def socketio_version():
@@ -218,19 +125,13 @@ def socketio_version():
 
 @dataclasses.dataclass
 class Server:
-    """What it is called in tables, how it is started, how it says its version, and its word in the generator."""
+    """What it is called in tables, how it is started, and how it says its version."""
 
     label: str
     start: object
     version: object
-    word: str
 
 
 PEERS = {
-    "nats": Server("nats-server, JetStream R3, files, not synced", nats, lambda: version_of("nats-server"), "nats"),
-    "nats-synced": Server("nats-server, JetStream R3, sync always", lambda: nats(is_synced=True), lambda: version_of("nats-server"), "nats"),
-    "mosquitto": Server("mosquitto, one node, QoS 2, persistent sessions, TCP", mosquitto, lambda: version_of("mosquitto"), "mosquitto"),
-    "mosquitto-web": Server("the same, users through WebSockets", lambda: mosquitto(is_web=True), lambda: version_of("mosquitto"), "mosquitto-web"),
-    "socketio": Server("socket.io, one node, memory, state recovery", socketio, socketio_version, "socketio"),
-    "etcd": Server("etcd, 3 nodes, synced", etcd, lambda: version_of("etcd"), "etcd"),
+    "socketio": Server("socket.io, one node, memory, state recovery", socketio, socketio_version),
 }

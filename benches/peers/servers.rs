@@ -8,10 +8,8 @@ use engage::tools::bench::resources;
 /// The servers under test, as started by `benches/peers/run`.
 #[derive(Clone, Debug, Default)]
 pub struct Servers {
-    /// The addresses that users connect to.
+    /// The addresses that users and publishers connect to.
     pub addresses: Vec<SocketAddr>,
-    /// The addresses that publishers connect to. If empty, they use the users' addresses.
-    pub publisher_addresses: Vec<SocketAddr>,
     pub pids: Vec<u32>,
 }
 
@@ -19,11 +17,6 @@ impl Servers {
     /// Returns the address for a user, assigned round-robin.
     pub fn address(&self, number: usize) -> SocketAddr {
         self.addresses[number % self.addresses.len()]
-    }
-
-    pub fn publisher_address(&self, number: usize) -> SocketAddr {
-        let addresses = if self.publisher_addresses.is_empty() { &self.addresses } else { &self.publisher_addresses };
-        addresses[number % addresses.len()]
     }
 
     /// Returns the total CPU time of all servers.
@@ -55,8 +48,6 @@ pub struct Options {
     pub payload_bytes: usize,
     /// The number of messages queued for each user in `recover`.
     pub waiting_count: usize,
-    /// The number of concurrent writes in `commit`.
-    pub writer_count: usize,
     /// How long to wait for work before reporting it as unfinished.
     pub timeout: Duration,
 }

@@ -1,4 +1,4 @@
-//! A lightweight TCP or WebSocket connection, independent of the protocol on top.
+//! A lightweight WebSocket connection with one text frame per line. In local buffers, a line feed ends a frame.
 
 use std::cell::RefCell;
 use std::io;
@@ -7,7 +7,8 @@ use std::net::SocketAddr;
 use engage::tools::bench::frames::{self, Frame};
 use tokio::net::TcpStream;
 
-use crate::protocol::{Framing, protocol_error};
+use crate::protocol::protocol_error;
+use crate::socketio::PATH;
 
 /// The size of the shared read buffer.
 const READ_BYTES: usize = 64 * 1024;
@@ -21,7 +22,6 @@ thread_local! {
 /// One connection. Its reader and its writer may be two tasks.
 pub struct Socket {
     stream: TcpStream,
-    framing: Framing,
 }
 
 /// Received data that is not decoded yet.
@@ -44,24 +44,19 @@ impl ReadBuffer {
 }
 
 impl Socket {
-    pub async fn open(address: SocketAddr, framing: Framing) -> io::Result<(Socket, ReadBuffer)> {
+    pub async fn open(address: SocketAddr) -> io::Result<(Socket, ReadBuffer)> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
-        let socket = Socket { stream, framing };
+        let socket = Socket { stream };
         let mut input = ReadBuffer::default();
-        match framing {
-            Framing::Stream => {}
-            Framing::Bytes { path, protocol } => socket.upgrade(&mut input, address, (path, protocol)).await?,
-            Framing::Lines { path } => socket.upgrade(&mut input, address, (path, None)).await?,
-        }
+        socket.upgrade(&mut input, address).await?;
         Ok((socket, input))
     }
 
-    async fn upgrade(&self, input: &mut ReadBuffer, address: SocketAddr, (path, protocol): (&str, Option<&str>)) -> io::Result<()> {
-        let protocol = protocol.map_or_else(String::new, |protocol| format!("Sec-WebSocket-Protocol: {protocol}\r\n"));
+    async fn upgrade(&self, input: &mut ReadBuffer, address: SocketAddr) -> io::Result<()> {
         let upgrade = format!(
-            "GET {path} HTTP/1.1\r\nHost: {address}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n\
-             Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n{protocol}\r\n"
+            "GET {PATH} HTTP/1.1\r\nHost: {address}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n\
+             Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"
         );
         self.write_all(upgrade.as_bytes()).await?;
         let end = loop {
@@ -82,33 +77,20 @@ impl Socket {
         Ok(())
     }
 
-    /// Sends `bytes` with the connection's framing.
+    /// Sends each line of `bytes` as a frame.
     pub async fn write(&self, bytes: &[u8]) -> io::Result<()> {
         if bytes.is_empty() {
             return Ok(());
         }
-        match self.framing {
-            Framing::Stream => self.write_all(bytes).await,
-            Framing::Bytes { .. } => {
-                let mut frame = Vec::with_capacity(bytes.len() + frames::HEAD_BYTES);
-                frames::write_bytes(&mut frame, bytes);
-                self.write_all(&frame).await
-            }
-            Framing::Lines { .. } => {
-                let mut all = Vec::with_capacity(bytes.len() + frames::HEAD_BYTES);
-                for line in bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
-                    frames::write_text(&mut all, std::str::from_utf8(line).map_err(io::Error::other)?);
-                }
-                self.write_all(&all).await
-            }
+        let mut all = Vec::with_capacity(bytes.len() + frames::HEAD_BYTES);
+        for line in bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
+            frames::write_text(&mut all, std::str::from_utf8(line).map_err(io::Error::other)?);
         }
+        self.write_all(&all).await
     }
 
     /// Waits for more data from the server. May be cancelled while it waits.
     pub async fn read(&self, input: &mut ReadBuffer) -> io::Result<()> {
-        if self.framing == Framing::Stream {
-            return self.fill(&mut input.plain).await;
-        }
         let before = input.plain.len();
         while input.plain.len() == before {
             self.fill(&mut input.raw).await?;
@@ -117,11 +99,8 @@ impl Socket {
         Ok(())
     }
 
-    /// Closes the connection. On a WebSocket, sends a Close frame and waits for the server's response.
+    /// Sends a Close frame and waits for the server's response.
     pub async fn close(self) -> io::Result<()> {
-        if self.framing == Framing::Stream {
-            return Ok(());
-        }
         let mut frame = Vec::new();
         frames::write_close(&mut frame);
         self.write_all(&frame).await?;
@@ -137,7 +116,6 @@ impl Socket {
                     input.plain.extend_from_slice(text.as_bytes());
                     input.plain.push(b'\n');
                 }
-                Frame::Bytes(bytes) => input.plain.extend_from_slice(bytes),
                 Frame::Ping(payload) => frames::write_pong(&mut pongs, payload),
                 Frame::Close(code) => return Err(protocol_error(format!("the server closed the connection with {code:?}"))),
                 Frame::Other => {}

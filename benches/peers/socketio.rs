@@ -6,31 +6,29 @@
 
 use std::io;
 
-use crate::protocol::{Event, Framing, MessageId, Protocol, Role, number, number_in, protocol_error};
+use crate::protocol::{Event, MessageId, Role, number, number_in, protocol_error};
 
+pub const PATH: &str = "/socket.io/?EIO=4&transport=websocket";
+/// The number of publisher connections with which the server performs best.
+pub const PUBLISHER_CONNECTIONS: usize = 4;
 const OFFER: &[u8] = br#"42["offer",""#;
 /// The ID of a publish holds the user's index, followed by the message number in this many bits.
 const NUMBER_BITS: u32 = 24;
 
+/// The client state of one connection. A user's state survives reconnects, so that the next handshake can resume.
 pub struct SocketIo {
     role: Role,
     pid: Option<String>,
     offset: Option<String>,
 }
 
-impl Protocol for SocketIo {
-    const PUBLISHER_CONNECTIONS: usize = 4;
-
-    fn framing(_: Role) -> Framing {
-        Framing::Lines { path: "/socket.io/?EIO=4&transport=websocket" }
-    }
-
-    fn new(role: Role) -> SocketIo {
+impl SocketIo {
+    pub fn new(role: Role) -> SocketIo {
         SocketIo { role, pid: None, offset: None }
     }
 
     /// An Engine.IO server normally sends the first packet, but it also accepts this one early.
-    fn handshake(&mut self, out: &mut Vec<u8>) {
+    pub fn handshake(&mut self, out: &mut Vec<u8>) {
         let identity = match self.role {
             Role::User(number) => format!(r#""user":"u{number}""#),
             Role::Publisher(_) => r#""publisher":true"#.to_owned(),
@@ -42,7 +40,9 @@ impl Protocol for SocketIo {
         out.extend_from_slice(format!("40{{{identity}{recovery}}}\n").as_bytes());
     }
 
-    fn decode(&mut self, bytes: &[u8], events: &mut Vec<Event>, out: &mut Vec<u8>) -> io::Result<usize> {
+    /// Decodes the complete packets at the start of `bytes`, and returns the number of bytes consumed. Writes an ack to
+    /// `out` for each offer.
+    pub fn decode(&mut self, bytes: &[u8], events: &mut Vec<Event>, out: &mut Vec<u8>) -> io::Result<usize> {
         let mut at = 0;
         while let Some(end) = bytes[at..].iter().position(|byte| *byte == b'\n') {
             self.handle_packet(&bytes[at..at + end], events, out)?;
@@ -51,15 +51,13 @@ impl Protocol for SocketIo {
         Ok(at)
     }
 
-    fn publish(&mut self, to: MessageId, body: &[u8], out: &mut Vec<u8>) {
+    pub fn publish(&mut self, to: MessageId, body: &[u8], out: &mut Vec<u8>) {
         let id = (to.user as u64) << NUMBER_BITS | to.number;
         out.extend_from_slice(format!(r#"42{id}["publish","u{}",""#, to.user).as_bytes());
         out.extend_from_slice(body);
         out.extend_from_slice(b"\"]\n");
     }
-}
 
-impl SocketIo {
     /// Asks the server to send `body` to all users.
     pub fn broadcast(body: &[u8], out: &mut Vec<u8>) {
         out.extend_from_slice(br#"42["broadcast",""#);

@@ -38,7 +38,7 @@ def rows(name, job, runs, labels):
         failed = [run["failed"] for run in runs if (run["job"], run["server"]) == (name, server) and "failed" in run]
         if not mine and not failed:
             continue
-        label = labels[server] + (f" ({mine[0]['users']:,} users)" if mine and mine[0]["users"] != job.users and job.job != "commit" else "")
+        label = labels[server] + (f" ({mine[0]['users']:,} users)" if mine and mine[0]["users"] != job.users else "")
         if not mine:
             yield [label, f"none: {failed[0]}", *[""] * (len(job.figures) + 1)]
             continue

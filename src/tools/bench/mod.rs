@@ -9,7 +9,7 @@
 //! - Every job with connected users reports offers that arrive after their confirm.
 //! - All queues and connection pools have limits.
 //!
-//! The hidden public modules are used by `benches/peers` to measure other servers in the same way.
+//! The hidden public modules are used by `benches/peers` to measure Socket.IO in the same way.
 
 pub mod options;
 mod error;
