@@ -131,6 +131,10 @@ impl Node {
         Address(self.address())
     }
 
+    pub fn process_id(&self) -> u32 {
+        self.process.as_ref().expect("the node is running").id()
+    }
+
     /// The node's data directory.
     pub fn data_dir(&self) -> PathBuf {
         self.home.join("data")

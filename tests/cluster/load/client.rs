@@ -2,8 +2,9 @@
 //! acks outlive a connection.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use engage::util::clock;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
@@ -15,8 +16,7 @@ use crate::support::hello::Hello;
 use crate::support::wait::pass;
 use engage::tools::history::record::{Event, Key, Session, Transport};
 
-/// Without a timeout, connecting to a paused node would hang.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// The first reconnect delay. Its upper end doubles with each failed attempt.
 const BACK_OFF_MS: std::ops::Range<u64> = 50..300;
 
 /// An unconfirmed ack, or a dismissal if `step` is `None`.
@@ -60,6 +60,11 @@ pub(super) struct Client {
     next_reference: i64,
     /// The node of the last connection attempt.
     node: String,
+    /// The node for the first connection attempt, if it is not random.
+    first_node: Option<String>,
+    /// The number of connection attempts since the last welcome.
+    pub(super) attempts: u32,
+    next_step_at: Instant,
 }
 
 impl Client {
@@ -67,31 +72,55 @@ impl Client {
         let mut rng = StdRng::seed_from_u64(seed);
         let memory = if rng.random_bool(0.7) { Memory::Outbox } else { Memory::None };
         let (screen, pending) = (BTreeMap::new(), Vec::new());
-        Client { user, device, shared, rng, screen, pending, memory, next_reference: 1, node: String::new() }
+        Client {
+            user,
+            device,
+            shared,
+            rng,
+            screen,
+            pending,
+            memory,
+            next_reference: 1,
+            node: String::new(),
+            first_node: None,
+            attempts: 0,
+            next_step_at: clock::monotonic(),
+        }
+    }
+
+    pub(super) fn starting_at(self, node: String) -> Client {
+        Client { first_node: Some(node), memory: Memory::Outbox, ..self }
     }
 
     /// Runs until the load ends.
     pub(super) async fn run(mut self) {
-        // Stagger the first connections.
-        pass(Duration::from_millis(self.rng.random_range(0..3_000))).await;
+        if self.first_node.is_none() {
+            // Stagger the first connections.
+            pass(Duration::from_millis(self.rng.random_range(0..3_000))).await;
+        }
         while !is_set(&self.shared.signals.disconnect) {
-            let mut back_off = Duration::from_millis(self.rng.random_range(BACK_OFF_MS));
-            if let Some((name, device)) = self.connect().await {
-                back_off = back_off.max(self.run_connection(name, device).await);
-            }
-            pass(back_off).await;
+            self.attempts += 1;
+            let requested = match self.connect().await {
+                Some((name, device)) => self.run_connection(name, device).await,
+                None => Duration::ZERO,
+            };
+            let longest_ms = (BACK_OFF_MS.end << self.attempts.min(10)).min(self.shared.timing.back_off_max_ms);
+            pass(requested.max(Duration::from_millis(self.rng.random_range(BACK_OFF_MS.start..longest_ms)))).await;
         }
     }
 
     async fn connect(&mut self) -> Option<(String, Device)> {
-        let nodes = self.shared.roster.all();
+        let mut nodes = self.shared.roster.all();
+        if let Some(first) = self.first_node.take() {
+            nodes.retain(|(name, _)| *name == first);
+        }
         let others: Vec<_> = nodes.iter().filter(|(name, _)| *name != self.node).collect();
         // Like a load balancer, pick any node except the previous one.
         let from = if others.is_empty() { nodes.iter().collect() } else { others };
         let (name, address) = from[self.rng.random_range(0..from.len())].clone();
         self.node.clone_from(&name);
         let headers = [("Sec-WebSocket-Protocol", SUBPROTOCOL)];
-        let opened = tokio::time::timeout(CONNECT_TIMEOUT, Device::try_open(&address, &headers)).await;
+        let opened = tokio::time::timeout(self.shared.timing.connect_timeout, Device::try_open(&address, &headers)).await;
         Some((name, opened.ok()??))
     }
 
@@ -142,6 +171,20 @@ impl Client {
             self.shared.history.note(Event::Ack { session, key, step: pending.step, data, reference: None, data_step: 0 });
         }
         acks
+    }
+
+    /// Returns the step of a delivery to ack now, if one is due.
+    pub(super) fn due_step(&mut self, &OnScreen { step, steps }: &OnScreen) -> Option<u64> {
+        match self.shared.timing.step_pause_ms.clone().filter(|_| steps > 1) {
+            _ if step > steps => None,
+            None => Some(step),
+            Some(_) if is_set(&self.shared.signals.ack_everything) => Some(steps),
+            Some(_) if clock::monotonic() < self.next_step_at => None,
+            Some(pause_ms) => {
+                self.next_step_at = clock::monotonic() + Duration::from_millis(self.rng.random_range(pause_ms));
+                Some(step)
+            }
+        }
     }
 
     /// Returns the `ref` for the next ack.

@@ -191,6 +191,7 @@ impl<'a> Connection<'a> {
     }
 
     async fn on_welcome(&mut self, message: &Value) -> Next {
+        self.client.attempts = 0;
         self.record(Event::Welcome { session: self.session, window: Some(window_of(&message["window"])) });
         for reply in message["acks"].as_array().into_iter().flatten() {
             match reply["type"].as_str() {
@@ -243,10 +244,8 @@ impl<'a> Connection<'a> {
 
     /// Acks the next step of a delivery on screen, or occasionally dismisses it.
     async fn act(&mut self, key: &Key) -> Next {
-        let Some(OnScreen { step, steps }) = self.client.screen.get(key).cloned() else { return Next::Continue };
-        if step > steps {
-            return Next::Continue;
-        }
+        let shown = self.client.screen.get(key).cloned();
+        let Some(step) = shown.and_then(|shown| self.client.due_step(&shown)) else { return Next::Continue };
         let reference = self.client.reference();
         let is_dismissed = self.client.is_erratic() && self.client.chance(0.05);
         let (step, data) = if is_dismissed { (None, Value::Null) } else { (Some(step), json!({"step": step})) };

@@ -110,5 +110,5 @@ pub(super) async fn record_replicas(shared: &Shared, cluster: &Cluster) {
         let is_even = !applied.is_empty() && applied.values().all(|indexes| indexes.len() == 1);
         is_even.then_some(())
     };
-    until_with_deadline(CHANGE_DEADLINE, poll, || "each shard's replicas have applied the same entries".to_owned()).await;
+    until_with_deadline(shared.timing.agree_deadline, poll, || "each shard's replicas have applied the same entries".to_owned()).await;
 }

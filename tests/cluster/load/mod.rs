@@ -7,9 +7,11 @@ mod publisher;
 mod finish;
 pub mod js_clients;
 
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -25,9 +27,34 @@ use engage::tools::history::recorder::Recorder;
 use engage::tools::history::{self, Verdict};
 use serde_json::Value;
 
-/// The lease and request timeout of a cluster with the default `Plan`.
-const LEASE_MS: u64 = 3_000;
-const REQUEST_TIMEOUT_MS: u64 = 5_000;
+/// The request timeout of a cluster with the default `Plan`.
+pub const REQUEST_TIMEOUT_MS: u64 = 5_000;
+
+/// The timeouts and pauses of a load.
+#[derive(Clone, Debug)]
+pub struct Timing {
+    /// The cluster's lease.
+    pub lease_ms: u64,
+    /// Without a timeout, connecting to a paused node would hang.
+    pub connect_timeout: Duration,
+    /// The limit of a client's exponential backoff.
+    pub back_off_max_ms: u64,
+    /// A client's pause between the steps of its deliveries. Such a client skips to the last step when the load ends.
+    pub step_pause_ms: Option<Range<u64>>,
+    /// How long the replicas may take to apply the same entries after the load ends.
+    pub agree_deadline: Duration,
+}
+
+impl Timing {
+    /// Suits a cluster with the default `Plan`.
+    const SHORT: Timing = Timing {
+        lease_ms: 3_000,
+        connect_timeout: Duration::from_secs(2),
+        back_off_max_ms: 300,
+        step_pause_ms: None,
+        agree_deadline: CHANGE_DEADLINE,
+    };
+}
 
 /// How clients behave.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,6 +106,7 @@ struct Shared {
     history: Recorder,
     signals: Signals,
     size: Size,
+    timing: Timing,
 }
 
 /// A running load.
@@ -94,11 +122,16 @@ pub struct Load {
 impl Load {
     /// Starts the load. `ENGAGE_TEST_SEED` selects other random choices; it does not control timing.
     pub fn start(name: &str, cluster: &Cluster, size: Size) -> Load {
+        Load::start_with(name, cluster, size, Timing::SHORT)
+    }
+
+    /// Like [`Load::start`], with custom timing.
+    pub fn start_with(name: &str, cluster: &Cluster, size: Size, timing: Timing) -> Load {
         let seed = number_from_env("ENGAGE_TEST_SEED", 1);
         println!("{name}: ENGAGE_TEST_SEED={seed}");
         let mut rng = StdRng::seed_from_u64(seed);
-        let history = Recorder::begin(LEASE_MS, REQUEST_TIMEOUT_MS, seed);
-        let shared = Shared { roster: cluster.roster(), history, signals: Signals::default(), size };
+        let history = Recorder::begin(timing.lease_ms, REQUEST_TIMEOUT_MS, seed);
+        let shared = Shared { roster: cluster.roster(), history, signals: Signals::default(), size, timing };
         let (mut publishers, mut clients) = (JoinSet::new(), JoinSet::new());
         for number in 0..size.publishers {
             publishers.spawn(publisher::Publisher::new(number, shared.clone(), rng.random()).run());
@@ -110,6 +143,22 @@ impl Load {
             }
         }
         Load { name: name.to_owned(), seed, shared, publishers, clients, js_clients: None }
+    }
+
+    /// Adds a device that connects to `node` first, without a delay, and never reloads.
+    pub fn add_client(&mut self, user: &str, node: String) {
+        let seed = self.seed.wrapping_mul(1_000_003).wrapping_add(self.clients.len() as u64);
+        let client = client::Client::new((user.to_owned(), "device-0".to_owned()), self.shared.clone(), seed);
+        self.clients.spawn(client.starting_at(node).run());
+    }
+
+    pub fn history(&self) -> &Recorder {
+        &self.shared.history
+    }
+
+    /// Makes all clients stay visible and complete every delivery immediately.
+    pub fn ack_everything(&self) {
+        self.shared.signals.ack_everything.store(true, Ordering::Relaxed);
     }
 
     /// Adds JS clients. Call [`JsClients::check_available`] first.
@@ -169,7 +218,7 @@ impl Load {
         while let Some(ended) = self.publishers.join_next().await {
             ended.expect("no publisher panics");
         }
-        self.shared.signals.ack_everything.store(true, Ordering::Relaxed);
+        self.ack_everything();
         self.js_clients.iter_mut().for_each(|js_clients| js_clients.send_command("attentive"));
         let unsettled = finish::until_settled(&self.shared, cluster).await;
         self.shared.signals.disconnect.store(true, Ordering::Relaxed);

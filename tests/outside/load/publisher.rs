@@ -3,49 +3,48 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use engage::tools::history::record::{Event, Key, Publish, Targets};
+use engage::tools::history::recorder::Recorder;
+use engage::util::clock;
+use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::now;
-use crate::server::ApiClient;
-use crate::user::{Shared, TOUR, TOUR_STEPS};
+use crate::load::REQUEST_TIMEOUT_MS;
+use crate::support::api::Api;
 
+const TOUR_STEPS: u64 = 100;
 /// The number of users in one bulk publish.
 const BATCH_SIZE: usize = 100;
 const INTERVAL: Duration = Duration::from_millis(100);
-pub const REQUEST_TIMEOUT_MS: u64 = 5_000;
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// An attempt without a response after this time is retried on another node.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Publishes to all users in turn, and records each call in the history.
 pub struct Publisher {
-    pub apis: Vec<ApiClient>,
-    pub users: Arc<Vec<String>>,
-    pub shared: Arc<Shared>,
-    pub round: usize,
+    pub apis: Vec<Api>,
+    pub users: Vec<String>,
+    pub history: Recorder,
 }
 
 impl Publisher {
     /// Publishes the tour, which every user displays for the whole run.
     pub async fn publish_tour(&self) {
         for users in self.users.chunks(1_000) {
-            self.publish(users.to_vec(), TOUR, TOUR_STEPS, 0).await;
+            self.publish(users.to_vec(), "tour", TOUR_STEPS, 0).await;
         }
     }
 
-    /// Publishes until the run starts draining.
-    pub async fn run(mut self) {
+    /// Publishes until `stop` is set.
+    pub async fn run(self, stop: Arc<AtomicBool>) {
         let mut ticks = tokio::time::interval(INTERVAL);
-        while !self.shared.draining.load(Ordering::Relaxed) {
+        for batch in (0_usize..).take_while(|_| !stop.load(Ordering::Relaxed)) {
             ticks.tick().await;
-            let from = self.round * BATCH_SIZE % self.users.len();
-            let users: Vec<String> = self.users.iter().cycle().skip(from).take(BATCH_SIZE.min(self.users.len())).cloned().collect();
-            self.publish(users, &format!("d{}", self.round), 1, self.round).await;
-            self.round += 1;
+            let users = self.users.iter().cycle().skip(batch * BATCH_SIZE % self.users.len()).take(BATCH_SIZE).cloned().collect();
+            self.publish(users, &format!("d{batch}"), 1, batch).await;
         }
     }
 
@@ -53,9 +52,9 @@ impl Publisher {
         let payload = json!({"named": id});
         let mut calls: HashMap<String, u64> = HashMap::new();
         for user in users {
-            let call = self.shared.history.next_call();
+            let call = self.history.next_call();
             let (targets, payload) = (Targets::Active, payload.clone());
-            self.shared.history.note(Event::Publish(Publish {
+            self.history.note(Event::Publish(Publish {
                 call,
                 user: user.clone(),
                 id: id.to_owned(),
@@ -65,15 +64,14 @@ impl Publisher {
             }));
             calls.insert(user, call);
         }
-        let started = now();
+        let started = clock::monotonic();
         for attempt in 0.. {
             let api = &self.apis[(first + attempt) % self.apis.len()];
             let users: Vec<&String> = calls.keys().collect();
             let body = json!({"users": users, "engagement": {"id": id, "payload": payload, "steps": steps}});
-            match tokio::time::timeout(ATTEMPT_TIMEOUT, api.try_publish_body(&body)).await {
-                Ok(Ok(response)) => self.record_response(&response, &mut calls),
-                Ok(Err(error)) => self.record_failure(&calls, &error.to_string()),
-                Err(_) => self.record_failure(&calls, "no answer in time"),
+            match api.try_send(api.request(Method::POST, "/v1/engagements").json(&body).timeout(ATTEMPT_TIMEOUT)).await {
+                Ok(response) => self.record_response(&response.json(), &mut calls),
+                Err(error) => self.record_failure(&calls, &error.to_string()),
             }
             if calls.is_empty() {
                 return;
@@ -83,7 +81,7 @@ impl Publisher {
             }
             tokio::time::sleep(RETRY_DELAY).await;
         }
-        calls.values().for_each(|call| self.shared.history.note(Event::GaveUp { call: *call, why: "refused for too long".to_owned() }));
+        calls.values().for_each(|call| self.history.note(Event::GaveUp { call: *call, why: "refused for too long".to_owned() }));
     }
 
     /// Records the response, and removes the accepted publishes from `calls`.
@@ -95,18 +93,18 @@ impl Publisher {
                 Some("queued") => 201,
                 Some("duplicate") => 200,
                 _ => {
-                    self.shared.history.note(Event::Unanswered { call: calls[user], why: result.to_string() });
+                    self.history.note(Event::Unanswered { call: calls[user], why: result.to_string() });
                     continue;
                 }
             };
             let call = calls.remove(user).expect("each result belongs to a call");
             let state = result["state"].as_str().map(str::to_owned);
             let key = Key::of(user, result);
-            self.shared.history.note(Event::Published { call, status, key, state, step: result["step"].as_u64(), closes_at: None });
+            self.history.note(Event::Published { call, status, key, state, step: result["step"].as_u64(), closes_at: None });
         }
     }
 
     fn record_failure(&self, calls: &HashMap<String, u64>, why: &str) {
-        calls.values().for_each(|call| self.shared.history.note(Event::Unanswered { call: *call, why: why.to_owned() }));
+        calls.values().for_each(|call| self.history.note(Event::Unanswered { call: *call, why: why.to_owned() }));
     }
 }
