@@ -1,4 +1,4 @@
-//! The cost of one ledger command, with 10,000 connected users: `cargo bench --bench ledger`.
+//! The cost of one ledger command, with 10,000 connected users: `cargo bench -F benchmarks --bench ledger`.
 
 use bytes::Bytes;
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};

@@ -1,4 +1,4 @@
-//! The cost of parsing client messages and of serializing server messages.
+//! The cost of parsing client messages and of serializing server messages: `cargo bench -F benchmarks --bench message`.
 
 use bytes::Bytes;
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};

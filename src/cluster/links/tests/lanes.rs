@@ -9,8 +9,8 @@ use super::support::{Forged, LONG, Node, SOON, config, pair, reserve_port, skip_
 
 const CHUNK_BYTES: usize = 1024 * 1024;
 
-/// Both nodes share one thread, so the chunk count does not depend on scheduling. `cargo bench --bench shard -- lanes`
-/// measures the latency.
+/// Both nodes share one thread, so the chunk count does not depend on scheduling.
+/// `cargo bench -F benchmarks --bench shard -- lanes` measures the latency.
 #[tokio::test]
 async fn snapshot_does_not_delay_heartbeats() {
     let (one, two) = pair().await;
