@@ -92,7 +92,7 @@ const payload = (title: Survey["title"], lang?: string): Survey => ({ kind: "sur
 
 test("the language is the exact one, then the one without its region, then the payload's, then the first", () => {
   const texts = { fr: "Bonjour", "pt-BR": "Oi", pt: "Olá", de: "Hallo" };
-  const chosen = (wanted: string[], lang?: string): string => createSpeech(payload(texts, lang), wanted).text(texts);
+  const chosen = (preferred: string[], lang?: string): string => createSpeech(payload(texts, lang), preferred).text(texts);
   assert.equal(chosen(["pt-br"]), "Oi");
   assert.equal(chosen(["pt-PT"]), "Olá");
   assert.equal(chosen(["zh-Hant-TW", "de-AT"]), "Hallo");
@@ -102,7 +102,7 @@ test("the language is the exact one, then the one without its region, then the p
 });
 
 test("a language is matched by its script first, and then by its region", () => {
-  const cases: [wanted: string, known: string, expected: string][] = [
+  const cases: [preferred: string, known: string, expected: string][] = [
     ["zh-HK", "en zh zh-TW", "zh-TW"],
     ["zh-Hant", "en zh zh-TW", "zh-TW"],
     ["zh_TW", "en zh-Hans zh-Hant", "zh-Hant"],
@@ -115,9 +115,9 @@ test("a language is matched by its script first, and then by its region", () => 
     ["iw", "en he", "he"],
     ["de-?", "en de", "de"],
   ];
-  for (const [wanted, known, expected] of cases) {
+  for (const [preferred, known, expected] of cases) {
     const texts = Object.fromEntries(known.split(" ").map((tag) => [tag, tag]));
-    assert.equal(createSpeech(payload(texts), [wanted]).text(texts), expected, wanted);
+    assert.equal(createSpeech(payload(texts), [preferred]).text(texts), expected, preferred);
   }
   assert.deepEqual(["zh-HK", "zh-SG"].map((tag) => createSpeech(payload("?"), [tag]).word("close")), ["關閉", "关闭"]);
 });

@@ -39,14 +39,14 @@ const WORDS: Readonly<Record<string, string>> = {
 
 const isRightToLeft = (lang: string): boolean => /^(ar|fa|he|iw|ps|sd|ug|ur|yi)\b/i.test(lang);
 
-/** `wanted`: the person's languages, the best first. */
-export function createSpeech(payload: Payload, wanted: readonly string[]): Speech {
+/** `preferred`: the person's languages, the best first. */
+export function createSpeech(payload: Payload, preferred: readonly string[]): Speech {
   const own = typeof payload.lang === "string" ? [payload.lang] : [];
-  const langOf = (texts: object): string => chooseLanguage(Object.keys(texts), [...wanted, ...own]) ?? (Object.keys(texts)[0] as string);
+  const langOf = (texts: object): string => chooseLanguage(Object.keys(texts), [...preferred, ...own]) ?? (Object.keys(texts)[0] as string);
   const parts = (payload as Survey).questions ?? (payload as Tour).stops ?? [];
   // One language for the whole view: that of the first text that comes in several.
   const sample = [payload.title, payload.text, ...parts.map((part) => part.title)].find((texts) => texts && typeof texts === "object");
-  const lang = tagOf(sample ? langOf(sample as object) : (own[0] ?? wanted[0] ?? "en"));
+  const lang = tagOf(sample ? langOf(sample as object) : (own[0] ?? preferred[0] ?? "en"));
   const words = (WORDS[chooseLanguage(Object.keys(WORDS), [lang]) ?? "en"] as string).split("|");
   return {
     lang,
