@@ -6,7 +6,7 @@
 //!
 //! # Where decisions are made
 //!
-//! Start in `ledger.rs`. `Ledger::execute` dispatches each command. For a command about a user, `Ledger::with_user`
+//! Start with `Ledger::execute` in `dispatch.rs`. For a command about a user, `Ledger::with_user` in `ledger.rs`
 //! applies campaign changes and expiries, runs the command's handler, and then makes any offers that are possible.
 //!
 //! | Decision | Function | File |
@@ -77,6 +77,10 @@ pub mod capacity;
 pub mod merge;
 #[expect(clippy::module_inception, reason = "`Ledger` is the main type of this module")]
 pub mod ledger;
+mod dispatch;
+pub mod advance;
+mod takeover;
+mod inspect;
 pub mod search;
 pub mod invariants;
 

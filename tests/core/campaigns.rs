@@ -3,11 +3,11 @@
 use crate::harness::*;
 use crate::snapshots::{restored, snapshot_chunks};
 use bytes::Bytes;
+use engage::ledger::advance::SWEPT_USERS_MAX;
 use engage::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use engage::ledger::campaign::tags::Tags;
 use engage::ledger::campaign::totals::Totals;
 use engage::ledger::campaign::{Audience, CampaignReply, CampaignSpec, CampaignState, Change, Fixed, Reached};
-use engage::ledger::ledger::SWEPT_USERS_MAX;
 use engage::ledger::model::command::Attach;
 use engage::ledger::model::engagement::{Engagement, Payload, Targets};
 use engage::ledger::model::ids::{EngagementId, GroupName, UserId};

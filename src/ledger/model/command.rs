@@ -43,7 +43,7 @@ pub enum Command {
     Forget { user: UserId },
     /// Appends the outcome of a fire-and-forget notice to the outcome feed. Returns [`super::reply::Reply::Done`].
     Notice { user: UserId, id: EngagementId, device: Option<DeviceId>, outcome: NoticeOutcome },
-    /// Runs timed work for at most [`crate::ledger::ledger::ADVANCE_USERS_MAX`] users. Returns
+    /// Runs timed work for at most [`crate::ledger::advance::ADVANCE_USERS_MAX`] users. Returns
     /// [`super::reply::Reply::Done`].
     Advance,
     /// A leader's first entry, created by [`Command::take_over`]. Installs the settings and gives every device a new

@@ -1,0 +1,271 @@
+//! Routes each command to the rule that decides it.
+
+use super::audit::AuditEntry;
+use super::capacity::Capacity;
+use super::ledger::Ledger;
+use super::merge::{MergeStep, Stage};
+use super::model::command::{Ack, By, Command, Key};
+use super::model::effect::Effect;
+use super::model::ids::UserId;
+use super::model::reply::{AckReply, AttachReply, ExceededLimit, ListReply, MergeReply, PublishReply, Reply, State};
+use super::outcomes::outcome::{NoticeOutcome, OutcomeKind};
+use super::outcomes::readers::Reader;
+use super::targeting::Identity;
+use super::user::context::{Context, OutcomeSubject};
+use super::user::state::{USER_BYTES, User};
+
+impl Ledger {
+    /// Returns `Err` with a readdressed command if the user was merged into another ID, otherwise the command itself.
+    pub(super) fn redirect(&self, command: Command) -> Result<Command, Box<Command>> {
+        let Some(user) = command.user().filter(|_| self.merged_count > 0).and_then(|user| self.users.hot(user)) else {
+            return Ok(command);
+        };
+        let Some(into) = user.merged_into() else { return Ok(command) };
+        let issued_at = match &command {
+            Command::Attach { attach, .. } => Some(attach.issued_at),
+            Command::Ack { by, .. } | Command::Dismiss { by, .. } | Command::DismissWithData { by, .. } => Some(by.issued_at),
+            Command::Track { track, .. } => Some(track.issued_at),
+            _ => None,
+        };
+        // Sign-outs stay with the old ID, so it must reject its own tokens. A hello whose token has no issue time
+        // counts as issued before any sign-out.
+        let is_dated = matches!(command, Command::Attach { .. }) && self.settings.version.merged_id_rejects_undated_token();
+        if issued_at.is_some_and(|issued_at| (issued_at > 0 || is_dated) && user.is_signed_out(issued_at)) {
+            return Ok(command);
+        }
+        command.redirected(into).map_or(Ok(command), |redirected| Err(Box::new(redirected)))
+    }
+
+    pub(super) fn execute(&mut self, command: Command, effects: &mut Vec<Effect>) -> Reply {
+        match command {
+            Command::Advance => self.advance(effects),
+            Command::Takeover { settings, .. } => self.take_over(settings, effects),
+            Command::RenewLeases => self.renew_leases(effects),
+            Command::Upgrade { settings } => self.upgrade(settings),
+            Command::Reader { name, after: Some(after) } => {
+                let reader = Reader { after: after.min(self.outcomes.last()), said_at: self.now };
+                if self.outcomes.readers.note(name, reader) { Reply::Done } else { Reply::Full }
+            }
+            Command::Reader { name, after: None } => {
+                self.outcomes.readers.end(&name);
+                Reply::Done
+            }
+            Command::Note { name, seen, text } => Reply::Note(self.notes.write(name, seen, text)),
+            Command::ChangeCampaign { id, change } => Reply::Campaign(self.change_campaign(&id, change)),
+            Command::CopyCampaign(campaign) => {
+                self.campaigns.upsert(campaign, self.moment());
+                Reply::Done
+            }
+            Command::DropCampaign { id, number } => {
+                self.campaigns.drop(&id, number);
+                Reply::Done
+            }
+            Command::ResponseStore { is_full } => {
+                match is_full {
+                    true => self.campaigns.collection.is_full = true,
+                    false => self.campaigns.unblock(),
+                }
+                Reply::Done
+            }
+            Command::Notice { user, id, device, outcome } => {
+                let what = if outcome == NoticeOutcome::Sent { OutcomeKind::NoticeSent } else { OutcomeKind::NoticeSeen };
+                let about = OutcomeSubject { device, ..OutcomeSubject::engagement(id, None) };
+                self.with_context(&user, effects, |context| context.report(what, about));
+                Reply::Done
+            }
+            Command::Defer { user, device, connection, defer } => {
+                self.with_user(&user, effects, |user, context| user.defer(context, &device, connection, &defer));
+                Reply::Done
+            }
+            Command::SetAttributes { user, patch } => self.write_attributes(&user, effects, |user, context, capacity| {
+                Reply::Attributes(user.set_attributes(context, patch, capacity))
+            }),
+            Command::Identify { user, identify } => self.write_attributes(&user, effects, |user, context, capacity| {
+                // A merge in progress may bring newer values of the old ID.
+                let waits = identify.identity == Identity::Merged && user.merge_wait_until(context.settings) > Some(context.at);
+                if waits { Reply::NotYet } else { Reply::Attributes(user.identify(context, &identify, capacity)) }
+            }),
+            Command::Track { user, track } => {
+                let capacity = self.targeting_capacity();
+                self.with_any_user(&user, effects, |user, context| {
+                    // A merge in progress may bring the key of this event.
+                    let waits = user.merge_wait_until(context.settings) > Some(context.at);
+                    if waits { Reply::NotYet } else { Reply::Track(user.track(context, &track, capacity)) }
+                })
+            }
+            Command::Test { user, campaign } => {
+                Reply::Test(self.with_any_user(&user, effects, |user, context| user.start_test(context, &campaign, None)))
+            }
+            Command::TestVariant { user, campaign, variant } => {
+                Reply::Test(self.with_any_user(&user, effects, |user, context| user.start_test(context, &campaign, Some(&variant))))
+            }
+            Command::StartPicker { user } => self.with_any_user(&user, effects, User::start_picker).map_or(Reply::Full, Reply::Picker),
+            Command::WithdrawPicker { user } => Reply::Picker(self.with_user(&user, effects, User::withdraw_picker).flatten()),
+            Command::Audit(entry) => {
+                self.audit.append(AuditEntry { at: self.now, ..*entry }, self.settings.version);
+                Reply::Done
+            }
+            Command::Forget { user } => self.forget(&user, effects),
+            Command::Merge { user, other, step } => Reply::Merge(self.merge(&user, (&other, &step), effects)),
+            Command::Publish { ref user, .. }
+            | Command::Attach { ref user, .. }
+            | Command::List { ref user, .. }
+            | Command::SignOut { ref user, .. } => {
+                let user = user.clone();
+                self.apply_creating_user(&user, command, effects)
+            }
+            Command::Ack { ref user, .. }
+            | Command::Dismiss { ref user, .. }
+            | Command::DismissWithData { ref user, .. }
+            | Command::Reset { ref user, .. }
+            | Command::Withdraw { ref user, .. }
+            | Command::Detach { ref user, .. }
+            | Command::Visible { ref user, .. } => {
+                let user = user.clone();
+                let expects_reply = !matches!(&command, Command::Detach { .. } | Command::Visible { .. });
+                // A message on one of the user's connections refers to a delivery that this ledger already has.
+                let is_posted = !matches!(
+                    &command,
+                    Command::Ack { by, .. } | Command::Dismiss { by, .. } | Command::DismissWithData { by, .. } if by.connection.is_some()
+                );
+                let may_arrive_by_merge = expects_reply && is_posted && self.merging.contains(&user);
+                let is_withdraw =
+                    may_arrive_by_merge && matches!(command, Command::Withdraw { .. }) && self.settings.version.withdraw_waits_for_merge();
+                // A withdrawal must also end a copy that a merge has yet to transfer. The wait is limited, so that an
+                // unresponsive source shard cannot keep a delivery on screen for long.
+                let waits = is_withdraw && self.users.hot(&user).and_then(|user| user.merge_wait_until(&self.settings)) > Some(self.now);
+                if waits || may_arrive_by_merge && matches!(command, Command::Reset { .. }) {
+                    return Reply::NotYet;
+                }
+                match self.apply_to_known(&user, command, effects) {
+                    // The merge may not have transferred the delivery yet.
+                    Reply::Ack(AckReply::Unknown { .. }) | Reply::Withdraw(None) if may_arrive_by_merge => Reply::NotYet,
+                    // An incoming open copy would replace this one.
+                    Reply::Withdraw(Some(end)) if is_withdraw && matches!(end.state, State::Expired | State::Dropped) => Reply::NotYet,
+                    reply => reply,
+                }
+            }
+        }
+    }
+
+    fn write_attributes(
+        &mut self,
+        id: &UserId,
+        effects: &mut Vec<Effect>,
+        write: impl FnOnce(&mut User, &Context<'_>, Capacity) -> Reply,
+    ) -> Reply {
+        let capacity = self.targeting_capacity();
+        let reply = self.with_any_user(id, effects, |user, context| write(user, context, capacity));
+        // An import creates users faster than `Advance` packs them.
+        self.expiry.follow(self.users.pack_user(id));
+        reply
+    }
+
+    /// Applies one merge step. Only `Begin` and `Give` may create the user.
+    fn merge(&mut self, id: &UserId, (other, step): (&UserId, &MergeStep), effects: &mut Vec<Effect>) -> MergeReply {
+        if matches!(step, MergeStep::Begin | MergeStep::Give { .. }) {
+            if !self.has_room_for_user() && self.users.hot(id).is_none() {
+                return MergeReply::Full;
+            }
+            self.users.get_or_insert(id);
+        }
+        // These steps name an erased ID on a shard that does not apply its erasure, or that applied it long before.
+        let is_erasing = |user: &User| user.open_merges().any(|(_, stage)| matches!(stage, Stage::Forgotten(_)));
+        self.storage_effects.has_erased |= *step == MergeStep::Unlink || self.users.hot(id).is_some_and(is_erasing);
+        let reply = self.with_user(id, effects, |user, context| {
+            user.mark_identified();
+            let reply = user.merge(context, other, step);
+            // The scan for leftovers may have passed this user already.
+            if matches!(step, MergeStep::Take(_)) && context.settings.version.limits_targeting_data() {
+                user.free_leftovers(context);
+            }
+            reply
+        });
+        if matches!(step, MergeStep::Forget { .. }) {
+            self.finish_erasure(id);
+        }
+        reply.unwrap_or(MergeReply::Unknown)
+    }
+
+    fn has_room_for_user(&self) -> bool {
+        self.counts.ledger_bytes + self.erased_sign_outs.bytes() + USER_BYTES <= self.settings.ledger_bytes_max
+    }
+
+    /// Applies a command that creates the user if necessary.
+    fn apply_creating_user(&mut self, id: &UserId, command: Command, effects: &mut Vec<Effect>) -> Reply {
+        let is_full = !self.has_room_for_user() && self.users.hot(id).is_none();
+        match command {
+            Command::Publish { .. } if is_full => Reply::Publish(PublishReply::Full(ExceededLimit::Ledger)),
+            Command::Publish { engagement, .. } => {
+                self.users.get_or_insert(id);
+                let publish = |user: &mut User, context: &mut Context<'_>| match user.must_wait_for_merge(context, &engagement) {
+                    true => Reply::NotYet,
+                    false => Reply::Publish(user.publish(context, &engagement)),
+                };
+                self.with_user(id, effects, publish).expect("the user was just inserted")
+            }
+            Command::Attach { .. } if is_full => Reply::Attach(AttachReply::Full),
+            Command::Attach { attach, .. } => {
+                self.users.get_or_insert(id);
+                let reply = self.with_user(id, effects, |user, context| user.attach(context, &attach));
+                Reply::Attach(reply.expect("the user was just inserted"))
+            }
+            Command::List { .. } if is_full => Reply::List(ListReply::Full),
+            Command::List { campaign, .. } => {
+                self.users.get_or_insert(id);
+                let reply = self.with_user(id, effects, |user, context| user.list(context, &campaign));
+                Reply::List(reply.expect("the user was just inserted"))
+            }
+            Command::SignOut { .. } if is_full => Reply::Full,
+            Command::SignOut { before, .. } => {
+                self.users.get_or_insert(id);
+                self.with_user(id, effects, |user, context| user.sign_out(context, before));
+                Reply::Done
+            }
+            _ => unreachable!("`execute` dispatches all other commands elsewhere"),
+        }
+    }
+
+    /// Applies a command that has no effect on an unknown user.
+    fn apply_to_known(&mut self, id: &UserId, command: Command, effects: &mut Vec<Effect>) -> Reply {
+        match command {
+            Command::Ack { by, ack, .. } => self.ack(id, &by, ack, effects),
+            Command::Dismiss { by, id: engagement, window, .. } => {
+                self.ack(id, &by, Ack::dismiss(Key { id: engagement, window }, None), effects)
+            }
+            Command::DismissWithData { by, key, data, .. } => self.ack(id, &by, Ack::dismiss(key, Some(data)), effects),
+            Command::Reset { id: engagement, .. } => {
+                self.with_user(id, effects, |user, context| user.reset(context, &engagement));
+                Reply::Done
+            }
+            Command::Withdraw { id: engagement, .. } => {
+                let reply = self.with_user(id, effects, |user, context| user.withdraw(context, &engagement));
+                Reply::Withdraw(reply.flatten())
+            }
+            Command::Detach { device, connection, departure, .. } => {
+                self.with_user(id, effects, |user, context| user.detach(context, &device, connection, departure));
+                Reply::Done
+            }
+            Command::Visible { device, connection, visibility, .. } => {
+                self.with_user(id, effects, |user, context| user.set_visibility(context, &device, connection, visibility));
+                Reply::Done
+            }
+            _ => unreachable!("`execute` dispatches all other commands elsewhere"),
+        }
+    }
+
+    fn ack(&mut self, id: &UserId, by: &By, ack: Ack, effects: &mut Vec<Effect>) -> Reply {
+        let reply = self.with_user(id, effects, |user, context| user.ack(context, by, &ack));
+        Reply::Ack(reply.unwrap_or(AckReply::Unknown { id: ack.id, window: ack.window }))
+    }
+
+    fn forget(&mut self, id: &UserId, effects: &mut Vec<Effect>) -> Reply {
+        // Part of the data may already have moved to the merge target.
+        if self.users.hot(id).is_some_and(User::is_moving) {
+            return Reply::NotYet;
+        }
+        self.with_user(id, effects, |user, context| user.forget(context));
+        self.finish_erasure(id);
+        Reply::Done
+    }
+}
