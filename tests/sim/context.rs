@@ -12,7 +12,7 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 use serde_json::Value;
 
-use crate::client_net::ClientNet;
+use crate::network::client_net::ClientNet;
 use crate::plan::Plan;
 use crate::population::Population;
 
@@ -105,7 +105,7 @@ impl Context {
     /// Returns the last known time of a user's ledger, as the basis for a `not_before`. After a clock jump the ledger can
     /// be far ahead of the clock, by which `not_before` is measured, so the result is capped.
     pub fn ledger_ms(&self, user: &str) -> Option<u64> {
-        let latest_ms = (crate::machines::WALL_MS + self.0.not_before_lead_ms).cast_unsigned() + self.now_us() / 1_000;
+        let latest_ms = (crate::cluster::machines::WALL_MS + self.0.not_before_lead_ms).cast_unsigned() + self.now_us() / 1_000;
         self.0.ledger_ms.borrow().get(user).map(|ledger_ms| latest_ms.min(*ledger_ms))
     }
 

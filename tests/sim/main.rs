@@ -3,61 +3,21 @@
 //! The nodes run production code. Disks, links, clocks and clients are simulated, and a seed determines the whole run.
 //! Each seed runs in its own process. Start reading at [`world`].
 //!
-//! - Runner: [`arguments`], [`seeds`], [`child`], [`watchdog`], [`summary`].
-//! - Determinism: [`randomness`], [`random_probe`], [`time`], [`trace`].
-//! - Inputs that are derived from the seed: [`plan`], [`population`].
-//! - Cluster: [`world`], [`machines`], [`host`], [`node`], [`fault_injector`], [`operator`].
-//! - Network: [`net`], [`message`], [`peers`], [`client_net`], [`pending`].
-//! - Users: [`users`], [`device`], [`device_state`], [`connection`], [`record`].
-//! - API workloads: [`publisher`], [`campaigns`], [`sign_ins`], [`survey`], [`triggers`], [`backups`], [`webhook`].
-//! - Workload helpers: [`context`], [`caller`], [`engagements`], [`posted_ack`], [`export`].
-//! - Checks: [`final_checks`], [`majority`], [`zone_spread`], [`coverage`], [`planted`].
+//! [`plan`] and [`population`] derive the inputs from the seed. [`workloads`] and [`clients`] use the [`cluster`]
+//! through the [`network`]. [`checks`] and [`coverage`] evaluate the run.
 
-mod arguments;
-mod backups;
-mod caller;
-mod campaigns;
-mod child;
-mod client_net;
-mod connection;
+mod runner;
+mod workloads;
+mod network;
+mod clients;
 mod context;
 mod coverage;
-mod device;
-mod device_state;
-mod engagements;
-mod experiment;
-mod export;
-mod fault_injector;
-mod final_checks;
-mod host;
-mod machines;
-mod majority;
-mod message;
-mod net;
-mod node;
-mod operator;
-mod peers;
-mod pending;
+mod cluster;
+mod checks;
 mod plan;
-mod planted;
 mod population;
-mod posted_ack;
-mod publisher;
-mod random_probe;
-mod randomness;
-mod record;
-mod seeds;
-mod summary;
-mod survey;
-mod time;
-mod trace;
-mod triggers;
-mod users;
-mod sign_ins;
-mod watchdog;
-mod webhook;
+mod determinism;
 mod world;
-mod zone_spread;
 
 use std::io::Write;
 use std::process::ExitCode;
@@ -72,9 +32,11 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer, fmt};
 
-use arguments::Arguments;
 use coverage::gates;
-use summary::Summary;
+use determinism::{random_probe, randomness, trace};
+use runner::arguments::Arguments;
+use runner::summary::Summary;
+use runner::{arguments, child};
 use world::Options;
 
 fn main() -> ExitCode {

@@ -1,15 +1,21 @@
 //! Tests of the simulator: a seed always produces the same run, and violations are detected. To run many seeds, use
 //! `engage-sim` directly. `ENGAGE_SIM_BIN` overrides the path of that binary.
 
-#[expect(dead_code, reason = "only its unit tests use the module here")]
-mod device_state;
-mod majority;
+mod clients {
+    #[expect(dead_code, reason = "only its unit tests use the module here")]
+    pub mod device_state;
+}
+mod checks {
+    pub mod majority;
+}
 mod plan;
 mod plan_tests;
 #[expect(dead_code, reason = "plans generate a population but do not read it")]
 mod population;
-mod seeds;
-mod watchdog;
+mod runner {
+    pub mod seeds;
+    pub mod watchdog;
+}
 
 use std::collections::BTreeMap;
 use std::process::{Command, Output};
@@ -72,7 +78,7 @@ fn planted_violation_is_reported_with_repeat_command() {
 #[test]
 fn regression_seeds_run_by_default() {
     let plans = stdout(&sim(&["--plan"]));
-    for seed in seeds::Seeds::found().into_iter().chain([1, 200]) {
+    for seed in runner::seeds::Seeds::found().into_iter().chain([1, 200]) {
         assert!(plans.contains(&format!("\"seed\": {seed},")), "{seed} is not run");
     }
 }

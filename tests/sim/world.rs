@@ -18,28 +18,28 @@ use engage::tools::history::{check_history, file};
 use engage::util::rng;
 use serde::{Deserialize, Serialize};
 
-use crate::backups;
-use crate::campaigns;
-use crate::child;
-use crate::client_net::ClientNet;
+use crate::checks::final_checks::{self, Checks, Findings};
+use crate::checks::planted::{self, PlantedViolation};
+use crate::clients::users;
+use crate::cluster::fault_injector::FaultInjector;
+use crate::cluster::host::Host;
+use crate::cluster::machines::Machines;
 use crate::context::Context;
 use crate::coverage;
-use crate::experiment;
-use crate::fault_injector::FaultInjector;
-use crate::final_checks::{self, Checks, Findings};
-use crate::host::Host;
-use crate::machines::Machines;
-use crate::message::CLIENT_HOST;
-use crate::net::Net;
+use crate::determinism::trace;
+use crate::network::client_net::ClientNet;
+use crate::network::message::CLIENT_HOST;
+use crate::network::net::Net;
 use crate::plan::Plan;
-use crate::planted::{self, PlantedViolation};
-use crate::publisher;
-use crate::sign_ins;
-use crate::survey;
-use crate::trace;
-use crate::triggers;
-use crate::users;
-use crate::webhook;
+use crate::runner::child;
+use crate::workloads::backups;
+use crate::workloads::campaigns;
+use crate::workloads::experiment;
+use crate::workloads::publisher;
+use crate::workloads::sign_ins;
+use crate::workloads::survey;
+use crate::workloads::triggers;
+use crate::workloads::webhook;
 
 /// The virtual time that each host runs per turn.
 const TICK: Duration = Duration::from_millis(2);
@@ -119,7 +119,7 @@ impl World {
             lease_ms: cluster.lease_ms,
             request_timeout_ms: cluster.request_timeout_ms,
             seed: plan.seed,
-            wall_ms: u64::try_from(crate::machines::WALL_MS).expect("the start time is after 1970"),
+            wall_ms: u64::try_from(crate::cluster::machines::WALL_MS).expect("the start time is after 1970"),
             // Each node's wall clock is skewed from the start.
             clocks: Clocks::Apart,
             buffer_max: Some(u64::from(cluster.buffer_deliveries)),
@@ -130,12 +130,12 @@ impl World {
             carry_ms: Some(cluster.carry_ms),
             ..Run::default()
         };
-        let history = Recorder::begin_at(run, crate::time::now_us);
+        let history = Recorder::begin_at(run, crate::determinism::time::now_us);
         let context = Context::new(client_net.clone(), history.clone(), &plan);
         let signals = Rc::new(Signals::default());
         let client_host = {
             let (client_net, signals, plan) = (client_net.clone(), Rc::clone(&signals), plan.clone());
-            Host::start(CLIENT_HOST, ("outside", crate::machines::WALL_MS), |mut messages| async move {
+            Host::start(CLIENT_HOST, ("outside", crate::cluster::machines::WALL_MS), |mut messages| async move {
                 let receiver = client_net.clone();
                 tokio::task::spawn_local(async move {
                     while let Some(message) = messages.recv().await {
@@ -183,7 +183,7 @@ impl World {
         self.client_host.run(self.now_us, TICK);
         self.machines.run(self.now_us, TICK);
         self.now_us += TICK_US;
-        crate::time::set_now(self.now_us);
+        crate::determinism::time::set_now(self.now_us);
         if self.now_us.is_multiple_of(LINK_MAINTENANCE_US) {
             self.net.maintain_links();
         }

@@ -15,7 +15,7 @@ use tracing_subscriber::layer::Context;
 use tracing_subscriber::registry::LookupSpan;
 
 use super::count;
-use crate::trace;
+use crate::determinism::trace;
 
 const OWNED: &str = "shard_owned";
 const OWNED_AGAIN: &str = "shard_owned_again";

@@ -1,0 +1,579 @@
+//! The simulated network: connectivity, latency and loss between nodes, and between nodes and clients.
+//!
+//! Like a TCP connection, a link either delivers messages in order or breaks. This module also models the handshake of
+//! the real links, which rejects a process whose disk was copied or rolled back. Nodes use the network through
+//! [`SimPeers`](crate::network::peers::SimPeers).
+
+mod faults;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use engage::cluster::known_disks::{DiskState, HistorySupport, KnownDisks};
+use engage::interfaces::network::{IdentityRejection, LinkUp};
+use engage::interfaces::peers::{Lane, NodeId, PeerError};
+use engage::ledger::model::ids::EdgeId;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+use tokio::sync::watch;
+
+use faults::NetFaults;
+
+use crate::determinism::time::now_us;
+use crate::network::message::{Address, CLIENT_HOST, Message, MessageQueue, PeerMessage, SocketId};
+use crate::plan::cluster::LinkPlan;
+
+/// A link that is silent for this long is closed.
+const LINK_TIMEOUT_US: u64 = 2_000_000;
+/// The delay between two connection attempts.
+const RETRY_US: std::ops::Range<u64> = 20_000..600_000;
+/// The delay before a node first redials a peer whose link went down.
+const REDIAL_US: std::ops::Range<u64> = 0..60_000;
+/// A process exits after it has been rejected as a duplicate for this long. By then, a link to a predecessor that died
+/// silently has timed out.
+const DUPLICATE_TIMEOUT_US: u64 = LINK_TIMEOUT_US + 500_000;
+/// A member that does not respond for this long counts as unreachable.
+const CONNECT_TIMEOUT_US: u64 = 1_000_000;
+/// A starting node that reaches no other member for this long starts serving anyway.
+const ACCEPT_TIMEOUT_US: u64 = 1_000_000;
+
+/// A process, identified by its node ID and its machine. A process on a copied disk has the same node ID as the
+/// original, but another machine.
+pub type Process = (NodeId, usize);
+/// The two ends of a link, lower node ID first.
+type Pair = (Process, Process);
+
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// A shared handle to the network.
+#[derive(Clone)]
+pub struct Net(Arc<Mutex<State>>);
+
+/// The state behind a [`Net`].
+pub struct State {
+    pub queue: MessageQueue,
+    plan: LinkPlan,
+    rng: StdRng,
+    /// The running processes.
+    peers: BTreeMap<Process, Peer>,
+    links: BTreeMap<Pair, Link>,
+    next_link: u64,
+    /// The earliest time of each pair's next connection attempt.
+    retry_us: BTreeMap<Pair, u64>,
+    /// The number of links that each process has had to each node. A process sees this as the link's ID.
+    link_counts: BTreeMap<(Process, NodeId), u64>,
+    /// Links to a process whose machine lost power, and the time until which the survivor considers them open.
+    half_open_links: BTreeMap<(Process, Process), u64>,
+    pub faults: NetFaults,
+    /// For each client socket, the node and the arrival time of the last message in each direction.
+    sockets: BTreeMap<SocketId, (Address, [u64; 2])>,
+}
+
+struct Peer {
+    address: Address,
+    run: EdgeId,
+    name: String,
+    disks: Arc<KnownDisks>,
+    /// When the process started asking the other members to accept it.
+    handshake_since_us: u64,
+    /// The times of the first and the latest rejection as a duplicate.
+    duplicate_rejections_us: Option<(u64, u64)>,
+    /// The members that rejected this process as a duplicate, each with the ID of the run that did so.
+    rejected_by: BTreeMap<NodeId, EdgeId>,
+    /// Whether every member has accepted the process or was unreachable. Reset when the process loses its last link.
+    is_accepted: bool,
+    /// Whether the process has started its shards and accepts calls from nodes that it does not know.
+    is_listening: bool,
+    known_nodes: BTreeSet<NodeId>,
+    removed_nodes: BTreeSet<NodeId>,
+    /// The machine of each node to which the process has a link.
+    linked: BTreeMap<NodeId, usize>,
+}
+
+impl Peer {
+    /// The state that the process reports in a handshake.
+    fn disk_state(&self) -> DiskState {
+        if self.is_accepted { self.disks.own() } else { self.disks.own().without_a_part() }
+    }
+}
+
+/// A connection between two nodes. `directions[0]` leads from the lower node ID to the higher.
+struct Link {
+    number: u64,
+    directions: [LinkDirection; 2],
+}
+
+#[derive(Default)]
+struct LinkDirection {
+    /// When this direction became blocked. Messages wait in `held` until it is open again.
+    silent_since_us: Option<u64>,
+    held: VecDeque<(Lane, Message)>,
+    /// The arrival time of the last message on each lane.
+    last_due_us: [u64; 3],
+}
+
+impl Net {
+    pub fn new(plan: LinkPlan, seed: u64) -> Net {
+        Net(Arc::new(Mutex::new(State {
+            queue: MessageQueue::default(),
+            plan,
+            rng: StdRng::seed_from_u64(seed),
+            peers: BTreeMap::new(),
+            links: BTreeMap::new(),
+            next_link: 1,
+            retry_us: BTreeMap::new(),
+            link_counts: BTreeMap::new(),
+            half_open_links: BTreeMap::new(),
+            faults: NetFaults::default(),
+            sockets: BTreeMap::new(),
+        })))
+    }
+
+    pub fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().expect("lock poisoned")
+    }
+
+    /// Adds a process that has just started.
+    pub fn register(&self, node: NodeId, address: Address, (run, name, disks): (EdgeId, String, Arc<KnownDisks>)) {
+        let peer = Peer {
+            address,
+            run,
+            name,
+            disks,
+            handshake_since_us: now_us(),
+            duplicate_rejections_us: None,
+            rejected_by: BTreeMap::new(),
+            is_accepted: false,
+            is_listening: false,
+            known_nodes: BTreeSet::new(),
+            removed_nodes: BTreeSet::new(),
+            linked: BTreeMap::new(),
+        };
+        self.state().peers.insert((node, address.machine), peer);
+    }
+
+    pub fn add_known_node(&self, me: Process, node: NodeId) {
+        if let Some(peer) = self.state().peers.get_mut(&me) {
+            peer.known_nodes.insert(node);
+        }
+    }
+
+    pub fn remove_known_node(&self, me: Process, node: NodeId) {
+        let mut state = self.state();
+        let Some(peer) = state.peers.get_mut(&me) else { return };
+        peer.known_nodes.remove(&node);
+        peer.removed_nodes.insert(node);
+        if let Some(other) = state.linked(me, node) {
+            state.notify_removed(other);
+            state.break_link(pair_of(me, other));
+        }
+    }
+
+    /// Waits until another member has accepted the process, as a real node does before it serves. A process without
+    /// peers waits for `alone_after_us`.
+    ///
+    /// # Errors
+    /// Returns the reason if the process is rejected.
+    pub async fn wait_until_accepted(
+        &self,
+        me: Process,
+        rejection: watch::Receiver<Option<IdentityRejection>>,
+        alone_after_us: u64,
+    ) -> Result<(), IdentityRejection> {
+        let started_us = now_us();
+        self.state().peers.get_mut(&me).expect("the process is running").is_listening = true;
+        loop {
+            if let Some(reason) = rejection.borrow().clone() {
+                return Err(reason);
+            }
+            if self.state().may_serve(me, now_us() - started_us, alone_after_us) {
+                return Ok(());
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Sends a message to a peer, and returns the number of the link. Fails if there is no link.
+    pub fn send(&self, (me, to): (Process, NodeId), lane: Lane, payload: PeerMessage) -> Result<u64, PeerError> {
+        self.state().send((me, to), lane, payload)
+    }
+
+    /// Sends a response over the link that carried the request. The response is lost if that link has broken.
+    pub fn respond(&self, (me, to): (Process, NodeId), link: u64, payload: PeerMessage) {
+        let mut state = self.state();
+        if state.is_link_current((me, to), link) {
+            let _ = state.send((me, to), Lane::Session, payload);
+        }
+    }
+
+    /// Returns whether `link` is still the open link between the two nodes.
+    pub fn is_link_current(&self, to: Process, from: NodeId, link: u64) -> bool {
+        self.state().is_link_current((to, from), link)
+    }
+
+    /// Sends a message that needs no link, with the latency of a client. Such messages may be reordered.
+    pub fn send_unordered(&self, (from, to): (Address, Address), message: Message) {
+        let mut state = self.state();
+        let due_us = now_us() + state.client_delay_us(if from == CLIENT_HOST { to.machine } else { from.machine });
+        state.queue.send(to, due_us, message);
+    }
+
+    /// Sends a message on a client socket, in order.
+    pub fn send_on_socket(&self, socket: SocketId, (from, to): (Address, Address), message: Message) {
+        let mut state = self.state();
+        let node = if from == CLIENT_HOST { to } else { from };
+        let due_us = now_us() + state.client_delay_us(node.machine);
+        let (_, last_us) = state.sockets.entry(socket).or_insert((node, [0; 2]));
+        let last_us = &mut last_us[usize::from(from == CLIENT_HOST)];
+        *last_us = due_us.max(*last_us + 1);
+        let due_us = *last_us;
+        state.queue.send(to, due_us, message);
+    }
+
+    pub fn close_socket(&self, socket: SocketId) {
+        self.state().sockets.remove(&socket);
+    }
+
+    /// Returns the client sockets that are connected to a machine.
+    pub fn sockets_to(&self, machine: usize) -> Vec<SocketId> {
+        self.state().sockets.iter().filter(|(_, (node, _))| node.machine == machine).map(|(socket, _)| *socket).collect()
+    }
+
+    /// Removes the process of a machine. If the machine is still on, its kernel closes the links and the peers notice
+    /// immediately. After a power loss, they notice only when the links time out.
+    pub fn unregister(&self, machine: usize, is_powered: bool) {
+        let mut state = self.state();
+        let gone: Vec<Process> = state.peers.keys().copied().filter(|(_, index)| *index == machine).collect();
+        for process in gone {
+            let pairs: Vec<_> = state.links.keys().copied().filter(|pair| pair.0 == process || pair.1 == process).collect();
+            for pair in pairs {
+                let other = if pair.0 == process { pair.1 } else { pair.0 };
+                state.unlink(pair);
+                let after_us = if is_powered { state.delay_us(machine, machine) } else { LINK_TIMEOUT_US };
+                state.notify_link_down(other, process.0, now_us() + after_us);
+                if is_powered {
+                    state.notify_exited(other, process, now_us() + after_us);
+                }
+                state.retry_us.insert(pair, now_us() + 50_000);
+                if !is_powered {
+                    state.half_open_links.insert((other, process), now_us() + after_us);
+                }
+            }
+            state.peers.remove(&process);
+        }
+    }
+
+    /// Closes silent links and connects new ones. Must be called every few milliseconds.
+    pub fn maintain_links(&self) {
+        let mut state = self.state();
+        state.close_silent_links();
+        state.connect_all();
+    }
+
+    /// Breaks the link between two machines, if there is one.
+    pub fn break_between(&self, a: usize, b: usize) {
+        let mut state = self.state();
+        let is_between = |pair: &Pair| [pair.0.1, pair.1.1] == [a, b] || [pair.0.1, pair.1.1] == [b, a];
+        let pairs: Vec<_> = state.links.keys().copied().filter(is_between).collect();
+        pairs.into_iter().for_each(|pair| state.break_link(pair));
+    }
+
+    /// Picks a running process on any other machine.
+    pub fn random_peer_except(&self, machine: usize) -> Option<Address> {
+        let mut state = self.state();
+        let others: Vec<Address> = state.peers.values().map(|peer| peer.address).filter(|address| address.machine != machine).collect();
+        if others.is_empty() {
+            return None;
+        }
+        let index = state.rng.random_range(0..others.len());
+        Some(others[index])
+    }
+}
+
+fn pair_of(a: Process, b: Process) -> Pair {
+    (a.min(b), a.max(b))
+}
+
+impl State {
+    /// Returns the process at the other end of the link from `me` to `node`.
+    fn linked(&self, me: Process, node: NodeId) -> Option<Process> {
+        self.peers.get(&me)?.linked.get(&node).map(|machine| (node, *machine))
+    }
+
+    fn is_link_current(&self, (me, node): (Process, NodeId), link: u64) -> bool {
+        let current = self.linked(me, node).and_then(|other| self.links.get(&pair_of(me, other)));
+        current.is_some_and(|current| current.number == link)
+    }
+
+    /// Removes a link without notifying its ends. Returns whether it existed.
+    fn unlink(&mut self, pair: Pair) -> bool {
+        for (process, other) in [pair, (pair.1, pair.0)] {
+            if let Some(peer) = self.peers.get_mut(&process) {
+                peer.linked.remove(&other.0);
+                if peer.linked.is_empty() {
+                    // A duplicate could be accepted while this process has no links, so it must be accepted again.
+                    (peer.is_accepted, peer.handshake_since_us) = (false, now_us());
+                }
+            }
+        }
+        self.links.remove(&pair).is_some()
+    }
+
+    fn delay_us(&mut self, from: usize, to: usize) -> u64 {
+        let extra_us: u64 = [from, to].iter().filter_map(|machine| self.faults.delays.get(machine)).sum();
+        let extra_us = if extra_us == 0 { 0 } else { self.rng.random_range(0..=2 * extra_us) };
+        self.plan.delay_us + self.rng.random_range(0..=self.plan.jitter_us) + extra_us
+    }
+
+    fn client_delay_us(&mut self, machine: usize) -> u64 {
+        let extra_us = self.faults.delays.get(&machine).copied().unwrap_or(0);
+        self.plan.client_delay_us + self.rng.random_range(0..=self.plan.client_jitter_us) + extra_us
+    }
+
+    fn send(&mut self, (me, to): (Process, NodeId), lane: Lane, payload: PeerMessage) -> Result<u64, PeerError> {
+        let to = self.linked(me, to).ok_or(PeerError::NotSent)?;
+        let pair = pair_of(me, to);
+        let Some(link) = self.links.get_mut(&pair) else { return Err(PeerError::NotSent) };
+        let number = link.number;
+        let per_mille = [me.1, to.1].iter().filter_map(|machine| self.faults.losses.get(machine)).max().copied().unwrap_or(0);
+        if per_mille > 0 && self.rng.random_ratio(per_mille.min(1000), 1000) {
+            self.break_link(pair);
+            return Ok(number);
+        }
+        let message = Message::Peer { link: number, from: me.0, payload };
+        let direction = &mut link.directions[usize::from(me > to)];
+        if !direction.held.is_empty() || self.faults.is_silent(me.1, to.1) {
+            direction.silent_since_us.get_or_insert(now_us());
+            direction.held.push_back((lane, message));
+            return Ok(number);
+        }
+        self.schedule((me, to), lane, message);
+        Ok(number)
+    }
+
+    /// Schedules a message's arrival, after all earlier messages on its lane.
+    fn schedule(&mut self, (me, to): (Process, Process), lane: Lane, message: Message) {
+        let Some(address) = self.peers.get(&to).map(|peer| peer.address) else { return };
+        let delay_us = self.delay_us(me.1, to.1);
+        let Some(link) = self.links.get_mut(&pair_of(me, to)) else { return };
+        let last_us = &mut link.directions[usize::from(me > to)].last_due_us[lane as usize];
+        *last_us = (now_us() + delay_us).max(*last_us + 1);
+        let due_us = *last_us;
+        self.queue.send(address, due_us, message);
+    }
+
+    fn notify_link_down(&mut self, process: Process, other: NodeId, due_us: u64) {
+        if let Some(address) = self.peers.get(&process).map(|peer| peer.address) {
+            self.queue.send(address, due_us, Message::LinkDown { node: other, link: self.link_counts[&(process, other)] });
+        }
+    }
+
+    /// Models a redial that finds the port closed, which proves that the process has exited. This needs an open path in
+    /// both directions.
+    fn notify_exited(&mut self, process: Process, exited: Process, down_us: u64) {
+        if self.faults.is_silent(process.1, exited.1) || self.faults.is_silent(exited.1, process.1) {
+            return;
+        }
+        let due_us = down_us + self.rng.random_range(REDIAL_US);
+        if let Some(address) = self.peers.get(&process).map(|peer| peer.address) {
+            self.queue.send(address, due_us, Message::ProcessExited { node: exited.0 });
+        }
+    }
+
+    fn notify_removed(&mut self, process: Process) {
+        if let Some(address) = self.peers.get(&process).map(|peer| peer.address) {
+            let due_us = now_us() + self.plan.delay_us;
+            self.queue.send(address, due_us, Message::Removed);
+        }
+    }
+
+    /// Breaks a link and notifies both ends. Messages in flight are lost.
+    fn break_link(&mut self, pair: Pair) {
+        if !self.unlink(pair) {
+            return;
+        }
+        for (process, other) in [pair, (pair.1, pair.0)] {
+            let due_us = now_us() + self.plan.delay_us;
+            self.notify_link_down(process, other.0, due_us);
+        }
+        let retry_us = now_us() + self.plan.delay_us + self.rng.random_range(RETRY_US);
+        self.retry_us.insert(pair, retry_us);
+    }
+
+    fn close_silent_links(&mut self) {
+        let pairs: Vec<_> = self.links.keys().copied().collect();
+        for pair in pairs {
+            let (low, high) = (pair.0.1, pair.1.1);
+            let mut is_timed_out = false;
+            for (index, (from, to)) in [(low, high), (high, low)].into_iter().enumerate() {
+                let is_silent = self.faults.is_silent(from, to);
+                let Some(link) = self.links.get_mut(&pair) else { break };
+                let direction = &mut link.directions[index];
+                match (is_silent, direction.silent_since_us) {
+                    (true, None) => direction.silent_since_us = Some(now_us()),
+                    (true, Some(since_us)) => is_timed_out |= now_us().saturating_sub(since_us) > LINK_TIMEOUT_US,
+                    (false, Some(_)) => {
+                        direction.silent_since_us = None;
+                        let ends = if index == 0 { pair } else { (pair.1, pair.0) };
+                        for (lane, message) in std::mem::take(&mut direction.held) {
+                            self.schedule(ends, lane, message);
+                        }
+                    }
+                    (false, None) => {}
+                }
+            }
+            if is_timed_out {
+                self.break_link(pair);
+            }
+        }
+    }
+
+    fn connect_all(&mut self) {
+        let processes: Vec<Process> = self.peers.keys().copied().collect();
+        for (index, low) in processes.iter().copied().enumerate() {
+            for high in processes[index + 1..].iter().copied().filter(|high| high.0 != low.0) {
+                let pair = (low, high);
+                if self.links.contains_key(&pair) || self.retry_us.get(&pair).is_some_and(|retry_us| *retry_us > now_us()) {
+                    continue;
+                }
+                self.try_connect(pair);
+            }
+        }
+    }
+
+    /// Returns whether a starting process may serve: it is alone, has a link, or has waited without being rejected.
+    fn may_serve(&self, me: Process, waited_us: u64, alone_after_us: u64) -> bool {
+        let Some(peer) = self.peers.get(&me) else { return false };
+        let was_recently_rejected = peer.duplicate_rejections_us.is_some_and(|(_, last_us)| now_us() < last_us + 2 * RETRY_US.end);
+        if peer.known_nodes.is_empty() {
+            return waited_us >= alone_after_us;
+        }
+        !peer.linked.is_empty() || (waited_us >= ACCEPT_TIMEOUT_US && !was_recently_rejected)
+    }
+
+    /// Applies the handshake rules of the real links. Returns the rejected process and the reason, if there is one.
+    fn handshake_rejection(&self, pair: Pair) -> Option<(Process, IdentityRejection)> {
+        [pair, (pair.1, pair.0)].into_iter().find_map(|(listener_id, dialer_id)| {
+            let (listener, other) = (&self.peers[&listener_id], &self.peers[&dialer_id]);
+            let half_open = self
+                .half_open_links
+                .iter()
+                .find(|((survivor, gone), until_us)| *survivor == listener_id && gone.0 == dialer_id.0 && **until_us > now_us());
+            if let Some(machine) = listener.linked.get(&dialer_id.0).copied().or_else(|| half_open.map(|((_, gone), _)| gone.1)) {
+                return Some((dialer_id, IdentityRejection::RunsElsewhere { address: format!("place {machine}") }));
+            }
+            let is_rolled_back = listener.disks.check(dialer_id.0, other.disk_state()).is_err()
+                || other.disks.has_diverged(listener.disks.last_seen(dialer_id.0))
+                || other.disks.has_missed_join_of(listener_id.0);
+            is_rolled_back.then_some((dialer_id, IdentityRejection::DiskWentBack))
+        })
+    }
+
+    /// Returns whether every member has accepted the process or is unreachable, as the real links do.
+    pub fn is_accepted(&mut self, me: Process) -> bool {
+        let Some(peer) = self.peers.get(&me).filter(|peer| !peer.is_accepted && !peer.known_nodes.is_empty()) else { return true };
+        let is_overdue = now_us() >= peer.handshake_since_us + CONNECT_TIMEOUT_US;
+        let is_unreachable = |node: NodeId| {
+            let mut others = self.peers.iter().filter(|((other, _), _)| *other == node);
+            others.all(|((_, index), other)| {
+                let is_silent = self.faults.is_silent(me.1, *index) || self.faults.is_silent(*index, me.1);
+                !other.known_nodes.contains(&me.0) || (is_silent && is_overdue)
+            })
+        };
+        // A rejection counts only while the process that sent it is still running.
+        let is_running = |node: &NodeId, run: &EdgeId| self.peers.iter().any(|((other, _), member)| other == node && member.run == *run);
+        let is_rejected_by = |node: &NodeId| peer.rejected_by.get(node).is_some_and(|run| is_running(node, run));
+        let is_resolved = |node: &NodeId| peer.linked.contains_key(node) || (!is_rejected_by(node) && is_unreachable(*node));
+        let is_accepted = peer.known_nodes.iter().all(is_resolved);
+        if let Some(peer) = self.peers.get_mut(&me) {
+            peer.is_accepted = is_accepted;
+        }
+        is_accepted
+    }
+
+    /// Records a rejection by `by`, and notifies the process if it must exit.
+    fn reject(&mut self, process: Process, by: Process, reason: IdentityRejection) {
+        let Some(run) = self.peers.get(&by).map(|peer| peer.run) else { return };
+        self.is_accepted(process);
+        let due_us = now_us() + self.plan.delay_us;
+        let Some(peer) = self.peers.get_mut(&process) else { return };
+        let mut is_final = true;
+        if matches!(reason, IdentityRejection::RunsElsewhere { .. }) {
+            peer.rejected_by.insert(by.0, run);
+            let first_us = peer
+                .duplicate_rejections_us
+                .filter(|(_, last_us)| now_us() < last_us + 2 * RETRY_US.end)
+                .map_or(now_us(), |(first_us, _)| first_us);
+            peer.duplicate_rejections_us = Some((first_us, now_us()));
+            is_final = now_us() >= first_us + DUPLICATE_TIMEOUT_US;
+        }
+        if is_final && (reason == IdentityRejection::DiskWentBack || !peer.is_accepted || peer.linked.is_empty()) {
+            let address = peer.address;
+            self.queue.send(address, due_us, Message::Rejected(reason));
+        }
+    }
+
+    /// Returns whether a process holds back from connecting to a member. As with the real links, a process that was
+    /// rejected as a duplicate must not get ahead of the original at a member that has just started.
+    fn holds_back(&self, process: Process, target: Process) -> bool {
+        let (Some(peer), Some(member)) = (self.peers.get(&process), self.peers.get(&target)) else { return false };
+        let was_recently_rejected = peer.duplicate_rejections_us.is_some_and(|(_, last_us)| now_us() < last_us + 2 * RETRY_US.end);
+        !peer.is_accepted && was_recently_rejected && !peer.rejected_by.values().any(|run| *run == member.run)
+    }
+
+    fn try_connect(&mut self, pair: Pair) {
+        let (low_machine, high_machine) = (pair.0.1, pair.1.1);
+        if self.faults.is_silent(low_machine, high_machine) || self.faults.is_silent(high_machine, low_machine) {
+            return;
+        }
+        let retry_us = now_us() + self.rng.random_range(RETRY_US);
+        let (low, high) = (&self.peers[&pair.0], &self.peers[&pair.1]);
+        let removed =
+            [(low, pair.1), (high, pair.0)].into_iter().find(|(peer, other)| peer.removed_nodes.contains(&other.0)).map(|(_, other)| other);
+        if let Some(removed) = removed {
+            self.retry_us.insert(pair, retry_us);
+            return self.notify_removed(removed);
+        }
+        // The lower node ID accepts an unknown peer that joined while it was down.
+        let is_newer = low.is_listening && low.known_nodes.iter().chain(&low.removed_nodes).all(|known| *known < pair.1.0);
+        if !(low.known_nodes.contains(&pair.1.0) || is_newer) || !high.known_nodes.contains(&pair.0.0) {
+            return;
+        }
+        // As with the real links, both ends dial, and the listener checks for a duplicate before the dialer can hold
+        // back.
+        for (listener, dialer) in [(low, pair.1), (high, pair.0)] {
+            if listener.linked.contains_key(&dialer.0) {
+                listener.disks.refused_second_run();
+            }
+        }
+        if self.holds_back(pair.0, pair.1) || self.holds_back(pair.1, pair.0) {
+            self.retry_us.insert(pair, retry_us);
+            return;
+        }
+        if let Some((rejected, reason)) = self.handshake_rejection(pair) {
+            self.retry_us.insert(pair, retry_us);
+            let by = if rejected == pair.0 { pair.1 } else { pair.0 };
+            return self.reject(rejected, by, reason);
+        }
+        let number = self.next_link;
+        self.next_link += 1;
+        let mut link = Link { number, directions: Default::default() };
+        for (index, (process, other)) in [(1, pair), (0, (pair.1, pair.0))] {
+            let due_us = now_us() + self.delay_us(low_machine, high_machine);
+            let count = self.link_counts.entry((process, other.0)).or_default();
+            *count += 1;
+            let up = LinkUp { node: other.0, link: *count, run: self.peers[&other].run, name: self.peers[&other].name.clone() };
+            let disk_state = self.peers[&other].disk_state();
+            let peer = self.peers.get_mut(&process).expect("both ends of a new link are running");
+            peer.disks.admit(other.0, disk_state, HistorySupport::Recorded);
+            peer.linked.insert(other.0, other.1);
+            peer.rejected_by.remove(&other.0);
+            let address = peer.address;
+            self.queue.send(address, due_us, Message::LinkUp(up));
+            // Messages to this process must arrive after its `LinkUp`.
+            link.directions[index] = LinkDirection { last_due_us: [due_us; 3], ..LinkDirection::default() };
+        }
+        self.links.insert(pair, link);
+    }
+}

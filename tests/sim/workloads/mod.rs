@@ -1,0 +1,14 @@
+//! The workloads that call the HTTP API, and their helpers.
+
+pub mod publisher;
+pub mod campaigns;
+pub mod sign_ins;
+pub mod survey;
+pub mod triggers;
+pub mod experiment;
+pub mod backups;
+pub mod webhook;
+pub mod caller;
+pub mod engagements;
+pub mod posted_ack;
+pub mod export;

@@ -1,0 +1,123 @@
+//! Runs a survey whose respondents answer over HTTP, sometimes sign in, and are then erased.
+//!
+//! The responses are exported after each respondent, so G11 is checked during the faults too. Every respondent is
+//! erased by the end, which exempts them from the rules that need the outcome feed.
+
+use engage::tools::history::key::Key;
+use engage::tools::history::record::Event;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+use serde_json::json;
+use tokio::task::JoinHandle;
+
+use crate::context::{Context, sleep_ms};
+use crate::coverage;
+use crate::network::client_net::Request;
+use crate::workloads::caller::{Caller, get, parse_json};
+use crate::workloads::campaigns::campaign_path;
+use crate::workloads::export;
+use crate::workloads::posted_ack::PostedAck;
+
+const ID: &str = "survey";
+const STEPS: u64 = 3;
+const MESSAGES_MAX: u64 = 5;
+const RESPONDENTS_MAX: u32 = 8;
+/// The length of a free-text answer.
+const TEXT_BYTES: std::ops::Range<usize> = 0..1_500;
+const BETWEEN_RESPONDENTS_MS: std::ops::Range<u64> = 500..5_000;
+const BETWEEN_MESSAGES_MS: std::ops::Range<u64> = 50..1_000;
+
+struct Survey {
+    context: Context,
+    caller: Caller,
+    rng: StdRng,
+}
+
+/// Starts the survey. The task ends after the faults, when all respondents are erased.
+pub fn start(context: &Context, seed: u64) -> JoinHandle<()> {
+    let mut rng = StdRng::seed_from_u64(seed);
+    let caller = Caller::new(context.clone(), StdRng::seed_from_u64(rng.random()));
+    tokio::task::spawn_local(Survey { context: context.clone(), caller, rng }.run())
+}
+
+impl Survey {
+    async fn run(mut self) {
+        let body = json!({"audience": "listed", "engagement": {"payload": {"campaign": ID}, "steps": STEPS}});
+        if !self.caller.retry_until_success(&Request { method: "PUT", path: campaign_path(ID), body: Some(body) }).await {
+            return;
+        }
+        let mut users = Vec::new();
+        for number in 1..=RESPONDENTS_MAX {
+            sleep_ms(self.rng.random_range(BETWEEN_RESPONDENTS_MS)).await;
+            if !self.context.is_active() {
+                break;
+            }
+            users.push(self.respond(format!("respondent-{number}")).await);
+            if self.rng.random_bool(0.6) {
+                let user = users.swap_remove(self.rng.random_range(0..users.len()));
+                self.erase(&user).await;
+            }
+            export::attempt(&self.context, &mut self.caller, ID).await;
+        }
+        // The remaining responses must survive all faults.
+        while self.context.is_active() {
+            sleep_ms(100).await;
+        }
+        export::require(&self.context, &mut self.caller, ID).await;
+        for user in users {
+            self.erase(&user).await;
+        }
+        export::require(&self.context, &mut self.caller, ID).await;
+    }
+
+    /// Answers the survey as a new user, and returns that user's final ID.
+    async fn respond(&mut self, user: String) -> String {
+        let Some(mut key) = self.invite(&user).await else { return user };
+        let messages = self.rng.random_range(1..=MESSAGES_MAX);
+        let signs_in_after = self.rng.random_bool(0.4).then(|| self.rng.random_range(1..=messages));
+        let mut step = 0;
+        for number in 1..=messages {
+            sleep_ms(self.rng.random_range(BETWEEN_MESSAGES_MS)).await;
+            // Otherwise the message corrects the previous answer.
+            if step == 0 || step < STEPS && self.rng.random_bool(0.6) {
+                step += 1;
+            }
+            let data = json!({"n": number, "text": "x".repeat(self.rng.random_range(TEXT_BYTES))});
+            let ack = PostedAck { key: key.clone(), step: self.rng.random_bool(0.9).then_some(step), data };
+            // A failed attempt is not retried, so that the history has acks with an unknown result.
+            if ack.post(&self.context, &mut self.caller).await.is_err() {
+                coverage::count("answer_unconfirmed");
+            }
+            if signs_in_after == Some(number) {
+                key.user = self.sign_in(&user).await;
+            }
+        }
+        key.user
+    }
+
+    /// Lists a user and returns the delivery. Returns `None` if the request failed or the response store is full.
+    async fn invite(&mut self, user: &str) -> Option<Key> {
+        let path = format!("{}/users", campaign_path(ID));
+        self.caller.retry_until_success(&Request { method: "POST", path, body: Some(json!({"users": [user]})) }).await;
+        let delivery = self.caller.read(&get(&format!("/v1/users/{user}/engagements/{ID}"))).await?;
+        Key::of(user, &parse_json(&delivery))
+    }
+
+    /// Merges an ID into a new one, and returns the new ID.
+    async fn sign_in(&mut self, from: &str) -> String {
+        let user = format!("signed-in-{from}");
+        self.context.record(Event::Merge { user: user.clone(), from: from.to_owned() });
+        let merge = Request { method: "POST", path: format!("/v1/users/{user}/merge"), body: Some(json!({"from": from})) };
+        if self.caller.retry_until_success(&merge).await {
+            coverage::count("respondent_merged");
+        }
+        user
+    }
+
+    async fn erase(&mut self, user: &str) {
+        self.context.record(Event::Erase { user: user.to_owned() });
+        if self.caller.retry_until_success(&Request { method: "DELETE", path: format!("/v1/users/{user}"), body: None }).await {
+            self.context.record(Event::Erased { user: user.to_owned() });
+        }
+    }
+}
