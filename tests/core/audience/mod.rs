@@ -1,0 +1,9 @@
+//! The rules that decide which users receive a campaign.
+
+pub mod targeting;
+mod write_times;
+mod conditions;
+mod eligibility;
+mod follow_ups;
+mod samples;
+mod capacity;

@@ -1,0 +1,9 @@
+//! Campaigns, their history and their results.
+
+pub mod campaigns;
+pub mod experiments;
+pub mod revisions;
+pub mod responses;
+mod picker;
+mod missing_targets;
+mod audit;

@@ -1,0 +1,8 @@
+//! Devices, their connections and their leases.
+
+mod devices;
+mod reattach;
+mod takeover;
+mod device_scope;
+mod device_scope_merges;
+pub mod show_on;

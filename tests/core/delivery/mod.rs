@@ -1,0 +1,10 @@
+//! The life of a delivery, from its publish to its outcome.
+
+mod lifetimes;
+mod windows;
+mod states;
+mod limits;
+mod groups;
+mod offline;
+mod outcomes;
+pub mod merges;

@@ -1,0 +1,6 @@
+//! Property tests over random commands and failures, and their models.
+
+pub mod properties;
+pub mod edge_model;
+pub mod owner_model;
+mod failover;
