@@ -7,7 +7,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
 
-use crate::responses::assert_replicas_are_equal;
+use crate::features::responses::assert_replicas_are_equal;
 use crate::support::cluster::{CHANGE_DEADLINE, Cluster, Plan};
 use crate::support::damage::{flip_bit, largest_file};
 use crate::support::markers::{marker, until_erased};

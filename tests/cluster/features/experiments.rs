@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::responses::assert_replicas_are_equal;
+use crate::features::responses::assert_replicas_are_equal;
 use crate::support::api::Api;
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::node::{Node, Settings};

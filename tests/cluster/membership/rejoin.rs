@@ -6,7 +6,7 @@ use std::path::Path;
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
 use crate::load::{Load, Size, assert_enough_samples};
-use crate::scaling::drain_and_remove;
+use crate::membership::scaling::drain_and_remove;
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::fresh;
 use crate::support::host::Host;

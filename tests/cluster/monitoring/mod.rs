@@ -1,0 +1,5 @@
+//! Metrics, traces and health.
+
+mod metrics;
+mod traces;
+mod health;
