@@ -4,10 +4,12 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};
 
-use super::{
-    audience, audit, backup, bench, campaign, check, check_history, completions, connect, demo, drain, join, manual, output, publish,
-    rebalance, remove, restore, serve, status, token, user, webhook,
-};
+use super::api::{audience, audit, connect, publish, token, user, webhook};
+use super::backups::{backup, restore};
+use super::cluster::{drain, rebalance, remove, status};
+use super::server::{check, join, serve};
+use super::tools::{bench, check_history, completions, demo, manual};
+use super::{campaign, output};
 use crate::tools::history::HistoryError;
 
 /// Deliver surveys, tours and banners once per user, across devices and failovers

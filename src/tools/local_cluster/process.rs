@@ -1,7 +1,7 @@
 //! Runs a node as a child process.
 //!
 //! The child never outlives this process. Its stdin is a pipe that the operating system closes when this process exits,
-//! and the child then exits too (see `src/cli/parent_watch.rs`). A parent-death signal is not suitable: it exists only
+//! and the child then exits too (see `src/cli/server/parent_watch.rs`). A parent-death signal is not suitable: it exists only
 //! on Linux, and fires when the *thread* that spawned the child exits.
 
 use std::fs::File;

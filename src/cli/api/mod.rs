@@ -1,0 +1,10 @@
+//! The commands that act as a publisher or a device, except `engage campaign`.
+
+pub(super) mod publish;
+pub(super) mod user;
+pub(super) mod audience;
+pub(super) mod audit;
+pub(super) mod webhook;
+pub(super) mod token;
+pub(super) mod connect;
+pub(super) mod device;

@@ -1,0 +1,7 @@
+//! The commands that create, inspect and restore backups.
+
+pub(super) mod backup;
+pub(super) mod argument;
+pub(super) mod data_dirs;
+pub(super) mod inspect;
+pub(super) mod restore;

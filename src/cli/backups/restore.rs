@@ -1,0 +1,141 @@
+//! `engage restore`: creates the data directory of a new single-node cluster from a backup. Does not start the node.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use anyhow::bail;
+use clap::Args;
+use serde_json::json;
+
+use super::argument::{Source, warn_if_future};
+use crate::backup::{BackupError, BackupName, Location};
+use crate::cli::output;
+use crate::cli::progress::ProgressDisplay;
+use crate::config::{Config, Storage};
+use crate::node::backup::{self, RestoreError, Summary};
+
+const ERASURE_REMINDER: &str = "users who were erased after that time are back; repeat those erasures once the cluster is running";
+
+#[derive(Debug, Args)]
+pub(in crate::cli) struct Restore {
+    /// Path or URL of the backup, or an `s3://bucket/prefix` or `file:///directory` URL to restore the newest backup from
+    file: PathBuf,
+    /// Configuration file of the node that will serve the data [default: `ENGAGE_CONFIG`, if set]
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// Move any existing node data to the set-aside folder in the data directory
+    #[arg(long)]
+    set_aside: bool,
+    /// Print the summary as JSON
+    #[arg(long)]
+    json: bool,
+}
+
+impl Restore {
+    pub(in crate::cli) async fn run(&self) -> anyhow::Result<()> {
+        let config = Config::load(self.config.as_deref())?;
+        if config.node.storage == Storage::Memory {
+            bail!("cannot restore with node.storage = \"memory\"; hint: set it to \"disk\"");
+        }
+        let data_dir = config.node.data_dir.display();
+        let file = self.choose(config.cluster.shards).await?;
+        if self.set_aside
+            && let Some(moved_to) = backup::make_room(&config.node.data_dir)?
+        {
+            output::note(format_args!("moved the old data from {data_dir} to {}", moved_to.display()));
+        }
+        output::note(format_args!("restoring {file} into {data_dir}"));
+        let summary = restore(&file, config.clone()).await?;
+        let from = &summary.header;
+        warn_if_future(&file, from.made_at_ms);
+        if self.json {
+            output::json(
+                &json!({ "data_dir": config.node.data_dir, "from_cluster_id": from.cluster_id, "made_at": from.made_at_ms, "shards": from.shards,
+                "users": summary.users, "buffered_deliveries": summary.buffered_deliveries, "file": file.to_string() }),
+            )?;
+        }
+        output::note(format_args!(
+            "{data_dir} now holds {} from cluster {} as of {}, ready to start as a new single-node cluster\n{ERASURE_REMINDER}\n{}",
+            output::count(summary.users, "user"),
+            from.cluster_id,
+            output::time(from.made_at_ms),
+            next(self.config.as_deref(), &config.cluster_address(config.cluster.listen.port())),
+        ));
+        Ok(())
+    }
+
+    /// Returns the backup to restore. With `--set-aside`, it has been verified: if the backup is unusable, the existing
+    /// data is the best copy and must stay in place.
+    async fn choose(&self, shard_count: u16) -> anyhow::Result<Location> {
+        let file = match Source::find(&self.file).await? {
+            Source::Single(file) => file,
+            Source::Directory { directory, names } => return newest_good(&directory, &names, shard_count).await,
+        };
+        if self.set_aside {
+            check(&file, shard_count).await?;
+        }
+        Ok(file)
+    }
+}
+
+/// Returns the first of `names`, which are ordered newest first, that passes verification.
+async fn newest_good(directory: &Location, names: &[BackupName], shard_count: u16) -> anyhow::Result<Location> {
+    let (mut clusters, mut newest_of_each) = (BTreeSet::new(), Vec::new());
+    for name in names {
+        if clusters.insert(&name.cluster_id) {
+            newest_of_each.push(format!("  {}", directory.join(&name.to_string())));
+        }
+    }
+    // The newest backup might come from an empty cluster that started after the data was lost.
+    if clusters.len() > 1 {
+        let (count, list) = (clusters.len(), newest_of_each.join("\n"));
+        bail!("{directory} holds backups of {count} clusters; hint: name the backup to restore. The newest of each cluster:\n{list}");
+    }
+    for name in names {
+        let file = directory.join(&name.to_string());
+        match check(&file, shard_count).await {
+            Ok(_) => return Ok(file),
+            Err(BackupError::Restore(error @ (RestoreError::File { .. } | RestoreError::Shard { .. }))) => {
+                output::note(format_args!("warning: skipping a backup: {error}"));
+            }
+            Err(error) => return Err(error.into()),
+        }
+    }
+    bail!("no usable backup found in {directory}; hint: check the URL, or name one backup file")
+}
+
+async fn check(file: &Location, shard_count: u16) -> Result<Summary, BackupError> {
+    file.read(move |input| {
+        let mut display = ProgressDisplay::new();
+        backup::check_input(input, Some(shard_count), |done| display.count(done.into(), shard_count.into(), "shards read"))
+    })
+    .await
+}
+
+async fn restore(file: &Location, config: Config) -> Result<Summary, BackupError> {
+    file.read(move |input| {
+        let mut display = ProgressDisplay::new();
+        backup::restore_input(input, &config, |done| display.count(done.into(), config.cluster.shards.into(), "shards restored"))
+    })
+    .await
+}
+
+/// Returns the commands to run next, on this machine and on the other nodes.
+fn next(file: Option<&Path>, address: &str) -> String {
+    let own = file.map(|file| format!(" --config {}", file.display())).unwrap_or_default();
+    let others = file.map_or("", |_| " --config <its configuration>");
+    format!("start it: engage serve{own}\nthen, on each other machine: engage join {address}{others} --set-aside")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn next_steps_repeat_the_config_option() {
+        let message = next(Some(Path::new("node1.toml")), "n1:7401");
+        assert!(message.contains("engage serve --config node1.toml\n"), "{message}");
+        assert!(message.ends_with("engage join n1:7401 --config <its configuration> --set-aside"), "{message}");
+        assert!(!next(None, "n1:7401").contains("--config"));
+    }
+}

@@ -1,0 +1,120 @@
+//! The messages that a node prints at startup: its address and, on first start, next steps. They contain no secrets.
+
+use std::path::{Path, PathBuf};
+
+use crate::cli::target::url_of;
+use crate::config::{Config, secrets};
+
+/// Warns that a new cluster was created. After data loss, publishers and clients cannot tell it from the old cluster.
+pub(in crate::cli) const NEW_CLUSTER: &str = "new cluster: this node had no data and created a single-node cluster; if it belongs to an existing cluster, stop it and run `engage join …` with an empty data_dir or once with --set-aside";
+
+/// Returns a warning for builds of the `quick` profile, so that they are not deployed or benchmarked by accident. Debug
+/// builds get no warning.
+pub(in crate::cli) fn not_optimised() -> Option<&'static str> {
+    (env!("ENGAGE_OPT_LEVEL") == "0" && !cfg!(debug_assertions))
+        .then_some("this build is not optimised: it is fully functional, but several times slower than `cargo build --release`")
+}
+
+/// The inputs of the startup messages.
+pub(in crate::cli) struct Greeting<'a> {
+    pub(in crate::cli) config: &'a Config,
+    /// The node's URL.
+    pub(in crate::cli) url: String,
+    /// The configuration file, if one was given on the command line.
+    pub(in crate::cli) file: Option<&'a Path>,
+    /// The command that runs this program from the current directory.
+    pub(in crate::cli) program: String,
+}
+
+impl Greeting<'_> {
+    /// The line that announces the node. Scripts match on it.
+    pub(in crate::cli) fn serves(&self) -> String {
+        let node = &self.config.node;
+        format!("engage serves {} as node {}; pid {}", self.url, node.name, std::process::id())
+    }
+
+    /// The first-start message: the location of the generated secrets, example commands and console URLs.
+    pub(in crate::cli) fn first_start(&self) -> String {
+        let secrets = self.config.node.data_dir.join(secrets::FILE_NAME);
+        let mut text = format!(
+            "first start: generated secrets are in {}, readable only by you; commands on this machine use them automatically.\ntry these in other terminals:\n",
+            secrets.display()
+        );
+        let (node, local) = self.options();
+        for command in [
+            format!("connect --user ann --device phone --ack{node}{local}"),
+            format!("publish --user ann --id hello --payload '{{\"title\":\"Hello, Ann\"}}'{node}{local}"),
+            format!("token --user ann{local}"),
+        ] {
+            text += &format!("\n  {} {command}", self.program);
+        }
+        let key = if self.has_generated_key() { "the API key from that file" } else { "one of your API keys" };
+        text + &format!(
+            "\n\nor open the console with {key}:\n\n  {0}/console\n  {0}/console#campaigns   create a survey and read its answers",
+            self.url
+        )
+    }
+
+    /// Whether the node uses the API key that it generated.
+    fn has_generated_key(&self) -> bool {
+        let generated = secrets::read(&self.config.node.data_dir).ok().flatten();
+        generated.is_none_or(|generated| generated.auth.api_keys == self.config.auth.api_keys)
+    }
+
+    /// Returns the options that select this node and its files. Another terminal has the same working directory, but
+    /// not this process's environment.
+    fn options(&self) -> (String, String) {
+        let nothing: [(&str, &str); 0] = [];
+        let seen = Config::load_from(self.file, nothing).unwrap_or_default();
+        let node = if url_of(&seen) == self.url { String::new() } else { format!(" --url {}", self.url) };
+        let mut local = self.file.map(|file| format!(" --config {}", quoted(file))).unwrap_or_default();
+        if seen.node.data_dir != self.config.node.data_dir {
+            local += &format!(" --data-dir {}", quoted(&self.config.node.data_dir));
+        }
+        (node, local)
+    }
+}
+
+/// Returns the command that runs this program from the current directory.
+pub(in crate::cli) fn program() -> String {
+    let own = std::env::current_exe().and_then(|path| path.canonicalize());
+    let Ok(own) = own else { return "engage".to_owned() };
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let is_found = std::env::split_paths(&path).any(|folder| folder.join("engage").canonicalize().is_ok_and(|found| found == own));
+    if is_found {
+        return "engage".to_owned();
+    }
+    let inside = std::env::current_dir().ok().and_then(|folder| own.strip_prefix(folder).ok().map(PathBuf::from));
+    quoted(&inside.unwrap_or(own))
+}
+
+/// Quotes a path for the shell, if necessary.
+fn quoted(path: &Path) -> String {
+    let text = path.display().to_string();
+    let is_plain = text.chars().all(|c| c.is_alphanumeric() || "/._-".contains(c));
+    if is_plain { text } else { format!("'{}'", text.replace('\'', r"'\''")) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn default_config_needs_no_options() {
+        let config = Config::default();
+        let greeting = Greeting { config: &config, url: url_of(&config), file: None, program: "engage".to_owned() };
+        assert_eq!(greeting.options(), (String::new(), String::new()));
+        assert!(greeting.first_start().contains("data/secrets.toml"));
+    }
+
+    #[test]
+    fn environment_settings_become_options() {
+        let mut config = Config::default();
+        config.http.listen = "127.0.0.1:7500".parse().expect("the address is valid");
+        config.node.data_dir = "/srv/it's mine".into();
+        let greeting = Greeting { config: &config, url: url_of(&config), file: None, program: "engage".to_owned() };
+        let (node, local) = greeting.options();
+        assert_eq!(node, " --url http://127.0.0.1:7500");
+        assert_eq!(local, r" --data-dir '/srv/it'\''s mine'");
+    }
+}
