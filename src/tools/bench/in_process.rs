@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use tokio::sync::oneshot;
 
 use super::BenchError;
-use super::answers::folder_bytes;
+use super::jobs::answers::folder_bytes;
 use super::options::Own;
 use crate::client::Api;
 use crate::config::Config;
@@ -24,7 +24,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Nodes that run in this process, and the owner of each shard.
-pub(super) struct InProcessCluster {
+pub(crate) struct InProcessCluster {
     nodes: Vec<Node>,
     owners: Vec<Arc<Shards>>,
     /// Kept until the nodes have stopped.
@@ -33,7 +33,7 @@ pub(super) struct InProcessCluster {
 
 impl InProcessCluster {
     /// Starts the nodes and waits until the shards are balanced. `more` is appended to the `[cluster]` section.
-    pub(super) async fn start(own: Own, more: &str) -> Result<InProcessCluster, BenchError> {
+    pub(crate) async fn start(own: Own, more: &str) -> Result<InProcessCluster, BenchError> {
         let folder = tempfile::Builder::new().prefix("engage-bench-").tempdir().map_err(BenchError::Folder)?;
         let mut nodes: Vec<Node> = Vec::new();
         for number in 1..=own.node_count {
@@ -49,40 +49,40 @@ impl InProcessCluster {
     }
 
     /// Returns the owner of a user.
-    pub(super) fn owner_of(&self, user: &UserId) -> &Arc<Shards> {
+    pub(crate) fn owner_of(&self, user: &UserId) -> &Arc<Shards> {
         &self.owners[usize::from(self.nodes[0].shards().shard_of(user).0)]
     }
 
     /// Returns the owner of a shard.
-    pub(super) fn owner(&self, shard: ShardId) -> &Arc<Shards> {
+    pub(crate) fn owner(&self, shard: ShardId) -> &Arc<Shards> {
         &self.owners[usize::from(shard.0)]
     }
 
     /// Returns the approximate size of the nodes' data directories.
-    pub(super) fn disk_bytes(&self) -> u64 {
+    pub(crate) fn disk_bytes(&self) -> u64 {
         folder_bytes(self.folder.path())
     }
 
     /// Returns the size of the files of all nodes' response stores.
-    pub(super) fn response_store_bytes(&self) -> u64 {
+    pub(crate) fn response_store_bytes(&self) -> u64 {
         let shards =
             self.nodes.iter().flat_map(|node| std::fs::read_dir(node.config().node.data_dir.join("snapshots")).into_iter().flatten());
         shards.flatten().map(|shard| folder_bytes(&shard.path().join("responses"))).sum()
     }
 
     /// Returns the number of replicas of each shard.
-    pub(super) fn replica_count(&self) -> usize {
+    pub(crate) fn replica_count(&self) -> usize {
         self.nodes.len().min(REPLICATION)
     }
 
     /// Returns an HTTP client for the first node, with the admin key that the node generated.
-    pub(super) fn api(&self) -> Result<Api, BenchError> {
+    pub(crate) fn api(&self) -> Result<Api, BenchError> {
         let node = &self.nodes[0];
         Ok(Api::new(&node.url(), node.config().auth.api_keys.first().map(|key| key.key.expose()))?)
     }
 
     /// Waits until every replica has a snapshot of its current state and can purge the log that it covers.
-    pub(super) async fn snapshots(&self) -> Result<(), BenchError> {
+    pub(crate) async fn snapshots(&self) -> Result<(), BenchError> {
         let give_up = clock::monotonic() + TIMEOUT;
         let since: Vec<u64> = self.statuses().map(|status| status.applied_index).collect();
         while self.statuses().zip(&since).any(|(status, applied_index)| status.snapshot_index < *applied_index) {
@@ -95,7 +95,7 @@ impl InProcessCluster {
     }
 
     /// Returns the ledgers' own size estimate, summed over all nodes.
-    pub(super) fn ledger_bytes(&self) -> u64 {
+    pub(crate) fn ledger_bytes(&self) -> u64 {
         self.statuses().map(|status| status.counts.ledger_bytes).sum()
     }
 
@@ -108,7 +108,7 @@ impl InProcessCluster {
         })
     }
 
-    pub(super) async fn stop(self) {
+    pub(crate) async fn stop(self) {
         for node in self.nodes {
             node.stop().await;
         }
@@ -161,7 +161,7 @@ async fn owners(nodes: &[Node], own: Own) -> Result<Vec<Arc<Shards>>, BenchError
 const REPLICATION: usize = 3;
 
 /// Proposes a command. The receiver yields `None` if the command was not applied.
-pub(super) fn propose(owner: &Arc<Shards>, command: Command) -> oneshot::Receiver<Option<Reply>> {
+pub(crate) fn propose(owner: &Arc<Shards>, command: Command) -> oneshot::Receiver<Option<Reply>> {
     let (sender, receiver) = oneshot::channel();
     let done = move |result: Result<Applied, _>| drop(sender.send(result.ok().map(|applied| applied.reply)));
     owner.propose(command, Box::new(done));

@@ -16,43 +16,22 @@ mod error;
 mod target_nodes;
 #[doc(hidden)]
 pub mod resources;
-mod socket;
+mod generator;
 #[doc(hidden)]
 pub mod frames;
-mod server_message;
-mod publisher;
-mod batcher;
-mod body;
 #[doc(hidden)]
 pub mod waits;
 #[doc(hidden)]
 pub mod tally;
-mod simulated_user;
-mod worker_context;
-mod workers;
-mod dispatch;
-mod recover;
-mod failover;
-mod idle;
-mod absent;
-mod experiment;
-mod answers;
-mod response_store;
-mod survey;
-mod growth;
+mod jobs;
 mod syncs;
-mod deliver;
-mod page_views;
-mod campaign;
-mod targeting;
-mod commit;
 mod in_process;
 mod report;
 mod plot;
 mod run;
 
-pub use campaign::run_personalized;
 pub use error::BenchError;
-pub use experiment::run_experiment;
+pub use jobs::campaign::run_personalized;
+pub use jobs::experiment::run_experiment;
 pub use report::Report;
 pub use run::{Show, Stage, draw, run, run_answers, run_conditions};

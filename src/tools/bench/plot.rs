@@ -35,7 +35,7 @@ impl Scale {
 }
 
 /// Plots the first series of a report. Returns `None` if there is no data.
-pub(super) fn svg(report: &Report) -> Option<String> {
+pub(crate) fn svg(report: &Report) -> Option<String> {
     let (name, points) = report.series.first().filter(|(_, points)| !points.is_empty())?;
     let highest = points.iter().map(|point| point.max_ms).fold(1.0, f64::max);
     let scale = Scale { last_s: points.last().map_or(1.0, |point| point.at_s).max(1.0), highest_ms: 10_f64.powf(highest.log10().ceil()) };

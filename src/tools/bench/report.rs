@@ -7,12 +7,12 @@ use super::waits::{Point, Waits};
 
 /// One measured value.
 #[derive(Clone, Debug)]
-pub(super) struct Metric {
+pub(crate) struct Metric {
     /// The JSON key, which ends with the unit.
-    pub(super) key: String,
+    pub(crate) key: String,
     /// The label in the table.
-    pub(super) label: String,
-    pub(super) value: f64,
+    pub(crate) label: String,
+    pub(crate) value: f64,
 }
 
 /// The results of a benchmark.
@@ -20,27 +20,27 @@ pub(super) struct Metric {
 pub struct Report {
     /// A description of the job and its parameters.
     pub title: String,
-    pub(super) metrics: Vec<Metric>,
+    pub(crate) metrics: Vec<Metric>,
     /// Named series of latency over time.
-    pub(super) series: Vec<(String, Vec<Point>)>,
+    pub(crate) series: Vec<(String, Vec<Point>)>,
     /// Events to mark in the plot, such as kills, with their time in seconds.
-    pub(super) marks: Vec<(f64, String)>,
+    pub(crate) marks: Vec<(f64, String)>,
     errors: Vec<(String, u64)>,
     /// Descriptions of violated guarantees.
     pub broken: Vec<String>,
 }
 
 impl Report {
-    pub(super) fn new(title: String) -> Report {
+    pub(crate) fn new(title: String) -> Report {
         Report { title, metrics: Vec::new(), series: Vec::new(), marks: Vec::new(), errors: Vec::new(), broken: Vec::new() }
     }
 
-    pub(super) fn add(&mut self, key: &str, label: &str, value: f64) {
+    pub(crate) fn add(&mut self, key: &str, label: &str, value: f64) {
         self.metrics.push(Metric { key: key.to_owned(), label: label.to_owned(), value });
     }
 
     /// Adds the p50, p99, p99.9 and maximum of a latency histogram.
-    pub(super) fn add_waits(&mut self, (key, label): (&str, &str), waits: &Waits) {
+    pub(crate) fn add_waits(&mut self, (key, label): (&str, &str), waits: &Waits) {
         for (word, part) in [("p50", 0.5), ("p99", 0.99), ("p999", 0.999)] {
             self.add(&format!("{key}_{word}_ms"), &format!("{label}, {word}, ms"), waits.quantile_ms(part));
         }
@@ -48,7 +48,7 @@ impl Report {
     }
 
     /// Adds the counts of repeated offers and errors, which every job with connected users reports.
-    pub(super) fn add_guarantee_counts(&mut self, tally: &Tally) {
+    pub(crate) fn add_guarantee_counts(&mut self, tally: &Tally) {
         self.add("offered_again_after_confirm", "offered again after confirm", tally.again_after_confirm as f64);
         self.add("offered_again_before_confirm", "offered again before confirm", tally.again_before_confirm as f64);
         self.add("errors", "errors", tally.errors().values().sum::<u64>() as f64);

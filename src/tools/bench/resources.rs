@@ -29,7 +29,7 @@ pub fn peak_bytes(pid: u32) -> Option<u64> {
 }
 
 /// Returns the resident memory of a process without mapped files, which the kernel can reclaim.
-pub(super) fn anonymous_bytes(pid: u32) -> Option<u64> {
+pub(crate) fn anonymous_bytes(pid: u32) -> Option<u64> {
     status_bytes(pid, "RssAnon:")
 }
 
@@ -40,12 +40,12 @@ fn status_bytes(pid: u32, field: &str) -> Option<u64> {
 }
 
 /// Returns the bytes that a process has passed to write calls, on any file system.
-pub(super) fn written_bytes(pid: u32) -> Option<u64> {
+pub(crate) fn written_bytes(pid: u32) -> Option<u64> {
     io_bytes(pid, "wchar:")
 }
 
 /// Returns the bytes that a process has caused to be written to storage, in whole pages. A tmpfs does not count.
-pub(super) fn disk_written_bytes(pid: u32) -> Option<u64> {
+pub(crate) fn disk_written_bytes(pid: u32) -> Option<u64> {
     io_bytes(pid, "write_bytes:")
 }
 

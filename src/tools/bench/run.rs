@@ -4,11 +4,12 @@ use std::fs;
 use std::path::Path;
 use std::sync::LazyLock;
 
+use super::jobs::targeting::{attributes, conditions, estimates, events, triggers};
+use super::jobs::{absent, answers, campaign, commit, deliver, failover, growth, idle, page_views, recover};
 use super::options::{Job, LoadTarget, Options};
 use super::report::Report;
 use super::target_nodes::TargetNodes;
-use super::targeting::{attributes, conditions, estimates, events, triggers};
-use super::{BenchError, absent, answers, campaign, commit, deliver, failover, growth, idle, page_views, plot, recover};
+use super::{BenchError, plot};
 use crate::tools::local_cluster;
 use crate::util::clock;
 
@@ -25,7 +26,7 @@ pub enum Stage {
 
 impl Stage {
     /// Describes a step of unknown duration.
-    pub(super) fn step(description: impl Into<String>) -> Stage {
+    pub(crate) fn step(description: impl Into<String>) -> Stage {
         Stage::Say(description.into())
     }
 }
@@ -35,7 +36,7 @@ pub type Show<'a> = &'a dyn Fn(Stage);
 
 /// Returns a user ID that is unique to this run. On an existing cluster, users from an earlier run would already have
 /// settled the same engagements.
-pub(super) fn user_name(number: usize) -> String {
+pub(crate) fn user_name(number: usize) -> String {
     static RUN: LazyLock<u64> = LazyLock::new(|| clock::wall_ms() / 1_000 % 10_000_000);
     format!("bench-{}-{number}", *RUN)
 }

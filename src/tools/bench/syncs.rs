@@ -9,22 +9,22 @@ const HISTOGRAM: &str = "engage_log_sync_seconds";
 struct Syncs(Vec<(f64, f64)>);
 
 /// The histograms of all nodes at one point in time.
-pub(super) struct AllSyncs(Vec<Syncs>);
+pub(crate) struct AllSyncs(Vec<Syncs>);
 
 impl AllSyncs {
     /// Parses each node's metrics. A node that does not sync has an empty histogram.
-    pub(super) fn of(metrics: &[String]) -> AllSyncs {
+    pub(crate) fn of(metrics: &[String]) -> AllSyncs {
         AllSyncs(metrics.iter().map(|text| Syncs::parse(text)).collect())
     }
 
     /// Returns the total number of syncs since `before`, or `None` if no node syncs.
-    pub(super) fn count_since(&self, before: &AllSyncs) -> Option<f64> {
+    pub(crate) fn count_since(&self, before: &AllSyncs) -> Option<f64> {
         let counts = self.0.iter().zip(&before.0).filter_map(|(after, before)| after.since(before).0.last().map(|(_, all)| *all));
         counts.reduce(|all, more| all + more)
     }
 
     /// Adds each node's sync latency quantiles since `before` to the report.
-    pub(super) fn report_since(&self, before: &AllSyncs, report: &mut Report) {
+    pub(crate) fn report_since(&self, before: &AllSyncs, report: &mut Report) {
         for (number, (after, before)) in (1..).zip(self.0.iter().zip(&before.0)) {
             for (word, part) in [("p50", 0.5), ("p99", 0.99), ("p999", 0.999)] {
                 if let Some(ms) = after.since(before).quantile_ms(part) {

@@ -21,16 +21,16 @@ const LEASE: Duration = Duration::from_secs(10);
 const OTHER_FILES: u64 = 1_000;
 
 /// The nodes under load.
-pub(super) struct TargetNodes {
-    pub(super) addresses: Vec<SocketAddr>,
-    pub(super) key: Secret,
-    pub(super) jwt_secret: Secret,
+pub(crate) struct TargetNodes {
+    pub(crate) addresses: Vec<SocketAddr>,
+    pub(crate) key: Secret,
+    pub(crate) jwt_secret: Secret,
     fleet: Option<Fleet>,
 }
 
 impl TargetNodes {
     /// Starts the nodes, or uses the given addresses.
-    pub(super) async fn prepare(options: &Options, on_progress: &dyn Fn(Progress)) -> Result<TargetNodes, BenchError> {
+    pub(crate) async fn prepare(options: &Options, on_progress: &dyn Fn(Progress)) -> Result<TargetNodes, BenchError> {
         match &options.place {
             LoadTarget::Own(own) => TargetNodes::own(*own, options, on_progress).await,
             LoadTarget::Given { addresses, key, jwt_secret } => {
@@ -67,17 +67,17 @@ impl TargetNodes {
     }
 
     /// Returns the total CPU time of the nodes, if the benchmark started them.
-    pub(super) fn cpu_seconds(&self) -> Option<f64> {
+    pub(crate) fn cpu_seconds(&self) -> Option<f64> {
         self.pids()?.into_iter().map(resources::cpu_seconds).sum()
     }
 
     /// Returns the total bytes that the nodes have written to disk, if the benchmark started them.
-    pub(super) fn disk_written_bytes(&self) -> Option<u64> {
+    pub(crate) fn disk_written_bytes(&self) -> Option<u64> {
         self.pids()?.into_iter().map(resources::disk_written_bytes).sum()
     }
 
     /// Returns the nodes' thread wake-ups by role, if the benchmark started them.
-    pub(super) fn wakeups(&self) -> BTreeMap<&'static str, u64> {
+    pub(crate) fn wakeups(&self) -> BTreeMap<&'static str, u64> {
         let mut all = BTreeMap::new();
         for (kind, count) in self.pids().into_iter().flatten().flat_map(resources::wakeups) {
             *all.entry(kind).or_default() += count;
@@ -86,12 +86,12 @@ impl TargetNodes {
     }
 
     /// Returns the total resident memory of the nodes, if the benchmark started them.
-    pub(super) fn resident_bytes(&self) -> Option<u64> {
+    pub(crate) fn resident_bytes(&self) -> Option<u64> {
         self.pids()?.into_iter().map(resources::resident_bytes).sum()
     }
 
     /// Returns the highest peak resident memory of any node.
-    pub(super) fn peak_bytes(&self) -> Option<u64> {
+    pub(crate) fn peak_bytes(&self) -> Option<u64> {
         self.pids()?.into_iter().filter_map(resources::peak_bytes).max()
     }
 
@@ -100,22 +100,22 @@ impl TargetNodes {
     }
 
     /// Returns an API client for a node.
-    pub(super) fn api(&self, node_index: usize) -> Result<Api, BenchError> {
+    pub(crate) fn api(&self, node_index: usize) -> Result<Api, BenchError> {
         Ok(Api::new(&format!("http://{}", self.addresses[node_index]), Some(self.key.expose()))?)
     }
 
     /// Returns the cluster status from a node, which must be running.
-    pub(super) async fn cluster(&self, node_index: usize) -> Result<Cluster, BenchError> {
+    pub(crate) async fn cluster(&self, node_index: usize) -> Result<Cluster, BenchError> {
         Ok(self.api(node_index)?.cluster().await?)
     }
 
     /// Creates a campaign with a payload of about `payload_bytes`.
-    pub(super) async fn put_campaign(&self, id: &str, audience: Value, payload_bytes: usize) -> Result<(), BenchError> {
+    pub(crate) async fn put_campaign(&self, id: &str, audience: Value, payload_bytes: usize) -> Result<(), BenchError> {
         self.put_targeted_campaign(id, json!({ "audience": audience }), payload_bytes).await
     }
 
     /// Like [`TargetNodes::put_campaign`]. `spec` is an object with all settings except the engagement.
-    pub(super) async fn put_targeted_campaign(&self, id: &str, mut spec: Value, payload_bytes: usize) -> Result<(), BenchError> {
+    pub(crate) async fn put_targeted_campaign(&self, id: &str, mut spec: Value, payload_bytes: usize) -> Result<(), BenchError> {
         spec["engagement"] = json!({"payload": "x".repeat(payload_bytes)});
         let spec = to_raw_value(&spec).expect("a JSON value serializes");
         self.api(0)?.put_campaign(id, &spec).await?;
@@ -123,7 +123,7 @@ impl TargetNodes {
     }
 
     /// Fetches `/metrics` from each node. The text is empty for a node that does not respond.
-    pub(super) async fn metrics(&self) -> Result<Vec<String>, BenchError> {
+    pub(crate) async fn metrics(&self) -> Result<Vec<String>, BenchError> {
         let mut all = Vec::new();
         for node_index in 0..self.addresses.len() {
             all.push(self.api(node_index)?.text("/metrics").await.unwrap_or_default());
@@ -131,19 +131,19 @@ impl TargetNodes {
         Ok(all)
     }
 
-    pub(super) fn name(&self, node_index: usize) -> Option<String> {
+    pub(crate) fn name(&self, node_index: usize) -> Option<String> {
         self.fleet.as_ref()?.all().nth(node_index).map(|(process, _)| process.settings().name.clone())
     }
 
     /// Kills a node to simulate a crash.
-    pub(super) fn kill(&self, node_index: usize) {
+    pub(crate) fn kill(&self, node_index: usize) {
         if let Some((process, _)) = self.fleet.as_ref().and_then(|fleet| fleet.all().nth(node_index)) {
             process.kill();
         }
     }
 
     /// Restarts a node and waits until every shard is fully replicated.
-    pub(super) async fn restart(&self, node_index: usize) -> Result<(), BenchError> {
+    pub(crate) async fn restart(&self, node_index: usize) -> Result<(), BenchError> {
         if let Some(fleet) = &self.fleet {
             fleet.restart(node_index).await?;
         }

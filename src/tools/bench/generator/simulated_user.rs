@@ -1,0 +1,231 @@
+//! A simulated user with one device. It publishes on schedule, acks every offer, resends unconfirmed acks after a
+//! reconnect, and counts repeated offers.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::rc::Rc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use tokio::sync::mpsc;
+
+use super::body;
+use super::server_message::{self, ServerMessage};
+use super::socket::Socket;
+use super::worker_context::WorkerContext;
+use crate::tools::bench::jobs::campaign;
+use crate::tools::bench::jobs::recover::{FIRST_WAIT, LONGEST_WAIT};
+use crate::util::backoff::Backoff;
+use crate::util::clock;
+
+/// Timeout for connecting and catching up.
+pub(crate) const HELLO_TIMEOUT: Duration = Duration::from_secs(20);
+/// Maximum rounds in flight per user. Further rounds are skipped and counted.
+pub(crate) const ROUNDS_MAX: usize = 16;
+
+pub(crate) struct SimulatedUser {
+    pub(crate) number: usize,
+    pub(crate) name: String,
+    pub(crate) context: Rc<WorkerContext>,
+    /// The intended start time of each round in flight. Shared with the publishing tasks.
+    begun: Rc<RefCell<BTreeMap<u64, Instant>>>,
+    next_number: u64,
+    /// The window of each round that has been offered but not confirmed.
+    held: BTreeMap<u64, String>,
+    /// Rounds that have been confirmed.
+    confirmed: BTreeSet<u64>,
+    has_campaign: bool,
+}
+
+/// An action to take after reading a frame.
+enum Action {
+    Ack { number: u64, window: String },
+    Confirmed(u64),
+    ShowCampaign,
+    Leave,
+}
+
+impl SimulatedUser {
+    pub(crate) fn new(number: usize, name: String, context: Rc<WorkerContext>) -> SimulatedUser {
+        SimulatedUser {
+            number,
+            name,
+            context,
+            begun: Rc::default(),
+            next_number: 0,
+            held: BTreeMap::new(),
+            confirmed: BTreeSet::new(),
+            has_campaign: false,
+        }
+    }
+
+    /// Connects, sends a hello and waits for `caught_up`.
+    pub(crate) async fn connect(&mut self) -> io::Result<Socket> {
+        let node_index = self.context.address_of(self.number);
+        let attempt = async {
+            let mut socket = Socket::open(node_index, self.context.rank_of(self.number)).await?;
+            let keys: Vec<(String, String)> = self.held.iter().map(|(number, window)| (body::id(*number), window.clone())).collect();
+            // Every held delivery has been acked, but the ack may have been lost.
+            socket.send(&body::hello(&self.context.token(&self.name), &keys, &keys)).await?;
+            let mut is_caught_up = false;
+            while !is_caught_up {
+                is_caught_up = self.receive(&mut socket).await?;
+            }
+            Ok(socket)
+        };
+        tokio::time::timeout(HELLO_TIMEOUT, attempt).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+    }
+
+    /// Runs until the benchmark ends. `due` yields the intended start times of rounds. In a closed loop, each confirm
+    /// starts the next round.
+    pub(crate) async fn run(mut self, socket: Socket, mut due: mpsc::Receiver<Instant>) {
+        let mut socket = Some(socket);
+        let mut backoff = Backoff::new(FIRST_WAIT, LONGEST_WAIT);
+        let mut over = self.context.over.clone();
+        loop {
+            let Some(open) = &mut socket else {
+                tokio::select! {
+                    _ = over.wait_for(|is_over| *is_over) => return,
+                    () = tokio::time::sleep(backoff.next_wait()) => {}
+                }
+                socket = self.reconnect(&mut backoff).await;
+                continue;
+            };
+            let context = Rc::clone(&self.context);
+            tokio::select! {
+                _ = over.wait_for(|is_over| *is_over) => return,
+                intended = due.recv() => match intended {
+                    Some(intended) => self.begin(intended),
+                    None => return,
+                },
+                received = self.receive(open) => if let Err(error) = received {
+                    context.tally.borrow_mut().error(format!("connection: {}", error.kind()));
+                    socket = None;
+                }
+            }
+        }
+    }
+
+    async fn reconnect(&mut self, backoff: &mut Backoff) -> Option<Socket> {
+        match self.connect().await {
+            Ok(socket) => {
+                self.context.tally.borrow_mut().reconnects += 1;
+                backoff.reset();
+                Some(socket)
+            }
+            Err(error) => {
+                self.context.tally.borrow_mut().error(format!("reconnect: {}", error.kind()));
+                None
+            }
+        }
+    }
+
+    /// Starts a round by publishing in a separate task.
+    pub(crate) fn begin(&mut self, intended: Instant) {
+        if self.begun.borrow().len() >= ROUNDS_MAX {
+            self.context.shared.skipped_count.fetch_add(1, Ordering::Relaxed);
+            return;
+        }
+        let number = self.next_number;
+        self.next_number += 1;
+        self.begun.borrow_mut().insert(number, intended);
+        self.context.shared.in_flight_count.fetch_add(1, Ordering::Relaxed);
+        let (context, name, begun) = (Rc::clone(&self.context), self.name.clone(), Rc::clone(&self.begun));
+        let node_index = self.number + usize::try_from(number).unwrap_or(0);
+        tokio::task::spawn_local(async move {
+            if !context.publish(node_index, (&name, number), intended).await {
+                // The publish failed. If its offer arrives anyway, it is acked but not counted.
+                if begun.borrow_mut().remove(&number).is_some() {
+                    context.shared.in_flight_count.fetch_sub(1, Ordering::Relaxed);
+                }
+            }
+        });
+    }
+
+    /// Reads and handles the available messages. Returns whether they included `caught_up`.
+    async fn receive(&mut self, socket: &mut Socket) -> io::Result<bool> {
+        let mut actions = Vec::new();
+        let mut is_caught_up = false;
+        let held = &self.held;
+        let confirmed = &self.confirmed;
+        let context = &self.context;
+        socket
+            .read(|text| {
+                server_message::each(text, |message| match message {
+                    Some(message) if message.kind == "caught_up" => is_caught_up = true,
+                    Some(message) => actions.extend(action_for(&message, (held, confirmed), context)),
+                    None => context.tally.borrow_mut().error("a message that can't be read"),
+                });
+            })
+            .await?;
+        for what in actions {
+            self.perform(what, socket).await?;
+        }
+        Ok(is_caught_up)
+    }
+
+    async fn perform(&mut self, what: Action, socket: &Socket) -> io::Result<()> {
+        match what {
+            Action::Ack { number, window } => {
+                if let Some(intended) = self.begun.borrow().get(&number) {
+                    self.context.record_latency(*intended, |tally| &mut tally.offered);
+                    match self.context.shared.on_slow_disk.get().map(|users| users[self.number]) {
+                        Some(true) => self.context.record_latency(*intended, |tally| &mut tally.offered_on_slow_disk),
+                        Some(false) => self.context.record_latency(*intended, |tally| &mut tally.offered_elsewhere),
+                        None => {}
+                    }
+                }
+                let ack = body::ack(&body::id(number), &window);
+                self.held.insert(number, window);
+                socket.send(&ack).await
+            }
+            Action::Confirmed(number) => {
+                self.held.remove(&number);
+                self.confirmed.insert(number);
+                let intended = self.begun.borrow_mut().remove(&number);
+                if let Some(intended) = intended {
+                    self.context.confirmed(self.number, intended);
+                    if self.context.is_closed_loop() && self.context.is_running() {
+                        self.begin(clock::monotonic());
+                    }
+                }
+                Ok(())
+            }
+            Action::ShowCampaign => {
+                if !std::mem::replace(&mut self.has_campaign, true) {
+                    self.context.reached();
+                }
+                Ok(())
+            }
+            Action::Leave => Err(io::ErrorKind::ConnectionAborted.into()),
+        }
+    }
+}
+
+/// Returns the action that a message requires.
+fn action_for(
+    message: &ServerMessage<'_>,
+    (held, confirmed): (&BTreeMap<u64, String>, &BTreeSet<u64>),
+    context: &WorkerContext,
+) -> Option<Action> {
+    let number = message.id.as_deref().and_then(body::number);
+    match message.kind.as_ref() {
+        "offer" if message.id.as_deref() == Some(campaign::ID) => Some(Action::ShowCampaign),
+        "offer" => {
+            let number = number?;
+            let mut tally = context.tally.borrow_mut();
+            tally.again_after_confirm += u64::from(confirmed.contains(&number));
+            tally.again_before_confirm += u64::from(held.contains_key(&number));
+            Some(Action::Ack { number, window: message.window().to_owned() })
+        }
+        "confirm" => number.map(Action::Confirmed),
+        "error" => {
+            context.tally.borrow_mut().error(format!("error {}", message.code.as_deref().unwrap_or("without a code")));
+            // The ack is sent again in the next hello.
+            message.retry.then_some(Action::Leave)
+        }
+        "bye" => Some(Action::Leave),
+        _ => None,
+    }
+}

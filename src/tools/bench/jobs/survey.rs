@@ -1,0 +1,149 @@
+//! A survey campaign on in-process nodes, for the `answers` job. Answers are proposed directly, and results are read
+//! over HTTP.
+//!
+//! Each respondent has one device and two attributes. A response takes two commands: a reset, which offers the survey
+//! again and removes the ledger's record of the previous round, and an ack of the last step.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use rand::distr::{Alphanumeric, SampleString};
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+use serde_json::json;
+use serde_json::value::to_raw_value;
+use tokio::sync::oneshot;
+
+use super::absent::{PendingReply, await_reply, device, setup_rejected};
+use crate::client::{Api, ResponseSearch, SummaryQuery};
+use crate::interfaces::{Propose as _, Read as _};
+use crate::ledger::campaign::tags::Tags;
+use crate::ledger::model::command::{Ack, Attach, By};
+use crate::ledger::model::effect::Action;
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::{ConnectionId, EdgeId, EngagementId, UserId, WindowId};
+use crate::ledger::model::reply::{AckReply, Reply};
+use crate::ledger::{Applied, Command};
+use crate::tools::bench::BenchError;
+use crate::tools::bench::in_process::{InProcessCluster, propose};
+use crate::util::clock;
+
+const ID: &str = "bench-survey";
+const STEPS: u32 = 2;
+const PLANS: [&str; 3] = ["free", "pro", "team"];
+const COUNTRIES: [&str; 5] = ["br", "de", "in", "jp", "us"];
+pub(crate) const SEED: u64 = 20_261_219;
+
+pub(crate) struct Survey<'a> {
+    cluster: &'a InProcessCluster,
+    api: Api,
+    id: EngagementId,
+    respondents: Vec<UserId>,
+    answer_bytes: usize,
+    rng: StdRng,
+}
+
+impl<'a> Survey<'a> {
+    /// Creates the campaign and connects its respondents.
+    pub(crate) async fn start(
+        cluster: &'a InProcessCluster,
+        respondent_count: usize,
+        answer_bytes: usize,
+    ) -> Result<Survey<'a>, BenchError> {
+        let api = cluster.api()?;
+        let questions = json!([
+            {"id": "score", "type": "rating", "score": "nps", "title": "How likely are you to recommend us?"},
+            {"id": "why", "type": "text", "title": "Why?"},
+        ]);
+        let campaign =
+            json!({"engagement": {"payload": {"kind": "survey", "questions": questions}, "steps": STEPS}, "audience": "everyone"});
+        api.put_campaign(ID, &to_raw_value(&campaign).expect("a JSON value serializes")).await?;
+        // A new shard starts its response store at the first read of results.
+        api.campaign_summary(ID, &SummaryQuery::default()).await?;
+        let respondents: Vec<UserId> = (0..respondent_count).map(respondent).collect();
+        let hellos: Vec<PendingReply> = respondents
+            .iter()
+            .enumerate()
+            .map(|(number, user)| propose(cluster.owner_of(user), Command::Attach { user: user.clone(), attach: hello(number) }))
+            .collect();
+        for reply in hellos {
+            await_reply(reply).await?;
+        }
+        let id = EngagementId::parse(ID).expect("valid ID");
+        Ok(Survey { cluster, api, id, respondents, answer_bytes, rng: StdRng::seed_from_u64(SEED) })
+    }
+
+    /// Adds one response for each of these respondents.
+    pub(crate) async fn answer(&mut self, numbers: &[usize]) -> Result<(), BenchError> {
+        let offers: Vec<_> = numbers.iter().map(|number| self.offer_again(&self.respondents[*number])).collect();
+        let mut acks = Vec::with_capacity(numbers.len());
+        for (&number, offer) in numbers.iter().zip(offers) {
+            let window = offer.await.ok().flatten().ok_or_else(setup_rejected)?;
+            let ack = Ack::new(self.id.clone(), window, STEPS, Some(answer(&mut self.rng, self.answer_bytes)));
+            let user = &self.respondents[number];
+            acks.push(propose(self.cluster.owner_of(user), Command::Ack { user: user.clone(), by: By::posted(device(number)), ack }));
+        }
+        for ack in acks {
+            let Reply::Ack(AckReply::Confirm(_)) = await_reply(ack).await? else { return Err(setup_rejected()) };
+        }
+        Ok(())
+    }
+
+    /// Resets the survey for a user. The receiver yields the window of the new offer.
+    fn offer_again(&self, user: &UserId) -> oneshot::Receiver<Option<WindowId>> {
+        let (sender, receiver) = oneshot::channel();
+        let done = move |result: Result<Applied, _>| {
+            let window = result.into_iter().flat_map(|applied| applied.effects).find_map(|effect| match effect.action {
+                Action::Offer(offer) => Some(offer.window),
+                _ => None,
+            });
+            // The receiver is gone only if the run has already failed.
+            sender.send(window).ok();
+        };
+        self.cluster.owner_of(user).propose(Command::Reset { user: user.clone(), id: self.id.clone() }, Box::new(done));
+        receiver
+    }
+
+    /// Returns one respondent of each shard that has any.
+    pub(crate) fn one_per_shard(&self) -> Vec<usize> {
+        let mut shards = std::collections::BTreeSet::new();
+        let is_first = |number: &usize| {
+            let user = &self.respondents[*number];
+            shards.insert(self.cluster.owner_of(user).shard_of(user))
+        };
+        (0..self.respondents.len()).filter(is_first).collect()
+    }
+
+    /// Downloads responses. Returns their number and the time taken.
+    pub(crate) async fn read(&self, search: &ResponseSearch) -> Result<(usize, Duration), BenchError> {
+        let (started, mut count) = (clock::monotonic(), 0);
+        let mut body = self.api.search_responses(ID, search, "application/x-ndjson").await?;
+        while let Some(chunk) = body.next().await? {
+            count += chunk.iter().filter(|byte| **byte == b'\n').count();
+        }
+        Ok((count, clock::monotonic().saturating_duration_since(started)))
+    }
+
+    /// Requests a summary. Returns the number of responses in it and the time taken.
+    pub(crate) async fn summarize(&self, query: &SummaryQuery) -> Result<(u64, Duration), BenchError> {
+        let started = clock::monotonic();
+        let summary = self.api.campaign_summary(ID, query).await?;
+        Ok((summary.groups.iter().map(|group| group.responses).sum(), clock::monotonic().saturating_duration_since(started)))
+    }
+}
+
+/// Generates a survey answer with a score and random text, which does not compress.
+pub(crate) fn answer(rng: &mut StdRng, bytes: usize) -> Payload {
+    let start = format!("{{\"score\":{},\"why\":\"", rng.random_range(0..=10));
+    let text = Alphanumeric.sample_string(rng, bytes.saturating_sub(start.len() + 2));
+    Payload(Bytes::from(format!("{start}{text}\"}}")))
+}
+
+fn respondent(number: usize) -> UserId {
+    UserId::parse(&format!("{number:08x}-0000-4000-8000-00000000000b")).expect("valid ID")
+}
+
+fn hello(number: usize) -> Attach {
+    let tags = Tags::new([("country", COUNTRIES[number % COUNTRIES.len()]), ("plan", PLANS[number % PLANS.len()])]).expect("valid tags");
+    Attach { tags, ..Attach::new(device(number), ConnectionId { edge: EdgeId(1), number: number as u64 }) }
+}
