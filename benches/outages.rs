@@ -32,13 +32,13 @@ use support::device::Device;
 use support::node::{Node, Settings};
 
 /// Each node is stopped, and killed, this many times.
-const ROUNDS: usize = 3;
+const ITERATIONS: usize = 3;
 
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
 async fn main() -> ExitCode {
     let mut cluster = Cluster::start(plan()).await;
     let (mut stops, mut kills) = (Vec::new(), Vec::new());
-    for node in (0..3).cycle().take(3 * ROUNDS) {
+    for node in (0..3).cycle().take(3 * ITERATIONS) {
         stops.extend(outages::stop_leader(&mut cluster, node).await);
         cluster.restart(node).await;
         cluster.until_healthy().await;

@@ -66,7 +66,7 @@ pub(super) struct Bootstrap {
 
 /// The result of probing all addresses once.
 #[derive(Default)]
-struct DiscoveryRound {
+struct DiscoveryScan {
     is_bootstrap_node: bool,
     members: Vec<NodeInfo>,
     unformed: Vec<BootstrapNode>,
@@ -88,12 +88,12 @@ struct BootstrapNode {
 /// The period during which nothing has argued against creating a cluster.
 struct StablePeriod {
     since: Instant,
-    /// The bootstrap nodes seen in the last complete round.
+    /// The bootstrap nodes seen in the last complete scan.
     nodes: Vec<String>,
 }
 
 impl StablePeriod {
-    /// Records a complete round. If the set of nodes changed, restarts the period and returns true. Otherwise, a DNS
+    /// Records a complete scan. If the set of nodes changed, restarts the period and returns true. Otherwise, a DNS
     /// name that returns a varying subset of nodes could produce several clusters.
     fn restart_if_changed(&mut self, nodes: &[&str], now: Instant) -> bool {
         if self.nodes == nodes {
@@ -138,18 +138,18 @@ impl Bootstrap {
 
     async fn until_formed(&self, me: &Unformed) -> BootstrapOutcome {
         let mut stable = StablePeriod { since: clock::monotonic(), nodes: Vec::new() };
-        // When the current run of complete rounds began, and when the last complete round was.
+        // When the current run of complete scans began, and when the last complete scan was.
         let (mut complete_since, mut last_complete_at) = (None, None);
         loop {
-            let round = self.probe_all(&me.uuid).await;
-            if !round.members.is_empty() {
-                return BootstrapOutcome::Join(round.members);
+            let scan = self.probe_all(&me.uuid).await;
+            if !scan.members.is_empty() {
+                return BootstrapOutcome::Join(scan.members);
             }
             let now = clock::monotonic();
-            let mut seen: Vec<&str> = round.unformed.iter().map(|node| node.uuid.as_str()).collect();
-            seen.extend(round.is_bootstrap_node.then_some(me.uuid.as_str()));
+            let mut seen: Vec<&str> = scan.unformed.iter().map(|node| node.uuid.as_str()).collect();
+            seen.extend(scan.is_bootstrap_node.then_some(me.uuid.as_str()));
             seen.sort_unstable();
-            let is_complete = round.missing.is_empty() && seen.len() >= self.expect;
+            let is_complete = scan.missing.is_empty() && seen.len() >= self.expect;
             if is_complete && stable.restart_if_changed(&seen, now) {
                 // Retract the previously advertised set so that no node acts on it.
                 me.says.store(Arc::default());
@@ -159,7 +159,7 @@ impl Bootstrap {
                 me.says.store(Arc::new(Bytes::from_static(CONTACTED_MARKER)));
             }
             let advertised = Bytes::from(format!("{}\n{}", self.expect, seen.join("\n")));
-            let do_agree = round.unformed.iter().all(|node| node.advertised == advertised) && self.difference(&round).is_none();
+            let do_agree = scan.unformed.iter().all(|node| node.advertised == advertised) && self.difference(&scan).is_none();
             let is_first = seen.first() == Some(&me.uuid.as_str());
             let stable_remaining = stable.remaining(now);
             // Advertise only after the stable period. Until then, a member of an existing cluster may still make
@@ -179,7 +179,7 @@ impl Bootstrap {
             let why = if **me.says.load() == CONTACTED_MARKER {
                 Some(EXISTING_CLUSTER_REASON.to_owned())
             } else {
-                self.wait_reason(&round, seen_count)
+                self.wait_reason(&scan, seen_count)
             };
             let why = why.unwrap_or_else(|| if is_disagreeing { DISAGREEMENT_REASON } else { ALL_UP }.to_owned());
             (self.progress)(Progress::Waiting { why });
@@ -190,22 +190,22 @@ impl Bootstrap {
 
     /// Explains the wait if a bootstrap node is missing, has been contacted by an existing cluster, or has other
     /// settings.
-    fn wait_reason(&self, round: &DiscoveryRound, seen_count: usize) -> Option<String> {
-        if round.unformed.iter().any(|node| node.advertised == CONTACTED_MARKER) {
+    fn wait_reason(&self, scan: &DiscoveryScan, seen_count: usize) -> Option<String> {
+        if scan.unformed.iter().any(|node| node.advertised == CONTACTED_MARKER) {
             Some(EXISTING_CLUSTER_REASON.to_owned())
-        } else if !round.missing.is_empty() {
-            let why = round.rejection.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
-            Some(format!("waiting for {}{why}", round.missing.join(", ")))
+        } else if !scan.missing.is_empty() {
+            let why = scan.rejection.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
+            Some(format!("waiting for {}{why}", scan.missing.join(", ")))
         } else if seen_count < self.expect {
             Some(format!("waiting for {} more to form a cluster of {}", self.expect - seen_count, self.expect))
         } else {
-            self.difference(round)
+            self.difference(scan)
         }
     }
 
     /// Describes a setting that differs between this node and another bootstrap node.
-    fn difference(&self, round: &DiscoveryRound) -> Option<String> {
-        round.unformed.iter().find_map(|node| {
+    fn difference(&self, scan: &DiscoveryScan) -> Option<String> {
+        scan.unformed.iter().find_map(|node| {
             let Difference { key, ours, theirs } = self.settings.difference(node.settings.as_ref()?)?;
             let name = &node.name;
             Some(format!(
@@ -215,40 +215,40 @@ impl Bootstrap {
     }
 
     /// Probes all addresses. `uuid` identifies this process.
-    async fn probe_all(&self, uuid: &str) -> DiscoveryRound {
+    async fn probe_all(&self, uuid: &str) -> DiscoveryScan {
         // With at least `expect` names, each of the first `expect` is one bootstrap node. With fewer, every address
         // that they resolve to is a bootstrap node.
         let bootstrap_count = if self.has_a_name_for_each() { self.expect } else { self.names.len() };
-        let mut round = DiscoveryRound::default();
+        let mut scan = DiscoveryScan::default();
         for (index, found) in join_all(self.names.iter().map(|name| probe_address(name, &self.guest))).await.into_iter().enumerate() {
             let (name, is_bootstrap_node) = (&self.names[index], index < bootstrap_count);
             let probes = match found {
                 Ok(probes) => probes,
                 Err(error) => {
-                    round.missing.extend(is_bootstrap_node.then(|| format!("{name} ({error})")));
+                    scan.missing.extend(is_bootstrap_node.then(|| format!("{name} ({error})")));
                     continue;
                 }
             };
             if is_bootstrap_node {
-                self.record_missing(name, &probes, &mut round);
+                self.record_missing(name, &probes, &mut scan);
             }
             for ProbedAddress { seen, .. } in probes {
                 match seen {
-                    ProbeResult::Itself => round.is_bootstrap_node |= is_bootstrap_node,
+                    ProbeResult::Itself => scan.is_bootstrap_node |= is_bootstrap_node,
                     // This process, reached through an address that does not look local.
-                    ProbeResult::Unformed { host, .. } if host.uuid == uuid => round.is_bootstrap_node |= is_bootstrap_node,
-                    ProbeResult::Member(host) => round.members.push(host),
+                    ProbeResult::Unformed { host, .. } if host.uuid == uuid => scan.is_bootstrap_node |= is_bootstrap_node,
+                    ProbeResult::Member(host) => scan.members.push(host),
                     ProbeResult::Unformed { host, says: advertised, settings }
-                        if is_bootstrap_node && round.unformed.iter().all(|known| known.uuid != host.uuid) =>
+                        if is_bootstrap_node && scan.unformed.iter().all(|known| known.uuid != host.uuid) =>
                     {
                         let settings = decode_bootstrap_settings(&settings);
-                        round.unformed.push(BootstrapNode { name: host.name, uuid: host.uuid, advertised, settings });
+                        scan.unformed.push(BootstrapNode { name: host.name, uuid: host.uuid, advertised, settings });
                     }
                     ProbeResult::Unformed { .. } | ProbeResult::Starting(_) | ProbeResult::Nobody { .. } => {}
                 }
             }
         }
-        round
+        scan
     }
 
     fn has_a_name_for_each(&self) -> bool {
@@ -258,7 +258,7 @@ impl Bootstrap {
     /// Records the addresses of a bootstrap name that did not respond. A node may listen on only some of its machine's
     /// addresses. An address that could be another machine is waited for, because that machine could create its own
     /// cluster.
-    fn record_missing(&self, name: &str, probes: &[ProbedAddress], round: &mut DiscoveryRound) {
+    fn record_missing(&self, name: &str, probes: &[ProbedAddress], scan: &mut DiscoveryScan) {
         let is_silent = |probe: &&ProbedAddress| matches!(probe.seen, ProbeResult::Nobody { .. } | ProbeResult::Starting(_));
         let silent: Vec<&ProbedAddress> = probes.iter().filter(is_silent).collect();
         let is_one_machine = self.has_a_name_for_each() && are_of_one_machine(probes);
@@ -266,23 +266,23 @@ impl Bootstrap {
             return;
         }
         if is_one_machine && self.is_own(name, probes) {
-            round.is_bootstrap_node = true;
+            scan.is_bootstrap_node = true;
             return;
         }
         if is_one_machine || probes.is_empty() {
-            round.missing.push(name.to_owned());
+            scan.missing.push(name.to_owned());
         } else if self.has_a_name_for_each() {
             let hint = if silent.len() < probes.len() {
                 ", which may be another machine (hint: use an IP address, or listen on all addresses)"
             } else {
                 ""
             };
-            round.missing.extend(silent.iter().map(|probe| format!("{name} at {}{hint}", probe.address)));
+            scan.missing.extend(silent.iter().map(|probe| format!("{name} at {}{hint}", probe.address)));
         } else {
-            round.missing.extend(silent.iter().map(|probe| probe.address.to_string()));
+            scan.missing.extend(silent.iter().map(|probe| probe.address.to_string()));
         }
         let why = |probe: &&ProbedAddress| if let ProbeResult::Nobody { why } = &probe.seen { why.clone() } else { None };
-        round.rejection = round.rejection.take().or_else(|| silent.iter().find_map(why));
+        scan.rejection = scan.rejection.take().or_else(|| silent.iter().find_map(why));
     }
 
     /// Whether an unresponsive name refers to this node. A machine may be unable to reach itself by its public name;
@@ -353,8 +353,8 @@ mod tests {
     async fn unresolvable_name_is_reported() {
         // A name without a port fails before any DNS lookup.
         let forming = forming(1, &["n3"], "127.0.0.1:7401");
-        let round = forming.probe_all("uuid").await;
-        let why = forming.wait_reason(&round, 0).unwrap();
+        let scan = forming.probe_all("uuid").await;
+        let why = forming.wait_reason(&scan, 0).unwrap();
         assert!(why.starts_with("waiting for n3 (invalid "), "{why}");
     }
 
@@ -362,9 +362,9 @@ mod tests {
     fn node_is_up_if_one_address_responds() {
         let forming = forming(2, &["n1:7401", "n2:7401"], "10.0.0.1:7401");
         let missing = |probes: &[ProbedAddress]| {
-            let mut round = DiscoveryRound::default();
-            forming.record_missing("n2:7401", probes, &mut round);
-            round.missing
+            let mut scan = DiscoveryScan::default();
+            forming.record_missing("n2:7401", probes, &mut scan);
+            scan.missing
         };
         // The node listens on 0.0.0.0.
         assert!(missing(&[probe_result("[fd00::2]:7401", false, false), probe_result("10.0.0.2:7401", false, true)]).is_empty());
@@ -384,9 +384,9 @@ mod tests {
             (1, "engage:7401", &pods, "engage:7401 at 10.0.0.3:7401, which may be another machine"),
             (1, "engage:7401", &beside_this_one, "engage:7401 at [fd00::3]:7401, which may be another machine"),
         ] {
-            let mut round = DiscoveryRound::default();
-            forming(expect, &[name], "10.0.0.1:7401").record_missing(name, probes, &mut round);
-            let [entry] = &round.missing[..] else { panic!("{:?}", round.missing) };
+            let mut scan = DiscoveryScan::default();
+            forming(expect, &[name], "10.0.0.1:7401").record_missing(name, probes, &mut scan);
+            let [entry] = &scan.missing[..] else { panic!("{:?}", scan.missing) };
             assert_eq!(entry.split(" (hint").next(), Some(missing));
         }
     }
@@ -395,10 +395,10 @@ mod tests {
     fn node_counts_itself_when_own_name_is_unreachable() {
         let (debian, outside) = (probe_result("127.0.1.1:7401", true, false), probe_result("192.0.2.1:7401", false, false));
         let is_counted = |forming: &Bootstrap, name: &str, probe: &ProbedAddress| {
-            let mut round = DiscoveryRound::default();
-            forming.record_missing(name, std::slice::from_ref(probe), &mut round);
-            assert_ne!(round.is_bootstrap_node, round.missing == [name]);
-            round.is_bootstrap_node
+            let mut scan = DiscoveryScan::default();
+            forming.record_missing(name, std::slice::from_ref(probe), &mut scan);
+            assert_ne!(scan.is_bootstrap_node, scan.missing == [name]);
+            scan.is_bootstrap_node
         };
         let two = forming(2, &["n1:7401", "n2:7401"], "10.0.0.1:7401");
         assert!(is_counted(&two, "n1:7401", &outside) && is_counted(&two, "its-host-name:7401", &debian));

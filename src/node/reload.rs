@@ -86,7 +86,7 @@ impl Watched {
 
     async fn reload_if_needed(&mut self, trigger: ReloadTrigger) {
         let reloadable = Arc::clone(&self.reloadable);
-        // On failure, retry in the next round.
+        // On failure, retry in the next pass.
         let Ok(hashes) = blocking::run(move || hashes_of(&reloadable.files)).await else { return };
         let is_new = trigger == ReloadTrigger::Forced || hashes != self.hashes;
         // Retry a failed file even if it is unchanged, because a certificate may have become valid.

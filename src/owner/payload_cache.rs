@@ -167,10 +167,10 @@ mod tests {
         let _clocks = SimulatedClocks::start();
         let (owner, edge) = (PayloadCache::default(), PayloadCache::default());
         let mut miss_count = 0;
-        for round in 0..2_000_usize {
-            let text = (round / 3 % 50).to_string();
+        for iteration in 0..2_000_usize {
+            let text = (iteration / 3 % 50).to_string();
             let (items, id, _) = sent(&owner, EDGE, &text);
-            if round % 7 != 0 {
+            if iteration % 7 != 0 {
                 let received = edge.receive(OWNER, items, id);
                 miss_count += usize::from(received.is_none());
                 assert!(received.is_none_or(|items| items == items_with(&text)));

@@ -108,7 +108,7 @@ async fn sample_shards(read: &dyn Read, topic: &SampleTopic, size: u64) -> Resul
     let mut pending: Vec<ShardId> = (0..read.shard_count()).map(ShardId).collect();
     let mut shard_size = size.div_ceil(u64::from(read.shard_count()));
     let mut complete: Vec<Sample> = Vec::new();
-    // One round is enough unless some shards have fewer users than their share. The others then make up for them.
+    // One pass is enough unless some shards have fewer users than their share. The others then make up for them.
     loop {
         let query = TargetingQuery::Sample(SampleQuery { size: shard_size, topic: topic.clone() });
         let replies = try_join_all(pending.iter().map(|shard| read.targeting(*shard, &query))).await?;

@@ -18,10 +18,10 @@ use super::data_dir::identity::Identity;
 use super::erasure::{self, Erasures};
 use super::error::ShardError;
 use super::group::advance_pace::NodeAdvances;
+use super::group::cycles::Cycles;
 use super::group::groups::{Groups, Slot};
 use super::group::meta_group::MetaGroup;
 use super::group::raft_group::{Common, raft_config};
-use super::group::rounds::Rounds;
 use super::group::shard_group::{Group, StartState};
 use super::hash;
 use super::healing::{self, scrub};
@@ -284,7 +284,7 @@ async fn open(config: ShardsConfig, home: &Home, ports: ShardPorts, identity: &I
     let ShardPorts { peers, effects, meta } = ports;
     let common = Arc::new(Common {
         advances: NodeAdvances::default(),
-        rounds: Rounds::start(),
+        cycles: Cycles::start(),
         raft: raft_config(&config.tuning)?,
         me: identity.node_id,
         is_founding: home.is_founding(),

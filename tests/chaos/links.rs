@@ -18,7 +18,7 @@ use crate::support::wait::pass;
 /// The one-way delay of a slow link.
 const DELAY_MS: std::ops::Range<u64> = 5..150;
 
-/// In each round, gives every link a random delay in each direction, and repeatedly breaks connections.
+/// In each iteration, gives every link a random delay in each direction, and repeatedly breaks connections.
 pub async fn slow_and_broken(name: &'static str, span: Duration) {
     let testbed = Testbed::build(Needs::default()).unwrap_or_else(|error| panic!("{error}"));
     let mut cluster = Cluster::start(Plan::of(3).with_network()).await;

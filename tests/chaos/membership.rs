@@ -19,7 +19,7 @@ use crate::support::wait;
 /// The faults that hit another node during a change.
 const FAULTS: [FaultKind; 6] = [FaultKind::Kill, FaultKind::Pause, FaultKind::Cut, FaultKind::CutIn, FaultKind::CutOut, FaultKind::Loss];
 
-/// In each round, a fourth node joins and the oldest node is removed, starting with the bootstrap node.
+/// In each iteration, a fourth node joins and the oldest node is removed, starting with the bootstrap node.
 pub async fn run_during_faults(name: &'static str, span: Duration) {
     let testbed = match Testbed::build(Needs::of(&FAULTS)) {
         Ok(testbed) => testbed,
@@ -30,16 +30,16 @@ pub async fn run_during_faults(name: &'static str, span: Duration) {
     load.until_warmed_up().await;
     let mut injector = Injector::new(&mut cluster, &load, &testbed);
     let until = clock::monotonic() + span;
-    let mut rounds = 0;
-    // Hosts limit the number of rounds, because a removed node's host is not reused.
-    while rounds == 0 || (clock::monotonic() < until && rounds + 3 < HOST_COUNT) {
+    let mut iterations = 0;
+    // Hosts limit the number of iterations, because a removed node's host is not reused.
+    while iterations == 0 || (clock::monotonic() < until && iterations + 3 < HOST_COUNT) {
         join_during_fault(&mut injector, &load).await;
         let leaving = injector.cluster.expected_members()[0];
         remove_during_faults(&mut injector, &load, leaving).await;
-        rounds += 1;
+        iterations += 1;
     }
     let injected = std::mem::take(&mut injector.injected);
-    let report = Report::of(name, &injected).and("join", rounds).and("drain and removal", rounds);
+    let report = Report::of(name, &injected).and("join", iterations).and("drain and removal", iterations);
     report.finish(load, (&cluster, &testbed)).await;
 }
 

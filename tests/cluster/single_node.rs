@@ -21,8 +21,8 @@ async fn repeated_kills_keep_all_guarantees() {
     let mut rng = StdRng::seed_from_u64(load.seed());
     // Any fault on the only node loses the quorum.
     load.fault("all", Fault::NoMajority);
-    for round in 0..kills {
-        if round == 0 || rng.random_bool(0.75) {
+    for iteration in 0..kills {
+        if iteration == 0 || rng.random_bool(0.75) {
             load.fault("n1", Fault::Kill);
             cluster.member_mut(0).kill();
         } else {

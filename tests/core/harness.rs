@@ -106,10 +106,10 @@ impl Harness {
     pub fn advance(&mut self, span_ms: u64) -> Vec<String> {
         let end = self.now + span_ms;
         let mut effects = Vec::new();
-        let mut rounds = 0;
+        let mut iterations = 0;
         while let Some(due) = self.ledger.next_due().filter(|due| due.0 <= end) {
-            rounds += 1;
-            assert!(rounds < 10_000, "the timer due at {due:?} never clears");
+            iterations += 1;
+            assert!(iterations < 10_000, "the timer due at {due:?} never clears");
             self.now = self.now.max(due.0);
             let applied = self.apply(Command::Advance);
             effects.extend(self.lines(&applied.effects));

@@ -1,6 +1,6 @@
 //! `engage rebalance`: evens out client connections over the ready nodes.
 //!
-//! Each round asks clients of the fuller nodes to reconnect, waits for them to return, and counts again. The nodes keep
+//! Each pass asks clients of the fuller nodes to reconnect, waits for them to return, and counts again. The nodes keep
 //! no state for a rebalance, so it ends when this command does.
 
 mod plan;
@@ -27,16 +27,16 @@ use crate::util::clock;
 const BATCHES_PER_SECOND: u64 = 4;
 /// A node accepts batches of up to 1,000 connections.
 const RATE_MAX: u64 = 1_000 * BATCHES_PER_SECOND;
-/// A round closes connections for about this long.
-const ROUND_SECONDS: u64 = 5;
+/// A pass closes connections for about this long.
+const PASS_SECONDS: u64 = 5;
 /// Clients reconnect within 250 ms, and nodes report their connection count at least once per second.
 const MEASURE_AFTER: Duration = Duration::from_millis(1_500);
 /// The longest reconnect delay of the clients.
 const RETURN_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long transient errors are retried when reading the connection counts.
 const STATUS_TIMEOUT_MS: u64 = 30_000;
-/// The command gives up after this many consecutive rounds with a failed request.
-const FAILED_ROUNDS_MAX: u32 = 3;
+/// The command gives up after this many consecutive passes with a failed request.
+const FAILED_PASSES_MAX: u32 = 3;
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct Rebalance {
@@ -105,7 +105,7 @@ impl Measurement {
     }
 }
 
-/// The progress of a rebalance. It outlives the rounds, which Ctrl-C or the timeout can cancel at any point.
+/// The progress of a rebalance. It outlives the passes, which Ctrl-C or the timeout can cancel at any point.
 struct Progress {
     latest: Measurement,
     closed: u64,
@@ -128,7 +128,7 @@ impl Rebalance {
                 output::count(self.rate, "client")
             ));
             let ended = tokio::select! {
-                ended = self.run_rounds(&api, &mut progress) => ended,
+                ended = self.run_passes(&api, &mut progress) => ended,
                 () = sleep(self.timeout.duration()) => Ok(Outcome::TimedOut),
                 _ = interrupt.recv() => Ok(Outcome::Interrupted),
             };
@@ -142,10 +142,10 @@ impl Rebalance {
         Distribution { counts: &measurement.counts, tolerance_percent: self.tolerance }
     }
 
-    async fn run_rounds(&self, api: &Api, progress: &mut Progress) -> anyhow::Result<Outcome> {
+    async fn run_passes(&self, api: &Api, progress: &mut Progress) -> anyhow::Result<Outcome> {
         let mut display = ProgressDisplay::new();
         let mut detector = StallDetector::new(self.distribution(&progress.latest));
-        let (mut to_move_max, mut failed_rounds) = (0_u64, 0_u32);
+        let (mut to_move_max, mut failed_passes) = (0_u64, 0_u32);
         loop {
             let to_move = self.distribution(&progress.latest).to_move();
             to_move_max = to_move_max.max(to_move);
@@ -157,17 +157,17 @@ impl Rebalance {
                 return Ok(Outcome::Stalled);
             }
             let (total_before, closed_before) = (progress.latest.total, progress.closed);
-            match self.shed_round(api, progress).await {
-                Ok(()) => failed_rounds = 0,
+            match self.shed_pass(api, progress).await {
+                Ok(()) => failed_passes = 0,
                 // A failed request may have closed connections, so measure again instead of repeating it.
-                Err(error) if is_transient(&error) && failed_rounds + 1 < FAILED_ROUNDS_MAX => failed_rounds += 1,
+                Err(error) if is_transient(&error) && failed_passes + 1 < FAILED_PASSES_MAX => failed_passes += 1,
                 Err(error) if error.status() == Some(404) => {
                     bail!("{error}; hint: nodes that run an older version cannot rebalance, so finish any upgrade first")
                 }
                 Err(error) => return Err(error.into()),
             }
             let closed = progress.closed - closed_before;
-            // Without this check, a broken load balancer would let the rounds disconnect almost every client.
+            // Without this check, a broken load balancer would let the passes disconnect almost every client.
             let total_min = if closed == 0 { 0 } else { total_before.saturating_sub(closed.div_ceil(2)) };
             if !wait_for_clients(api, total_min, &mut progress.latest).await? {
                 return Ok(Outcome::ClientsMissing);
@@ -176,10 +176,10 @@ impl Rebalance {
         }
     }
 
-    /// Closes the connections of one round, at no more than the configured rate.
-    async fn shed_round(&self, api: &Api, progress: &mut Progress) -> Result<(), ApiError> {
-        let round = self.distribution(&progress.latest).round(self.rate * ROUND_SECONDS);
-        for (name, mut left) in progress.latest.names.iter().zip(round) {
+    /// Closes the connections of one pass, at no more than the configured rate.
+    async fn shed_pass(&self, api: &Api, progress: &mut Progress) -> Result<(), ApiError> {
+        let pass = self.distribution(&progress.latest).plan_pass(self.rate * PASS_SECONDS);
+        for (name, mut left) in progress.latest.names.iter().zip(pass) {
             while left > 0 {
                 let batch = left.min(self.rate.div_ceil(BATCHES_PER_SECOND));
                 progress.closed += api.shed(name, batch).await?;

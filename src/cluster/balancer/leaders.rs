@@ -27,7 +27,7 @@ pub(crate) fn choose(
             choice.set(shard, leader.expect("a shard without candidates is left out"));
         }
     }
-    // Terminates because each round brings the loads of two nodes closer together, or else those of two zones.
+    // Terminates because each pass brings the loads of two nodes closer together, or else those of two zones.
     while choice.balance_once(zones) {}
     choice.leaders
 }

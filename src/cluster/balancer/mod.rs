@@ -137,7 +137,7 @@ impl Balancer {
             leading.mark_unchanged();
             news.mark_unchanged();
             self.observe_absences();
-            let has_work = context.leads() && self.round().await;
+            let has_work = context.leads() && self.run_passes().await;
             let tick = if has_work { BUSY_TICK } else { IDLE_TICK };
             tokio::select! {
                 Some(ended) = self.working.join_next() => self.record_pass_result(ended.ok()),
@@ -193,7 +193,7 @@ impl Balancer {
     }
 
     /// Updates the placement and starts passes up to the concurrency limit. Returns `true` while work remains.
-    async fn round(&mut self) -> bool {
+    async fn run_passes(&mut self) -> bool {
         let state = self.context.directory.meta().state();
         let nodes = self.nodes(&state);
         if self.context.plan(&state, &nodes).await {
@@ -258,7 +258,7 @@ impl PassContext {
         let command = Command::SetPlacement { nodes_revision: state.nodes_revision, placement, meta_voters };
         match self.propose(command).await {
             Some(Reply::Done) => info!(nodes_revision = state.nodes_revision, "replica placement updated"),
-            // The next round retries.
+            // The next pass retries.
             Some(Reply::Refused(MetaRejection::Stale)) | None => {}
             Some(reply) => warn!(?reply, "replica placement rejected"),
         }

@@ -81,7 +81,7 @@ pub async fn announce_moved_members(membership: Arc<Membership>) {
         let now: Vec<(NodeId, Introduction)> = state.members().filter_map(moved).collect();
         for (node, introduction) in now.iter().filter(|moved| before.contains(*moved)).cloned() {
             info!(node = node.0, name = introduction.name, address = introduction.cluster, "announcing new address on behalf of a member");
-            // Without a quorum this fails, and the next round retries.
+            // Without a quorum this fails, and the next pass retries.
             let _ = membership.request(Request::Announce { node, introduction, settings: settings.clone() }).await;
         }
         before = now;

@@ -85,7 +85,7 @@ impl Maintenance {
                 self.raft.runtime_config().elect(true);
                 info!(shard = group_name(self.machine.shard()), left_index, "node rejoined the group");
             }
-            // The next round tries again.
+            // The next pass tries again.
             Ok(Err(error)) => warn!(shard = group_name(self.machine.shard()), %error, "cannot clear the rejoin guard"),
             Err(error) => warn!(shard = group_name(self.machine.shard()), %error, "cannot clear the rejoin guard"),
         }
@@ -141,7 +141,7 @@ impl Maintenance {
         let is_built = |metrics: &openraft::RaftMetrics<crate::shard::types::TypeConfig>| {
             metrics.snapshot.is_some_and(|snapshot| snapshot.index >= applied_index)
         };
-        // After a failure or timeout, a later round retries.
+        // After a failure or timeout, a later pass retries.
         if self.raft.wait(Some(SNAPSHOT_WAIT)).metrics(is_built, "snapshot").await.is_ok() {
             self.purge().await;
         }
@@ -150,7 +150,7 @@ impl Maintenance {
     /// openraft limits the retained log by entry count. Entries can be large, so also limit it by size.
     async fn purge(&self) {
         if let Some(upto) = self.last_to_purge(self.tuning.keep_log_bytes) {
-            // Fails only if the group has failed, which the next round detects.
+            // Fails only if the group has failed, which the next pass detects.
             self.raft.trigger().purge_log(upto).await.ok();
         }
     }

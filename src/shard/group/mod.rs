@@ -14,6 +14,6 @@ pub(super) mod ownership;
 pub(super) mod proposer;
 pub(super) mod advance_pace;
 pub(super) mod queue;
-pub(super) mod rounds;
+pub(super) mod cycles;
 pub(super) mod in_flight;
 pub(super) mod read;

@@ -15,9 +15,9 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tracing::{debug, info, warn};
 
 use super::advance_pace::{AdvancePace, NodeAdvances, Workload};
+use super::cycles::{Cycles, Ticket};
 use super::in_flight::{InFlight, OwnResult, Waiter};
 use super::queue::{Queue, Queued};
-use super::rounds::{Rounds, Ticket};
 use crate::interfaces::peers::Peers;
 use crate::interfaces::{EffectSink, ProposeError};
 use crate::ledger::model::effect::Effect;
@@ -75,7 +75,7 @@ pub struct ProposerParts {
     /// Changes whenever this node gains or loses ownership of any shard.
     pub ownership_changed: Arc<watch::Sender<u64>>,
     pub advances: NodeAdvances,
-    pub rounds: Rounds,
+    pub cycles: Cycles,
     /// Requests to pause proposing.
     pub holds: mpsc::Receiver<Hold>,
 }
@@ -346,7 +346,7 @@ impl Proposer {
             Stage::Elected { .. } | Stage::TakingOver { .. } => {}
             Stage::Serving { term } => {
                 if self.in_flight.len() == 0 && self.holding.is_none() && self.parts.queue.is_due() && self.is_replicated() {
-                    self.ticket = self.parts.rounds.join(&self.parts.queue).await;
+                    self.ticket = self.parts.cycles.join(&self.parts.queue).await;
                 }
                 while self.has_capacity() && self.propose_one(term).await {}
                 self.ticket.take_if(|_| self.in_flight.len() == 0);
@@ -354,7 +354,7 @@ impl Proposer {
         }
     }
 
-    /// Without other replicas, an entry is too cheap to wait for a round.
+    /// Without other replicas, an entry is too cheap to wait for a cycle.
     fn is_replicated(&self) -> bool {
         self.parts.raft.metrics().borrow_watched().membership_config.nodes().nth(1).is_some()
     }

@@ -15,8 +15,8 @@ use tokio::task::JoinHandle;
 use tracing::warn;
 
 use super::advance_pace::NodeAdvances;
+use super::cycles::Cycles;
 use super::maintenance::Maintenance;
-use super::rounds::Rounds;
 use crate::interfaces::EffectSink;
 use crate::interfaces::peers::{NodeId, Peers};
 use crate::ledger::model::ids::ShardId;
@@ -55,7 +55,7 @@ pub struct Common {
     pub outcomes_changed: Arc<watch::Sender<u64>>,
     pub ownership_changed: Arc<watch::Sender<u64>>,
     pub advances: NodeAdvances,
-    pub rounds: Rounds,
+    pub cycles: Cycles,
     pub snapshot_turns: Arc<Semaphore>,
     pub version_mismatch_log: Arc<LogThrottle>,
     pub erasures: Arc<Erasures>,

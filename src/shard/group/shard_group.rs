@@ -98,7 +98,7 @@ impl Group {
             serving: serving_sender,
             ownership_changed: common.ownership_changed.clone(),
             advances: common.advances.clone(),
-            rounds: common.rounds.clone(),
+            cycles: common.cycles.clone(),
             holds: holds_receiver,
         });
         let (stop, stopped) = oneshot::channel();

@@ -23,7 +23,7 @@ use super::types::group_name;
 use crate::ledger::model::ids::ShardId;
 use crate::util::clock;
 
-const ROUND: Duration = Duration::from_millis(500);
+const PASS_INTERVAL: Duration = Duration::from_millis(500);
 /// The pause after a failed repair doubles up to this limit.
 const RETRY_MAX: Duration = Duration::from_secs(16);
 
@@ -47,7 +47,7 @@ impl Shards {
 pub(super) async fn heal_all(shards: Weak<Shards>) {
     let mut retries: BTreeMap<ShardId, Retry> = BTreeMap::new();
     loop {
-        tokio::time::sleep(ROUND).await;
+        tokio::time::sleep(PASS_INTERVAL).await;
         let Some(shards) = shards.upgrade() else { return };
         rewrite_damaged_snapshot(&shards.groups.meta.core).await;
         for group in shards.groups.iter() {
@@ -59,7 +59,7 @@ pub(super) async fn heal_all(shards: Weak<Shards>) {
             };
             let retry = retries.entry(shard).or_insert_with(|| {
                 error!(shard = shard.0, damage, "replica is damaged; copying it from another node");
-                Retry { not_before: started, pause: ROUND }
+                Retry { not_before: started, pause: PASS_INTERVAL }
             });
             if started < retry.not_before {
                 continue;

@@ -93,7 +93,7 @@ impl RaftGroup {
     }
 }
 
-/// Returns the turns in which a voter starts an election. Voters go in rank order, for two rounds. All but the very
+/// Returns the turns in which a voter starts an election. Voters go in rank order, for two passes. All but the very
 /// first get two consecutive turns, because the previous candidate has used up a term and may have lost with a shorter
 /// log.
 fn turns((rank, count): (u32, u32)) -> Vec<u32> {

@@ -19,8 +19,8 @@ pub(super) const INDEX: u8 = 0xfe;
 /// Present once every record has an entry.
 const COMPLETE_KEY: &[u8] = b"\xffindex-2";
 const CAMPAIGN_BYTES: usize = size_of::<u64>();
-/// The number of records that one round of background work indexes, and (below) between two writes.
-const RECORDS_PER_ROUND: usize = 32 * 1024;
+/// The number of records that one pass of background work indexes, and (below) between two writes.
+const RECORDS_PER_PASS: usize = 32 * 1024;
 const RECORDS_AT_A_TIME: usize = 512;
 
 /// How much of the index exists.
@@ -83,7 +83,7 @@ impl ResponseStore {
         if self.ledger.version().is_none_or(|version| version < Version::RESPONSE_INDEX) {
             return Ok(());
         }
-        for _ in 0..RECORDS_PER_ROUND / RECORDS_AT_A_TIME {
+        for _ in 0..RECORDS_PER_PASS / RECORDS_AT_A_TIME {
             let mut totals = self.totals();
             let after = match &totals.index {
                 Index::Absent => None,

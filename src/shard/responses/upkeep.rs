@@ -9,12 +9,12 @@ use tracing::error;
 use crate::shard::group::groups::Groups;
 use crate::shard::state::machine::blocking;
 
-const ROUND: Duration = Duration::from_secs(1);
+const PASS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs until the groups are dropped or a store fails.
 pub(crate) async fn tidy_all(groups: Weak<Groups>) {
     loop {
-        tokio::time::sleep(ROUND).await;
+        tokio::time::sleep(PASS_INTERVAL).await;
         let Some(groups) = groups.upgrade() else { return };
         for group in groups.iter().filter(|group| group.responses.is_used()) {
             let store = group.responses.clone();

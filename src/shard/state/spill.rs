@@ -17,7 +17,7 @@ use crate::ledger::outcomes::log::Spillable;
 use crate::shard::group::groups::Groups;
 use crate::util::blocking;
 
-const ROUND: Duration = Duration::from_secs(2);
+const PASS_INTERVAL: Duration = Duration::from_secs(2);
 /// Minimum size worth spilling.
 const BYTES_MIN: u64 = 256 * 1024;
 /// Each file needs a mapping, and a process may have only 65,530. With higher retention, the files grow instead.
@@ -29,7 +29,7 @@ const BYTES_MAX: u64 = 16 * 1024 * 1024;
 pub(crate) async fn spill_all(groups: Weak<Groups>, folder: PathBuf) {
     let mut has_failed = false;
     loop {
-        tokio::time::sleep(ROUND).await;
+        tokio::time::sleep(PASS_INTERVAL).await;
         let Some(groups) = groups.upgrade() else { return };
         for group in groups.iter() {
             let (ledger, folder) = (group.ledger.clone(), folder.clone());
@@ -39,7 +39,7 @@ pub(crate) async fn spill_all(groups: Weak<Groups>, folder: PathBuf) {
                     has_failed = false;
                     info!("spilling outcomes to disk resumed");
                 }
-                // Log only the first failure, because every round retries.
+                // Log only the first failure, because every pass retries.
                 Err(error) if !has_failed => {
                     has_failed = true;
                     warn!(%error, "cannot spill outcomes to disk; keeping them in memory; hint: check the free space in data_dir");

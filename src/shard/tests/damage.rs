@@ -15,8 +15,8 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::ShardError;
 use crate::shard::alone::NoPeers;
 use crate::shard::group::advance_pace::NodeAdvances;
+use crate::shard::group::cycles::Cycles;
 use crate::shard::group::raft_group::{Common, raft_config};
-use crate::shard::group::rounds::Rounds;
 use crate::shard::group::shard_group::{Group, StartState};
 use crate::shard::log::committer::{Committer, Request};
 use crate::shard::log::disk::Disk;
@@ -154,7 +154,7 @@ async fn disk_failure_stops_the_group_without_committing() {
     let config = config(Some(folder.path()));
     let common = Common {
         advances: NodeAdvances::default(),
-        rounds: Rounds::start(),
+        cycles: Cycles::start(),
         raft: raft_config(&config.tuning).unwrap(),
         me: NodeId(1),
         is_founding: true,

@@ -23,13 +23,13 @@ async fn committed_commands_survive_failover() {
     for data_dir in [None, Some(folder.path())] {
         let cluster = Cluster::full(3, data_dir).await;
         let name = user_of(&cluster.node(1).shards, SHARD);
-        for round in 0..3 {
+        for iteration in 0..3 {
             let leader = cluster.owner(SHARD).await;
             for number in 0..20 {
-                cluster.propose(publish(&name, &format!("e{round}-{number}"))).await;
+                cluster.propose(publish(&name, &format!("e{iteration}-{number}"))).await;
             }
             // A command in flight when the leader is isolated may or may not be committed.
-            let in_flight = publish(&name, &format!("unknown{round}"));
+            let in_flight = publish(&name, &format!("unknown{iteration}"));
             leader.shards.propose(in_flight, Box::new(drop));
             cluster.net.cut_off(leader.id);
             eventually("another node owns the shard", async || {
@@ -38,8 +38,8 @@ async fn committed_commands_survive_failover() {
             })
             .await;
             for number in 0..20 {
-                let applied = cluster.propose(publish(&name, &format!("e{round}-{number}"))).await;
-                assert!(matches!(applied.reply, Reply::Publish(PublishReply::Duplicate { .. })), "e{round}-{number} is lost");
+                let applied = cluster.propose(publish(&name, &format!("e{iteration}-{number}"))).await;
+                assert!(matches!(applied.reply, Reply::Publish(PublishReply::Duplicate { .. })), "e{iteration}-{number} is lost");
             }
             cluster.net.heal();
             cluster.settle(SHARD).await;
@@ -112,7 +112,7 @@ async fn uncommitted_command_is_unknown_and_has_no_effects() {
     cluster.propose(attach(&name, EdgeId(7))).await;
     let mut was_taken = false;
     // Retry if the leader rejects the command before appending it, which is correct but proves nothing.
-    for round in 0..5 {
+    for iteration in 0..5 {
         let leader = cluster.owner(SHARD).await;
         let effect_count = || leader.recorder.0.lock().unwrap().iter().filter(|event| **event == OwnershipEvent::Effects).count();
         let last_index = || leader.members(SHARD).last_index;
@@ -121,7 +121,7 @@ async fn uncommitted_command_is_unknown_and_has_no_effects() {
         cluster.net.cut_off(leader.id);
         // If committed, this would be offered to the device immediately.
         let done = move |result: Result<Applied, ProposeError>| sender.send(result.map(drop)).unwrap_or_default();
-        leader.shards.propose(publish(&name, &format!("e{round}")), Box::new(done));
+        leader.shards.propose(publish(&name, &format!("e{iteration}")), Box::new(done));
         another_owns(&cluster, leader).await;
         was_taken = last_index() > index_before;
         assert_eq!(effect_count(), effects_before, "an uncommitted offer was sent");

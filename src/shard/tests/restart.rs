@@ -11,13 +11,13 @@ async fn restart_keeps_committed_state() {
     let folder = tempfile::tempdir().unwrap();
     let users: Vec<String> = (0..50).map(|number| format!("u{number}")).collect();
     let mut before = None;
-    for round in 0..3 {
+    for iteration in 0..3 {
         let shards = start(config(Some(folder.path()))).await.unwrap();
         if let Some(before) = &before {
             assert_eq!(&all_of(&shards, &users).await, before);
         }
         for name in &users {
-            propose(&shards, publish(name, &format!("e{round}"))).await.unwrap();
+            propose(&shards, publish(name, &format!("e{iteration}"))).await.unwrap();
         }
         before = Some(all_of(&shards, &users).await);
         let again = propose(&shards, publish("u1", "e0")).await.unwrap();

@@ -15,8 +15,8 @@ use crate::interfaces::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
 use crate::shard::alone::NoPeers;
 use crate::shard::group::advance_pace::NodeAdvances;
+use crate::shard::group::cycles::Cycles;
 use crate::shard::group::raft_group::{Common, raft_config};
-use crate::shard::group::rounds::Rounds;
 use crate::shard::group::shard_group::{Group, StartState};
 use crate::shard::log::committer::{Committer, CommitterThread, Request};
 use crate::shard::log::disk::Disk;
@@ -92,7 +92,7 @@ impl Held {
         config.tuning.stop_timeout_ms = SHORT.as_millis() as u64;
         let common = Arc::new(Common {
             advances: NodeAdvances::default(),
-            rounds: Rounds::start(),
+            cycles: Cycles::start(),
             raft: raft_config(&config.tuning).unwrap(),
             me: NodeId(1),
             is_founding: true,
@@ -173,14 +173,14 @@ async fn slow_leader_disk_at_most_doubles_p99() {
     disks.iter().for_each(|disk| disk.slow_down(SYNC));
     let cluster = Cluster::on_disks(folder.path(), &disks).await;
     cluster.change("the second node leads", ShardId(1), async |leader| leader.shards.transfer(ShardId(1), NodeId(2)).await).await;
-    let p99_of = async |shard, round| {
+    let p99_of = async |shard, prefix| {
         let owner = cluster.owner(shard).await;
         let name = user_of(&owner.shards, shard);
         let mut took = Vec::new();
         for number in 0..COMMITS {
             tokio::time::sleep(3 * SYNC).await;
             let started = clock::monotonic();
-            try_propose(&owner.shards, publish(&name, &format!("{round}{number}"))).await.unwrap();
+            try_propose(&owner.shards, publish(&name, &format!("{prefix}{number}"))).await.unwrap();
             took.push(clock::monotonic() - started);
         }
         took.sort();

@@ -18,11 +18,11 @@ fn users() -> Vec<String> {
     (0..200).map(|number| format!("u{number}")).collect()
 }
 
-async fn publish_to_all(shards: &Shards, rounds: std::ops::Range<u32>) {
-    for round in rounds {
+async fn publish_to_all(shards: &Shards, iterations: std::ops::Range<u32>) {
+    for iteration in iterations {
         // Concurrent commands share an entry and a sync.
         for names in users().chunks(20) {
-            try_join_all(names.iter().map(|name| propose(shards, publish(name, &format!("e{round}"))))).await.unwrap();
+            try_join_all(names.iter().map(|name| propose(shards, publish(name, &format!("e{iteration}"))))).await.unwrap();
         }
     }
 }
@@ -56,10 +56,10 @@ async fn restart_recovers_from_snapshot_and_log() {
 async fn replay_time_triggers_a_snapshot() {
     let mut config = config(None);
     (config.shard_count, config.tuning.snapshot_log_bytes) = (1, u64::MAX / 4);
-    let (shards, mut round) = (start(config).await.unwrap(), 0);
+    let (shards, mut iteration) = (start(config).await.unwrap(), 0);
     eventually("the shard has a snapshot", async || {
-        round += 1;
-        try_join_all((0..1_000).map(|number| propose(&shards, publish(&format!("u{round}-{number}"), "e")))).await.unwrap();
+        iteration += 1;
+        try_join_all((0..1_000).map(|number| propose(&shards, publish(&format!("u{iteration}-{number}"), "e")))).await.unwrap();
         shards.status()[0].snapshot_index > 0
     })
     .await;

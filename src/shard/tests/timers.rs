@@ -32,12 +32,12 @@ async fn timers_fire_and_run_effects() {
 #[tokio::test(flavor = "multi_thread")]
 async fn reads_never_see_overdue_state() {
     let shards = start(config(None)).await.unwrap();
-    for round in 0..20 {
-        let id = format!("e{round}");
+    for iteration in 0..20 {
+        let id = format!("e{iteration}");
         let published = propose(&shards, publish_for("ann", &id, Millis(3))).await.unwrap();
         eventually("the delivery is due to expire", async || crate::util::clock::wall_ms() >= published.at.0 + 3).await;
         let deliveries = shards.deliveries(&user("ann"), 0, 100).await.unwrap();
-        assert!(deliveries.iter().all(|delivery| delivery.state == State::Expired), "round {round}");
+        assert!(deliveries.iter().all(|delivery| delivery.state == State::Expired), "iteration {iteration}");
     }
     shards.stop().await;
 }

@@ -1,7 +1,7 @@
 //! `engage bench`: generates load against a cluster and reports throughput, latency and resource usage.
 //!
 //! Start with [`run()`], which runs one [`options::Job`] and returns a [`Report`]. Each simulated user has one device
-//! on one socket. A *round* is one publish → offer → ack → confirm.
+//! on one socket. An *exchange* is one publish → offer → ack → confirm. Reports call it a round.
 //!
 //! - The generator shares the machine with the nodes, so it must be cheap. It uses raw sockets, runs many per thread,
 //!   and parses only the fields that it needs.

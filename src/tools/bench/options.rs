@@ -103,8 +103,8 @@ pub struct Options {
     pub span: Duration,
     /// Duration of the load before measurement starts.
     pub warm_up: Duration,
-    /// Rounds per second (open loop). With `None`, each user starts a round when the previous one ends (closed loop).
-    /// In `page-views` it counts views. In `campaign`, `None` means no rounds.
+    /// Exchanges per second (open loop). With `None`, a user starts an exchange when the last one ends (closed loop).
+    /// In `page-views` it counts views. In `campaign`, `None` means no exchanges.
     pub rate: Option<f64>,
     pub payload_bytes: usize,
     /// Maximum publishes per request, or items per request in `events`, `attributes` and `estimates`.

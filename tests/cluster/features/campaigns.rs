@@ -33,13 +33,13 @@ async fn create_campaign(nodes: Vec<Api>, id: String) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn campaign_start_survives_a_leader_kill() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
-    for round in 0..4 {
-        // Shard 0 coordinates campaigns. Kill its leader during the request, slightly later in each round.
+    for iteration in 0..4 {
+        // Shard 0 coordinates campaigns. Kill its leader during the request, slightly later in each iteration.
         let leader = cluster.index_of(cluster.view().await.shards()[0]["leader"].as_str().expect("a leader"));
         let nodes = (0..3).filter(|index| *index != leader).map(|index| cluster.member(index).publisher()).collect();
         let id = fresh("campaign");
         let creation = tokio::spawn(create_campaign(nodes, id.clone()));
-        wait::pass(Duration::from_millis(1 + 4 * round)).await;
+        wait::pass(Duration::from_millis(1 + 4 * iteration)).await;
         cluster.member_mut(leader).kill();
         creation.await.expect("the campaign starts despite the kill");
 

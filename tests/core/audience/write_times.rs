@@ -96,8 +96,8 @@ fn removal_blocks_older_messages_and_expires() {
 #[test]
 fn removals_are_limited() {
     let mut harness = Harness::new();
-    let mut remove_more = |round: u32| {
-        let nulls: Map<_, _> = (0..100).map(|index| (format!("{round}-{index}"), Value::Null)).collect();
+    let mut remove_more = |iteration: u32| {
+        let nulls: Map<_, _> = (0..100).map(|index| (format!("{iteration}-{index}"), Value::Null)).collect();
         identify(&mut harness, &nulls.into(), 0);
         harness.ledger.counts().ledger_bytes
     };

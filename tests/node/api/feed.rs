@@ -174,8 +174,8 @@ async fn cursor_beyond_retention_is_expired() {
     let api = Api::admin(short_feed());
     let cursor = newest_cursor(&api).await;
     let prefix = fresh("many");
-    for round in 0..4 {
-        let users: Vec<String> = (0..1_000).map(|number| format!("{prefix}-{round}-{number}")).collect();
+    for iteration in 0..4 {
+        let users: Vec<String> = (0..1_000).map(|number| format!("{prefix}-{iteration}-{number}")).collect();
         api.post("/v1/engagements", &json!({"users": users, "engagement": {"id": "x", "payload": 1}})).await.ok(200);
     }
     api.get(&format!("/v1/outcomes?after={}", encode(&cursor))).await.problem(410, "cursor_expired");

@@ -69,8 +69,8 @@ async fn withdraw_of_an_unknown_engagement_is_not_found() {
 async fn concurrent_withdraw_and_ack_agree_on_the_final_state() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     let mut device = Device::connect_idle(common(), &user, "d1").await;
-    for round in 0..20 {
-        let id = format!("e{round}");
+    for iteration in 0..20 {
+        let id = format!("e{iteration}");
         api.queue_plain(&user, &id).await;
         let offer = device.expect("offer").await;
         let ack = json!({"type": "ack", "id": id, "window": offer["window"], "step": 0});
@@ -81,7 +81,7 @@ async fn concurrent_withdraw_and_ack_agree_on_the_final_state() {
             assert_eq!(message["reason"], "withdrawn");
             message = device.expect("confirm").await;
         }
-        assert_eq!(message["state"], ended.ok(200)["state"], "round {round}");
+        assert_eq!(message["state"], ended.ok(200)["state"], "iteration {iteration}");
         assert_eq!(message["yours"], message["state"] == "completed");
     }
     device.assert_silent().await;

@@ -161,9 +161,9 @@ async fn rapid_visibility_changes_leave_one_holder() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     api.queue_plain(&user, "x").await;
     let mut devices = [Device::connect(common(), &user, "d1").await, Device::connect(common(), &user, "d2").await];
-    for round in 0..10 {
-        devices[round % 2].hide().await;
-        devices[(round + 1) % 2].show().await;
+    for iteration in 0..10 {
+        devices[iteration % 2].hide().await;
+        devices[(iteration + 1) % 2].show().await;
     }
     // The first pass waits until each device's messages are processed. The second collects their effects on the other
     // device.

@@ -10,8 +10,8 @@ use crate::support::device::{Device, Event, SUBPROTOCOL};
 use crate::support::fresh;
 use crate::support::hello::Hello;
 
-/// Enough rounds of notices (60 MB) to exceed any reasonable queue limit.
-const ROUNDS: usize = 80;
+/// Enough batches of notices (60 MB) to exceed any reasonable queue limit.
+const BATCHES: usize = 80;
 
 #[tokio::test]
 async fn slow_client_is_disconnected_without_affecting_others() {
@@ -32,7 +32,7 @@ async fn slow_client_is_disconnected_without_affecting_others() {
         "engagement": {"id": "noise", "payload": "x".repeat(15_000), "mode": "fire_and_forget", "targets": "all"}
     });
     let mut is_disconnected = false;
-    for _ in 0..ROUNDS {
+    for _ in 0..BATCHES {
         api.post("/v1/engagements", &body).await.ok(200);
         for _ in 0..50 {
             fast.expect("notice").await;

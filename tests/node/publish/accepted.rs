@@ -144,11 +144,11 @@ async fn payload_may_be_any_json_up_to_the_limit() {
 #[tokio::test]
 async fn concurrent_publishes_of_one_key_create_one_delivery() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
-    for round in 0..5 {
-        let body = json!({"id": format!("e{round}"), "payload": {"v": round}});
+    for iteration in 0..5 {
+        let body = json!({"id": format!("e{iteration}"), "payload": {"v": iteration}});
         let responses = futures_util::future::join_all((0..40).map(|_| api.publish(&user, &body))).await;
         let first: Vec<Value> = responses.iter().filter(|response| response.status == 201).map(|response| response.json()).collect();
-        assert_eq!(first.len(), 1, "round {round}");
+        assert_eq!(first.len(), 1, "iteration {iteration}");
         for response in responses.iter().filter(|response| response.status != 201) {
             let duplicate = response.ok(200);
             assert_eq!((&duplicate["status"], &duplicate["window"]), (&json!("duplicate"), &first[0]["window"]));

@@ -26,7 +26,7 @@ const CONNECTION_BYTES: u64 = 64 * 1024 + OUTBOX_BYTES / 4;
 const NODE_BYTES: u64 = 96 * 1024 * 1024;
 /// The payload size of a notice.
 const PAYLOAD_BYTES: usize = 8 * 1024;
-/// The interval between rounds of notices, per client. This gives 10,000 notices per second in total. With 1,000
+/// The interval between batches of notices, per client. This gives 10,000 notices per second in total. With 1,000
 /// clients, the kernel closes connections after `limits.write_timeout`. With 100 clients, each gets ten times as much
 /// data, and its queue overflows first.
 const PACE: Duration = Duration::from_micros(100);

@@ -1,7 +1,7 @@
 //! The decisions of a rebalance, as pure functions of the connection counts.
 //!
 //! The load balancer decides where a closed connection goes. With `n` nodes, a round-robin or random balancer sends
-//! only one in `n` to a given node, so a rebalance takes many rounds.
+//! only one in `n` to a given node, so a rebalance takes many passes.
 
 /// A node may always differ from the mean by this many connections, whatever the tolerance.
 const SLACK_MIN: u64 = 2;
@@ -38,11 +38,11 @@ impl Distribution<'_> {
         self.counts.iter().map(|count| count.saturating_sub(keep)).collect()
     }
 
-    /// Returns how many connections each node sheds in a round of about `budget` connections.
+    /// Returns how many connections each node sheds in a pass of about `budget` connections.
     ///
     /// Nodes get equal shares. Clients with a list of URLs move to the next URL, so a node with a small excess must be
     /// able to pass on all that it received.
-    pub(super) fn round(self, budget: u64) -> Vec<u64> {
+    pub(super) fn plan_pass(self, budget: u64) -> Vec<u64> {
         let excess = self.excess();
         let shedding_count = excess.iter().filter(|excess| **excess > 0).count() as u64;
         let share = budget.div_ceil(shedding_count.max(1));
@@ -84,18 +84,18 @@ impl Distribution<'_> {
 pub(super) struct StallDetector {
     node_count: u64,
     imbalance: u64,
-    rounds: u64,
+    passes: u64,
     closed: u64,
 }
 
 impl StallDetector {
     pub(super) fn new(distribution: Distribution<'_>) -> StallDetector {
-        StallDetector { node_count: distribution.counts.len() as u64, imbalance: distribution.imbalance(), rounds: 0, closed: 0 }
+        StallDetector { node_count: distribution.counts.len() as u64, imbalance: distribution.imbalance(), passes: 0, closed: 0 }
     }
 
-    /// Records a round that closed `closed` connections and resulted in `after`.
+    /// Records a pass that closed `closed` connections and resulted in `after`.
     pub(super) fn record(&mut self, closed: u64, after: Distribution<'_>) {
-        self.rounds += 1;
+        self.passes += 1;
         self.closed += closed;
         let gain = self.imbalance.saturating_sub(after.imbalance());
         let has_progressed = gain > 0 && gain * self.node_count * STALL_MARGIN >= self.closed;
@@ -104,10 +104,10 @@ impl StallDetector {
         }
     }
 
-    /// Whether more rounds are pointless. With a list of URLs, an excess can take one round per node to reach a node
+    /// Whether more passes are pointless. With a list of URLs, an excess can take one pass per node to reach a node
     /// that has too few connections.
     pub(super) fn is_stalled(&self) -> bool {
-        self.rounds >= self.node_count && self.closed >= STALL_SAMPLE * self.node_count
+        self.passes >= self.node_count && self.closed >= STALL_SAMPLE * self.node_count
     }
 }
 
@@ -124,7 +124,7 @@ mod tests {
         Distribution { counts, tolerance_percent: 10 }
     }
 
-    /// Runs rounds until the nodes are balanced (`Ok`) or the rebalance stalls (`Err`), and returns the number of closed
+    /// Runs passes until the nodes are balanced (`Ok`) or the rebalance stalls (`Err`), and returns the number of closed
     /// connections. `route` maps a client's previous node and the current counts to its next node.
     fn rebalance(start: &[u64], mut route: impl FnMut(usize, &[u64]) -> usize) -> Result<u64, u64> {
         let (mut counts, mut closed) = (start.to_vec(), 0);
@@ -133,16 +133,16 @@ mod tests {
             if detector.is_stalled() {
                 return Err(closed);
             }
-            let round = distribution(&counts).round(BUDGET);
-            for from in round.iter().enumerate().flat_map(|(node, count)| (0..*count).map(move |_| node)) {
+            let pass = distribution(&counts).plan_pass(BUDGET);
+            for from in pass.iter().enumerate().flat_map(|(node, count)| (0..*count).map(move |_| node)) {
                 counts[from] -= 1;
                 let to = route(from, &counts);
                 counts[to] += 1;
             }
-            let round_closed: u64 = round.iter().sum();
-            assert!(round_closed > 0, "{counts:?} is unbalanced, but no node sheds");
-            closed += round_closed;
-            detector.record(round_closed, distribution(&counts));
+            let pass_closed: u64 = pass.iter().sum();
+            assert!(pass_closed > 0, "{counts:?} is unbalanced, but no node sheds");
+            closed += pass_closed;
+            detector.record(pass_closed, distribution(&counts));
         }
         Ok(closed)
     }
@@ -163,7 +163,7 @@ mod tests {
     fn nodes_within_the_tolerance_shed_nothing() {
         for counts in [&[110, 100, 90][..], &[3, 0, 0], &[0, 0], &[500]] {
             assert_eq!(distribution(counts).to_move(), 0, "{counts:?}");
-            assert!(distribution(counts).round(BUDGET).iter().all(|count| *count == 0), "{counts:?}");
+            assert!(distribution(counts).plan_pass(BUDGET).iter().all(|count| *count == 0), "{counts:?}");
         }
         assert_eq!(distribution(&[111, 100, 89]).to_move(), 1);
     }
@@ -172,7 +172,7 @@ mod tests {
     fn nodes_above_the_mean_share_the_budget() {
         let uneven = distribution(&[700, 500, 400, 0]);
         assert_eq!(uneven.excess(), [300, 100, 0, 0]);
-        assert_eq!(uneven.round(400), [200, 100, 0, 0]);
+        assert_eq!(uneven.plan_pass(400), [200, 100, 0, 0]);
         assert_eq!(distribution(&[11, 11, 11, 11, 8]).excess(), [1, 1, 1, 1, 0], "the mean is 10.4");
     }
 
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn sticky_balancer_stalls_after_one_round_per_node() {
+    fn sticky_balancer_stalls_after_one_pass_per_node() {
         assert_eq!(rebalance(&[50_000, 50_000, 0], |from, _| from), Err(3 * BUDGET));
     }
 

@@ -2,12 +2,12 @@
 
 use serde_json::json;
 
-/// Returns the engagement ID for a user's round.
+/// Returns the engagement ID for a user's exchange.
 pub(crate) fn id(number: u64) -> String {
     format!("b{number}")
 }
 
-/// Parses the round number from an engagement ID.
+/// Parses the exchange number from an engagement ID.
 pub(crate) fn number(id: &str) -> Option<u64> {
     id.strip_prefix('b').and_then(|number| number.parse().ok())
 }

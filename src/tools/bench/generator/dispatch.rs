@@ -1,4 +1,4 @@
-//! Schedules rounds in an open loop, regardless of whether earlier rounds have finished.
+//! Schedules exchanges in an open loop, regardless of whether earlier exchanges have finished.
 //!
 //! It runs on its own thread because runtime timers have only millisecond resolution and could be delayed by the load.
 
@@ -15,7 +15,7 @@ use crate::util::clock;
 /// Maximum sleep between checks for the end of the run.
 const SLEEP_MAX: Duration = Duration::from_millis(100);
 
-/// Assigns a round to each user in turn, at intervals of `every` from `start`, until the schedule ends.
+/// Assigns an exchange to each user in turn, at intervals of `every` from `start`, until the schedule ends.
 pub(crate) fn start(
     shared: Arc<Shared>,
     users: Vec<mpsc::Sender<Instant>>,
@@ -35,7 +35,7 @@ pub(crate) fn start(
                 }
                 std::thread::sleep(left.min(SLEEP_MAX));
             }
-            // A full queue means that the user has too many rounds in flight.
+            // A full queue means that the user has too many exchanges in flight.
             if users[user].try_send(due).is_err() {
                 shared.skipped_count.fetch_add(1, Ordering::Relaxed);
             }

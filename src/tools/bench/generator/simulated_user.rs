@@ -21,19 +21,19 @@ use crate::util::clock;
 
 /// Timeout for connecting and catching up.
 pub(crate) const HELLO_TIMEOUT: Duration = Duration::from_secs(20);
-/// Maximum rounds in flight per user. Further rounds are skipped and counted.
-pub(crate) const ROUNDS_MAX: usize = 16;
+/// Maximum exchanges in flight per user. Further exchanges are skipped and counted.
+pub(crate) const EXCHANGES_MAX: usize = 16;
 
 pub(crate) struct SimulatedUser {
     pub(crate) number: usize,
     pub(crate) name: String,
     pub(crate) context: Rc<WorkerContext>,
-    /// The intended start time of each round in flight. Shared with the publishing tasks.
+    /// The intended start time of each exchange in flight. Shared with the publishing tasks.
     begun: Rc<RefCell<BTreeMap<u64, Instant>>>,
     next_number: u64,
-    /// The window of each round that has been offered but not confirmed.
+    /// The window of each exchange that has been offered but not confirmed.
     held: BTreeMap<u64, String>,
-    /// Rounds that have been confirmed.
+    /// Exchanges that have been confirmed.
     confirmed: BTreeSet<u64>,
     has_campaign: bool,
 }
@@ -77,8 +77,8 @@ impl SimulatedUser {
         tokio::time::timeout(HELLO_TIMEOUT, attempt).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
     }
 
-    /// Runs until the benchmark ends. `due` yields the intended start times of rounds. In a closed loop, each confirm
-    /// starts the next round.
+    /// Runs until the benchmark ends. `due` yields the intended start times of exchanges. In a closed loop, each
+    /// confirm starts the next exchange.
     pub(crate) async fn run(mut self, socket: Socket, mut due: mpsc::Receiver<Instant>) {
         let mut socket = Some(socket);
         let mut backoff = Backoff::new(FIRST_WAIT, LONGEST_WAIT);
@@ -121,9 +121,9 @@ impl SimulatedUser {
         }
     }
 
-    /// Starts a round by publishing in a separate task.
+    /// Starts an exchange by publishing in a separate task.
     pub(crate) fn begin(&mut self, intended: Instant) {
-        if self.begun.borrow().len() >= ROUNDS_MAX {
+        if self.begun.borrow().len() >= EXCHANGES_MAX {
             self.context.shared.skipped_count.fetch_add(1, Ordering::Relaxed);
             return;
         }

@@ -72,7 +72,7 @@ impl WorkerContext {
         self.shared.is_closed_loop
     }
 
-    /// Returns whether new rounds may still start.
+    /// Returns whether new exchanges may still start.
     pub(crate) fn is_running(&self) -> bool {
         self.directive().until.is_none_or(|until| clock::monotonic() < until)
     }
@@ -88,10 +88,10 @@ impl WorkerContext {
         which(&mut self.tally.borrow_mut()).note(now.saturating_duration_since(from), now.saturating_duration_since(intended));
     }
 
-    /// Records a completed round.
+    /// Records a completed exchange.
     pub(crate) fn confirmed(&self, user: usize, intended: Instant) {
         self.record_latency(intended, |tally| &mut tally.confirmed);
-        self.shared.round_count.fetch_add(1, Ordering::Relaxed);
+        self.shared.exchange_count.fetch_add(1, Ordering::Relaxed);
         self.shared.in_flight_count.fetch_sub(1, Ordering::Relaxed);
         self.shared.served(user, intended);
     }

@@ -26,11 +26,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The current schedule for all workers.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Directive {
-    /// When rounds start.
+    /// When exchanges start.
     pub(crate) begun: Option<Instant>,
     /// When latency measurement starts.
     pub(crate) from: Option<Instant>,
-    /// When new rounds stop.
+    /// When new exchanges stop.
     pub(crate) until: Option<Instant>,
     /// Index of the node that is currently killed.
     pub(crate) dead: Option<usize>,
@@ -47,12 +47,12 @@ pub(crate) struct Shared {
     pub(crate) directive: watch::Sender<Directive>,
     pub(crate) over: watch::Sender<bool>,
     pub(crate) connected_count: AtomicU64,
-    pub(crate) round_count: AtomicU64,
+    pub(crate) exchange_count: AtomicU64,
     /// Users who have been offered the campaign.
     pub(crate) reached_count: AtomicU64,
-    /// Rounds in flight.
+    /// Exchanges in flight.
     pub(crate) in_flight_count: AtomicU64,
-    /// Rounds that were skipped because their user had too many in flight.
+    /// Exchanges that were skipped because their user had too many in flight.
     pub(crate) skipped_count: AtomicU64,
     pub(crate) outage: Mutex<Option<Outage>>,
     pub(crate) slowest: Mutex<Option<Slowest>>,
@@ -60,7 +60,7 @@ pub(crate) struct Shared {
     pub(crate) on_slow_disk: OnceLock<Vec<bool>>,
 }
 
-/// Tracks how long each shard takes to confirm a round that started after `since`, such as the time of a kill.
+/// Tracks how long each shard takes to confirm an exchange that started after `since`, such as the time of a kill.
 #[derive(Debug)]
 pub(crate) struct Outage {
     pub(crate) since: Instant,
@@ -70,7 +70,7 @@ pub(crate) struct Outage {
     pub(crate) took: Vec<(u32, Duration)>,
 }
 
-/// Each user's slowest round among those that started after `since`.
+/// Each user's slowest exchange among those that started after `since`.
 #[derive(Debug)]
 pub(crate) struct Slowest {
     pub(crate) since: Instant,
@@ -89,7 +89,7 @@ impl Shared {
             directive: watch::Sender::new(Directive::default()),
             over: watch::Sender::new(false),
             connected_count: AtomicU64::new(0),
-            round_count: AtomicU64::new(0),
+            exchange_count: AtomicU64::new(0),
             reached_count: AtomicU64::new(0),
             in_flight_count: AtomicU64::new(0),
             skipped_count: AtomicU64::new(0),
@@ -99,7 +99,7 @@ impl Shared {
         }
     }
 
-    /// Records the confirm of a round that was scheduled to start at `intended`.
+    /// Records the confirm of an exchange that was scheduled to start at `intended`.
     pub(crate) fn served(&self, user: usize, intended: Instant) {
         if let Some(slowest) = self.slowest.lock().expect("lock is not poisoned").as_mut()
             && slowest.since <= intended

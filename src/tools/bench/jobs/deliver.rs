@@ -13,7 +13,7 @@ use crate::shard::hash::shard_of;
 use crate::telemetry::names;
 use crate::tools::bench::BenchError;
 use crate::tools::bench::generator::dispatch;
-use crate::tools::bench::generator::simulated_user::{ROUNDS_MAX, SimulatedUser};
+use crate::tools::bench::generator::simulated_user::{EXCHANGES_MAX, SimulatedUser};
 use crate::tools::bench::generator::socket::Socket;
 use crate::tools::bench::generator::worker_context::WorkerContext;
 use crate::tools::bench::generator::workers::{Directive, Shared, WorkerShare, Workers};
@@ -31,7 +31,7 @@ const OPENING_MAX: usize = 64;
 /// Connection attempts per user.
 const ATTEMPTS: usize = 10;
 const RETRY_DELAY: Duration = Duration::from_millis(200);
-/// How long to wait for in-flight rounds at the end.
+/// How long to wait for in-flight exchanges at the end.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -39,11 +39,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 #[derive(Clone, Copy, Debug)]
 struct Plan {
     user_count: usize,
-    /// Interval between rounds on one thread. `None` without a fixed rate.
+    /// Interval between exchanges on one thread. `None` without a fixed rate.
     every: Option<Duration>,
 }
 
-/// Connects all users and starts the rounds.
+/// Connects all users and starts the exchanges.
 pub(crate) async fn begin(nodes: &TargetNodes, options: &Options, show: Show<'_>) -> Result<Workers, BenchError> {
     let every = options.rate.map(|rate| Duration::from_secs_f64(options.thread_count as f64 / rate));
     let plan = Plan { user_count: options.user_count, every };
@@ -55,7 +55,7 @@ pub(crate) async fn begin(nodes: &TargetNodes, options: &Options, show: Show<'_>
     Ok(workers)
 }
 
-/// Stops starting rounds and waits for those in flight. Returns how many did not finish in time.
+/// Stops starting exchanges and waits for those in flight. Returns how many did not finish in time.
 pub(crate) async fn drain(workers: &Workers) -> u64 {
     let until = clock::monotonic();
     workers.shared.directive.send_modify(|directive| directive.until = Some(until));
@@ -78,13 +78,13 @@ pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
     tokio::time::sleep(options.warm_up).await;
     let metrics_before = nodes.metrics().await?;
     let (cpu_before, wakeups_before) = (nodes.cpu_seconds(), nodes.wakeups());
-    let rounds = |workers: &Workers| workers.shared.round_count.load(Ordering::Relaxed);
-    let (rounds_before, from) = (rounds(&workers), clock::monotonic());
+    let exchanges = |workers: &Workers| workers.shared.exchange_count.load(Ordering::Relaxed);
+    let (exchanges_before, from) = (exchanges(&workers), clock::monotonic());
     while clock::monotonic() < from + options.span {
         show(Stage::Count { done: (clock::monotonic() - from).as_secs(), all: options.span.as_secs(), what: "seconds" });
         tokio::time::sleep(POLL_INTERVAL).await;
     }
-    let (done, took) = (rounds(&workers) - rounds_before, clock::monotonic() - from);
+    let (done, took) = (exchanges(&workers) - exchanges_before, clock::monotonic() - from);
     let cpu = nodes.cpu_seconds().zip(cpu_before).map(|(after, before)| after - before);
     let wakeups = nodes.wakeups();
     let metrics = nodes.metrics().await?;
@@ -160,7 +160,7 @@ async fn run_worker(context: Rc<WorkerContext>, share: WorkerShare, plan: Plan) 
     let mut tasks = JoinSet::new();
     let mut senders = Vec::with_capacity(users.len());
     for (user, socket) in users {
-        let (sender, due) = mpsc::channel(ROUNDS_MAX);
+        let (sender, due) = mpsc::channel(EXCHANGES_MAX);
         senders.push(sender);
         tasks.spawn_local(user.run(socket, due));
     }

@@ -54,7 +54,7 @@ pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
     }
     tokio::time::sleep(PAUSE).await;
     let unfinished = deliver::drain(&workers).await;
-    let rounds = workers.shared.round_count.load(Ordering::Relaxed);
+    let exchanges = workers.shared.exchange_count.load(Ordering::Relaxed);
     let skipped = workers.shared.skipped_count.load(Ordering::Relaxed);
     let tally = workers.finish().await?;
 
@@ -76,7 +76,7 @@ pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
             report.add(&format!("slowest_{key}_{word}_ms"), &label, waits.quantile_ms(part));
         }
     }
-    report.add("rounds", "deliveries confirmed", rounds as f64);
+    report.add("rounds", "deliveries confirmed", exchanges as f64);
     report.add("not_begun", "rounds skipped (too many in flight)", skipped as f64);
     report.add("unfinished", "published but never confirmed", unfinished as f64);
     report.add("reconnects", "reconnects", tally.reconnects as f64);
@@ -104,7 +104,7 @@ async fn outage(
     next_confirms(workers, killed_at, (shards, led_count)).await
 }
 
-/// Waits until `count` shards have confirmed a round that started after `since`, and returns how long each took.
+/// Waits until `count` shards have confirmed an exchange that started after `since`, and returns how long each took.
 /// `shards` has the shard of each tracked user.
 async fn next_confirms(workers: &Workers, since: Instant, (shards, count): (Vec<Option<u32>>, usize)) -> Vec<Duration> {
     *workers.shared.outage.lock().expect("lock is not poisoned") = Some(Outage { since, shards, took: Vec::new() });
@@ -130,7 +130,7 @@ async fn restart_and_rebalance(
     let slowest = || workers.shared.slowest.lock().expect("lock is not poisoned");
     *slowest() = Some(Slowest { since: clock::monotonic(), took: vec![Duration::ZERO; shards.len()] });
     nodes.restart(victim).await?;
-    // Include rounds that a leader move delayed, even if they finish later.
+    // Include exchanges that a leader move delayed, even if they finish later.
     let shard_count = shards.iter().collect::<BTreeSet<_>>().len();
     next_confirms(workers, clock::monotonic(), (shards.iter().copied().map(Some).collect(), shard_count)).await;
     let by_user = slowest().take().map(|slowest| slowest.took).unwrap_or_default();

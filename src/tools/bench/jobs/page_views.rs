@@ -87,7 +87,7 @@ pub(crate) async fn measure(nodes: &TargetNodes, options: &Options, pass_count: 
     let workers = Workers::start(shared, options.thread_count, move |context, share| browse(context, share, plan))?;
     // One wait per pass over the users, because each wait has a timeout.
     for pass in 1..=pass_count {
-        workers.reach(((pass * user_count) as u64, "page views"), |shared| &shared.round_count, show).await?;
+        workers.reach(((pass * user_count) as u64, "page views"), |shared| &shared.exchange_count, show).await?;
     }
     let (cpu, disk) = (nodes.cpu_seconds(), nodes.disk_written_bytes());
     let tally = workers.finish().await?;
@@ -114,7 +114,7 @@ async fn browse(context: Rc<WorkerContext>, share: WorkerShare, plan: Plan) -> T
                 if let Err(error) = viewed.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
                     context.tally.borrow_mut().error(format!("page view: {}", error.kind()));
                 }
-                context.shared.round_count.fetch_add(1, Ordering::Relaxed);
+                context.shared.exchange_count.fetch_add(1, Ordering::Relaxed);
             }
         });
     }

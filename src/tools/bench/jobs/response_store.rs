@@ -59,7 +59,7 @@ struct StoreRun<'a> {
     response_count: usize,
     /// Time for compactions to finish and for freed memory to be returned to the system.
     pause: Duration,
-    /// The most anonymous memory seen after any round of answers.
+    /// The most anonymous memory seen after any batch of answers.
     peak_bytes: u64,
     show: Show<'a>,
 }

@@ -50,8 +50,8 @@ pub fn violations(facts: &Facts<'_>) -> (Vec<Violation>, usize) {
             let stamps = stamps.get_or_insert_with(|| stamps_of(facts, delivery));
             let handoff = Move { facts, stamps, key: delivery.key, old: pair[0], new: pair[1] };
             // The order of two offers in the same millisecond is unknown.
-            let is_other_way_round = || pair[0].at == pair[1].at && Move { old: pair[1], new: pair[0], ..handoff }.was_free();
-            if !handoff.was_free() && !is_other_way_round() {
+            let is_reversed = || pair[0].at == pair[1].at && Move { old: pair[1], new: pair[0], ..handoff }.was_free();
+            if !handoff.was_free() && !is_reversed() {
                 found.push(handoff.violation(old, new));
             }
         }

@@ -60,7 +60,7 @@ pub(crate) async fn run(options: &Options, show: Show<'_>) -> Result<Report, Ben
     workers.shared.directive.send_replace(Directive { begun: Some(begun), from: Some(begun), ..Directive::default() });
     let part = (rate * PART_S).ceil() as usize;
     for first in (0..user_count).step_by(part) {
-        workers.reach((user_count.min(first + part) as u64, "events and publishes"), |shared| &shared.round_count, show).await?;
+        workers.reach((user_count.min(first + part) as u64, "events and publishes"), |shared| &shared.exchange_count, show).await?;
     }
     let tally = workers.finish().await?;
 
@@ -116,7 +116,7 @@ impl User {
         let connected = self.connect(opening).await;
         shared.connected_count.fetch_add(1, Ordering::Relaxed);
         let finished = async { self.take_turn(connected?).await }.await;
-        shared.round_count.fetch_add(1, Ordering::Relaxed);
+        shared.exchange_count.fetch_add(1, Ordering::Relaxed);
         let mut socket = match finished {
             Ok(socket) => socket,
             Err(error) => return error,

@@ -1,7 +1,7 @@
 //! Lets the shards of a busy node propose together, so that they share wake-ups, syncs and network writes.
 //!
 //! A shard asks for a ticket before it proposes. With few commands in flight, it gets one immediately. Otherwise it
-//! waits for the node's next round, and its entry grows meanwhile. Rounds only delay proposals, and never reorder them.
+//! waits for the node's next cycle, and its entry grows meanwhile. Cycles only delay proposals, and never reorder them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,12 +12,12 @@ use tokio::time::{sleep, timeout};
 use super::queue::Queue;
 use crate::util::clock;
 
-/// With this many commands in flight, further ones wait for the next round.
+/// With this many commands in flight, further ones wait for the next cycle.
 const BUSY_COMMANDS: usize = 32;
-/// The longest wait for the next round.
-const ROUND_MAX: Duration = Duration::from_millis(30);
-/// A round lasts at most this many times as long as its commits.
-const ROUND_COMMITS_MAX: u32 = 4;
+/// The longest wait for the next cycle.
+const CYCLE_MAX: Duration = Duration::from_millis(30);
+/// A cycle lasts at most this many times as long as its commits.
+const CYCLE_COMMITS_MAX: u32 = 4;
 /// An entry with this many commands gains little by growing further.
 const LARGE_ENTRY_COMMANDS: usize = 64;
 
@@ -38,19 +38,19 @@ impl Drop for Ticket {
     }
 }
 
-/// A handle to the task that starts a node's rounds.
+/// A handle to the task that starts a node's cycles.
 #[derive(Clone)]
-pub struct Rounds {
+pub struct Cycles {
     /// Holds at most one request per shard.
     requests: mpsc::UnboundedSender<Request>,
 }
 
-impl Rounds {
+impl Cycles {
     /// Starts the task, which ends with the last handle.
-    pub fn start() -> Rounds {
+    pub fn start() -> Cycles {
         let (requests, receiver) = mpsc::unbounded_channel();
         tokio::spawn(run(receiver));
-        Rounds { requests }
+        Cycles { requests }
     }
 
     /// Waits until the commands in `queue` may be proposed. Returns `None` if the runtime is stopping.
@@ -71,20 +71,20 @@ async fn run(mut requests: mpsc::UnboundedReceiver<Request>) {
             sender.send(Ticket { in_flight: in_flight.clone(), command_count }).ok();
         }
         if *in_flight.borrow() >= BUSY_COMMANDS {
-            // With a new count, the entry of a stalled shard delays only this round. The timeout is not an error.
-            timeout(ROUND_MAX, gather(std::mem::take(&mut in_flight), &mut requests, &mut waiting)).await.ok();
+            // With a new count, the entry of a stalled shard delays only this cycle. The timeout is not an error.
+            timeout(CYCLE_MAX, gather(std::mem::take(&mut in_flight), &mut requests, &mut waiting)).await.ok();
             waiting.extend(std::iter::from_fn(|| requests.try_recv().ok()));
         }
     }
 }
 
-/// Waits for the round's commits, and then for as long as commands keep arriving. Once none arrive, the senders are
+/// Waits for the cycle's commits, and then for as long as commands keep arriving. Once none arrive, the senders are
 /// probably waiting for their results.
 async fn gather(in_flight: watch::Sender<usize>, requests: &mut mpsc::UnboundedReceiver<Request>, waiting: &mut Vec<Request>) {
     let started = clock::monotonic();
     in_flight.subscribe().wait_for(|count| *count == 0).await.expect("the sender is alive");
     let (commit_time, mut previous_count) = (clock::monotonic() - started, 0);
-    while clock::monotonic() < started + commit_time * ROUND_COMMITS_MAX {
+    while clock::monotonic() < started + commit_time * CYCLE_COMMITS_MAX {
         waiting.extend(std::iter::from_fn(|| requests.try_recv().ok()));
         let count: usize = waiting.iter().map(|(queue, _)| queue.len()).sum();
         if count == previous_count || count >= waiting.len() * LARGE_ENTRY_COMMANDS {
@@ -102,20 +102,20 @@ mod tests {
     use crate::shard::config::Tuning;
 
     /// Returns a ticket for this many commands, unless it takes longer than `limit` in virtual time.
-    async fn join(rounds: &Rounds, command_count: usize, limit: Duration) -> Option<Ticket> {
+    async fn join(cycles: &Cycles, command_count: usize, limit: Duration) -> Option<Ticket> {
         let queue = Arc::new(Queue::new(&Tuning::default()));
         (0..command_count).for_each(|_| queue.push(Command::Advance, Box::new(drop)));
-        timeout(limit, rounds.join(&queue)).await.ok().flatten()
+        timeout(limit, cycles.join(&queue)).await.ok().flatten()
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_a_busy_node_waits_and_a_stalled_shard_delays_one_round() {
-        let (rounds, moment) = (Rounds::start(), Duration::from_millis(1));
-        drop(join(&rounds, BUSY_COMMANDS - 1, moment).await.unwrap());
-        let _first = join(&rounds, 1, moment).await.unwrap();
-        let _stalled = join(&rounds, BUSY_COMMANDS, moment).await.expect("few commands are in flight");
-        assert!(join(&rounds, 1, ROUND_MAX / 2).await.is_none());
-        let _next = join(&rounds, 1, ROUND_MAX).await.expect("the round times out");
-        assert!(join(&rounds, 1, moment).await.is_some());
+    async fn only_a_busy_node_waits_and_a_stalled_shard_delays_one_cycle() {
+        let (cycles, moment) = (Cycles::start(), Duration::from_millis(1));
+        drop(join(&cycles, BUSY_COMMANDS - 1, moment).await.unwrap());
+        let _first = join(&cycles, 1, moment).await.unwrap();
+        let _stalled = join(&cycles, BUSY_COMMANDS, moment).await.expect("few commands are in flight");
+        assert!(join(&cycles, 1, CYCLE_MAX / 2).await.is_none());
+        let _next = join(&cycles, 1, CYCLE_MAX).await.expect("the cycle times out");
+        assert!(join(&cycles, 1, moment).await.is_some());
     }
 }
