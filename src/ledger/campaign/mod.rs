@@ -235,7 +235,7 @@ impl Campaign {
         if spec.has_same_content(self.spec()) { self.content_revision } else { self.revision + 1 }
     }
 
-    fn has_reached_goal(&self) -> bool {
+    fn has_reached_quota(&self) -> bool {
         matches!(self.ended, Some(CampaignEnd::Reached(_)))
     }
 
@@ -413,7 +413,7 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
             }
         }
         // Allow resuming a campaign that reached its count while paused, so that open deliveries can finish.
-        Change::Pause(false) if before.is_paused && before.has_reached_goal() && moment.version.resumes_stopped_campaign() => {
+        Change::Pause(false) if before.is_paused && before.has_reached_quota() && moment.version.resumes_stopped_campaign() => {
             Campaign { is_paused: false, ..next }
         }
         Change::Pause(_) if before.state(at) == CampaignState::Ended => return CampaignReply::Ended,

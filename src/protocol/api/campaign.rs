@@ -61,7 +61,7 @@ const KEYS_MAX: usize = 16;
 const VALUES_MAX: usize = 100;
 const TAG_VALUES_MAX_BYTES: usize = 2 * 1024;
 /// The allowed range of a `stop_after` count.
-const GOAL: RangeInclusive<i64> = 1..=9_007_199_254_740_991;
+const QUOTA: RangeInclusive<i64> = 1..=9_007_199_254_740_991;
 
 /// Parses the body of a PUT, with warnings about likely mistakes.
 ///
@@ -115,7 +115,7 @@ pub(crate) fn read_with_schemes(body: &[u8], id: &EngagementId, link_schemes: &[
         // offered, and would not follow edits to that time. 0 means immediately.
         starts_at: starts_at.max(not_before.filter(|at| at.0 > 0)),
         ends_at,
-        stop_after: fields.raw("stop_after").filter(|goals| goals.get() != "null").map_or(Ok(Vec::new()), goals)?,
+        stop_after: fields.raw("stop_after").filter(|quotas| quotas.get() != "null").map_or(Ok(Vec::new()), quotas)?,
         again: fields.flag("again")?,
         options,
     };
@@ -222,15 +222,15 @@ fn word(value: &Value) -> Option<String> {
     }
 }
 
-fn goals(goals: &RawValue) -> Result<Vec<(Reached, u64)>, BodyError> {
+fn quotas(quotas: &RawValue) -> Result<Vec<(Reached, u64)>, BodyError> {
     const NAMES: &[&str] = &["offered", "shown", "completed", "dismissed"];
-    let fields = Fields::read(goals.get().as_bytes(), NAMES).map_err(|error| error.under("stop_after"))?;
-    let mut goals = Vec::new();
+    let fields = Fields::read(quotas.get().as_bytes(), NAMES).map_err(|error| error.under("stop_after"))?;
+    let mut quotas = Vec::new();
     for (name, what) in Reached::ALL {
-        let count = fields.integer(name, GOAL).map_err(|error| error.under("stop_after"))?;
-        goals.extend(count.map(|count| (what, count.cast_unsigned())));
+        let count = fields.integer(name, QUOTA).map_err(|error| error.under("stop_after"))?;
+        quotas.extend(count.map(|count| (what, count.cast_unsigned())));
     }
-    Ok(goals)
+    Ok(quotas)
 }
 
 /// Parses the body of a PATCH, which pauses, resumes or ends a campaign.

@@ -332,8 +332,8 @@ impl Campaigns {
         let (editions, now) = (editions(home), clock::monotonic());
         let is_agreed =
             agreed.as_ref().is_some_and(|(known, at)| *known == editions && now.saturating_duration_since(*at) < COMPARE_INTERVAL);
-        let has_goal = home.iter().any(|view| view.campaign.ended.is_none() && !view.campaign.spec().stop_after.is_empty());
-        if is_agreed && !has_goal {
+        let has_quota = home.iter().any(|view| view.campaign.ended.is_none() && !view.campaign.spec().stop_after.is_empty());
+        if is_agreed && !has_quota {
             return;
         }
         let shards: Vec<ShardId> = self.other_shards().collect();

@@ -181,11 +181,11 @@ proptest! {
     ) {
         let (from, to): (Vec<_>, Vec<_>) = (from.into_iter().collect(), to.into_iter().collect());
         let mut group = Model::of(&from, from[leader % from.len()]);
-        let goal = desired(&to, to[preferred % to.len()]);
-        group.settle(&goal, &live(&[1, 2, 3, 4, 5, 6]));
-        prop_assert!(same(&group.members.voters, &goal.voters));
+        let placement = desired(&to, to[preferred % to.len()]);
+        group.settle(&placement, &live(&[1, 2, 3, 4, 5, 6]));
+        prop_assert!(same(&group.members.voters, &placement.voters));
         prop_assert!(group.members.learners.is_empty());
-        prop_assert_eq!(Some(group.leader), goal.leader);
+        prop_assert_eq!(Some(group.leader), placement.leader);
     }
 }
 

@@ -136,8 +136,8 @@ pub(super) fn percent(hundredths: u16) -> Option<Number> {
 
 pub(super) fn stop_after(spec: &CampaignSpec) -> Option<BTreeMap<&'static str, u64>> {
     let word_of = |what: Reached| Reached::ALL.iter().find(|(_, known)| *known == what).map(|(word, _)| *word);
-    let goals: BTreeMap<&str, u64> = spec.stop_after.iter().filter_map(|(what, count)| Some((word_of(*what)?, *count))).collect();
-    (!goals.is_empty()).then_some(goals)
+    let quotas: BTreeMap<&str, u64> = spec.stop_after.iter().filter_map(|(what, count)| Some((word_of(*what)?, *count))).collect();
+    (!quotas.is_empty()).then_some(quotas)
 }
 
 fn kind_of(engagement: &Engagement) -> Option<String> {

@@ -51,7 +51,7 @@ pub struct Definition {
     #[schema(value_type = Option<i64>, minimum = 978_307_200_000_i64, maximum = 253_402_300_799_999_i64)]
     ends_at: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<schemas::Goals>)]
+    #[schema(value_type = Option<schemas::Quotas>)]
     stop_after: Option<BTreeMap<&'static str, u64>>,
     /// Whether to offer the campaign again to users who have settled it.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -131,7 +131,8 @@ pub struct CampaignTest {
 /// The campaign is not offered to new users once any of these counts is reached.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Goals {
+#[schema(as = Goals)]
+pub struct Quotas {
     #[schema(minimum = 1)]
     offered: Option<i64>,
     #[schema(minimum = 1)]
@@ -476,3 +477,7 @@ pub struct OutcomeEvent {
     #[schema(schema_with = enums::json_text, required = true)]
     data: String,
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use Quotas as Goals;
