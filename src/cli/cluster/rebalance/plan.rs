@@ -124,8 +124,8 @@ mod tests {
         Distribution { counts, tolerance_percent: 10 }
     }
 
-    /// Runs passes until the nodes are balanced (`Ok`) or the rebalance stalls (`Err`), and returns the number of closed
-    /// connections. `route` maps a client's previous node and the current counts to its next node.
+    /// Runs passes until the nodes are balanced (`Ok`) or the rebalance stalls (`Err`), and returns the number of
+    /// closed connections. `route` maps a client's previous node and the current counts to its next node.
     fn rebalance(start: &[u64], mut route: impl FnMut(usize, &[u64]) -> usize) -> Result<u64, u64> {
         let (mut counts, mut closed) = (start.to_vec(), 0);
         let mut detector = StallDetector::new(distribution(&counts));
