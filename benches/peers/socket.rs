@@ -118,7 +118,7 @@ impl Socket {
                 }
                 Frame::Ping(payload) => frames::write_pong(&mut pongs, payload),
                 Frame::Close(code) => return Err(protocol_error(format!("the server closed the connection with {code:?}"))),
-                Frame::Other => {}
+                Frame::Bytes(_) | Frame::Other => {}
             }
             at += length;
         }

@@ -13,6 +13,8 @@ const FRAME_MAX_BYTES: u64 = 16 * 1024 * 1024;
 pub enum Frame<'a> {
     /// A text message.
     Text(&'a str),
+    /// A binary message. Only other servers send these.
+    Bytes(&'a [u8]),
     /// A ping, which needs a pong with the same payload.
     Ping(&'a [u8]),
     /// A Close frame with its code.
@@ -45,6 +47,7 @@ pub fn first(bytes: &[u8]) -> io::Result<Option<(Frame<'_>, usize)>> {
     let Some(payload) = bytes.get(head..end) else { return Ok(None) };
     let frame = match kind & 0x0f {
         1 => Frame::Text(std::str::from_utf8(payload).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?),
+        2 => Frame::Bytes(payload),
         8 => Frame::Close(payload.get(..2).map(|code| u16::from_be_bytes([code[0], code[1]]))),
         9 => Frame::Ping(payload),
         _ => Frame::Other,
@@ -55,6 +58,11 @@ pub fn first(bytes: &[u8]) -> io::Result<Option<(Frame<'_>, usize)>> {
 /// Writes a text frame.
 pub fn write_text(out: &mut Vec<u8>, text: &str) {
     write(out, 0x81, text.as_bytes());
+}
+
+/// Writes a binary frame.
+pub fn write_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
+    write(out, 0x82, bytes);
 }
 
 /// Writes a pong frame.

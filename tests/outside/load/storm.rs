@@ -9,7 +9,7 @@ use std::time::Duration;
 use engage::tools::history::record::Fault;
 use engage::util::clock;
 
-use crate::load::{Behaviour, Load, Size, Timing};
+use crate::load::{Load, Size, Timing};
 use crate::publisher::Publisher;
 use crate::recovery::Recovery;
 use crate::support::cluster::{Cluster, Plan};
