@@ -72,7 +72,9 @@ impl Ledger {
         if version.keeps_past_outcomes_hidden() && version_before.hides_past_outcomes() {
             self.outcomes.history_since = self.now;
         }
-        if !version_before.limits_targeting_data() && self.campaigns.changes() > 0 {
+        let frees_more =
+            !version_before.limits_targeting_data() || version.frees_campaign_records() && !version_before.frees_campaign_records();
+        if frees_more && self.campaigns.changes() > 0 {
             self.schedule_cleanup();
         }
         // The new rules may select other users, and may withdraw offers.

@@ -1,23 +1,31 @@
-//! Frees the leftovers of withdrawn campaigns: event counts, listings, and records of deliveries that were never offered.
-//! Assignments and remembered results stay until their campaign is deleted.
+//! Frees what withdrawn campaigns leave behind in each user's state.
+//!
+//! | The campaign is | The scan frees |
+//! |---|---|
+//! | Ended | Event counts, listings, and records of deliveries that were never offered |
+//! | Archived or deleted | Also all other records, assignments and remembered results |
 //!
 //! The sweep skips cold users, who own most of this data. A separate, slower scan therefore visits all users after a
-//! campaign is ended or deleted.
+//! campaign is withdrawn.
 
 use serde::{Deserialize, Serialize};
 
 use super::registry::Campaigns;
+use crate::ledger::capacity::Capacity;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::version::Version;
 use crate::ledger::user::context::Context;
 use crate::ledger::user::settled::Settled;
 use crate::ledger::user::state::User;
 
-/// The wait before a scan. It lets the sweep withdraw open deliveries first, and several deletions share one scan.
-const START_DELAY: Millis = Millis(60_000);
-/// The interval between steps. With the limits below, a million users with leftovers take about 13 minutes.
+/// The wait before a scan. Acks that are in flight are still confirmed, and several deletions share one scan.
+const START_DELAY: Millis = Millis(10_000);
+/// The wait under the rule versions that leave open deliveries to the sweep.
+const SWEEP_FIRST_DELAY: Millis = Millis(60_000);
+/// The interval between steps. With the limits below, a shard frees up to 1,280 users per second.
 const STEP_INTERVAL: Millis = Millis(100);
 /// Maximum number of users and records that one step examines.
 const EXAMINED_MAX: usize = 1_024;
@@ -37,10 +45,13 @@ pub(crate) struct Cleanup {
 impl Ledger {
     /// Schedules a scan, or a repeat of the running one.
     pub(crate) fn schedule_cleanup(&mut self) {
+        let version = self.settings.version;
+        let next_at = self.now.plus(if version.frees_campaign_records() { START_DELAY } else { SWEEP_FIRST_DELAY });
         match &mut self.cleanup {
-            _ if !self.settings.version.limits_targeting_data() => {}
+            _ if !version.limits_targeting_data() => {}
+            Some(cleanup) if cleanup.after.is_none() && version.frees_campaign_records() => cleanup.next_at = cleanup.next_at.min(next_at),
             Some(cleanup) => cleanup.is_repeated = cleanup.after.is_some(),
-            None => self.cleanup = Some(Cleanup { after: None, is_repeated: false, next_at: self.now.plus(START_DELAY) }),
+            None => self.cleanup = Some(Cleanup { after: None, is_repeated: false, next_at }),
         }
     }
 
@@ -51,13 +62,17 @@ impl Ledger {
         for stored in self.users.iter_after(cleanup.after.as_ref()) {
             let user = stored.user(self.settings.window_carry);
             examined += 1 + user.settled.len() + user.listings_count();
-            if user.has_leftovers(&self.campaigns) {
+            if user.has_leftovers(&self.campaigns, self.settings.version) {
                 found.push(stored.id().clone());
             }
             if found.len() >= CHANGED_MAX || examined >= EXAMINED_MAX {
                 after = Some(stored.id().clone());
                 break;
             }
+        }
+        // Users whose deliveries or event counts did not fit are evaluated again.
+        if !found.is_empty() && self.capacity() >= Capacity::DeliveriesOnly && self.settings.version.frees_campaign_records() {
+            self.campaigns.start_sweep();
         }
         for id in &found {
             self.load(id);
@@ -73,29 +88,45 @@ impl Ledger {
 }
 
 impl User {
-    fn has_leftovers(&self, campaigns: &Campaigns) -> bool {
+    fn has_leftovers(&self, campaigns: &Campaigns, version: Version) -> bool {
         let mut counts = self.targeting().into_iter().flat_map(|targeting| &targeting.progress);
         let mut listings = self.profile.iter().flat_map(|profile| &profile.listed);
+        let mut open = self.replay.iter().filter_map(|delivery| delivery.content.campaign());
         counts.any(|progress| campaigns.is_gone(&progress.campaign, progress.campaign_number))
             || listings.any(|listing| campaigns.is_gone(&listing.id, listing.campaign_number))
-            || self.participations.iter().any(|own| campaigns.is_deleted(own.campaign_number))
-            || self.settled.iter().any(|record| is_leftover(&record, campaigns))
+            || self.participations.iter().any(|own| campaigns.frees_user_state(own.campaign_number))
+            || self.settled.iter().any(|record| is_leftover(&record, campaigns, version))
+            || version.frees_campaign_records() && open.any(|number| campaigns.frees_user_state(number))
     }
 
-    /// Frees the user's leftovers. The records of offered deliveries stay, because they confirm late acks.
+    /// Frees the user's leftovers.
     pub(crate) fn free_leftovers(&mut self, context: &mut Context<'_>) {
+        let version = context.settings.version;
+        if version.frees_campaign_records() {
+            // A merge may just have brought an open delivery.
+            self.apply_campaign_changes(context);
+        }
         if let Some(profile) = &mut self.profile {
             profile.listed.retain(|listing| !context.campaigns.is_gone(&listing.id, listing.campaign_number));
             if let Some(targeting) = &mut profile.targeting {
                 targeting.progress.retain(|progress| !context.campaigns.is_gone(&progress.campaign, progress.campaign_number));
             }
         }
-        self.participations = self.participations.iter().filter(|own| !context.campaigns.is_deleted(own.campaign_number)).collect();
-        let records: Vec<Settled> = self.settled.iter().filter(|record| is_leftover(record, context.campaigns)).collect();
-        records.iter().for_each(|record| self.remove_record(context, record));
+        self.participations = self.participations.iter().filter(|own| !context.campaigns.frees_user_state(own.campaign_number)).collect();
+        let records: Vec<Settled> = self.settled.iter().filter(|record| is_leftover(record, context.campaigns, version)).collect();
+        for record in &records {
+            self.remove_record(context, record);
+            if version.frees_campaign_records() {
+                self.drop_unused_aliases(&record.id);
+            }
+        }
     }
 }
 
-fn is_leftover(record: &Settled, campaigns: &Campaigns) -> bool {
-    record.campaign_delivery.is_some_and(|past| !past.was_offered && !past.was_seen && campaigns.is_gone(&record.id, past.campaign_number))
+/// An ended campaign keeps the records of offered deliveries, which confirm late acks and serve follow-ups.
+fn is_leftover(record: &Settled, campaigns: &Campaigns, version: Version) -> bool {
+    record.campaign_delivery.is_some_and(|past| {
+        let is_unused = !past.was_offered && !past.was_seen && campaigns.is_gone(&record.id, past.campaign_number);
+        is_unused || version.frees_campaign_records() && campaigns.frees_user_state(past.campaign_number)
+    })
 }

@@ -3,7 +3,7 @@
 //! They are ordinary deliveries that are created when a campaign reaches the user, updated in place when it is edited,
 //! and withdrawn when it is withdrawn.
 
-use super::registry::{Campaigns, Due, Listable};
+use super::registry::{Campaigns, Due, KNOWN_MAX, Listable};
 use crate::ledger::model::effect::{Action, PersonalValues};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::limits::Settings;
@@ -20,8 +20,11 @@ use crate::ledger::user::settled::{CampaignDelivery, Settled};
 use crate::ledger::user::spread::Spread;
 use crate::ledger::user::state::User;
 
-/// Maximum number of campaigns that list one user.
-const LISTINGS_MAX: usize = 256;
+/// Returns the maximum number of campaigns that list one user. A campaign that ended by time or quota keeps its list,
+/// because an edit can reopen it.
+fn listings_max(version: Version) -> usize {
+    if version.exempts_ended_campaigns() { KNOWN_MAX } else { 256 }
+}
 
 impl User {
     /// Applies campaign edits and withdrawals to the user's listings and open deliveries.
@@ -248,7 +251,7 @@ impl User {
         if profile.is_listed(campaign_number) {
             return ListReply::Duplicate;
         }
-        if profile.listed.len() >= LISTINGS_MAX {
+        if profile.listed.len() >= listings_max(context.settings.version) {
             return ListReply::Full;
         }
         profile.listed.push(Listing { id: id.clone(), campaign_number, is_waiting });
@@ -264,7 +267,7 @@ impl User {
     pub fn receive_listing(&mut self, context: &mut Context<'_>, Listing { id, campaign_number, is_waiting }: Listing) {
         let has_received = self.has_received(context.campaigns, (context.at, context.settings.version), &id);
         let profile = self.profile.get_or_insert_default();
-        let is_new = !profile.is_listed(campaign_number) && profile.listed.len() < LISTINGS_MAX;
+        let is_new = !profile.is_listed(campaign_number) && profile.listed.len() < listings_max(context.settings.version);
         let still_waits = is_waiting && is_new && !has_received;
         if is_waiting && !still_waits {
             context.campaigns.count_of(&id, campaign_number, |totals| totals.moved(State::Queued, State::Withdrawn));

@@ -163,10 +163,10 @@ impl Campaign {
     }
 
     /// Returns the goal from the launch until `within` after the campaign's end.
-    pub(super) fn active_goal(&self, at: LedgerTime) -> Option<&Goal> {
+    pub(crate) fn active_goal(&self, at: LedgerTime) -> Option<&Goal> {
         let goal = self.spec().options.goal.as_ref().filter(|_| !self.spec().options.is_draft)?;
         let ended_at = match self.ended {
-            Some(CampaignEnd::Deleted(_)) => return None,
+            Some(CampaignEnd::Deleted(_) | CampaignEnd::Archived { .. }) => return None,
             Some(CampaignEnd::Reached(ended_at) | CampaignEnd::Stopped(ended_at)) => Some(ended_at),
             None => self.spec().ends_at,
         };
@@ -179,9 +179,10 @@ impl Campaigns {
         arm.and_then(|_| self.get(campaign)?.variant(arm)).map(|variant| variant.id.clone())
     }
 
-    /// Adds an assignment to the counters if `sign` is 1, or subtracts it if `sign` is -1.
+    /// Adds an assignment to the counters if `sign` is 1, or subtracts it if `sign` is -1. The counters of an archived
+    /// campaign are final.
     pub(super) fn count_assignment(&mut self, number: u64, assignment: Assignment, sign: i64, at: LedgerTime) {
-        let Some(campaign) = self.by_number(number) else { return };
+        let Some(campaign) = self.by_number(number).filter(|campaign| campaign.archived_at().is_none()) else { return };
         let matures_at = campaign.spec().options.goal.as_ref().map(|goal| goal.matures_at(assignment.at));
         let Counters { all, recent } = Arc::make_mut(self.experiments.entry(number).or_default());
         while let Some(matured) = recent.first_entry().filter(|bucket| *bucket.key() <= at) {
@@ -198,6 +199,8 @@ impl Campaigns {
     /// Returns the counts of each arm as of `at`. A campaign without variants has one arm.
     pub fn arm_counts(&self, number: u64, at: LedgerTime) -> Vec<ArmCounts> {
         let arm_count = self.by_number(number).map_or(0, |campaign| campaign.spec().options.variants.len().max(1));
+        // Users who can no longer convert must not mature.
+        let at = self.by_number(number).and_then(|campaign| campaign.archived_at()).unwrap_or(at);
         let counters = self.experiments.get(&number).cloned().unwrap_or_default();
         let counts = |(index, &Tally { assigned, shown, converted }): (usize, &Tally)| {
             let recent = || counters.recent.range(at.plus(Millis(1))..).map(|(_, arms)| arms[index]);

@@ -133,6 +133,7 @@ impl Inquiry<'_> {
                 (Cause::Scheduled, format!("the campaign starts in {}", self.until(campaign.spec().starts_at?)).into())
             }
             (CampaignState::Ended, Some(CampaignEnd::Reached(_))) => (Cause::Ended, "the campaign has reached its quota".into()),
+            (CampaignState::Ended, Some(CampaignEnd::Archived { .. })) => (Cause::Ended, "the campaign is archived".into()),
             (CampaignState::Ended, _) => (Cause::Ended, "the campaign has ended".into()),
         })
     }

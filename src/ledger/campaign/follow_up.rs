@@ -65,6 +65,12 @@ impl Audience {
 }
 
 impl Campaign {
+    /// Returns whether this campaign has not ended by `at`, and its audience tests the history of another campaign.
+    #[must_use]
+    pub fn depends_on(&self, other: &EngagementId, at: LedgerTime) -> bool {
+        self.id() != other && self.state(at) != CampaignState::Ended && self.spec().audience.followed().contains(other)
+    }
+
     /// Returns the questions that `remember` names, once for each payload.
     pub(super) fn remembered_questions(&self) -> Vec<Question> {
         let ids = &self.spec().options.remember;
@@ -90,7 +96,7 @@ impl User {
     }
 
     fn store_result(&mut self, campaigns: &Campaigns, record: &Settled, answers: Vec<(String, Value)>) {
-        if let Some(campaign) = campaigns.get(&record.id).filter(|campaign| !campaign.is_taken_back()) {
+        if let Some(campaign) = campaigns.get(&record.id).filter(|campaign| campaign.keeps_user_state()) {
             let result = CampaignResult::of(record, campaign).map(|result| CampaignResult { answers, ..result });
             self.participations.update(campaign.number, |own| own.add_result(result));
         }
@@ -111,7 +117,7 @@ impl User {
             return;
         }
         let subject = self.subject(context);
-        let follow_ups = context.campaigns.iter().filter(|campaign| !campaign.spec().audience.followed().is_empty());
+        let follow_ups = context.campaigns.active().filter(|campaign| !campaign.spec().audience.followed().is_empty());
         let running = follow_ups.filter(|campaign| campaign.state(context.at) == CampaignState::Running);
         if let Some(at) = running.filter_map(|campaign| subject.next_audience_change(campaign)).min() {
             self.evaluate_campaigns_at(at);

@@ -6,10 +6,12 @@
 //! `selection` decides which users a campaign reaches, and [`explain`] puts that decision into words.
 //! `eligibility` applies it again until a delivery is shown, and [`sample`] counts an audience.
 //! `cleanup` frees the data that a withdrawn campaign leaves behind, and [`revisions`] keeps the history of edits.
+//! [`catalog`] lists the stored campaigns.
 //! [`experiment`] and `assignment` split users into variants, and [`follow_up`] lets an audience test earlier results.
 //! `participation` stores a user's data for both.
 
 pub mod registry;
+pub mod catalog;
 pub(super) mod cleanup;
 pub(super) mod collection;
 pub(super) mod deliveries;
@@ -164,6 +166,8 @@ pub enum CampaignEnd {
     Reached(LedgerTime),
     /// The publisher ended it. Its open deliveries are withdrawn, and its results are kept.
     Stopped(LedgerTime),
+    /// It was archived at `at`. Its results are final, and the ledger frees what it holds for each user.
+    Archived { ended_at: LedgerTime, has_reached_quota: bool, at: LedgerTime },
 }
 
 /// The lifecycle state of a campaign.
@@ -196,10 +200,33 @@ impl Campaign {
         matches!(self.ended, Some(CampaignEnd::Deleted(_)))
     }
 
-    /// Returns whether the publisher ended or deleted the campaign. Both withdraw its deliveries and are final.
+    /// Returns when the campaign was archived, unless it was deleted since.
+    #[must_use]
+    pub fn archived_at(&self) -> Option<LedgerTime> {
+        if let Some(CampaignEnd::Archived { at, .. }) = self.ended { Some(at) } else { None }
+    }
+
+    /// Returns whether the ledger keeps each user's part in the campaign, which it does until a deletion or archiving.
+    #[must_use]
+    pub fn keeps_user_state(&self) -> bool {
+        !matches!(self.ended, Some(CampaignEnd::Deleted(_) | CampaignEnd::Archived { .. }))
+    }
+
+    /// Returns when the campaign ended, or `None` if it has not ended by `at`.
+    #[must_use]
+    pub fn ended_at(&self, at: LedgerTime) -> Option<LedgerTime> {
+        let scheduled = self.spec().ends_at.filter(|ends_at| *ends_at <= at && !self.spec().options.is_draft);
+        let early = self.ended.map(|end| match end {
+            CampaignEnd::Deleted(at) | CampaignEnd::Reached(at) | CampaignEnd::Stopped(at) => at,
+            CampaignEnd::Archived { ended_at, .. } => ended_at,
+        });
+        scheduled.into_iter().chain(early).min()
+    }
+
+    /// Returns whether the campaign was ended, archived or deleted. These withdraw its deliveries and are final.
     #[must_use]
     pub fn is_withdrawn(&self) -> bool {
-        matches!(self.ended, Some(CampaignEnd::Deleted(_) | CampaignEnd::Stopped(_)))
+        matches!(self.ended, Some(CampaignEnd::Deleted(_) | CampaignEnd::Stopped(_) | CampaignEnd::Archived { .. }))
     }
 
     /// Returns whether the engagement expects input: it waits for the user to finish it, and it is not a tour.
@@ -226,8 +253,11 @@ impl Campaign {
     /// Returns the lowest rule version that can decode the campaign.
     #[must_use]
     pub fn version(&self) -> Version {
-        let is_stopped = matches!(self.ended, Some(CampaignEnd::Stopped(_)));
-        self.spec().version().max(if is_stopped { Version::RESPONSE_STORE } else { Version::RELEASED })
+        self.spec().version().max(match self.ended {
+            None | Some(CampaignEnd::Deleted(_) | CampaignEnd::Reached(_)) => Version::RELEASED,
+            Some(CampaignEnd::Stopped(_)) => Version::RESPONSE_STORE,
+            Some(CampaignEnd::Archived { .. }) => Version::ARCHIVES,
+        })
     }
 
     /// Returns the `content_revision` that an edit to `spec` results in.
@@ -285,6 +315,11 @@ pub enum Change {
     Replace(Box<CampaignSpec>),
     /// A `Put` or `Replace` with an author and a precondition.
     Edit(Box<Edit>),
+    /// Ends the campaign permanently, keeps its results and frees each user's part in it.
+    Archive {
+        /// If set, the change is ignored unless the campaign still has this number and edition.
+        if_unchanged: Option<(u64, u64)>,
+    },
 }
 
 /// The result of a [`Change`].
@@ -314,6 +349,8 @@ pub enum CampaignReply {
     PreconditionFailed,
     /// The campaign has reached a limit on its layouts, under rule version 8.
     TooManyLayouts,
+    /// The campaign cannot be archived, because the audience of an unfinished campaign names it.
+    InUse,
 }
 
 /// A field that cannot change after the campaign's first offer or assignment.
@@ -377,7 +414,7 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
             }));
         }
         (None, Change::TakeBack) => return before.map_or(CampaignReply::Unknown, |deleted| CampaignReply::Same(Arc::clone(deleted))),
-        (None, Change::Pause(_) | Change::Reached { .. } | Change::End) => {
+        (None, Change::Pause(_) | Change::Reached { .. } | Change::End | Change::Archive { .. }) => {
             return if before.is_some() { CampaignReply::Ended } else { CampaignReply::Unknown };
         }
     };
@@ -421,6 +458,13 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
         Change::Pause(is_paused) => Campaign { is_paused, ..next },
         Change::End if before.is_withdrawn() => return CampaignReply::Same(Arc::clone(before)),
         Change::End => Campaign { ended: Some(CampaignEnd::Stopped(at)), ..next },
+        Change::Archive { if_unchanged } => {
+            if before.archived_at().is_some() || if_unchanged.is_some_and(|seen| seen != (before.number, before.edition)) {
+                return CampaignReply::Same(Arc::clone(before));
+            }
+            let ended_at = before.ended_at(at).unwrap_or(at);
+            Campaign { ended: Some(CampaignEnd::Archived { ended_at, has_reached_quota: before.has_reached_quota(), at }), ..next }
+        }
         Change::TakeBack => Campaign { ended: Some(CampaignEnd::Deleted(at)), ..next },
         Change::Reached { number, revision } => {
             if (number, revision) != (before.number, before.revision) || before.ended.is_some() {

@@ -1,5 +1,5 @@
 //! A user's assignments and remembered results. They are stored apart from deliveries and records, and are kept until
-//! their campaign is deleted.
+//! their campaign is deleted or archived.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 

@@ -34,8 +34,10 @@ const SWEEP_INTERVAL: Millis = Millis(60);
 const CLOCK_SKEW_MAX: Millis = Millis(3_600_000);
 /// Maximum number of stored campaigns, including ended and deleted ones.
 pub const KNOWN_MAX: usize = 1_024;
-/// Maximum sum of `CampaignSpec::targeting_bytes` over the stored campaigns, so that their list fits into one message.
+/// Maximum size of the conditions and names in use, so that the list of triggers fits into one message.
 pub const TARGETING_MAX_BYTES: usize = 1024 * 1024;
+/// Maximum number of campaigns that a shard remembers as not received yet.
+const SKIPPED_MAX: usize = 256;
 /// A longer payload `kind` is left out of listings.
 const KIND_MAX_BYTES: usize = 32;
 
@@ -47,15 +49,22 @@ pub(crate) struct Campaigns {
     pub collection: Collection,
     /// The counters of experiments, by campaign number.
     pub experiments: BTreeMap<u64, Arc<Counters>>,
+    /// The numbers of the campaigns that have not reached this shard although a later one has.
+    pub skipped: BTreeSet<u64>,
+    /// Derived: the campaigns that can still reach a user or count an event, in the order of their IDs. Each user's
+    /// command examines only these, however many campaigns have ended.
+    active: Arc<[Arc<Campaign>]>,
+    /// Derived: the earliest start time that has not been processed.
+    next_start: Option<LedgerTime>,
     /// Derived: the ID of each campaign number.
     ids: Arc<BTreeMap<u64, EngagementId>>,
     /// Derived: the campaigns that a follow-up names, unless the follow-up is withdrawn.
     pub(super) followed: BTreeSet<EngagementId>,
     /// The numbers of the campaigns that the current command removed. Empty between commands.
     removed: Vec<u64>,
-    /// Whether the current command ended or deleted a campaign. False between commands.
+    /// Whether the current command ended, archived or deleted a campaign. False between commands.
     has_withdrawn: bool,
-    /// Derived: the creation time of the oldest campaign, if any.
+    /// Derived: the creation time of the oldest campaign that is not archived.
     exist_since: Option<LedgerTime>,
 }
 
@@ -157,11 +166,15 @@ impl Campaigns {
             return CampaignReply::Full;
         }
         if let CampaignReply::Created(campaign) | CampaignReply::Changed(campaign) = &reply
-            && campaign.spec().targeting_bytes() > 0
-            && self.iter().filter(|other| other.id() != id).chain([campaign]).map(|any| any.spec().targeting_bytes()).sum::<usize>()
-                > TARGETING_MAX_BYTES
+            && self.exceeds_targeting_limit(campaign, moment)
         {
             return CampaignReply::TooLarge;
+        }
+        if let CampaignReply::Changed(campaign) = &reply
+            && campaign.archived_at().is_some()
+            && self.active().any(|other| other.depends_on(id, at))
+        {
+            return CampaignReply::InUse;
         }
         match &reply {
             CampaignReply::Created(campaign) => {
@@ -174,6 +187,18 @@ impl Campaigns {
             _ => {}
         }
         reply
+    }
+
+    /// Returns whether the conditions in use would be too large with this version of a campaign.
+    fn exceeds_targeting_limit(&self, campaign: &Arc<Campaign>, Moment { at, version, .. }: Moment) -> bool {
+        let is_exempt = |campaign: &Campaign| version.exempts_ended_campaigns() && campaign.state(at) == CampaignState::Ended;
+        let bytes = |campaign: &Arc<Campaign>| match is_exempt(campaign) {
+            // A goal still takes events after the end.
+            true => campaign.active_goal(at).and_then(|goal| goal.condition.as_ref()).map_or(0, |condition| condition.text().len()),
+            false => campaign.spec().targeting_bytes(),
+        };
+        let others = self.iter().filter(|other| other.id() != campaign.id());
+        !is_exempt(campaign) && bytes(campaign) > 0 && others.chain([campaign]).map(bytes).sum::<usize>() > TARGETING_MAX_BYTES
     }
 
     fn running_count(&self, at: LedgerTime) -> usize {
@@ -199,6 +224,9 @@ impl Campaigns {
 
     /// Stores a campaign, unless the same or a newer edition is already stored.
     pub fn upsert(&mut self, campaign: Arc<Campaign>, moment: Moment) {
+        if moment.version.frees_campaign_records() {
+            self.record_arrival(campaign.number);
+        }
         self.meta.last_campaign_number = self.meta.last_campaign_number.max(campaign.number);
         let known = self.by_id.get_mut(campaign.id());
         let rank = |campaign: &Campaign| (campaign.number, campaign.edition);
@@ -214,11 +242,21 @@ impl Campaigns {
                 let has_started = has_started(&campaign, moment.at);
                 let snapshot = CampaignSnapshot { campaign, round_boundary: moment.last_window, totals, has_started };
                 self.remove(&id);
+                // A merge may have brought its records before the campaign itself arrived.
+                self.has_withdrawn |= moment.version.frees_campaign_records() && !snapshot.campaign.keeps_user_state();
                 self.insert(snapshot);
             }
         }
         self.recompute_derived();
         self.start_sweep();
+    }
+
+    fn record_arrival(&mut self, number: u64) {
+        self.skipped.remove(&number);
+        self.skipped.extend((self.meta.last_campaign_number + 1..number).rev().take(SKIPPED_MAX));
+        while self.skipped.len() > SKIPPED_MAX {
+            self.skipped.pop_first();
+        }
     }
 
     /// Removes a campaign if it still has this number.
@@ -229,7 +267,8 @@ impl Campaigns {
         }
     }
 
-    fn insert(&mut self, snapshot: CampaignSnapshot) {
+    /// Adds a campaign. Call [`Campaigns::recompute_derived`] after the last one.
+    pub fn insert(&mut self, snapshot: CampaignSnapshot) {
         Arc::make_mut(&mut self.ids).insert(snapshot.campaign.number, snapshot.campaign.id().clone());
         self.by_id.insert(snapshot.campaign.id().clone(), StoredCampaign::new(snapshot));
     }
@@ -255,14 +294,19 @@ impl Campaigns {
         std::mem::take(&mut self.has_withdrawn)
     }
 
-    fn recompute_derived(&mut self) {
-        self.exist_since = self.by_id.values().map(|stored| stored.snapshot.campaign.created_at).min();
+    /// Recomputes the state that depends on all campaigns.
+    pub fn recompute_derived(&mut self) {
+        self.exist_since = self.iter().filter(|campaign| campaign.archived_at().is_none()).map(|campaign| campaign.created_at).min();
+        let has_goal = |campaign: &Campaign| campaign.keeps_user_state() && campaign.spec().options.goal.is_some();
+        self.active = self.iter().filter(|campaign| !campaign.is_withdrawn() || has_goal(campaign)).cloned().collect();
+        let waiting = self.by_id.values().filter(|stored| !stored.snapshot.has_started);
+        self.next_start = waiting.filter_map(|stored| stored.snapshot.campaign.spec().starts_at).min();
         let current = self.iter().filter(|campaign| !campaign.is_withdrawn());
         self.followed = current.flat_map(|campaign| campaign.spec().audience.followed()).cloned().collect();
     }
 
-    /// Returns the time from which outcomes are retained while they fit, so that the history of every stored campaign
-    /// stays available. Allows for clock skew on the shard that created the campaign.
+    /// Returns the time from which outcomes are retained while they fit, so that the history of every campaign that
+    /// is not archived stays available. Allows for clock skew on the shard that created the campaign.
     pub fn exist_since(&self) -> LedgerTime {
         self.exist_since.filter(|_| !mutant!(AnswersGoWithTime)).map_or(LedgerTime(u64::MAX), |since| since.before(CLOCK_SKEW_MAX))
     }
@@ -283,28 +327,24 @@ impl Campaigns {
 
     /// Returns the time of the next sweep step, or else of the next campaign start.
     pub fn next_due(&self, now: LedgerTime) -> Option<LedgerTime> {
-        if let Some(sweep) = &self.meta.sweep {
-            return Some(sweep.next_at.max(now));
-        }
-        let starts = self.by_id.values().filter(|stored| !stored.snapshot.has_started);
-        starts.filter_map(|stored| stored.snapshot.campaign.spec().starts_at).min()
+        self.meta.sweep.as_ref().map(|sweep| sweep.next_at.max(now)).or(self.next_start)
     }
 
     /// Returns whether a campaign's start time has passed but has not been processed.
     pub fn is_start_due(&self, at: LedgerTime) -> bool {
-        self.by_id.values().any(|stored| !stored.snapshot.has_started && has_started(&stored.snapshot.campaign, at))
+        self.next_start.is_some_and(|starts_at| starts_at <= at)
     }
 
     /// Starts a sweep if any campaign's start time has passed.
     pub fn pass_time(&mut self, at: LedgerTime) {
-        let mut any_started = false;
+        if !self.is_start_due(at) {
+            return;
+        }
         for stored in self.by_id.values_mut().filter(|stored| !stored.snapshot.has_started) {
             stored.snapshot.has_started = has_started(&stored.snapshot.campaign, at);
-            any_started |= stored.snapshot.has_started;
         }
-        if any_started {
-            self.start_sweep();
-        }
+        self.recompute_derived();
+        self.start_sweep();
     }
 
     /// Returns the running sweep if its next step is due. Report the step's progress with [`Campaigns::swept`].
@@ -368,10 +408,9 @@ impl Campaigns {
 
     /// Returns the running campaigns that target the user. An offline user gets only campaigns that list the user.
     pub fn for_user(&self, subject: &Subject<'_>) -> Vec<EngagementId> {
-        let is_running =
-            |stored: &StoredCampaign| stored.snapshot.campaign.state(subject.at) == CampaignState::Running && !self.is_blocked(stored);
-        let selecting = self.by_id.iter().filter(|(_, stored)| is_running(stored) && subject.is_selected_by(&stored.snapshot.campaign));
-        selecting.map(|(id, _)| id.clone()).collect()
+        let is_blocked = |id| self.collection.is_full && self.by_id.get(id).is_some_and(|stored| self.is_blocked(stored));
+        let running = self.active().filter(|campaign| campaign.state(subject.at) == CampaignState::Running && !is_blocked(campaign.id()));
+        running.filter(|campaign| subject.is_selected_by(campaign)).map(|campaign| campaign.id().clone()).collect()
     }
 
     /// Returns the filter for the devices that may be offered a campaign.
@@ -387,9 +426,18 @@ impl Campaigns {
         self.get(self.ids.get(&number)?)
     }
 
-    /// Returns whether the campaign was deleted. A campaign that has yet to reach this shard was not.
-    pub fn is_deleted(&self, number: u64) -> bool {
-        number <= self.meta.last_campaign_number && self.by_number(number).is_none_or(|campaign| campaign.is_taken_back())
+    /// Returns whether the campaign was deleted or archived. A campaign that has yet to reach this shard was not.
+    pub fn frees_user_state(&self, number: u64) -> bool {
+        self.has_arrived(number) && self.by_number(number).is_none_or(|campaign| !campaign.keeps_user_state())
+    }
+
+    fn has_arrived(&self, number: u64) -> bool {
+        number <= self.meta.last_campaign_number && !self.skipped.contains(&number)
+    }
+
+    /// Iterates over the campaigns that can still reach a user or count an event.
+    pub(super) fn active(&self) -> impl Iterator<Item = &Arc<Campaign>> {
+        self.active.iter()
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Arc<Campaign>> {
@@ -471,7 +519,7 @@ impl Campaigns {
 
     /// Returns whether the campaign was withdrawn or removed. A campaign that has yet to reach this shard is not gone.
     pub fn is_gone(&self, id: &EngagementId, number: u64) -> bool {
-        number <= self.meta.last_campaign_number && !self.is_current(id, number)
+        self.has_arrived(number) && !self.is_current(id, number)
     }
 
     /// Returns whether the campaign is running and has a listed audience, which also reaches offline users.
@@ -498,19 +546,10 @@ impl Campaigns {
 
     /// Returns read-only copies of the selected campaigns.
     pub fn views(&self, which: &CampaignFilter) -> Vec<CampaignView> {
-        let view = |stored: &StoredCampaign| {
-            let CampaignSnapshot { campaign, totals, .. } = &stored.snapshot;
-            let mut campaign = Arc::clone(campaign);
-            if !matches!(which, CampaignFilter::Whole(_)) {
-                let spec = &mut Arc::make_mut(&mut campaign).spec;
-                spec.engagement.payload = stored.brief_payload.clone();
-                spec.options.variants.iter_mut().for_each(|variant| variant.payload = None);
-            }
-            CampaignView { campaign, totals: totals.clone() }
-        };
         match which {
-            CampaignFilter::All => self.by_id.values().map(view).collect(),
-            CampaignFilter::Brief(id) | CampaignFilter::Whole(id) => self.by_id.get(id).map(view).into_iter().collect(),
+            CampaignFilter::All => self.by_id.values().map(StoredCampaign::brief_view).collect(),
+            CampaignFilter::Brief(id) => self.by_id.get(id).map(StoredCampaign::brief_view).into_iter().collect(),
+            CampaignFilter::Whole(id) => self.by_id.get(id).map(StoredCampaign::view).into_iter().collect(),
         }
     }
 
@@ -523,14 +562,9 @@ impl Campaigns {
         self.by_id.values().map(|stored| &stored.snapshot)
     }
 
-    /// Creates an empty registry, to be filled with [`Campaigns::restore`].
+    /// Creates an empty registry, to be filled with [`Campaigns::insert`].
     pub fn with_meta(meta: CampaignsMeta) -> Campaigns {
         Campaigns { meta, ..Campaigns::default() }
-    }
-
-    pub fn restore(&mut self, snapshot: CampaignSnapshot) {
-        self.insert(snapshot);
-        self.recompute_derived();
     }
 
     /// Returns the campaign's shared copy of `content`, if the two are equal.
@@ -589,6 +623,23 @@ impl StoredCampaign {
             asks_for_responses,
             brief_payload,
         }
+    }
+
+    pub fn totals(&self) -> &Totals {
+        &self.snapshot.totals
+    }
+
+    fn view(&self) -> CampaignView {
+        CampaignView { campaign: Arc::clone(&self.snapshot.campaign), totals: self.totals().clone() }
+    }
+
+    /// Returns a view in which the payload is reduced to its `kind`.
+    pub fn brief_view(&self) -> CampaignView {
+        let mut view = self.view();
+        let spec = &mut Arc::make_mut(&mut view.campaign).spec;
+        spec.engagement.payload = self.brief_payload.clone();
+        spec.options.variants.iter_mut().for_each(|variant| variant.payload = None);
+        view
     }
 
     /// Updates the campaign to a later edition.

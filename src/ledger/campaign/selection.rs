@@ -96,7 +96,7 @@ impl<'a> Subject<'a> {
     }
 
     fn prepare<'b>(&self, is_needed: impl Fn(&str) -> bool, followed: impl Iterator<Item = &'b EngagementId>) -> Inputs {
-        let followed = followed.filter_map(|id| self.campaigns.get(id)).filter(|campaign| !campaign.is_taken_back());
+        let followed = followed.filter_map(|id| self.campaigns.get(id)).filter(|campaign| campaign.keeps_user_state());
         let comparison = Comparison::of(self.version);
         let histories =
             followed.filter_map(|campaign| Some((campaign.id().clone(), self.user?.history(campaign, self.at).compared(comparison))));
@@ -183,15 +183,15 @@ impl Campaigns {
     /// goals for which users can still convert.
     pub fn triggers(&self, at: LedgerTime) -> impl Iterator<Item = Cow<'_, Trigger>> {
         let is_live = move |campaign: &&Arc<Campaign>| !matches!(campaign.state(at), CampaignState::Draft | CampaignState::Ended);
-        let goals = self.iter().filter_map(move |campaign| campaign.active_goal(at)).map(Goal::to_trigger).map(Cow::Owned);
-        self.iter().filter(is_live).filter_map(|campaign| campaign.trigger()).map(Cow::Borrowed).chain(goals)
+        let goals = self.active().filter_map(move |campaign| campaign.active_goal(at)).map(Goal::to_trigger).map(Cow::Owned);
+        self.active().filter(is_live).filter_map(|campaign| campaign.trigger()).map(Cow::Borrowed).chain(goals)
     }
 
     /// Returns the running campaigns whose trigger the event matches, or `None` if the event was not tested against one
     /// of the triggers that name it.
     pub fn triggered_by(&self, track: &Track, at: LedgerTime) -> Option<Vec<Arc<Campaign>>> {
         let mut matching = Vec::new();
-        for campaign in self.iter() {
+        for campaign in self.active() {
             let names_event = campaign.trigger().filter(|trigger| trigger.event == track.event);
             let Some(trigger) = names_event.filter(|_| campaign.state(at) == CampaignState::Running) else {
                 continue;

@@ -31,6 +31,17 @@ impl User {
         }
     }
 
+    /// Removes the aliases of an engagement, unless the user still has a delivery or record of it.
+    pub(crate) fn drop_unused_aliases(&mut self, id: &EngagementId) {
+        if let Some(profile) = self.profile.as_mut().filter(|profile| !profile.key_aliases.is_empty())
+            && self.settled.of(id).next().is_none()
+            && self.replay.of(id).next().is_none()
+            && !self.spreads.iter().any(|spread| spread.is_of(id))
+        {
+            profile.key_aliases.retain(|alias| alias.id != *id);
+        }
+    }
+
     /// Returns whether the copy in this window was replaced.
     pub(crate) fn has_key_alias(&self, id: &EngagementId, window: WindowId) -> bool {
         self.profile.iter().flat_map(|profile| &profile.key_aliases).any(|other| other.id == *id && other.window == window)

@@ -229,7 +229,8 @@ impl Command {
             Command::SetAttributes { .. } | Command::Track { .. } | Command::Test { .. } | Command::Audit(_) => Version::TARGETING,
             Command::ChangeCampaign { change: Change::Replace(spec), .. } => spec.version().max(Version::TARGETING),
             Command::ChangeCampaign { change: Change::Put(spec), .. } => spec.version(),
-            Command::ChangeCampaign { change: Change::Edit(_), .. } => Version::REVISIONS,
+            Command::ChangeCampaign { change: Change::Edit(edit), .. } => edit.spec.version().max(Version::REVISIONS),
+            Command::ChangeCampaign { change: Change::Archive { .. }, .. } => Version::ARCHIVES,
             Command::CopyCampaign(campaign) => campaign.version(),
             Command::Reader { .. }
             | Command::Note { .. }

@@ -33,7 +33,7 @@ impl Version {
     pub const SEVENTH: Version = Version(7);
     /// Rule version 8: late answers, device conditions, revisions, and conditions that compare by meaning.
     pub const EIGHTH: Version = Version(8);
-    /// Rule version 9: conditions accept 1 and 0 as booleans and a month as a date, and layouts never block an edit.
+    /// Rule version 9: archives, short forms of booleans and dates in conditions, and layouts that never block an edit.
     pub const NINTH: Version = Version(9);
     /// The newest rule version that this build supports.
     pub const NEWEST: Version = Version::NINTH;
@@ -541,6 +541,19 @@ impl Version {
     /// An edit that exceeds the limits on layouts drops an earlier layout, instead of being rejected.
     pub(crate) fn drops_layouts(self) -> bool {
         self >= Version::NINTH
+    }
+
+    /// The first version that decodes archived campaigns, and serves the paged catalog.
+    pub(crate) const ARCHIVES: Version = Version::NINTH;
+
+    /// The records of deleted and archived campaigns are freed.
+    pub(crate) fn frees_campaign_records(self) -> bool {
+        self >= Version::ARCHIVES
+    }
+
+    /// Ended campaigns do not count against the limits on conditions and lists.
+    pub(crate) fn exempts_ended_campaigns(self) -> bool {
+        self >= Version::ARCHIVES
     }
 }
 

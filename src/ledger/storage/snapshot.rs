@@ -5,6 +5,7 @@
 //! state is not written.
 
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::fmt;
 
 use super::content::RecentContents;
@@ -137,6 +138,7 @@ impl View {
                 revision_count: self.history.revisions().len() as u64,
                 layouts_count: self.history.layouts.len() as u64,
                 experiment_count: self.campaigns.experiments.len() as u64,
+                skipped_campaigns: self.campaigns.skipped.clone(),
             }));
         }
         let head = std::iter::once(head);
@@ -188,6 +190,8 @@ struct HeadExtension {
     layouts_count: u64,
     #[serde(default)]
     experiment_count: u64,
+    #[serde(default)]
+    skipped_campaigns: BTreeSet<u64>,
 }
 impl_extensible!(
     HeadExtension,
@@ -195,7 +199,8 @@ impl_extensible!(
     first: u64,
     as_released: |_| false,
     until 4: |head| head.history_since == LedgerTime(0) && head.cleanup.is_none()
-        && [head.revision_count, head.layouts_count, head.experiment_count] == [0; 3]
+        && [head.revision_count, head.layouts_count, head.experiment_count] == [0; 3] && head.skipped_campaigns.is_empty(),
+    until 9: |head| head.skipped_campaigns.is_empty()
 );
 
 /// Encodes a user with its ID, in the format of the given rule version.
@@ -371,8 +376,11 @@ impl Restore {
             if self.campaigns_left > 0 {
                 let (snapshot, left): (CampaignSnapshot, _) =
                     postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("cannot decode a campaign"))?;
-                self.ledger.campaigns.restore(snapshot);
+                self.ledger.campaigns.insert(snapshot);
                 self.campaigns_left -= 1;
+                if self.campaigns_left == 0 {
+                    self.ledger.campaigns.recompute_derived();
+                }
                 rest = left;
             } else if self.sign_outs_left > 0 {
                 let ((id, signed_out), left) =
@@ -465,6 +473,7 @@ impl Restore {
                 revision_count: self.revisions_left,
                 layouts_count: self.layouts_left,
                 experiment_count: self.experiments_left,
+                skipped_campaigns: self.ledger.campaigns.skipped,
             } = extension;
         }
         self.has_head = true;

@@ -1,4 +1,4 @@
-//! Reads of triggers, attributes, explanations, capacity, revisions, samples, pickers and the audit log, which a
+//! Reads of triggers, attributes, explanations, capacity, campaigns, samples, pickers and the audit log, which a
 //! shard's owner serves.
 
 use std::borrow::Cow;
@@ -11,13 +11,14 @@ use super::condition::Comparison;
 use super::picker::PickerView;
 use super::trigger::Trigger;
 use crate::ledger::audit::AuditEntry;
+use crate::ledger::campaign::catalog::{CampaignCopy, CatalogScope, DefinitionPage};
 use crate::ledger::campaign::experiment::ArmCounts;
 use crate::ledger::campaign::explain::Explanation;
 use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply};
 use crate::ledger::campaign::sample::{Sample, SampleQuery};
 use crate::ledger::capacity::Capacity;
 use crate::ledger::ledger::Ledger;
-use crate::ledger::model::ids::UserId;
+use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 
@@ -40,6 +41,13 @@ pub enum TargetingQuery {
     Picker(UserId),
     /// The counters of the campaign with this number.
     Experiment(u64),
+    /// The page of campaign definitions that follows the ID `after`.
+    Definitions {
+        scope: CatalogScope,
+        after: Option<EngagementId>,
+    },
+    /// The edition and totals of each campaign.
+    Copies(CatalogScope),
 }
 
 /// The result of a [`TargetingQuery`].
@@ -75,6 +83,8 @@ pub enum TargetingReply {
         digest: u64,
         triggers: Vec<Trigger>,
     },
+    Definitions(DefinitionPage),
+    Copies(Vec<CampaignCopy>),
 }
 
 impl TargetingQuery {
@@ -87,6 +97,8 @@ impl TargetingQuery {
             | TargetingQuery::Audit { .. }
             | TargetingQuery::Capacity
             | TargetingQuery::Experiment(_)
+            | TargetingQuery::Definitions { .. }
+            | TargetingQuery::Copies(_)
             | TargetingQuery::History(_)
             | TargetingQuery::Sample(_) => None,
         }
@@ -101,6 +113,7 @@ impl TargetingQuery {
             TargetingQuery::Sample(_) => Version::SAMPLE_QUERY,
             TargetingQuery::Picker(_) => Version::PICKER,
             TargetingQuery::Experiment(_) => Version::EXPERIMENTS,
+            TargetingQuery::Definitions { .. } | TargetingQuery::Copies(_) => Version::ARCHIVES,
             _ => Version::TARGETING,
         }
     }
@@ -132,6 +145,8 @@ impl Ledger {
             TargetingQuery::Explain(user) => TargetingReply::Explanations(self.explain(user, at)),
             TargetingQuery::Picker(user) => TargetingReply::Picker(self.known(user).and_then(|user| user.picker())),
             TargetingQuery::Experiment(number) => TargetingReply::Experiment(self.campaigns.arm_counts(*number, at)),
+            TargetingQuery::Definitions { scope, after } => TargetingReply::Definitions(self.campaign_definitions(*scope, after.as_ref())),
+            TargetingQuery::Copies(scope) => TargetingReply::Copies(self.campaign_copies(*scope)),
             TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
             TargetingQuery::History(query) => TargetingReply::History(self.query_history(query, at)),
             TargetingQuery::Sample(query) => TargetingReply::Sample(self.population(at).sample(query)),

@@ -104,9 +104,9 @@ impl Settled {
         }
     }
 
-    /// Returns whether late answers apply: the delivery was not completed or reset, and its campaign still exists.
+    /// Returns whether late answers apply: the delivery was not completed or reset, nor its campaign deleted or archived.
     fn takes_late_answers(&self, campaigns: &Campaigns) -> bool {
-        let campaign = campaigns.get(&self.id).filter(|campaign| !campaign.is_taken_back());
+        let campaign = campaigns.get(&self.id).filter(|campaign| campaign.keeps_user_state());
         let has_campaign =
             campaign.is_some_and(|campaign| self.campaign_delivery.is_none_or(|past| past.campaign_number == campaign.number));
         self.state != State::Completed && self.reason != Some(Reason::Reset) && (has_campaign || !self.is_of_campaign)

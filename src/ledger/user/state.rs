@@ -63,7 +63,7 @@ pub(crate) struct User {
 
 /// Approximate memory overhead of a user, a record, an open delivery and a device, excluding IDs and payloads.
 pub(crate) const USER_BYTES: u64 = 320;
-const SETTLED_BYTES: u64 = 128;
+pub(crate) const SETTLED_BYTES: u64 = 128;
 pub(crate) const DELIVERY_BYTES: u64 = 320;
 const DEVICE_BYTES: u64 = 128;
 

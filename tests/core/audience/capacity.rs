@@ -98,7 +98,7 @@ fn withdrawn_campaign_frees_counts_and_lists() {
         for harness in [&mut harness, &mut restarted] {
             populate(harness, is_listed);
             change(harness, ending.clone());
-            harness.advance(60_000);
+            harness.advance(10_000);
             assert!((1..300).contains(&harness.ledger.counts().users), "the scan takes several steps");
         }
         restart(&mut restarted);

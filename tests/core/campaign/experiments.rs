@@ -60,7 +60,7 @@ fn counts(harness: &Harness) -> Vec<ArmCounts> {
 }
 
 /// Returns assigned, shown, converted, matured and matured converted users, over all arms.
-fn sums(harness: &Harness) -> [i64; 5] {
+pub fn sums(harness: &Harness) -> [i64; 5] {
     let sum = counts(harness).iter().fold(ArmCounts::default(), ArmCounts::plus);
     [sum.assigned, sum.shown, sum.converted, sum.matured, sum.matured_converted]
 }

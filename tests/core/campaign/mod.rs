@@ -2,6 +2,7 @@
 
 pub mod campaigns;
 pub mod experiments;
+mod archives;
 pub mod revisions;
 pub mod responses;
 mod picker;
