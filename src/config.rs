@@ -36,8 +36,8 @@ pub use proxy::ProxyUrl;
 pub use ranges::{COMMIT_DELAY_MAX_MS, PAYLOAD_MAX_BYTES};
 pub use secret::{ApiKey, Role, Secret, shown_address};
 pub use sections::{
-    AccessLog, Analytics, Auth, Buffer, Cluster, Http, Limits, Log, Node, Outcomes, Privacy, Responses, Storage, Traces, Views, Webhooks,
-    Window,
+    AccessLog, Analytics, Auth, Buffer, Campaigns, Cluster, Http, Limits, Log, Node, Outcomes, Privacy, Responses, Storage, Traces, Views,
+    Webhooks, Window,
 };
 pub use units::{Size, Span, UnitError};
 
@@ -54,6 +54,7 @@ pub struct Config {
     pub auth: Auth,
     pub window: Window,
     pub outcomes: Outcomes,
+    pub campaigns: Campaigns,
     pub responses: Responses,
     pub privacy: Privacy,
     pub backup: Backup,

@@ -69,6 +69,7 @@ pub(super) const RANGES: &[(&str, Range)] = &[
     ("window.carry", ms(0, 366 * DAY)),
     ("outcomes.keep", ms(MINUTE, 366 * DAY)),
     ("outcomes.max_bytes", bytes(MIB, 1_024 * GIB)),
+    ("campaigns.archive_after", ms(0, 3_660 * DAY)),
     ("responses.max_bytes", bytes(KIB, 1_024 * GIB)),
     ("responses.max_bytes_in_memory", bytes(KIB, 1_024 * GIB)),
     ("privacy.erase_within", ms(10 * SECOND, 30 * DAY)),

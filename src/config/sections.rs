@@ -225,6 +225,19 @@ impl Default for Outcomes {
     }
 }
 
+/// `[campaigns]`
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Campaigns {
+    pub archive_after: Span,
+}
+
+impl Default for Campaigns {
+    fn default() -> Self {
+        Campaigns { archive_after: Span::from_ms(0) }
+    }
+}
+
 /// `[responses]`. See [`Config::responses_max_bytes`](super::Config::responses_max_bytes) for the limit that applies.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]

@@ -92,7 +92,7 @@ pub struct NodeCore {
     /// The webhook delivery task.
     webhook_task: JoinHandle<()>,
     /// The background tasks for campaigns, merges, health and the rejection of this process.
-    background_tasks: [JoinHandle<()>; 4],
+    background_tasks: [JoinHandle<()>; 5],
     rejection: watch::Receiver<Option<IdentityRejection>>,
     registry: Arc<Registry>,
     pub(super) runtime: Handle,
@@ -154,6 +154,7 @@ impl NodeCore {
             webhook_task: runtime.spawn(Arc::clone(&hooks).run_maintenance()),
             background_tasks: [
                 runtime.spawn(Arc::clone(&campaigns).run_maintenance()),
+                runtime.spawn(Arc::clone(&campaigns).run_archiving(config.campaigns.archive_after.duration().into())),
                 runtime.spawn(Arc::clone(&merges).run_maintenance()),
                 runtime.spawn(monitor.run()),
                 runtime.spawn(RejectionFile::of(config, shards.identity()).record(clustered.links.unheard(), recorded)),

@@ -19,6 +19,7 @@ pub enum Code {
     LosesMajority,
     TooMany,
     CampaignEnded,
+    InUse,
     CursorExpired,
     PreconditionFailed,
     TooLarge,
@@ -75,7 +76,7 @@ impl Meaning {
 
 impl Code {
     /// All codes, in declaration order.
-    pub const ALL: [Code; 30] = [
+    pub const ALL: [Code; 31] = [
         Code::BadRequest,
         Code::UnknownField,
         Code::BadMessage,
@@ -92,6 +93,7 @@ impl Code {
         Code::LosesMajority,
         Code::TooMany,
         Code::CampaignEnded,
+        Code::InUse,
         Code::CursorExpired,
         Code::PreconditionFailed,
         Code::TooLarge,
@@ -128,6 +130,7 @@ impl Code {
             Code::LosesMajority => meaning("loses_majority", "A shard would lose its quorum", 409),
             Code::TooMany => meaning("too_many", "The limit for this resource has been reached", 409),
             Code::CampaignEnded => meaning("campaign_ended", "The campaign has ended", 409),
+            Code::InUse => meaning("in_use", "Another campaign depends on this one", 409),
             Code::CursorExpired => meaning("cursor_expired", "Outcomes after this cursor are no longer retained", 410),
             Code::PreconditionFailed => meaning("precondition_failed", "The resource is not in the expected state", 412),
             Code::TooLarge => meaning("too_large", "The request is too large", 413).closes(4413),

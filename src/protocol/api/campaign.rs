@@ -238,14 +238,17 @@ fn quotas(quotas: &RawValue) -> Result<Vec<(Reached, u64)>, BodyError> {
 /// # Errors
 /// [`BodyError`], which names the field.
 pub fn patch(body: &[u8]) -> Result<Change, BodyError> {
-    let fields = Fields::read(body, &["paused", "ended"])?;
+    let fields = Fields::read(body, &["paused", "ended", "archived"])?;
     match fields.given().collect::<Vec<_>>()[..] {
-        [] => Err(BodyError::bad("paused", "is required; hint: to end the campaign, send `ended` instead")),
+        [] => Err(BodyError::bad("paused", "is required; hint: to end or archive the campaign, send `ended` or `archived` instead")),
         ["paused"] => Ok(Change::Pause(fields.flag("paused")?)),
         ["ended"] if fields.flag("ended")? => Ok(Change::End),
         ["ended"] => {
             Err(BodyError::bad("ended", "must be true, because ending is permanent; hint: use `paused` to stop a campaign temporarily"))
         }
+        ["archived"] if fields.flag("archived")? => Ok(Change::Archive { if_unchanged: None }),
+        ["archived"] => Err(BodyError::bad("archived", "must be true, because archiving is permanent")),
+        ref given if given.contains(&"archived") => Err(BodyError::bad("archived", "cannot be combined with `paused` or `ended`")),
         _ => Err(BodyError::bad("ended", "cannot be combined with `paused`; hint: send only one of them")),
     }
 }

@@ -1,15 +1,22 @@
-//! Warns about `$campaign` rules that test something which the other campaign does not record.
+//! Finds follow-ups, and warns about `$campaign` rules that test something which the other campaign does not record.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Campaigns;
+use super::{Campaigns, now};
 use crate::interfaces::ReadError;
 use crate::ledger::campaign::Audience;
+use crate::ledger::campaign::catalog::CatalogScope;
 use crate::ledger::campaign::registry::CampaignView;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 
 impl Campaigns {
+    /// Returns the unfinished campaigns whose audience tests the history of this one.
+    pub(crate) async fn follow_ups_of(&self, id: &EngagementId) -> Result<Vec<EngagementId>, ReadError> {
+        let views = self.definitions(CatalogScope::Unarchived).await?;
+        Ok(views.iter().filter(|view| view.campaign.depends_on(id, now())).map(|view| view.campaign.id().clone()).collect())
+    }
+
     /// Returns the warnings about the `$campaign` rules of an audience.
     pub(crate) async fn follow_up_warnings(&self, audience: &Audience) -> Result<Vec<String>, ReadError> {
         let Audience::Match(condition) = audience else { return Ok(Vec::new()) };
@@ -21,6 +28,11 @@ impl Campaigns {
         let mut warnings = Vec::new();
         for (id, fields) in followed {
             match all.iter().find(|view| view.campaign.id() == id && !view.campaign.is_taken_back()) {
+                Some(view) if view.campaign.archived_at().is_some() => {
+                    warnings.push(format!(
+                        "names the archived campaign `{id}`, whose history is gone, so no user counts as having received it"
+                    ));
+                }
                 Some(view) => warnings.extend(self.field_warnings(view, &fields).await?),
                 None => warnings.push(format!("names the unknown campaign `{id}`, which no user has received; hint: check the ID")),
             }

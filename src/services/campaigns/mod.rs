@@ -1,30 +1,29 @@
 //! Manages campaigns from any node.
 //!
 //! Shard 0 validates and commits each change. [`Campaigns::change`] then copies the result to the other shards before
-//! it returns. The owner of shard 0 runs [`Campaigns::run_maintenance`], which finishes interrupted changes, ends campaigns that
-//! have reached `stop_after` and enforces the limit on stored responses.
+//! it returns. The owner of shard 0 also runs [`Campaigns::run_maintenance`] and [`Campaigns::run_archiving`].
 //!
 //! Results are read from every shard: [`Responses`] lists all responses, [`Answers`] lists each user's latest, and
 //! [`Campaigns::summary`] counts them.
 
 mod answers;
+mod catalog;
 mod feed_answers;
 mod follow_ups;
 mod history;
 mod launch;
+mod maintenance;
 mod responses;
+mod retention;
 pub(crate) mod statistics;
 mod storage;
 mod summary;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
 
-use futures_util::future::{join_all, try_join_all};
+use futures_util::future::try_join_all;
 use metrics::gauge;
-use tracing::{info, warn};
 
 pub use answers::{Answer, Answers};
 pub use responses::Responses;
@@ -32,7 +31,6 @@ pub use storage::Storage;
 pub use summary::{GROUPS_MAX, Page, Selection, VALUES_MAX};
 
 use self::history::Mode;
-use self::storage::Level;
 use self::summary::TallyCache;
 use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::Owners;
@@ -42,7 +40,7 @@ use crate::ledger::campaign::experiment::ArmCounts;
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView, KNOWN_MAX, TARGETING_MAX_BYTES};
 use crate::ledger::campaign::revisions::Edit;
 use crate::ledger::campaign::totals::Totals;
-use crate::ledger::campaign::{Campaign, CampaignEnd, CampaignReply, Change, Fixed};
+use crate::ledger::campaign::{Campaign, CampaignReply, Change, Fixed};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::{ListReply, Reply};
 use crate::ledger::model::time::{LedgerTime, Millis};
@@ -53,10 +51,6 @@ use crate::util::clock;
 
 /// The authoritative shard for campaigns.
 const HOME: ShardId = ShardId(0);
-/// Interval between background checks.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// Interval for comparing shards when nothing has changed.
-const COMPARE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// An error from a campaign operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -85,7 +79,7 @@ pub enum CampaignError {
     #[error("`interval` gives more than {GROUPS_MAX} groups; hint: use a longer interval or a shorter range")]
     TooManyGroups,
     #[error(
-        "the conditions and names of all stored campaigns are limited to {TARGETING_MAX_BYTES} bytes; hint: replace long `$in` lists with an attribute"
+        "the conditions and names of all campaigns in use are limited to {TARGETING_MAX_BYTES} bytes; hint: end unused campaigns, or replace long `$in` lists with an attribute"
     )]
     TooLarge,
     #[error(
@@ -96,6 +90,8 @@ pub enum CampaignError {
         "a campaign may have {LAYOUTS_MAX} layouts of its questions, choices, scales and buttons, and change layout {LAYOUT_CHANGES_MAX} times; hint: finish the upgrade, which removes this limit"
     )]
     TooManyLayouts,
+    #[error("the audience of an unfinished campaign tests this campaign's history, which archiving removes")]
+    InUse,
     #[error(transparent)]
     Call(#[from] CallError),
     #[error(transparent)]
@@ -128,6 +124,14 @@ fn restriction_of(fixed: Fixed) -> &'static str {
 pub enum PutOutcome {
     Created,
     Existing,
+}
+
+/// The result of a change.
+pub(crate) struct Saved {
+    pub outcome: PutOutcome,
+    pub view: CampaignView,
+    /// The campaign that was removed with its results to make room.
+    pub evicted: Option<EngagementId>,
 }
 
 /// Dependencies of [`Campaigns`].
@@ -168,27 +172,33 @@ impl Campaigns {
     /// # Errors
     /// [`CampaignError`]. After [`CampaignError::Call`], the change may still complete in the background.
     pub async fn change(&self, id: &EngagementId, change: Change) -> Result<(PutOutcome, CampaignView), CampaignError> {
-        let (outcome, campaign) = self.decide(id, change, Mode::Commit).await?;
-        self.replicate(&campaign).await.map_err(map_partial_failure)?;
-        Ok((outcome, CampaignView { totals: self.totals(&campaign).await?, campaign }))
+        self.commit(id, change).await.map(|saved| (saved.outcome, saved.view))
     }
 
-    /// Returns the result that [`Campaigns::change`] would have, without changing anything.
-    ///
-    /// # Errors
-    /// [`CampaignError`].
-    pub async fn try_change(&self, id: &EngagementId, change: Change) -> Result<(PutOutcome, CampaignView), CampaignError> {
-        let (outcome, campaign) = self.decide(id, change, Mode::DryRun(Vec::new())).await?;
-        let totals = Totals::of_steps(campaign.spec().engagement.steps).plus(&self.totals(&campaign).await?);
-        Ok((outcome, CampaignView { totals, campaign }))
+    /// Like [`Campaigns::change`], and also reports an eviction.
+    pub(crate) async fn commit(&self, id: &EngagementId, change: Change) -> Result<Saved, CampaignError> {
+        let mut saved = self.decide(id, change, Mode::Commit).await?;
+        self.replicate(&saved.view.campaign).await.map_err(map_partial_failure)?;
+        saved.view.totals = self.totals(&saved.view.campaign).await?;
+        Ok(saved)
     }
 
-    /// Has shard 0 decide a change.
-    async fn decide(&self, id: &EngagementId, change: Change, mut mode: Mode) -> Result<(PutOutcome, Arc<Campaign>), CampaignError> {
+    /// Returns the result that [`Campaigns::commit`] would have, without changing anything.
+    pub(crate) async fn try_change(&self, id: &EngagementId, change: Change) -> Result<Saved, CampaignError> {
+        let mut saved = self.decide(id, change, Mode::DryRun(Vec::new())).await?;
+        let campaign = &saved.view.campaign;
+        saved.view.totals = Totals::of_steps(campaign.spec().engagement.steps).plus(&self.totals(campaign).await?);
+        Ok(saved)
+    }
+
+    /// Has shard 0 decide a change. The result has no totals yet.
+    async fn decide(&self, id: &EngagementId, change: Change, mut mode: Mode) -> Result<Saved, CampaignError> {
         let command = |change: Change| Command::ChangeCampaign { id: id.clone(), change };
         let mut reply = self.call_home(command(change.clone()), &mut mode).await?;
+        let mut evicted = None;
         if reply == Reply::Campaign(CampaignReply::TooManyStored) {
-            self.call_home(self.eviction().await?, &mut mode).await?;
+            let author = if let Change::Edit(edit) = &change { edit.author.as_str() } else { "" };
+            evicted = self.evict(author, &mut mode).await?;
             reply = self.call_home(command(change.clone()), &mut mode).await?;
         }
         let replacement = match change {
@@ -202,9 +212,10 @@ impl Campaigns {
             reply = self.call_home(command(replacement), &mut mode).await?;
         }
         let Reply::Campaign(reply) = reply else { return Err(CallError::Unknown.into()) };
+        let saved = |outcome, campaign| Saved { outcome, view: CampaignView { campaign, totals: Totals::default() }, evicted };
         Err(match reply {
-            CampaignReply::Created(campaign) => return Ok((PutOutcome::Created, campaign)),
-            CampaignReply::Changed(campaign) | CampaignReply::Same(campaign) => return Ok((PutOutcome::Existing, campaign)),
+            CampaignReply::Created(campaign) => return Ok(saved(PutOutcome::Created, campaign)),
+            CampaignReply::Changed(campaign) | CampaignReply::Same(campaign) => return Ok(saved(PutOutcome::Existing, campaign)),
             CampaignReply::Unknown => CampaignError::NotFound,
             CampaignReply::Ended => CampaignError::Ended,
             CampaignReply::Fixed(fixed) => CampaignError::Fixed(fixed),
@@ -213,6 +224,7 @@ impl Campaigns {
             CampaignReply::Late => CampaignError::Late,
             CampaignReply::PreconditionFailed => CampaignError::PreconditionFailed,
             CampaignReply::TooManyLayouts => CampaignError::TooManyLayouts,
+            CampaignReply::InUse => CampaignError::InUse,
             // A concurrent request took the free slot.
             CampaignReply::TooManyStored => CallError::Overloaded.into(),
         })
@@ -221,8 +233,11 @@ impl Campaigns {
     /// Returns whether no user depends on a fixed field yet.
     async fn can_replace(&self, id: &EngagementId, fixed: Fixed) -> Result<bool, CampaignError> {
         let CampaignView { campaign, totals } = self.get(id).await?;
-        let has_assignments = campaign.is_experiment() && self.arms(&campaign).await?.iter().any(|arm| arm.assigned > 0);
-        Ok(!has_assignments && (fixed == Fixed::Goal || totals.offered == 0))
+        Ok(!self.has_assignments(&campaign).await? && (fixed == Fixed::Goal || totals.offered == 0))
+    }
+
+    async fn has_assignments(&self, campaign: &Campaign) -> Result<bool, ReadError> {
+        Ok(campaign.is_experiment() && self.arms(campaign).await?.iter().any(|arm| arm.assigned > 0))
     }
 
     async fn replicate(&self, campaign: &Arc<Campaign>) -> Result<(), CallError> {
@@ -275,15 +290,6 @@ impl Campaigns {
         found.into_iter().next().map(|view| view.campaign).ok_or(CampaignError::NotFound)
     }
 
-    /// Returns all campaigns, newest first. Each payload is reduced to its `kind`.
-    ///
-    /// # Errors
-    /// [`ReadError`].
-    pub async fn all(&self) -> Result<Vec<CampaignView>, ReadError> {
-        let shards = self.shards().map(|shard| self.parts.read.campaigns(shard, &CampaignFilter::All));
-        Ok(sum_shards(try_join_all(shards).await?))
-    }
-
     /// Adds a user to a campaign's list.
     ///
     /// # Errors
@@ -300,110 +306,6 @@ impl Campaigns {
     pub fn answers(&self, campaign: Arc<Campaign>) -> Answers {
         Answers::new(Arc::clone(&self.parts.read), campaign)
     }
-
-    /// Runs background work while this node owns shard 0. Never returns.
-    pub async fn run_maintenance(self: Arc<Self>) {
-        let (mut agreed, mut level, mut was_used) = (None, Level::default(), true);
-        loop {
-            tokio::time::sleep(CHECK_INTERVAL).await;
-            let owners = &self.parts.owners;
-            if owners.owner_of(HOME).is_some_and(|owner| owner.node == owners.me()) {
-                // Failures are retried at the next check.
-                let Ok(home) = self.parts.read.campaigns(HOME, &CampaignFilter::All).await else { continue };
-                // An idle cluster without campaigns need not read all shards.
-                if was_used || !home.is_empty() {
-                    self.enforce_storage_limit(&mut level).await;
-                }
-                if level == Level::Full {
-                    self.drop_deleted(&home, Millis(0)).await;
-                }
-                was_used = !home.is_empty() || agreed.as_ref().is_none_or(|(editions, _): &(Editions, _)| !editions.is_empty());
-                self.reconcile(&home, &mut agreed).await;
-            } else {
-                (agreed, level, was_used) = (None, Level::default(), true);
-                gauge!(names::RESPONSES_BYTES).set(0.0);
-            }
-            self.is_store_nearly_full.store(level != Level::Normal, Ordering::Relaxed);
-        }
-    }
-
-    /// Reconciles the shards if needed. `agreed` holds the last state that all shards shared, and when it was seen.
-    async fn reconcile(&self, home: &[CampaignView], agreed: &mut Option<(Editions, Instant)>) {
-        let (editions, now) = (editions(home), clock::monotonic());
-        let is_agreed =
-            agreed.as_ref().is_some_and(|(known, at)| *known == editions && now.saturating_duration_since(*at) < COMPARE_INTERVAL);
-        let has_quota = home.iter().any(|view| view.campaign.ended.is_none() && !view.campaign.spec().stop_after.is_empty());
-        if is_agreed && !has_quota {
-            return;
-        }
-        let shards: Vec<ShardId> = self.other_shards().collect();
-        let others = join_all(shards.iter().map(|shard| self.parts.read.campaigns(*shard, &CampaignFilter::All))).await;
-        // Read shard 0 again after the others. Campaigns missing from it are dropped, so using the earlier read would
-        // drop a campaign that was created in between.
-        let Ok(home) = self.parts.read.campaigns(HOME, &CampaignFilter::All).await else { return };
-        let (mut all_match, mut all) = (true, vec![home.clone()]);
-        for (shard, views) in shards.into_iter().zip(others) {
-            match views {
-                Ok(views) => {
-                    all_match &= self.reconcile_shard(shard, &home, &views).await;
-                    all.push(views);
-                }
-                Err(ReadError) => all_match = false,
-            }
-        }
-        if all_match {
-            *agreed = Some((editions, now));
-            self.end_reached_campaigns(&sum_shards(all)).await;
-            self.drop_deleted(&home, self.parts.keep).await;
-        }
-    }
-
-    /// Makes a shard's campaigns match those of shard 0. Returns whether they already matched.
-    async fn reconcile_shard(&self, shard: ShardId, home: &[CampaignView], views: &[CampaignView]) -> bool {
-        let (desired, known) = (editions(home), editions(views));
-        let mut is_same = true;
-        for id in desired.iter().filter(|(id, edition)| known.get(*id) != Some(edition)).map(|(id, _)| id) {
-            is_same = false;
-            let Ok(full_views) = self.parts.read.campaigns(HOME, &CampaignFilter::Whole(id.clone())).await else { continue };
-            for CampaignView { campaign, .. } in full_views {
-                info!(campaign = id.as_str(), shard = shard.0, "completing interrupted campaign change");
-                // Failures are retried at the next check.
-                self.parts.users.call_shard(shard, Command::CopyCampaign(campaign)).await.ok();
-            }
-        }
-        for (id, (number, _)) in known.iter().filter(|(id, _)| !desired.contains_key(*id)) {
-            is_same = false;
-            self.parts.users.call_shard(shard, Command::DropCampaign { id: id.clone(), number: *number }).await.ok();
-        }
-        is_same
-    }
-
-    async fn end_reached_campaigns(&self, all: &[CampaignView]) {
-        for CampaignView { campaign, totals } in all.iter().filter(|view| view.campaign.ended.is_none()) {
-            let is_reached =
-                campaign.spec().stop_after.iter().any(|(what, count)| totals.reached(*what) >= i64::try_from(*count).unwrap_or(i64::MAX));
-            if is_reached {
-                let change = Change::Reached { number: campaign.number, revision: campaign.revision };
-                if let Err(error) = self.change(campaign.id(), change).await {
-                    warn!(campaign = campaign.id().as_str(), %error, "failed to end campaign that reached stop_after; retrying");
-                }
-            }
-        }
-    }
-
-    /// Removes the campaigns that were deleted at least `keep` ago, with their results.
-    async fn drop_deleted(&self, home: &[CampaignView], keep: Millis) {
-        let at = now();
-        for CampaignView { campaign, .. } in home {
-            if let Some(CampaignEnd::Deleted(ended_at)) = campaign.ended
-                && ended_at.plus(keep) <= at
-            {
-                let command = Command::DropCampaign { id: campaign.id().clone(), number: campaign.number };
-                // Failures are retried at the next check. The other shards follow through `align`.
-                self.parts.users.call_shard(HOME, command).await.ok();
-            }
-        }
-    }
 }
 
 fn now() -> LedgerTime {
@@ -418,25 +320,6 @@ fn map_partial_failure(error: CallError) -> CallError {
         // This error names the remedy and does not imply that nothing changed.
         CallError::TooNew => CallError::TooNew,
     }
-}
-
-/// Each campaign's number and edition. Two copies of a campaign are equal if both match.
-type Editions = BTreeMap<EngagementId, (u64, u64)>;
-
-fn editions(views: &[CampaignView]) -> Editions {
-    views.iter().map(|view| (view.campaign.id().clone(), (view.campaign.number, view.campaign.edition))).collect()
-}
-
-/// Returns shard 0's campaigns with totals summed across all shards, newest first.
-fn sum_shards(shards: Vec<Vec<CampaignView>>) -> Vec<CampaignView> {
-    let mut shards = shards.into_iter();
-    let mut all: BTreeMap<u64, CampaignView> = shards.next().into_iter().flatten().map(|view| (view.campaign.number, view)).collect();
-    for view in shards.flatten() {
-        if let Some(own) = all.get_mut(&view.campaign.number) {
-            own.totals = std::mem::take(&mut own.totals).plus(&view.totals);
-        }
-    }
-    all.into_values().rev().collect()
 }
 
 // Names of released versions.

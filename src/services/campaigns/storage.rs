@@ -4,10 +4,10 @@ use futures_util::future::{join_all, try_join, try_join_all};
 use metrics::gauge;
 use tracing::{info, warn};
 
-use super::{CampaignError, Campaigns, now};
+use super::{CampaignError, Campaigns};
 use crate::interfaces::ReadError;
 use crate::ledger::Command;
-use crate::ledger::campaign::{Campaign, CampaignState};
+use crate::ledger::campaign::Campaign;
 use crate::ledger::capacity::Capacity;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::responses::query::{CampaignUsage, ResponseQuery, ResponseReply, StoreUsage};
@@ -21,7 +21,7 @@ const WARNING_PERCENT: u64 = 80;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(test, derive(Default))]
 pub struct Storage {
-    /// Indexed by shard. `None` for a shard that runs older rules and has no store.
+    /// Indexed by shard, with the campaigns sorted by number. `None` for a shard that runs older rules and has no store.
     shards: Vec<Option<StoreUsage>>,
     pub max_bytes: u64,
     /// The capacity of the fullest ledger.
@@ -50,6 +50,11 @@ impl Storage {
         self.shards.iter().flatten().any(|usage| usage.is_full)
     }
 
+    /// Returns the number of stored campaigns, including deleted ones.
+    pub(crate) fn campaign_count(&self) -> usize {
+        self.shards.iter().flatten().next().map_or(0, |usage| usage.campaigns.len())
+    }
+
     /// Returns the number of responses to a campaign, or `None` until all shards have a store.
     #[must_use]
     pub fn responses_of(&self, campaign: &Campaign) -> Option<u64> {
@@ -64,7 +69,9 @@ impl Storage {
 
     fn usage_of(&self, campaign: &Campaign) -> impl Iterator<Item = &CampaignUsage> {
         let number = campaign.number;
-        self.shards.iter().flatten().filter_map(move |usage| usage.campaigns.iter().find(|usage| usage.campaign == number))
+        self.shards.iter().flatten().filter_map(move |StoreUsage { campaigns, .. }| {
+            campaigns.binary_search_by_key(&number, |usage| usage.campaign).ok().map(|index| &campaigns[index])
+        })
     }
 
     fn level(&self) -> Level {
@@ -97,7 +104,10 @@ impl Campaigns {
 
     async fn usage(&self, shard: ShardId) -> Result<Option<StoreUsage>, ReadError> {
         match self.parts.read.responses(shard, &ResponseQuery::Usage).await? {
-            ResponseReply::Usage(usage) => Ok(Some(usage)),
+            ResponseReply::Usage(mut usage) => {
+                usage.campaigns.sort_unstable_by_key(|usage| usage.campaign);
+                Ok(Some(usage))
+            }
             ResponseReply::NoStore => Ok(None),
             _ => Err(ReadError),
         }
@@ -138,14 +148,5 @@ impl Campaigns {
         }
         let outdated = self.shards().zip(&storage.shards).filter(|(_, usage)| usage.as_ref().is_some_and(|usage| usage.is_full != is_full));
         join_all(outdated.map(|(shard, _)| self.parts.users.call_shard(shard, Command::ResponseStore { is_full }))).await;
-    }
-
-    /// Returns the command that removes the oldest ended campaign without responses, to make room for a new one.
-    pub(super) async fn eviction(&self) -> Result<Command, CampaignError> {
-        let (all, storage) = (self.all().await?, self.storage().await?);
-        let is_expendable =
-            |campaign: &Campaign| campaign.state(now()) == CampaignState::Ended && storage.responses_of(campaign) == Some(0);
-        let oldest = all.iter().rfind(|view| view.totals.open == 0 && is_expendable(&view.campaign)).ok_or(CampaignError::TooManyStored)?;
-        Ok(Command::DropCampaign { id: oldest.campaign.id().clone(), number: oldest.campaign.number })
     }
 }

@@ -63,12 +63,14 @@ pub struct CampaignBody {
     pub ends_at: Option<u64>,
     /// The campaign is not offered to new users once any of these counts is reached.
     pub stop_after: Option<BTreeMap<&'static str, u64>>,
-    /// Why the campaign ended: `publisher` (it was ended or deleted), `ends_at` or `stop_after`. `null` if it has not
-    /// ended.
+    /// Why the campaign ended: `publisher` (it was ended, archived or deleted), `ends_at` or `stop_after`. `null` if
+    /// it has not ended.
     pub ended_by: Option<&'static str>,
     pub created_at: u64,
     /// When the campaign was deleted. Its results are removed `outcomes.keep` later.
     pub deleted_at: Option<u64>,
+    /// When the campaign was archived. Its results no longer change.
+    pub archived_at: Option<u64>,
     /// Why the campaign is not offered to more users: `storage` if the response store is full, or `ledger` if a shard's
     /// ledger has no capacity for its deliveries or its trigger's events. Otherwise `null`.
     pub blocked_by: Option<&'static str>,
@@ -251,8 +253,9 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
     let (spec, now) = (campaign.spec(), LedgerTime(clock::cluster_ms()));
     let state = campaign.state(now);
     let ended_by = match campaign.ended {
-        Some(CampaignEnd::Deleted(_) | CampaignEnd::Stopped(_)) => Some("publisher"),
-        Some(CampaignEnd::Reached(_)) => Some("stop_after"),
+        Some(CampaignEnd::Reached(_) | CampaignEnd::Archived { has_reached_quota: true, .. }) => Some("stop_after"),
+        Some(CampaignEnd::Archived { ended_at, .. }) if spec.ends_at == Some(ended_at) => Some("ends_at"),
+        Some(CampaignEnd::Deleted(_) | CampaignEnd::Stopped(_) | CampaignEnd::Archived { .. }) => Some("publisher"),
         None => (state == CampaignState::Ended).then_some("ends_at"),
     };
     let blocked_by = match state {
@@ -283,6 +286,7 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         ended_by,
         created_at: campaign.created_at.0,
         deleted_at: if let Some(CampaignEnd::Deleted(at)) = campaign.ended { Some(at.0) } else { None },
+        archived_at: campaign.archived_at().map(|at| at.0),
         blocked_by,
         responses: storage.responses_of(&campaign),
         totals: totals.into(),

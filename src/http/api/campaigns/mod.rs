@@ -16,6 +16,7 @@ use futures_util::{StreamExt as _, stream};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use crate::ledger::campaign::catalog::CatalogScope;
 use crate::ledger::campaign::registry::CampaignView;
 use crate::ledger::campaign::{Audience, CampaignState, Change};
 use crate::ledger::model::ids::UserId;
@@ -67,6 +68,7 @@ pub(crate) fn to_problem(api: &Api, error: CampaignError) -> Problem {
     let code = match error {
         CampaignError::NotFound => Code::NotFound,
         CampaignError::Ended => Code::CampaignEnded,
+        CampaignError::InUse => Code::InUse,
         CampaignError::Full | CampaignError::TooManyStored | CampaignError::TooManyLayouts => Code::TooMany,
         CampaignError::PreconditionFailed => Code::PreconditionFailed,
         CampaignError::TooManyValues => return Problem::new(Code::BadRequest, error.to_string()).field("by"),
@@ -97,9 +99,10 @@ async fn read(api: &Api, request: &HttpRequest, payload: web::Payload, size: Siz
     body::read_json(request, payload, body::BodyLimits { max_bytes, timeout: bounds.body_timeout }).await
 }
 
-/// Pause, resume or end a campaign
+/// Pause, resume, end or archive a campaign
 ///
-/// Ending a campaign withdraws its open deliveries and keeps its results. It is permanent and idempotent.
+/// Ending a campaign withdraws its open deliveries and keeps its results. Archiving also frees its memory, so it takes no
+/// more late answers or conversions, and follow-ups cannot test it. Both are permanent and idempotent.
 #[utoipa::path(
     patch, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "pauseCampaign",
     params(schemas::CampaignPath),
@@ -107,7 +110,7 @@ async fn read(api: &Api, request: &HttpRequest, payload: web::Payload, size: Siz
     responses(
         (status = 200, description = "All shards have applied the change. A paused or ended campaign is not offered to any user.", body = CampaignBody),
         (status = 404, description = "`not_found`: the campaign does not exist."),
-        (status = 409, description = "`campaign_ended`: the campaign has ended."),
+        (status = 409, description = "`campaign_ended`: the campaign has ended. `in_use`: it cannot be archived, because the audience of an unfinished campaign names it."),
     ),
 )]
 pub async fn patch(
@@ -122,11 +125,18 @@ pub async fn patch(
     let action = match change {
         Change::Pause(true) => "campaign.pause",
         Change::Pause(false) => "campaign.resume",
+        Change::Archive { .. } => "campaign.archive",
         _ => "campaign.end",
     };
     audit::set_action(&request, action);
-    let (_, view) = campaigns.change(&id, change).await.map_err(|error| to_problem(&api, error))?;
-    respond(&campaigns, view).await
+    match campaigns.change(&id, change).await {
+        Ok((_, view)) => respond(&campaigns, view).await,
+        Err(error @ CampaignError::InUse) => {
+            let follow_ups: Vec<String> = campaigns.follow_ups_of(&id).await?.iter().map(|id| format!("`{id}`")).collect();
+            Err(Problem::new(Code::InUse, format!("{error}; hint: end or edit {} first", follow_ups.join(", "))))
+        }
+        Err(error) => Err(to_problem(&api, error)),
+    }
 }
 
 /// Delete a campaign
@@ -163,10 +173,17 @@ pub async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: 
 /// List campaigns
 #[utoipa::path(
     get, path = "/v1/campaigns", tag = "campaigns", operation_id = "listCampaigns",
+    params(("archived" = Option<bool>, Query, description = "`false` leaves out archived campaigns, and `true` returns only those.")),
     responses((status = 200, description = "All campaigns, newest first, without their engagements.", body = CampaignsBody)),
 )]
-pub async fn list(campaigns: web::Data<Campaigns>) -> Result<HttpResponse, Problem> {
-    let (all, storage) = try_join(campaigns.all(), campaigns.storage()).await?;
+pub async fn list(campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+    let scope = match input::Query::read_some(&request, &["archived"])?.text("archived") {
+        None => CatalogScope::All,
+        Some("false") => CatalogScope::Unarchived,
+        Some("true") => CatalogScope::Archived,
+        Some(_) => return Err(input::bad("archived", "must be true or false")),
+    };
+    let (all, storage) = try_join(campaigns.catalog(scope), campaigns.storage()).await?;
     Ok(HttpResponse::Ok().json(CampaignsBody::new(all, &storage)))
 }
 

@@ -5,14 +5,15 @@ use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
 use rand::RngExt as _;
 use serde_json::Value;
 
-use crate::ledger::campaign::registry::CampaignView;
+use crate::ledger::campaign::registry::{CampaignView, KNOWN_MAX};
 use crate::ledger::campaign::revisions::{Edit, Precondition};
 use crate::ledger::campaign::{CampaignSpec, Change};
 use crate::ledger::model::engagement::Engagement;
+use crate::ledger::model::ids::EngagementId;
 use crate::ledger::responses::pairing::{LayoutChange, LayoutWarning};
 use crate::protocol::api::campaign;
 use crate::protocol::kinds::{self, Fault};
-use crate::services::campaigns::{CampaignError, Campaigns, PutOutcome};
+use crate::services::campaigns::{CampaignError, Campaigns, PutOutcome, Saved};
 use crate::util::rng::rng;
 
 use super::bodies::CampaignBody;
@@ -25,6 +26,9 @@ use crate::http::problem::Problem;
 use crate::http::request::input::{self, Run};
 use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
+
+/// The number of stored campaigns from which a PUT warns about evictions.
+const EVICTION_WARNING_COUNT: usize = 900;
 
 const DROPPED_LAYOUT: &str = "has changed its questions or buttons so often that an earlier version is dropped, and its answers are read against the version before it; hint: continue with another campaign ID";
 
@@ -47,7 +51,7 @@ const DROPPED_LAYOUT: &str = "has changed its questions or buttons so often that
             headers(("ETag" = String, description = "Identifies the saved definition. A dry run has none."))),
         (status = 200, description = "The campaign was updated or already matched. Devices that are showing it receive the new payload.", body = CampaignBody,
             headers(("ETag" = String, description = "Identifies the saved definition. A dry run has none."))),
-        (status = 409, description = "`different_engagement`: `steps`, `settle_on` and `targets` cannot change after the first offer, nor can the campaign become a draft. The `goal` and the variants' IDs and weights cannot change after the first assignment. `field` names the one that differs. `too_many`: the limit on active or stored campaigns is reached. `campaign_ended`: the campaign was ended with PATCH and cannot be edited."),
+        (status = 409, description = "`different_engagement`: `steps`, `settle_on` and `targets` cannot change after the first offer, nor can the campaign become a draft. The `goal` and the variants' IDs and weights cannot change after the first assignment. `field` names the one that differs. `too_many`: the limit on active or stored campaigns is reached. `campaign_ended`: the campaign was ended or archived with PATCH and cannot be edited."),
         (status = 412, description = "`precondition_failed`: the campaign has changed since `If-Match`, or exists despite `If-None-Match`."),
     ),
 )]
@@ -80,8 +84,8 @@ pub async fn put(
     let follow_ups = campaigns.follow_up_warnings(&spec.audience).await?;
     warnings::warn(&request, faults.iter().map(ToString::to_string).chain(follow_ups).collect());
     let change = Change::Edit(Box::new(Edit { id: rng().random(), spec, author: author(&request), precondition, is_replacement: false }));
-    let (outcome, view) = match run {
-        Run::Real => campaigns.change(&id, change).await.map_err(|error| to_problem(&api, error))?,
+    let Saved { outcome, view, evicted } = match run {
+        Run::Real => campaigns.commit(&id, change).await.map_err(|error| to_problem(&api, error))?,
         Run::Dry => campaigns.try_change(&id, change).await.map_err(|error| to_problem(&api, error).with("dry_run", true))?,
     };
     let (status, action) = match outcome {
@@ -93,7 +97,11 @@ pub async fn put(
     if run == Run::Real {
         response.insert_header(entity_tag(&view.campaign));
     }
-    let body = CampaignBody::new(view, &campaigns.storage().await?);
+    let storage = campaigns.storage().await?;
+    if let Some(warning) = eviction_warning(evicted, storage.campaign_count()) {
+        warnings::warn_in_header(&request, warning);
+    }
+    let body = CampaignBody::new(view, &storage);
     Ok(response.json(CampaignBody { dry_run: (run == Run::Dry).then_some(true), ..body }))
 }
 
@@ -154,6 +162,17 @@ fn kept_warning(fields: &[&str]) -> String {
         "the launch keeps the draft's `{}`, which the request left out; hint: upgrade the client, or send null to remove a field",
         fields.join("`, `")
     )
+}
+
+/// Returns the warning about an eviction that removed results, or about those to come.
+fn eviction_warning(evicted: Option<EngagementId>, stored_count: usize) -> Option<String> {
+    let hint = "hint: delete the campaigns that you no longer need";
+    match evicted {
+        Some(id) => Some(format!("the limit of {KNOWN_MAX} stored campaigns is reached, so `{id}` is evicted with its results; {hint}")),
+        None => (stored_count >= EVICTION_WARNING_COUNT).then(|| {
+            format!("{stored_count} of {KNOWN_MAX} campaigns are stored; at the limit, a new one evicts an ended one that has no responses; {hint}")
+        }),
+    }
 }
 
 /// Returns the warning for a PUT that replaces a deleted campaign.

@@ -151,6 +151,8 @@ pub struct CampaignPause {
     paused: Option<bool>,
     /// Must be `true`. Ends the campaign permanently and keeps its results.
     ended: Option<bool>,
+    /// Must be `true`. Ends the campaign permanently, keeps its results, and frees what the ledger holds for each user.
+    archived: Option<bool>,
 }
 
 /// Users to add to a campaign.
