@@ -85,8 +85,7 @@ impl Ledger {
     pub(crate) fn explain(&self, id: &UserId, at: LedgerTime) -> Vec<Explanation> {
         let user = self.user_with_campaign_changes(id).unwrap_or_default();
         let inquiry = Inquiry { ledger: self, user: &user, subject: Subject::of(id, &user, &self.campaigns, (at, self.settings.version)) };
-        let mut all: Vec<&StoredCampaign> =
-            self.campaigns.by_id.values().filter(|stored| !stored.snapshot.campaign.is_taken_back()).collect();
+        let mut all: Vec<&StoredCampaign> = self.campaigns.by_id.values().filter(|stored| !stored.snapshot.campaign.is_deleted()).collect();
         all.sort_by_key(|stored| Reverse(stored.snapshot.campaign.number));
         let explain = |stored: &StoredCampaign| {
             let (campaign, (cause, detail)) = (&stored.snapshot.campaign, inquiry.find(stored));

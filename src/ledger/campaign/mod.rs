@@ -196,7 +196,7 @@ impl Campaign {
 
     /// Returns whether the campaign was deleted. Reusing its ID then creates a new campaign.
     #[must_use]
-    pub fn is_taken_back(&self) -> bool {
+    pub fn is_deleted(&self) -> bool {
         matches!(self.ended, Some(CampaignEnd::Deleted(_)))
     }
 
@@ -393,7 +393,7 @@ impl Fixed {
 /// Decides the result of a change. A new campaign gets `next_number`.
 pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, next_number): (Moment, u64)) -> CampaignReply {
     let at = moment.at;
-    let live = before.filter(|before| !before.is_taken_back());
+    let live = before.filter(|before| !before.is_deleted());
     let keeps_fixed = !matches!(change, Change::Replace(_));
     let is_late = |spec: &CampaignSpec| !spec.options.is_draft && spec.ends_at.is_some_and(|ends_at| ends_at <= at);
     let (before, change) = match (live, change) {
@@ -479,3 +479,10 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
 // Names of released versions.
 #[doc(hidden)]
 pub use self::CampaignSpec as Wanted;
+#[doc(hidden)]
+impl Campaign {
+    #[must_use]
+    pub fn is_taken_back(&self) -> bool {
+        self.is_deleted()
+    }
+}

@@ -212,7 +212,7 @@ impl Campaigns {
         }
         // An ended campaign may have responses on any shard (G11).
         let is_expendable = |campaign: &Campaign| {
-            if version.stores_responses() { campaign.is_taken_back() } else { campaign.state(at) == CampaignState::Ended }
+            if version.stores_responses() { campaign.is_deleted() } else { campaign.state(at) == CampaignState::Ended }
         };
         let expendable = self.by_id.values().map(|stored| &stored.snapshot.campaign).filter(|campaign| is_expendable(campaign));
         let Some(oldest) = expendable.min_by_key(|campaign| campaign.number).map(|campaign| campaign.id().clone()) else {
@@ -276,7 +276,7 @@ impl Campaigns {
     fn remove(&mut self, id: &EngagementId) {
         if let Some(removed) = self.by_id.remove(id) {
             self.collection.forget(removed.snapshot.campaign.number);
-            self.has_withdrawn |= !removed.snapshot.campaign.is_taken_back();
+            self.has_withdrawn |= !removed.snapshot.campaign.is_deleted();
             self.experiments.remove(&removed.snapshot.campaign.number);
             Arc::make_mut(&mut self.ids).remove(&removed.snapshot.campaign.number);
             self.removed.push(removed.snapshot.campaign.number);

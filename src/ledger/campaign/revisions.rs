@@ -199,7 +199,7 @@ impl Ledger {
         let (Change::Put(spec) | Change::Replace(spec), true) = (&change, self.settings.version.stores_revisions()) else {
             return self.campaigns.change(id, change, self.moment());
         };
-        let before = self.campaigns.get(id).filter(|before| !before.is_taken_back()).cloned();
+        let before = self.campaigns.get(id).filter(|before| !before.is_deleted()).cloned();
         if let (Some(edit), Some(before)) = (&edit, &before)
             && let Some(saved) = self.history.of(before.number).find(|saved| saved.edit == Some(edit.id))
         {

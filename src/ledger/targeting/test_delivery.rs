@@ -27,7 +27,7 @@ const RECORDS_MAX: usize = 8;
 impl User {
     /// Creates a test of a campaign, in place of any open one.
     pub(crate) fn start_test(&mut self, context: &mut Context<'_>, id: &EngagementId, variant: Option<&VariantId>) -> TestReply {
-        let Some(campaign) = context.campaigns.get(id).filter(|campaign| !campaign.is_taken_back()) else { return TestReply::Unknown };
+        let Some(campaign) = context.campaigns.get(id).filter(|campaign| !campaign.is_deleted()) else { return TestReply::Unknown };
         let Engagement { ref payload, steps, settle_on, targets, priority, .. } = campaign.spec().engagement;
         let arm = campaign.spec().options.variants.iter().position(|own| Some(&own.id) == variant && !own.is_control).map(Arm::at);
         if variant.is_some() && arm.is_none() {

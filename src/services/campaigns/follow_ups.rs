@@ -27,7 +27,7 @@ impl Campaigns {
         let all = if followed.is_empty() { Vec::new() } else { self.all().await? };
         let mut warnings = Vec::new();
         for (id, fields) in followed {
-            match all.iter().find(|view| view.campaign.id() == id && !view.campaign.is_taken_back()) {
+            match all.iter().find(|view| view.campaign.id() == id && !view.campaign.is_deleted()) {
                 Some(view) if view.campaign.archived_at().is_some() => {
                     warnings.push(format!(
                         "names the archived campaign `{id}`, whose history is gone, so no user counts as having received it"

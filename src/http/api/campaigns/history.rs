@@ -83,7 +83,7 @@ pub(super) fn precondition(request: &HttpRequest) -> Result<Precondition, Proble
 )]
 pub async fn definition(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let campaign = campaigns.settings(&input::campaign(&request)?).await.map_err(|error| to_problem(&api, error))?;
-    if campaign.is_taken_back() {
+    if campaign.is_deleted() {
         // A PUT of its definition would create a campaign.
         return Err(Problem::new(Code::NotFound, "the campaign was deleted; hint: its revisions still have its definition"));
     }

@@ -68,7 +68,7 @@ pub async fn put(
         Err(CampaignError::NotFound) => None,
         before => Some(before.map_err(|error| to_problem(&api, error))?),
     };
-    let draft = before.as_ref().map(|before| &before.campaign).filter(|before| before.spec().options.is_draft && !before.is_taken_back());
+    let draft = before.as_ref().map(|before| &before.campaign).filter(|before| before.spec().options.is_draft && !before.is_deleted());
     let is_launch = draft.is_some() && !spec.options.is_draft;
     if let Some(draft) = draft.filter(|_| is_launch && precondition == Precondition::None)
         && let Some((completed, kept)) = campaign::complete_launch(&body, &spec, draft.spec())
@@ -140,7 +140,7 @@ async fn compare(
     spec: &CampaignSpec,
 ) -> Result<Vec<Fault>, CampaignError> {
     let campaign = &before.campaign;
-    if campaign.is_taken_back() {
+    if campaign.is_deleted() {
         warnings::warn_in_header(request, replacement_warning(campaigns.storage().await?.responses_of(campaign)));
         return Ok(Vec::new());
     }
