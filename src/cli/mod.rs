@@ -12,6 +12,7 @@
 
 mod arguments;
 mod output;
+mod confirmation;
 mod escape;
 mod value_parsers;
 mod input;

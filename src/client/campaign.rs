@@ -77,6 +77,8 @@ pub struct CampaignStatus {
     pub blocked_by: Option<String>,
     /// When the campaign was deleted. Its results stay readable for `outcomes.keep`.
     pub deleted_at: Option<u64>,
+    /// When the campaign was archived. Its state is then `ended`, and its results are final.
+    pub archived_at: Option<u64>,
     pub name: Option<String>,
     /// Whether the campaign is a draft, which is offered to no one.
     pub draft: bool,
@@ -166,6 +168,7 @@ fn parse_status(json: &str) -> serde_json::Result<CampaignStatus> {
     let responses = take(&mut fields, "responses")?;
     let blocked_by = take(&mut fields, "blocked_by")?;
     let deleted_at = take(&mut fields, "deleted_at")?;
+    let archived_at = take(&mut fields, "archived_at")?;
     let kind = take(&mut fields, "kind")?;
     fields.retain(|name, _| !READ_ONLY_FIELDS.contains(&name.as_str()));
     let settings = fields.clone();
@@ -175,6 +178,7 @@ fn parse_status(json: &str) -> serde_json::Result<CampaignStatus> {
         responses,
         blocked_by,
         deleted_at,
+        archived_at,
         name: take(&mut fields, "name")?,
         draft: take(&mut fields, "draft")?,
         kind,
@@ -254,6 +258,17 @@ impl Api {
     /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn stop_campaign(&self, id: &str) -> Result<CampaignStatus, ApiError> {
         self.patch_campaign_with_status(id, &json!({"ended": true})).await
+    }
+
+    /// Archives a campaign permanently: `PATCH /v1/campaigns/{id}` with `{"archived":true}`.
+    ///
+    /// This ends the campaign, keeps its results and frees its per-user state. It takes no more late answers or
+    /// conversions, and follow-ups can no longer test it.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found`, and `in_use` while an unfinished follow-up names the campaign.
+    pub async fn archive_campaign(&self, id: &str) -> Result<CampaignStatus, ApiError> {
+        self.patch_campaign_with_status(id, &json!({"archived": true})).await
     }
 
     /// Deletes a campaign and withdraws its open deliveries: `DELETE /v1/campaigns/{id}`.

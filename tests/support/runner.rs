@@ -1,6 +1,6 @@
 //! The binary under test, and running its client commands.
 
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
@@ -50,6 +50,17 @@ pub fn run_unread(arguments: &[&str], environment: &[(&str, &str)]) -> CommandOu
     Running::start_into(stdout.into(), arguments, environment).finish(arguments, DEADLINE)
 }
 
+/// Runs `engage` on a pseudo-terminal, and types `input`. The result's `stdout` has both output streams.
+pub fn run_on_terminal(arguments: &[&str], input: &str) -> CommandOutput {
+    let binary = binary();
+    let words: Vec<String> = [binary.as_str()].iter().chain(arguments).map(|word| format!("'{}'", word.replace('\'', r"'\''"))).collect();
+    let mut script = Command::new("/usr/bin/script");
+    script.args(["--quiet", "--return", "--command", &words.join(" "), "/dev/null"]).stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut running = Running::spawn(&mut script, &[]);
+    running.process.stdin.as_mut().expect("a pipe").write_all(input.as_bytes()).expect("the terminal accepts input");
+    running.finish(arguments, DEADLINE)
+}
+
 /// A running command. Dropping it kills the process.
 pub struct Running {
     process: Child,
@@ -64,14 +75,15 @@ impl Running {
     }
 
     fn start_into(stdout: Stdio, arguments: &[&str], environment: &[(&str, &str)]) -> Running {
-        let mut process = Command::new(binary())
-            .args(arguments)
+        Running::spawn(Command::new(binary()).args(arguments).stdin(Stdio::null()).stdout(stdout), environment)
+    }
+
+    fn spawn(command: &mut Command, environment: &[(&str, &str)]) -> Running {
+        let mut process = command
             .env_clear()
             .envs(environment.iter().copied())
             .envs(mutant())
             .current_dir(std::env::temp_dir())
-            .stdin(Stdio::null())
-            .stdout(stdout)
             .stderr(Stdio::piped())
             .spawn()
             .expect("the binary runs");

@@ -70,8 +70,8 @@ pub(super) fn rows(all: &[CampaignStatus]) -> Vec<Vec<String>> {
         let totals = &campaign.totals;
         let counts = [totals.offered, totals.shown, totals.completed, totals.open].map(|count| count.to_string());
         let responses = status.responses.map_or_else(|| "-".to_owned(), |count| count.to_string());
-        let deleted = status.deleted_at.map(|_| "deleted".to_owned());
-        let note = deleted.or_else(|| status.blocked_by.as_ref().map(|cause| format!("blocked by {cause}")));
+        let ending = status.deleted_at.map(|_| "deleted").or(status.archived_at.map(|_| "archived"));
+        let note = ending.map(str::to_owned).or_else(|| status.blocked_by.as_ref().map(|cause| format!("blocked by {cause}")));
         let event = status.trigger.as_ref().map(|trigger| trigger.event.clone());
         let labels = [event, status.name.clone()].map(|label| label.unwrap_or_else(|| "-".to_owned()));
         let first = [campaign.id.clone(), campaign.state.clone(), audience(status, CONDITION_CHARS_MAX)];
@@ -110,6 +110,7 @@ pub(super) fn sentences(status: &CampaignStatus) -> String {
     lines.extend((!missing.is_empty()).then(|| format!("missing targets {}", missing.join("/"))));
     lines.extend(status.responses.map(|count| format!("responses {count}")));
     lines.extend(status.blocked_by.as_ref().map(|cause| format!("blocked by {cause}: not offered to more users")));
+    lines.extend(status.archived_at.map(|at| format!("archived at {}", output::time(at))));
     lines.extend(status.deleted_at.map(|at| format!("deleted at {}", output::time(at))));
     lines.iter().map(|line| escape::line(line)).collect::<Vec<_>>().join("\n")
 }

@@ -4,6 +4,7 @@ mod put;
 mod targeting;
 mod experiment;
 mod add;
+mod ending;
 mod display;
 mod history;
 mod sync;
@@ -19,6 +20,7 @@ use serde_json::value::RawValue;
 
 use self::add::Add;
 use self::display::{rows, sentences, storage_warning};
+use self::ending::{Archive, End};
 use self::history::Definition;
 use self::put::Put;
 use self::sync::{Diff, Directory};
@@ -62,8 +64,10 @@ enum CampaignVerb {
     Pause(CampaignArgs),
     /// Resume a paused campaign
     Resume(CampaignArgs),
-    /// End a campaign and withdraw it from all devices; without --keep-results, this is the same as `delete`
+    /// End a campaign and withdraw it from all devices; without --keep-results, this also deletes it
     End(End),
+    /// End a campaign permanently, keep its results, and free the memory that it uses per user
+    Archive(Archive),
     /// Delete a campaign and withdraw it from all devices; its results are removed after outcomes.keep
     Delete(CampaignArgs),
     /// Print survey answers, one line per user
@@ -98,15 +102,6 @@ struct Test {
 }
 
 #[derive(Debug, Args)]
-struct End {
-    /// Keep the results until the campaign is deleted; its ID cannot be reused until then
-    #[arg(long)]
-    keep_results: bool,
-    #[command(flatten)]
-    campaign: CampaignArgs,
-}
-
-#[derive(Debug, Args)]
 pub(super) struct OutputOptions {
     /// Print the response as JSON
     #[arg(long)]
@@ -132,9 +127,9 @@ impl Campaigns {
             CampaignVerb::Resume(one) => {
                 one.options.show(&one.api()?.patch_campaign_with_status(&one.id, &json!({"paused": false})).await?)
             }
-            CampaignVerb::End(End { keep_results: true, campaign: one }) => one.options.show(&one.api()?.stop_campaign(&one.id).await?),
-            // Scripts rely on `end` to free the ID for the next `put`.
-            CampaignVerb::End(End { keep_results: false, campaign: one }) | CampaignVerb::Delete(one) => one.delete().await,
+            CampaignVerb::End(end) => end.run().await,
+            CampaignVerb::Archive(archive) => archive.run().await,
+            CampaignVerb::Delete(one) => one.delete().await,
             CampaignVerb::Definition(definition) => definition.run().await,
             CampaignVerb::Revisions(one) => one.revisions().await,
             CampaignVerb::Export(directory) => directory.export().await,
@@ -171,18 +166,6 @@ impl CampaignArgs {
             launched => launched,
         };
         self.options.show(&launched?)
-    }
-
-    async fn delete(&self) -> anyhow::Result<()> {
-        let status = self.api()?.delete_campaign(&self.id).await?;
-        // The totals show whether there may be results if the node does not report the number of responses.
-        if status.responses.map_or(status.campaign.totals.shown > 0, |count| count > 0) {
-            output::note(format_args!(
-                "warning: the campaign is deleted, and its results will be removed after outcomes.keep or when its ID is reused; hint: save them with `engage campaign responses {} --csv`; `end --keep-results` ends a campaign without deleting it",
-                self.id
-            ));
-        }
-        self.options.show(&status)
     }
 }
 

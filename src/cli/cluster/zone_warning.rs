@@ -1,12 +1,9 @@
 //! Warns before `engage drain` or `engage remove` weakens the spread of replicas over zones.
 
-use std::io::{self, IsTerminal};
-
-use anyhow::bail;
 use clap::Args;
 
-use crate::cli::output;
 use crate::cli::polling::{WaitLimit, is_transient};
+use crate::cli::{confirmation, output};
 use crate::client::Api;
 
 #[derive(Debug, Args)]
@@ -21,14 +18,8 @@ impl ZoneWarning {
     pub(in crate::cli) async fn confirm(&self, api: &Api, node: &str, wait_limit: &WaitLimit) -> anyhow::Result<Vec<String>> {
         let warnings = wait_limit.call(async || api.warnings_without(node).await, is_transient).await?;
         output::warnings(&warnings);
-        if warnings.is_empty() || self.yes || !(io::stdin().is_terminal() && io::stderr().is_terminal()) {
-            return Ok(warnings);
-        }
-        output::note(format_args!("Continue? [y/N]"));
-        let mut answer = String::new();
-        io::stdin().read_line(&mut answer)?;
-        if !["y", "yes"].contains(&answer.trim().to_lowercase().as_str()) {
-            bail!("cancelled; nothing was changed");
+        if !warnings.is_empty() && !self.yes && confirmation::is_interactive() {
+            confirmation::ask()?;
         }
         Ok(warnings)
     }

@@ -7,7 +7,7 @@ use crate::nodes::common;
 use crate::support::device::Device;
 use crate::support::fresh;
 use crate::support::node::{ADMIN_KEY, PUBLISH_KEY, READ_KEY};
-use crate::support::runner::CommandOutput;
+use crate::support::runner::{CommandOutput, run_on_terminal};
 
 const SURVEY: &str = r#"{"kind":"survey","questions":[{"id":"nps","type":"rating","score":"nps","title":"Recommend us?"},{"id":"why","type":"text","title":"Why?"}]}"#;
 /// Would clear the screen in both the 7-bit and the 8-bit form.
@@ -88,6 +88,24 @@ async fn plain_end_deletes_and_frees_the_id() {
     assert!(list.lines().any(|line| line.starts_with(&format!("{id} ")) && line.ends_with("deleted")), "{list}");
     let again = campaign(&["put", &id, "--payload", "{}", "--listed"], PUBLISH_KEY);
     assert!(again.stdout.contains("running") && again.stderr.contains("warning: "), "{}{}", again.stdout, again.stderr);
+}
+
+#[tokio::test]
+async fn plain_end_asks_on_a_terminal_if_there_are_responses() {
+    let end = |id: &str, options: &[&str], answer: &str| {
+        run_on_terminal(&[&["campaign", "end", id, "--url", &common().url(), "--key", PUBLISH_KEY], options].concat(), answer)
+    };
+    let (id, _) = answered_survey().await;
+    let declined = end(&id, &[], "\n");
+    assert!(declined.code == 1 && declined.stdout.contains("its 1 response."), "{}", declined.stdout);
+    assert_eq!(parsed(&campaign(&["show", &id, "--json"], READ_KEY))["state"], "running");
+    assert!(end(&id, &[], "y\n").stdout.contains("deleted at"));
+
+    let unanswered = fresh("campaign");
+    campaign(&["put", &unanswered, "--payload", SURVEY, "--listed"], PUBLISH_KEY);
+    for ended in [end(&unanswered, &[], ""), end(&answered_survey().await.0, &["--yes"], "")] {
+        assert!(ended.code == 0 && ended.stdout.contains("warning: the campaign is deleted"), "{}", ended.stdout);
+    }
 }
 
 #[tokio::test]
