@@ -160,7 +160,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The ledger of shard {{ $labels.shard }} uses {{ $value | humanize1024 }}B and is close to its limit"
-          description: "At the limit, publishes return 507. Use fewer or shorter windows, add memory, or raise limits.ledger_bytes_per_shard."
+          description: "At the limit, deliveries stop. Archive the campaigns that engage status names, use fewer or shorter windows, add memory, or raise limits.ledger_bytes_per_shard."
 
       - alert: EngageOutcomeReaderBehind
         expr: max by (job, reader) (engage_outcome_reader_held_percent) >= 80

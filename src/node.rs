@@ -14,6 +14,7 @@ mod node_metrics;
 pub(crate) mod file_limit;
 mod bootstrap;
 mod health;
+mod ledger_health;
 mod raft_gate;
 pub mod core;
 mod joining;

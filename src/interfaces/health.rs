@@ -23,6 +23,7 @@ pub mod codes {
     pub const LINK_BROKEN: &str = "link_broken";
     pub const BACKUP_FAILING: &str = "backup_failing";
     pub const BACKUP_OVERDUE: &str = "backup_overdue";
+    pub const LEDGER_FULL: &str = "ledger_full";
     pub const LEDGER_NEARLY_FULL: &str = "ledger_nearly_full";
     pub const RESPONSE_STORE_NEARLY_FULL: &str = "response_store_nearly_full";
 }

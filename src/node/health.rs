@@ -1,6 +1,6 @@
 //! Finds this node's own problems, reports them to the cluster, and gives up leadership while one of them requires it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -8,12 +8,12 @@ use tokio::sync::watch;
 use tracing::{error, info, warn};
 
 use super::clustered::Clustered;
+use super::ledger_health::LedgerHealth;
 use crate::backup::BackupProblem;
 use crate::cluster::directory::Directory;
 use crate::config::{Config, Span};
 use crate::interfaces::health::{HealthProblem, codes};
 use crate::interfaces::peers::NodeId;
-use crate::ledger::model::ids::ShardId;
 use crate::services::campaigns::Campaigns;
 use crate::shard::Shards;
 use crate::util::clock;
@@ -21,8 +21,6 @@ use crate::util::clock;
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// When a node starts or dies, its links come up or time out within this time of each other.
 const LINK_BROKEN_AFTER: Duration = Duration::from_secs(5);
-/// From this share of its limit, a ledger starts to reject targeting data.
-const LEDGER_NEARLY_FULL_PERCENT: u64 = 75;
 
 /// Checks this node periodically. No check waits for a lock that a stalled disk could keep held.
 pub(super) struct HealthMonitor {
@@ -31,9 +29,7 @@ pub(super) struct HealthMonitor {
     campaigns: Arc<Campaigns>,
     backup: watch::Receiver<Option<BackupProblem>>,
     disk_stall: Span,
-    ledger_max_bytes: u64,
-    /// The owned shards whose ledgers were nearly full when last read.
-    nearly_full: BTreeSet<ShardId>,
+    ledgers: LedgerHealth,
     /// Since when each member has been linked to one of this node's peers, but not to this node.
     unlinked_since: BTreeMap<NodeId, Instant>,
 }
@@ -46,8 +42,7 @@ impl HealthMonitor {
             campaigns,
             backup: clustered.backup_problem.clone(),
             disk_stall: config.node.disk_stall,
-            ledger_max_bytes: super::memory::ledger_limit(config),
-            nearly_full: BTreeSet::new(),
+            ledgers: LedgerHealth::new(super::memory::ledger_limit(config)),
             unlinked_since: BTreeMap::new(),
         }
     }
@@ -56,16 +51,10 @@ impl HealthMonitor {
     pub(super) async fn run(mut self) {
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
-            let problems = [
-                self.check_disk(),
-                self.check_damage(),
-                self.check_links(),
-                self.check_backups(),
-                self.check_ledgers(),
-                self.check_response_store(),
-            ];
+            let problems = [self.check_disk(), self.check_damage(), self.check_links(), self.check_backups(), self.check_response_store()];
+            let ledger_problems = self.ledgers.check(&self.shards);
             let directory = &self.directory;
-            directory.report_problems(problems.into_iter().flatten().collect());
+            directory.report_problems(problems.into_iter().flatten().chain(ledger_problems).collect());
             let has_bad_disk = |node| directory.problems_of(node).iter().any(HealthProblem::is_about_the_disk);
             if has_bad_disk(directory.node()) {
                 // A leader with a broken link still serves most nodes.
@@ -125,20 +114,6 @@ impl HealthMonitor {
             BackupProblem::Overdue(_) => codes::BACKUP_OVERDUE,
         };
         Some(HealthProblem::new(code, problem.to_string()))
-    }
-
-    /// Checks only the owned shards, because the owner's limit applies.
-    fn check_ledgers(&mut self) -> Option<HealthProblem> {
-        let threshold = self.ledger_max_bytes / 100 * LEDGER_NEARLY_FULL_PERCENT;
-        let is_nearly_full =
-            |shard: &ShardId| self.shards.try_ledger_bytes(*shard).map_or(self.nearly_full.contains(shard), |bytes| bytes >= threshold);
-        self.nearly_full = self.shards.ownership().into_iter().map(|owned| owned.shard).filter(is_nearly_full).collect();
-        (!self.nearly_full.is_empty()).then(|| {
-            let shards = self.nearly_full.iter().map(ShardId::to_string).collect::<Vec<_>>().join(", ");
-            let hint = "add memory, or raise limits.ledger_bytes_per_shard";
-            let detail = format!("the ledger is at least {LEDGER_NEARLY_FULL_PERCENT}% full in shard {shards}; hint: {hint}");
-            HealthProblem::new(codes::LEDGER_NEARLY_FULL, detail)
-        })
     }
 
     fn check_response_store(&self) -> Option<HealthProblem> {

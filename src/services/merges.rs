@@ -30,7 +30,9 @@ pub enum MergeError {
     /// The old ID was already merged into the given user.
     #[error("the ID was already merged into {0:?}")]
     Elsewhere(UserId),
-    #[error("the user has reached the limit of {MERGES_MAX} IDs, or a shard's ledger is full; hint: check limits.ledger_bytes_per_shard")]
+    #[error(
+        "the user has reached the limit of {MERGES_MAX} IDs, or a shard's ledger is full; hint: if it is full, archive ended campaigns, or raise limits.ledger_bytes_per_shard"
+    )]
     Full,
     #[error(transparent)]
     Call(#[from] CallError),

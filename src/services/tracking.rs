@@ -41,7 +41,9 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 /// Why an event was not, or may not have been, counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EventError {
-    #[error("the ledger of this user's shard is too full for more attributes and event counts; hint: raise limits.ledger_bytes_per_shard")]
+    #[error(
+        "the ledger of this user's shard is too full for more attributes and event counts; hint: archive ended campaigns, or raise limits.ledger_bytes_per_shard"
+    )]
     Full,
     #[error("the user signed out after this token was issued")]
     SignedOut,

@@ -118,10 +118,9 @@ impl Shards {
         self.common.disk.as_ref().map_or(Duration::ZERO, |disk| disk.committer.busy_for())
     }
 
-    /// The size of a shard's ledger. Returns `None` instead of waiting for the ledger's lock.
-    #[must_use]
-    pub fn try_ledger_bytes(&self, shard: ShardId) -> Option<u64> {
-        self.groups.peek(shard)?.ledger.try_read(|ledger| ledger.counts().ledger_bytes)
+    /// Reads this node's replica of a shard's ledger. Returns `None` instead of waiting for the ledger's lock.
+    pub fn try_read_ledger<T>(&self, shard: ShardId, read: impl FnOnce(&Ledger) -> T) -> Option<T> {
+        self.groups.peek(shard)?.ledger.try_read(read)
     }
 
     /// The handler for [`crate::interfaces::peers::Service::Raft`] messages from other nodes.

@@ -241,7 +241,8 @@ fn full(user: &UserId, bound: ExceededLimit) -> Problem {
         ExceededLimit::Records => (format!("user {user:?} has too many deliveries in open windows"), "limits.records_per_user"),
         ExceededLimit::Ledger => ("the ledger of this user's shard is full".to_owned(), "limits.ledger_bytes_per_shard"),
     };
-    Problem::new(Code::BufferFull, format!("{what}; hint: the limit is {key}")).with("bound", key)
+    let hint = if matches!(bound, ExceededLimit::Ledger) { "archive ended campaigns, or raise" } else { "the limit is" };
+    Problem::new(Code::BufferFull, format!("{what}; hint: {hint} {key}")).with("bound", key)
 }
 
 /// Rejects an engagement that would expire before its `not_before` time.

@@ -256,9 +256,10 @@ pub async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::P
     let before = if fields.given().next().is_none() { before / 1_000 } else { before.div_ceil(1_000) };
     match api.call(Command::SignOut { user: user.clone(), before }).await?.reply {
         Reply::Done => Ok(HttpResponse::Ok().json(WasSignedOut { user, status: "signed_out", before: before * 1_000 })),
-        Reply::Full => {
-            Err(Problem::new(Code::BufferFull, "the ledger of this user's shard is full; hint: the limit is limits.ledger_bytes_per_shard"))
-        }
+        Reply::Full => Err(Problem::new(
+            Code::BufferFull,
+            "the ledger of this user's shard is full; hint: archive ended campaigns, or raise limits.ledger_bytes_per_shard",
+        )),
         _ => Err(Problem::new(Code::Internal, "unexpected ledger reply to a sign-out")),
     }
 }

@@ -8,17 +8,17 @@ use crate::support::runner::{CommandOutput, run};
 
 const PAYLOAD: &str = r#"{"kind":"banner","title":{"de":"Hallo","en":"Hello"},"closable":true}"#;
 
-fn try_campaign(node: &Node, arguments: &[&str]) -> CommandOutput {
+pub(super) fn try_campaign(node: &Node, arguments: &[&str]) -> CommandOutput {
     run(&[&["campaign"], arguments, &["--url", &node.url()]].concat(), &[("ENGAGE_API_KEY", ADMIN_KEY)])
 }
 
-fn campaign(node: &Node, arguments: &[&str]) -> String {
+pub(super) fn campaign(node: &Node, arguments: &[&str]) -> String {
     let output = try_campaign(node, arguments);
     output.succeeds();
     output.stdout
 }
 
-fn status(node: &Node, id: &str) -> Value {
+pub(super) fn status(node: &Node, id: &str) -> Value {
     serde_json::from_str(&campaign(node, &["show", id, "--json"])).expect("JSON")
 }
 

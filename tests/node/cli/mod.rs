@@ -5,6 +5,7 @@ mod histories;
 mod commands;
 mod results;
 mod campaign_files;
+mod archive;
 mod targeting;
 mod inputs;
 mod server_errors;
