@@ -115,7 +115,7 @@ test("scores load only on screen, three at a time, and are cached", async (t) =>
   const expectScore = (id) => expectText(page.getByRole("row", { name: id }), "NPS +100");
   await link(page, "Campaigns").click();
   await until("scores are requested", () => requests.length >= 3);
-  await page.waitForResponse("**/v1/campaigns");
+  await page.waitForResponse("**/v1/campaigns?archived=false");
   assert.equal(requests.length, 3);
   isHolding = false;
   await Promise.all(requests.map((route) => route.continue()));

@@ -1087,6 +1087,7 @@ export interface components {
             warnings?: string[];
         };
         CampaignAnswer: {
+            archived_at?: number | null;
             audience: components["schemas"]["AudienceWord"] | {
                 tags: {
                     [key: string]: (string | number | boolean) | (string | number | boolean)[];
@@ -1144,6 +1145,7 @@ export interface components {
             within?: string | null;
         };
         CampaignPause: {
+            archived?: boolean | null;
             ended?: boolean | null;
             paused?: boolean | null;
         };
@@ -1190,7 +1192,7 @@ export interface components {
             warnings?: string[];
             zones: components["schemas"]["ZoneAnswer"][];
         };
-        Code: "bad_request" | "unknown_field" | "bad_message" | "unauthorized" | "token_expired" | "forbidden" | "not_found" | "method_not_allowed" | "unknown_delivery" | "step_out_of_range" | "different_engagement" | "not_drained" | "last_node" | "loses_majority" | "too_many" | "campaign_ended" | "cursor_expired" | "precondition_failed" | "too_large" | "unsupported_media_type" | "rate_limited" | "too_many_connections" | "hello_timeout" | "replaced" | "merged" | "slow_consumer" | "draining" | "buffer_full" | "unavailable" | "internal";
+        Code: "bad_request" | "unknown_field" | "bad_message" | "unauthorized" | "token_expired" | "forbidden" | "not_found" | "method_not_allowed" | "unknown_delivery" | "step_out_of_range" | "different_engagement" | "not_drained" | "last_node" | "loses_majority" | "too_many" | "campaign_ended" | "in_use" | "cursor_expired" | "precondition_failed" | "too_large" | "unsupported_media_type" | "rate_limited" | "too_many_connections" | "hello_timeout" | "replaced" | "merged" | "slow_consumer" | "draining" | "buffer_full" | "unavailable" | "internal";
         Condition: {
             [key: string]: unknown;
         };
@@ -2730,7 +2732,9 @@ export interface operations {
     };
     listCampaigns: {
         parameters: {
-            query?: never;
+            query?: {
+                archived?: boolean;
+            };
             header?: never;
             path?: never;
             cookie?: never;

@@ -1,6 +1,6 @@
-// Campaign requests that several features share. Every query key starts with "campaigns".
+// Campaign requests that several features share. The key of every request starts with "campaigns".
 
-import { queryOptions } from "@tanstack/react-query";
+import { queryOptions, skipToken } from "@tanstack/react-query";
 import { parseExactJson } from "@/lib/json";
 import { api, bodyOf } from "./client";
 import { queryClient } from "./queryClient";
@@ -11,10 +11,21 @@ export interface StoredDefinition {
   etag: string;
 }
 
-export const campaignsQuery = queryOptions({
-  queryKey: ["campaigns"],
-  queryFn: ({ signal }) => bodyOf(api.GET("/v1/campaigns", { signal })),
-});
+const listQuery = (query: { archived?: boolean }) =>
+  queryOptions({
+    queryKey: ["campaigns", query],
+    queryFn: ({ signal }) => bodyOf(api.GET("/v1/campaigns", { params: { query }, signal })),
+  });
+
+/** The campaigns that are not archived. The other two lists grow with the history, so they are never polled. */
+export const campaignsQuery = listQuery({ archived: false });
+/** An older node ignores the filter, and returns every campaign. */
+export const archivedCampaignsQuery = listQuery({ archived: true });
+export const allCampaignsQuery = listQuery({});
+
+/** The warnings that `putCampaign` got when it created the campaign. They outlast the page that sent the request. */
+export const creationWarningsQuery = (id: string) =>
+  queryOptions<string[]>({ queryKey: ["creation-warnings", id], queryFn: skipToken });
 
 export const campaignQuery = (id: string) =>
   queryOptions({
@@ -55,5 +66,6 @@ export async function putCampaign(
     body: definition,
   });
   if (!dryRun) void refreshCampaigns();
+  if (!dryRun && etag === null) queryClient.setQueryData(creationWarningsQuery(id).queryKey, data?.warnings ?? []);
   return { campaign: data as Campaign, etag: etagOf(response) };
 }

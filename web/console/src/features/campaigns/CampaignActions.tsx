@@ -15,12 +15,12 @@ import { campaignPath } from "@/lib/paths";
 import { Button } from "@/ui/Button";
 import { Menu } from "@/ui/Menu";
 import { ErrorNotice } from "@/ui/Notice";
-import { DeleteDialog, EndDialog } from "./RemovalDialogs";
+import { ArchiveDialog, DeleteDialog, EndDialog } from "./RemovalDialogs";
 
 export function CampaignActions({ campaign }: { campaign: Campaign }): ReactNode {
-  const { id, state, audience, deleted_at } = campaign;
+  const { id, state, audience, archived_at, deleted_at } = campaign;
   const navigate = useNavigate();
-  const [dialog, setDialog] = useState<"test" | "users" | "upload" | "end" | "delete" | null>(null);
+  const [dialog, setDialog] = useState<"test" | "users" | "upload" | "end" | "archive" | "delete" | null>(null);
   const close = (): void => setDialog(null);
   const download = useMutation({ mutationFn: () => downloadCampaign(id) });
   const caller = useCaller();
@@ -28,13 +28,14 @@ export function CampaignActions({ campaign }: { campaign: Campaign }): ReactNode
   const canEdit = canManage && isEditable(campaign);
   const isDraft = state === "draft";
   const items = [
-    canManage && { label: "Send a test", run: () => setDialog("test") },
+    canManage && !archived_at && { label: "Send a test", run: () => setDialog("test") },
     canManage && audience === "listed" && state !== "ended" && { label: "Add users", run: () => setDialog("users") },
     caller.canEdit && { label: "Duplicate", run: () => navigate(`/new?copy=${encodeURIComponent(id)}`) },
     !deleted_at && { label: "Download as file", run: () => download.mutate() },
     canEdit && { label: "Replace from file", run: () => setDialog("upload") },
     isFilterable(id) && { label: "View outcomes", run: () => navigate(pastOutcomesPath({ id })) },
     canEdit && !isDraft && { label: "End", run: () => setDialog("end"), isDangerous: true },
+    canManage && !archived_at && !isDraft && { label: "Archive", run: () => setDialog("archive"), isDangerous: true },
     canManage && { label: "Delete", run: () => setDialog("delete"), isDangerous: true },
   ];
   return (
@@ -56,6 +57,7 @@ export function CampaignActions({ campaign }: { campaign: Campaign }): ReactNode
       {dialog === "users" && <AddUsersDialog campaignId={id} onClose={close} />}
       {dialog === "upload" && <UploadDialog campaignId={id} onClose={close} />}
       {dialog === "end" && <EndDialog campaign={campaign} onClose={close} />}
+      {dialog === "archive" && <ArchiveDialog campaign={campaign} onClose={close} />}
       {dialog === "delete" && <DeleteDialog campaign={campaign} onClose={close} />}
     </>
   );

@@ -1,6 +1,8 @@
 import "./campaigns.css";
+import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Link, useSearchParams } from "react-router";
+import { archivedCampaignsQuery } from "@/api/campaigns";
 import type { Campaign } from "@/api/types";
 import { kindLabel } from "@/features/content/payload";
 import { responseRate } from "@/features/results/headline";
@@ -8,11 +10,13 @@ import { describeAudience } from "@/features/targeting/describe";
 import { formatDate, formatPercent, humanize, NONE } from "@/lib/format";
 import { campaignPath } from "@/lib/paths";
 import { TextField } from "@/ui/Field";
+import { Loaded } from "@/ui/Page";
 import { type Column, numberColumn, Table } from "@/ui/Table";
 import { CampaignScore } from "./CampaignScore";
 import { describeSchedule, nameOf, StatusBadge, statusOf } from "./CampaignStatus";
 
-const TABS = ["all", "running", "scheduled", "paused", "draft", "ended", "deleted"] as const;
+const TABS = ["all", "running", "scheduled", "paused", "draft", "ended", "archived", "deleted"] as const;
+type Tab = (typeof TABS)[number];
 
 function summarize(campaign: Campaign): string {
   const { kind, audience, percent, trigger } = campaign;
@@ -27,7 +31,7 @@ function matchesSearch(campaign: Campaign, search: string): boolean {
   return texts.some((text) => text?.toLowerCase().includes(search.trim().toLowerCase()));
 }
 
-function isInTab(campaign: Campaign, tab: (typeof TABS)[number]): boolean {
+function isInTab(campaign: Campaign, tab: Tab): boolean {
   return tab === "all" ? !campaign.deleted_at : statusOf(campaign) === tab;
 }
 
@@ -55,11 +59,27 @@ const COLUMNS: Column<Campaign>[] = [
   numberColumn("Created", (row) => row.created_at, formatDate),
 ];
 
+/** Lists `campaigns`, which are not archived. Archived campaigns load only when they are needed. */
 export function CampaignList({ campaigns }: { campaigns: Campaign[] }): ReactNode {
   const [params, setParams] = useSearchParams();
   const status = TABS.find((tab) => tab === params.get("status")) ?? "all";
   const search = params.get("search") ?? "";
-  const found = search ? campaigns.filter((campaign) => matchesSearch(campaign, search)) : campaigns;
+  const needsArchived = status === "archived" || search !== "" || campaigns.length === 0;
+  const archived = useQuery({ ...archivedCampaignsQuery, enabled: needsArchived });
+  function rowsOf(tab: Tab): Campaign[] | undefined {
+    if (tab === "archived" && !needsArchived) return undefined;
+    const rows = tab === "archived" ? archived.data?.campaigns : campaigns;
+    return rows?.filter((row) => isInTab(row, tab) && (!search || matchesSearch(row, search)));
+  }
+  const table = (
+    <Table
+      label="Campaigns"
+      columns={COLUMNS}
+      rows={rowsOf(status) ?? []}
+      rowKey={(row) => row.id}
+      empty={search ? "No campaigns in this tab match the search." : "No campaigns in this tab."}
+    />
+  );
   return (
     <>
       <div className="heading">
@@ -70,7 +90,7 @@ export function CampaignList({ campaigns }: { campaigns: Campaign[] }): ReactNod
               to={`?${new URLSearchParams({ status: tab, ...(search && { search }) })}`}
               aria-current={tab === status}
             >
-              {humanize(tab)} <span className="muted small">{found.filter((row) => isInTab(row, tab)).length}</span>
+              {humanize(tab)} <span className="muted small">{rowsOf(tab)?.length}</span>
             </Link>
           ))}
         </nav>
@@ -83,15 +103,7 @@ export function CampaignList({ campaigns }: { campaigns: Campaign[] }): ReactNod
           onChange={(text) => setParams({ status, search: text }, { replace: true })}
         />
       </div>
-      <div className="card">
-        <Table
-          label="Campaigns"
-          columns={COLUMNS}
-          rows={found.filter((row) => isInTab(row, status))}
-          rowKey={(row) => row.id}
-          empty={search ? "No campaigns in this tab match the search." : "No campaigns in this tab."}
-        />
-      </div>
+      <div className="card">{status === "archived" ? <Loaded query={archived}>{() => table}</Loaded> : table}</div>
     </>
   );
 }

@@ -3,10 +3,11 @@ import { Plus, Upload } from "lucide-react";
 import { lazy, type ReactNode, Suspense, useState } from "react";
 import { Link } from "react-router";
 import { useCaller } from "@/api/caller";
-import { campaignsQuery } from "@/api/campaigns";
+import { archivedCampaignsQuery, campaignsQuery } from "@/api/campaigns";
 import { REFRESH_MS } from "@/api/queryClient";
 import { Button } from "@/ui/Button";
 import { Card, Loaded, Page } from "@/ui/Page";
+import { LedgerWarning } from "./CampaignLinks";
 import { CampaignList } from "./CampaignList";
 import { StorageWarning } from "./CampaignStatus";
 import { InstallCheck } from "./InstallCheck";
@@ -20,7 +21,10 @@ export default function CampaignListPage(): ReactNode {
   const { canEdit } = useCaller();
   const query = useQuery({ ...campaignsQuery, refetchInterval: REFRESH_MS });
   const [dialog, setDialog] = useState<"install" | "upload" | null>(null);
-  const isEmpty = query.data?.campaigns.length === 0;
+  const campaigns = query.data?.campaigns;
+  const archived = useQuery({ ...archivedCampaignsQuery, enabled: campaigns?.length === 0 });
+  const isEmpty = campaigns?.length === 0 && archived.data?.campaigns.length === 0;
+  const isUndecided = campaigns?.length === 0 && archived.isPending;
   const actions = (
     <>
       {!isEmpty && <Button onClick={() => setDialog("install")}>Install</Button>}
@@ -40,7 +44,8 @@ export default function CampaignListPage(): ReactNode {
   return (
     <Page title="Campaigns" description={isEmpty && `No campaigns yet. ${nextStep}`} actions={actions}>
       {query.data && <StorageWarning storage={query.data.storage} />}
-      <Loaded query={query}>{({ campaigns }) => !isEmpty && <CampaignList campaigns={campaigns} />}</Loaded>
+      {campaigns?.some(({ blocked_by }) => blocked_by === "ledger") && <LedgerWarning campaigns={campaigns} />}
+      <Loaded query={query}>{(list) => !isEmpty && !isUndecided && <CampaignList campaigns={list.campaigns} />}</Loaded>
       {isEmpty && (
         <Card title="Install Engage">
           <InstallCheck />

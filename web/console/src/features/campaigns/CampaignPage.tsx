@@ -15,10 +15,12 @@ import { campaignPath, usePathId } from "@/lib/paths";
 import { Notice } from "@/ui/Notice";
 import { Loaded, Page } from "@/ui/Page";
 import { CampaignActions } from "./CampaignActions";
+import { LedgerWarning } from "./CampaignLinks";
 import { CampaignSettings } from "./CampaignSettings";
 import { describeSchedule, nameOf, RETENTION, StatusBadge, StatusNotice, StorageWarning } from "./CampaignStatus";
+import { CreationWarnings } from "./CreationWarnings";
 
-/** The storage usage comes with the list of all campaigns, which can be large. */
+/** The storage usage comes with the list of campaigns, which can be large. */
 const STORAGE_REFRESH_MS = 30_000;
 
 export default function CampaignPage(): ReactNode {
@@ -52,6 +54,8 @@ function CampaignTabs({ campaign }: { campaign: Campaign }): ReactNode {
   return (
     <Page title={nameOf(campaign)} description={description} actions={<CampaignActions campaign={campaign} />}>
       <StatusNotice campaign={campaign} />
+      <CreationWarnings id={campaign.id} />
+      {list.data && campaign.blocked_by === "ledger" && <LedgerWarning campaigns={list.data.campaigns} />}
       {list.data && <StorageWarning storage={list.data.storage} />}
       {list.error && <Notice tone="warning">Could not check the response store: {list.error.message}.</Notice>}
       <nav className="tabs" aria-label="Campaign">

@@ -3,7 +3,7 @@ import type { Campaign, Schemas } from "@/api/types";
 import { formatBytes, formatDate, formatDateTime, formatPercent, humanize } from "@/lib/format";
 import { Badge, Notice, type Tone } from "@/ui/Notice";
 
-type Status = Campaign["state"] | "deleted";
+type Status = Campaign["state"] | "archived" | "deleted";
 
 /** The API does not report the node's setting. */
 export const RETENTION = "the retention period (7 days by default)";
@@ -19,8 +19,12 @@ const BLOCKED_BY: Record<string, string> = {
   ledger: "cannot reach some users, because a shard is at or near its memory limit",
 };
 
-/** The API reports a deleted campaign as `ended`. */
-export const statusOf = (campaign: Campaign): Status => (campaign.deleted_at ? "deleted" : campaign.state);
+/** The API reports an archived or deleted campaign as `ended`. */
+export function statusOf({ deleted_at, archived_at, state }: Campaign): Status {
+  if (deleted_at) return "deleted";
+  return archived_at ? "archived" : state;
+}
+
 export const nameOf = ({ id, name }: Pick<Campaign, "id" | "name">): string => name ?? id;
 
 /** Returns the next scheduled change, or null. */
@@ -41,12 +45,20 @@ export function StatusBadge({ campaign }: { campaign: Campaign }): ReactNode {
 
 /** Explains why users do not get the campaign. */
 export function StatusNotice({ campaign }: { campaign: Campaign }): ReactNode {
-  const { deleted_at, ended_by, blocked_by, state } = campaign;
+  const { deleted_at, archived_at, ended_by, blocked_by, state } = campaign;
   if (deleted_at) {
     return (
       <Notice tone="warning">
         This campaign was deleted on {formatDate(deleted_at)}. Its results are removed after {RETENTION}. Export them if
         you need them longer.
+      </Notice>
+    );
+  }
+  if (archived_at) {
+    return (
+      <Notice>
+        This campaign was archived on {formatDate(archived_at)}. Its results are final, and are kept until you delete
+        it.
       </Notice>
     );
   }

@@ -2,10 +2,15 @@ import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { refreshCampaigns } from "@/api/campaigns";
 import { api } from "@/api/client";
+import { ApiError, toSentences } from "@/api/errors";
 import type { Campaign } from "@/api/types";
+import { isEditable } from "@/features/history/stored";
 import { plural } from "@/lib/format";
 import { Dialog } from "@/ui/Dialog";
 import { TextField } from "@/ui/Field";
+import { Notice } from "@/ui/Notice";
+import { Facts } from "@/ui/Page";
+import { WithCampaignLinks } from "./CampaignLinks";
 import { nameOf, RETENTION } from "./CampaignStatus";
 
 interface Props {
@@ -37,8 +42,40 @@ export function EndDialog({ campaign, onClose }: Props): ReactNode {
   );
 }
 
+export function ArchiveDialog({ campaign, onClose }: Props): ReactNode {
+  const { id, state, totals } = campaign;
+  const archive = useMutation({
+    mutationFn: () => api.PATCH("/v1/campaigns/{id}", { params: { path: { id } }, body: { archived: true } }),
+    onSuccess: () => refreshCampaigns().then(onClose),
+  });
+  const inUse = archive.error instanceof ApiError && archive.error.problem.code === "in_use" ? archive.error : null;
+  const mutation = inUse ? { ...archive, error: null } : archive;
+  const action = { label: "Archive campaign", run: archive.mutate, isDangerous: true };
+  return (
+    <Dialog title={`Archive ${nameOf(campaign)}?`} onClose={onClose} mutation={mutation} action={action}>
+      {(state !== "ended" || totals.open > 0) && <p>This ends the campaign. {describeEffect(campaign)}</p>}
+      <Facts
+        items={{
+          Kept: "The settings, totals, responses, summaries and experiment results.",
+          Removed: "Each user's history of this campaign, which frees memory. Follow-ups can no longer use it.",
+          "Not counted": "Late answers and conversions.",
+          "May expire": "The campaign's outcomes, and the export of each user's last step. Export them first.",
+        }}
+      />
+      <p>
+        <strong>Archiving is permanent.</strong> To run the campaign again, duplicate it.
+      </p>
+      {inUse && (
+        <Notice tone="danger">
+          <WithCampaignLinks text={toSentences(inUse.message)} />
+        </Notice>
+      )}
+    </Dialog>
+  );
+}
+
 export function DeleteDialog({ campaign, onClose }: Props): ReactNode {
-  const { id, responses, ended_by, draft } = campaign;
+  const { id, responses, draft } = campaign;
   const [typedId, setTypedId] = useState("");
   const remove = useMutation({
     mutationFn: () => api.DELETE("/v1/campaigns/{id}", { params: { path: { id } } }),
@@ -58,7 +95,7 @@ export function DeleteDialog({ campaign, onClose }: Props): ReactNode {
       ) : (
         <p>This campaign has no responses. It is removed after {RETENTION}.</p>
       )}
-      {ended_by !== "publisher" && !draft && <p>{describeEffect(campaign)} To keep the results, end it instead.</p>}
+      {isEditable(campaign) && !draft && <p>{describeEffect(campaign)} To keep the results, end it instead.</p>}
       {mayLoseResponses && <TextField label={`Type ${id} to confirm`} value={typedId} onChange={setTypedId} />}
     </Dialog>
   );

@@ -1,4 +1,5 @@
 import { type ReactNode, useEffect, useState } from "react";
+import { CreationWarnings } from "@/features/campaigns/CreationWarnings";
 import { Button } from "@/ui/Button";
 import { ErrorNotice, Notice } from "@/ui/Notice";
 import { ProblemList } from "./ProblemList";
@@ -25,6 +26,7 @@ export function EditorNotices({ editor }: { editor: EditorState }): ReactNode {
   return (
     <>
       {work.note && <Notice>{work.note}</Notice>}
+      {work.saved && <CreationWarnings id={editor.id} />}
       {wasRestored && saving.isIdle && (
         <Notice>
           Your unsaved changes were restored.

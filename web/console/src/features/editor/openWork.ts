@@ -1,4 +1,4 @@
-import { campaignsQuery, revisionsQuery } from "@/api/campaigns";
+import { allCampaignsQuery, revisionsQuery } from "@/api/campaigns";
 import { queryClient } from "@/api/queryClient";
 import { asBuiltIn, isKind, type Theme } from "@/features/content/payload";
 import { TEMPLATES } from "@/features/content/templates";
@@ -38,7 +38,7 @@ async function openCopy(key: string, id: string): Promise<Work> {
 
 /** Returns the theme of the newest campaign that uses a built-in view. */
 async function previousTheme(): Promise<Theme | undefined> {
-  const { campaigns } = await queryClient.fetchQuery({ ...campaignsQuery, staleTime: 0 });
+  const { campaigns } = await queryClient.fetchQuery({ ...allCampaignsQuery, staleTime: 0 });
   const [newest] = campaigns
     .filter(({ kind, deleted_at }) => isKind(kind) && !deleted_at)
     .sort((a, b) => b.created_at - a.created_at);

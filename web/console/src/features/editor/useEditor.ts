@@ -1,6 +1,6 @@
 import { type UseMutationResult, type UseQueryResult, useMutation, useQuery } from "@tanstack/react-query";
 import { useMemo } from "react";
-import { campaignQuery, campaignsQuery, putCampaign } from "@/api/campaigns";
+import { allCampaignsQuery, campaignQuery, putCampaign } from "@/api/campaigns";
 import { hasStatus } from "@/api/errors";
 import { REFRESH_MS } from "@/api/queryClient";
 import type { Campaign, Definition } from "@/api/types";
@@ -42,7 +42,7 @@ export function useEditor(initial: Work): EditorState {
   const store = useWork(initial);
   const { form, saved, attempt } = store.work;
   const steps = useSteps(form.experiment.variants);
-  const list = useQuery({ ...campaignsQuery, enabled: !saved });
+  const list = useQuery({ ...allCampaignsQuery, enabled: !saved });
   const takenIds = list.data?.campaigns.map((campaign) => campaign.id) ?? [];
   const id = saved?.campaign.id ?? attempt?.id ?? form.id?.trim() ?? deriveId(form.name, takenIds);
   const status = useQuery({ ...campaignQuery(saved ? id : ""), enabled: saved !== null, refetchInterval: REFRESH_MS });

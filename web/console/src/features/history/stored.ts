@@ -23,9 +23,9 @@ export function findCampaign(id: string): Promise<Campaign | null> {
 }
 
 /** A campaign that only reached its quota or end time is editable, so that it can be extended. */
-export const isEditable = (campaign: Campaign): boolean => campaign.ended_by !== "publisher";
+export const isEditable = (campaign: Campaign): boolean => campaign.ended_by !== "publisher" && !campaign.archived_at;
 
-/** Returns null if the campaign does not exist, or was ended or deleted. */
+/** Returns null if the campaign does not exist, or was ended, archived or deleted. */
 export async function findEditable(id: string): Promise<StoredCampaign | null> {
   // The ETag is read first, so that it is never newer than the campaign.
   const stored = await fetchDefinition(id).catch(nullIfMissing);

@@ -3,7 +3,7 @@ import { formatBytes, formatNumber, humanize, plural } from "@/lib/format";
 import { Badge, Notice } from "@/ui/Notice";
 import { Card, Stat } from "@/ui/Page";
 import { ActivityCharts } from "./ActivityCharts";
-import { describeProblems, HEALTH_STATES } from "./health";
+import { HEALTH_STATES, ProblemText, sortedProblems } from "./health";
 import { sum } from "./metrics";
 import { useWarnings } from "./queries";
 import type { ClusterStatus } from "./status";
@@ -18,8 +18,10 @@ export function OverviewTab({ status }: { status: ClusterStatus }): ReactNode {
           <h2>{humanize(state)}</h2>
           <p>{HEALTH_STATES[state].meaning}</p>
           <ul>
-            {describeProblems(status.health).map((problem) => (
-              <li key={problem}>{problem}</li>
+            {sortedProblems(status.health).map((problem) => (
+              <li key={problem.detail}>
+                <ProblemText problem={problem} />
+              </li>
             ))}
           </ul>
         </Notice>

@@ -1,6 +1,6 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
-import { campaignsQuery, fetchDefinition } from "@/api/campaigns";
+import { allCampaignsQuery, fetchDefinition } from "@/api/campaigns";
 import type { Definition } from "@/api/types";
 import { Dialog } from "@/ui/Dialog";
 import { Select } from "@/ui/Field";
@@ -14,7 +14,7 @@ interface CopyRulesProps {
 }
 
 export function CopyRulesDialog({ currentId, onCopy, onClose }: CopyRulesProps): ReactNode {
-  const query = useQuery(campaignsQuery);
+  const query = useQuery(allCampaignsQuery);
   const [chosenId, setChosenId] = useState("");
   const sources = (query.data?.campaigns ?? []).filter(
     ({ id, audience, deleted_at }) => id !== currentId && typeof audience === "object" && !deleted_at,

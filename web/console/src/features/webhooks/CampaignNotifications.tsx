@@ -35,10 +35,16 @@ export function CampaignNotifications({ campaign }: { campaign: Campaign }): Rea
   return (
     <div className="stack">
       <div className="heading">
-        <p className="muted">Post new responses to a channel in Slack or Microsoft Teams.</p>
-        <Button ref={addButton} variant="primary" onClick={() => setDialog({ action: "create" })}>
-          <Plus /> Add notification
-        </Button>
+        {campaign.archived_at ? (
+          <p className="muted">An archived campaign gets no new responses.</p>
+        ) : (
+          <>
+            <p className="muted">Post new responses to a channel in Slack or Microsoft Teams.</p>
+            <Button ref={addButton} variant="primary" onClick={() => setDialog({ action: "create" })}>
+              <Plus /> Add notification
+            </Button>
+          </>
+        )}
       </div>
       <Loaded query={query}>
         {(webhooks) =>

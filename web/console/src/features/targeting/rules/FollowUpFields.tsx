@@ -15,7 +15,7 @@ interface FollowUpProps {
 
 const VERBS = [...Object.keys(STATES), ANSWERED].map((verb) => [verb, verb] as const);
 
-/** Adds the current value if it is not an option, for example because its campaign was deleted. */
+/** Adds the current value if it is not an option, for example because its campaign was archived or deleted. */
 const including = (value: string, options: [string, string][]): [string, string][] =>
   options.some(([option]) => option === value) ? options : [[value, value || "Choose…"], ...options];
 
@@ -75,7 +75,7 @@ function AnswerFields({ rule, path, onChange }: FollowUpProps): ReactNode {
         )}
         <Select label="Answer" options={including(rule.answer, answersOf(question))} {...bind("answer")} />
       </div>
-      {rule.question && !campaign.remember?.includes(rule.question) && (
+      {rule.question && !campaign.archived_at && !campaign.remember?.includes(rule.question) && (
         <p className="text-warning small">
           That campaign does not remember this answer. Edit it, and select the question under Follow-ups. Only later
           answers will match.

@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-Bjq3JGjT.js";import{Dn as t,Q as n}from"./index-Xj5V1c-s.js";var r=t();function i(){return r.jsx(n,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};

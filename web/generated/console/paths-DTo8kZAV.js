@@ -1,1 +1,0 @@
-import{en as e}from"./index-Xj5V1c-s.js";var t=e=>`/campaigns/${encodeURIComponent(e)}`,n=e=>`/users/${encodeURIComponent(e)}`;function r(){let t=e().pathname.split(`/`)[2]??``;try{return decodeURIComponent(t)}catch{return t}}export{r as n,n as r,t};
