@@ -163,6 +163,8 @@ mutants! {
     MergeCountsBothVariants,
     /// Every goal event of a user counts as a conversion.
     ConvertsTwice,
+    /// The cleanup scan also frees the records of a campaign that was only ended.
+    EndedCampaignFreed,
 }
 
 /// Environment variable that holds the name of the active mutant, or [`NONE`].

@@ -49,11 +49,34 @@ impl Ledger {
             format!("stored counts are {:?}, but the users add up to {:?}", self.counts, expected.counts)
         })?;
         self.check_totals()?;
+        if self.cleanup.is_none() && self.settings.version.frees_campaign_records() {
+            self.check_freed()?;
+        }
         ensure(expected.expiry == self.expiry, || "the expiry index does not match the users' due times".to_string())?;
         ensure(expected.connected == self.connected, || "the index of connected users does not match the users".to_string())?;
         let merges = |ledger: &Ledger| (ledger.merging.clone(), ledger.merged_count);
         ensure(merges(&expected) == merges(self), || "the merge indexes do not match the users".to_string())?;
         ensure(self.users.len() as u64 == self.counts.users, || "the store's user count does not match the ledger's".to_string())
+    }
+
+    /// Checks that no user has state of a deleted or archived campaign. This holds whenever no cleanup is pending.
+    ///
+    /// # Errors
+    /// Returns [`InvariantViolation`] for the first such user.
+    pub fn check_freed(&self) -> Result<(), InvariantViolation> {
+        for stored in self.users.iter() {
+            let user = stored.user(self.settings.window_carry);
+            let open = user.replay.iter().filter_map(|delivery| delivery.content.campaign());
+            let records = user.settled.iter().filter_map(|record| Some(record.campaign_delivery?.campaign_number));
+            let participations = user.participations.iter().map(|own| own.campaign_number);
+            let listings = user.profile.iter().flat_map(|profile| &profile.listed).map(|listing| listing.campaign_number);
+            let counts = user.targeting().into_iter().flat_map(|targeting| &targeting.progress).map(|progress| progress.campaign_number);
+            let mut numbers = open.chain(records).chain(participations).chain(listings).chain(counts);
+            if let Some(number) = numbers.find(|number| self.campaigns.frees_user_state(*number)) {
+                return Err(InvariantViolation(format!("user {} has state of deleted or archived campaign number {number}", stored.id())));
+            }
+        }
+        Ok(())
     }
 
     /// Checks each campaign's `waiting` and `open` totals. Assumes that both IDs of every merge are on this shard.

@@ -15,6 +15,7 @@ use serde_json::Value;
 use crate::network::client_net::ClientNet;
 use crate::plan::Plan;
 use crate::population::Population;
+use crate::workloads::archives::Archives;
 
 /// The phase of a run, from the clients' point of view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,6 +40,8 @@ struct Inner {
     history: Recorder,
     population: Population,
     not_before_lead_ms: i64,
+    archives: Archives,
+    unfreed: Cell<Option<Vec<String>>>,
     phase: Cell<Phase>,
     /// The latest ledger time that was observed for each user. Each shard has its own ledger time, and they may be
     /// hours apart.
@@ -55,6 +58,8 @@ impl Context {
             history,
             population: plan.population.clone(),
             not_before_lead_ms: plan.not_before_lead_ms(),
+            archives: Archives::new(plan),
+            unfreed: Cell::new(None),
             phase: Cell::new(Phase::Active),
             ledger_ms: RefCell::default(),
             deadline_us: Cell::new(u64::MAX),
@@ -72,6 +77,16 @@ impl Context {
 
     pub fn population(&self) -> &Population {
         &self.0.population
+    }
+
+    pub fn archives(&self) -> &Archives {
+        &self.0.archives
+    }
+
+    /// Describes the replicas that hold user state of a deleted or archived campaign. The main loop sets this regularly
+    /// in the last phase.
+    pub fn unfreed(&self) -> &Cell<Option<Vec<String>>> {
+        &self.0.unfreed
     }
 
     pub fn now_us(&self) -> u64 {

@@ -11,8 +11,8 @@ pub mod rules;
 pub mod triggers;
 pub mod zones;
 
-use rand::SeedableRng;
 use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use serde::Serialize;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -38,6 +38,8 @@ pub struct Plan {
     pub trigger: Option<TriggerPlan>,
     /// Whether an experiment runs. It replaces the campaigns for everyone, which would reach its participants too.
     pub has_experiment: bool,
+    /// Whether the workloads archive their campaigns.
+    pub has_archiving: bool,
     /// The length of the safety phase, in which faults are injected. Afterwards all faults are healed, and every
     /// accepted delivery must settle.
     pub safety_ms: u64,
@@ -64,7 +66,8 @@ impl Plan {
         let trigger = triggers::draw(&mut stream(seed, "triggers"), population.users, responses);
         // A full response store stops offers, which reveal the variants.
         let has_experiment = EXPERIMENT_REMAINDERS.contains(&(seed % 31)) && responses.store_bytes.is_none();
-        let plan = Plan { seed, cluster, population, responses, trigger, has_experiment, safety_ms, faults };
+        let has_archiving = stream(seed, "archiving").random_bool(0.5);
+        let plan = Plan { seed, cluster, population, responses, trigger, has_experiment, has_archiving, safety_ms, faults };
         if let Err(error) = rules::check(&plan) {
             panic!("the plan of seed {seed} breaks a rule: {error}");
         }

@@ -24,7 +24,7 @@ use crate::clients::users;
 use crate::cluster::fault_injector::FaultInjector;
 use crate::cluster::host::Host;
 use crate::cluster::machines::Machines;
-use crate::context::Context;
+use crate::context::{Context, Phase};
 use crate::coverage;
 use crate::determinism::trace;
 use crate::network::client_net::ClientNet;
@@ -104,6 +104,7 @@ struct World {
     now_us: u64,
     net: Net,
     history: Recorder,
+    context: Context,
     client_host: Host,
     signals: Rc<Signals>,
     machines: Machines,
@@ -134,7 +135,7 @@ impl World {
         let context = Context::new(client_net.clone(), history.clone(), &plan);
         let signals = Rc::new(Signals::default());
         let client_host = {
-            let (client_net, signals, plan) = (client_net.clone(), Rc::clone(&signals), plan.clone());
+            let (client_net, context, signals, plan) = (client_net.clone(), context.clone(), Rc::clone(&signals), plan.clone());
             Host::start(CLIENT_HOST, ("outside", crate::cluster::machines::WALL_MS), |mut messages| async move {
                 let receiver = client_net.clone();
                 tokio::task::spawn_local(async move {
@@ -147,7 +148,7 @@ impl World {
         };
         let machines = Machines::new(&plan, net.clone(), client_net.clone(), history.clone());
         let injector = FaultInjector::new(&plan, net.clone(), client_net.clone());
-        World { safety_us: plan.safety_ms * 1_000, now_us: 0, net, history, client_host, signals, machines, injector }
+        World { safety_us: plan.safety_ms * 1_000, now_us: 0, net, history, context, client_host, signals, machines, injector }
     }
 
     /// Runs the main loop until the final checks are done. Returns `None` after a timeout or a panic.
@@ -161,6 +162,9 @@ impl World {
             }
             self.injector.run_due(&mut self.machines, self.now_us, &self.client_host);
             self.tick();
+            if self.context.phase() == Phase::Finished && self.now_us.is_multiple_of(PROGRESS_US) {
+                self.context.unfreed().set(Some(self.machines.unfreed()));
+            }
             let findings = self.signals.findings.borrow_mut().take();
             if findings.is_some() {
                 return findings;

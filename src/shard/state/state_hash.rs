@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::interfaces::replicas::{ReplicaBusy, ReplicaState, ReplicaStates, Replicas};
+use crate::ledger::Ledger;
 use crate::ledger::model::ids::ShardId;
 use crate::shard::group::shard_group::Group;
 use crate::shard::shards::Shards;
@@ -38,6 +39,11 @@ impl Shards {
             states.push(hash_when_idle(&group).await.ok_or(ReplicaBusy(shard))?);
         }
         Ok(states)
+    }
+
+    /// Reads this node's replica of a shard, which may lag. Returns `None` if this node is not a member.
+    pub fn read_replica<T>(&self, shard: ShardId, read: impl FnOnce(&Ledger) -> T) -> Option<T> {
+        Some(self.member_of(shard)?.ledger.read(read))
     }
 
     fn member_of(&self, shard: ShardId) -> Option<Arc<Group>> {

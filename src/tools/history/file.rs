@@ -158,6 +158,8 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Last { .. }
         | Event::Campaign { .. }
         | Event::DeleteCampaign { .. }
+        | Event::Archive { .. }
+        | Event::Archived { .. }
         | Event::Counted { .. }
         | Event::Merge { .. }
         | Event::Hooked { .. }

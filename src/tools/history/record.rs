@@ -373,6 +373,12 @@ pub enum Event {
         control: Option<String>,
         variants: BTreeMap<String, VariantCounts>,
     },
+    Archive {
+        id: String,
+    },
+    Archived {
+        id: String,
+    },
 }
 
 impl Event {
@@ -420,6 +426,8 @@ impl Event {
             Event::Tracked { .. } => "tracked",
             Event::Variant { .. } => "variant",
             Event::Experiment { .. } => "experiment",
+            Event::Archive { .. } => "archive",
+            Event::Archived { .. } => "archived",
         }
     }
 

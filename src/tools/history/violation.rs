@@ -78,6 +78,8 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
     let is_of_campaign_or_user = |what: &Event| match what {
         Event::Campaign { id, .. }
         | Event::DeleteCampaign { id }
+        | Event::Archive { id }
+        | Event::Archived { id }
         | Event::Counted { id, .. }
         | Event::Export { id }
         | Event::Exported { id } => *id == key.id,

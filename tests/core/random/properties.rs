@@ -4,7 +4,9 @@
 use crate::connections::show_on::{context, mobile_only};
 use crate::seeded::seeded;
 use bytes::Bytes;
+use engage::ledger::campaign::registry::CampaignFilter;
 use engage::ledger::campaign::tags::Tags;
+use engage::ledger::campaign::totals::Totals;
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
 use engage::ledger::merge::MergeStep;
 use engage::ledger::model::command::{Ack, Attach, By, Defer, Departure, Key, Visibility};
@@ -41,6 +43,7 @@ pub enum Step {
     Campaign { id: u8, kind: u16 },
     TakeBack { id: u8 },
     End { id: u8 },
+    Archive { id: u8 },
     ResponseStore { is_full: bool },
     Pause { id: u8, paused: bool },
     List { user: u8, id: u8 },
@@ -69,6 +72,7 @@ impl Step {
             | Step::Campaign { .. }
             | Step::TakeBack { .. }
             | Step::End { .. }
+            | Step::Archive { .. }
             | Step::ResponseStore { .. }
             | Step::Pause { .. } => {}
         }
@@ -94,6 +98,7 @@ pub fn steps() -> impl Strategy<Value = Vec<Step>> {
         2 => (6..8u8, any::<u16>()).prop_map(|(id, kind)| Step::Campaign { id, kind }),
         1 => (6..8u8).prop_map(|id| Step::TakeBack { id }),
         1 => (6..8u8).prop_map(|id| Step::End { id }),
+        1 => (6..8u8).prop_map(|id| Step::Archive { id }),
         1 => any::<bool>().prop_map(|is_full| Step::ResponseStore { is_full }),
         1 => (6..8u8, any::<bool>()).prop_map(|(id, paused)| Step::Pause { id, paused }),
         1 => (0..2u8, 6..8u8).prop_map(|(user, id)| Step::List { user, id }),
@@ -121,6 +126,11 @@ pub fn settings() -> Settings {
         ..Settings::default()
     }
 }
+
+/// The campaign with a long window.
+const LASTING_ID: u8 = 7;
+/// Long enough for a cleanup scan to start and finish.
+const CLEANUP_MS: u64 = 11_000;
 
 type OracleKey = (u8, Option<u8>, String, WindowId);
 
@@ -152,6 +162,8 @@ pub struct World {
     settled_by_erasure: usize,
     /// Whether the second user was merged into the first. The surviving copy of a delivery may be at a lower step.
     has_merged: bool,
+    /// The final totals of each archived campaign.
+    archived: BTreeMap<u8, Totals>,
 }
 
 /// Settled deliveries that must not be offered after a merge.
@@ -237,6 +249,7 @@ impl World {
             settled: BTreeMap::new(),
             settled_by_erasure: 0,
             has_merged: false,
+            archived: BTreeMap::new(),
         };
         world.apply(Command::take_over(settings));
         world
@@ -310,8 +323,9 @@ impl World {
                     _ => Audience::Everyone,
                 };
                 let flag = |bit: u16| kind >> bit & 1 == 1;
-                // Use a short window, so that the campaign repeats within a run.
-                let engagement = Engagement { window: Some(Millis(3_000)), revision: 0, steps: 2, ..engagement(id, kind) };
+                // One campaign repeats within a run. The records of the other last until a cleanup scan.
+                let window = Millis(if id == LASTING_ID { 60_000 } else { 3_000 });
+                let engagement = Engagement { window: Some(window), revision: 0, steps: 2, ..engagement(id, kind) };
                 let starts_at = flag(14).then_some(LedgerTime(self.now + 900));
                 let ends_at = flag(15).then_some(LedgerTime(self.now + 4_000));
                 let spec = CampaignSpec {
@@ -326,6 +340,12 @@ impl World {
                 vec![self.change(id, Change::Put(Box::new(spec)))]
             }
             Step::TakeBack { id } => vec![self.change(id, Change::TakeBack)],
+            Step::Archive { .. } if self.ledger.settings().version < Version::NINTH => Vec::new(),
+            Step::Archive { id } => {
+                let applied = self.change(id, Change::Archive { if_unchanged: None });
+                self.archived.extend(self.archived_totals(id).map(|totals| (id, totals)));
+                vec![applied]
+            }
             // A leader never proposes a command that the shard's rules cannot decode.
             Step::End { .. } | Step::ResponseStore { .. } | Step::Defer { .. } if self.ledger.settings().version < Version::SEVENTH => {
                 Vec::new()
@@ -453,7 +473,24 @@ impl World {
     }
 
     fn change(&mut self, id: u8, change: Change) -> Applied {
+        if matches!(change, Change::TakeBack) {
+            self.archived.remove(&id);
+        }
         self.apply(Command::ChangeCampaign { id: EngagementId::parse(&format!("e{id}")).unwrap(), change })
+    }
+
+    /// Returns a campaign's totals if it is archived.
+    fn archived_totals(&self, id: u8) -> Option<Totals> {
+        let view = self.ledger.campaigns(&CampaignFilter::Brief(EngagementId::parse(&format!("e{id}")).unwrap())).pop()?;
+        view.campaign.archived_at().map(|_| view.totals)
+    }
+
+    /// Returns the users and windows of the completed deliveries of [`LASTING_ID`] whose window is open at `at`.
+    fn completions(&self, at: u64) -> Vec<(u8, WindowId)> {
+        let views =
+            |user| self.ledger.deliveries_at(LedgerTime(at), &user_id(user), (0, usize::MAX)).into_iter().map(move |view| (user, view));
+        let completed = (0..2).flat_map(views).filter(|(_, view)| number(view.id.as_str()) == LASTING_ID && view.state == State::Completed);
+        completed.map(|(user, view)| (user, view.window)).collect()
     }
 
     /// Returns the window that a device uses for `id`. After a merge devices can differ: each uses its last offer.
@@ -609,6 +646,7 @@ impl World {
                     if number(offer.id.as_str()) >= 6 {
                         self.windows.insert((user, number(offer.id.as_str())), offer.window);
                     }
+                    assert!(!self.archived.contains_key(&number(offer.id.as_str())), "{key:?} was offered after its archiving");
                     assert!(!self.confirmed.contains_key(&key), "{key:?} was offered after it was confirmed as settled");
                     let known = self.steps.get(&key).copied().unwrap_or_default();
                     // After a merge, an ack under the other copy's key may have advanced the step.
@@ -642,12 +680,17 @@ impl World {
                 Action::Grant { .. } | Action::Progress { .. } | Action::Window(_) | Action::CaughtUp => {}
             }
         }
+        for (id, totals) in &self.archived {
+            assert_eq!(self.archived_totals(*id).as_ref(), Some(totals), "archived campaign {id} changed");
+        }
         self.check_outcomes();
     }
 
     fn check_outcomes(&mut self) {
         for (sequence, outcome) in self.ledger.outcomes().after(self.last_outcome, usize::MAX).unwrap() {
             self.last_outcome = sequence;
+            let is_answer = matches!(outcome.what, OutcomeKind::Step | OutcomeKind::Late);
+            assert!(!is_answer || !self.archived.contains_key(&number(outcome.id.as_str())), "an archived campaign took {outcome:?}");
             if matches!(
                 outcome.what,
                 OutcomeKind::Published
@@ -679,6 +722,35 @@ proptest! {
         // A cluster uses older rules while it is being upgraded.
         let version = if is_newest { Version::NEWEST } else { Version::SECOND };
         run_with(Settings { version, ..settings() }, &steps).end_all();
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: seeded().cases / 2, ..seeded() })]
+
+    #[test]
+    fn records_outlive_an_end_and_results_outlive_archiving(steps in steps()) {
+        let (user, device, id) = (0, 0, LASTING_ID);
+        let for_everyone = Step::Campaign { id, kind: 2 << 12 };
+        let mut world = run(&[for_everyone, Step::Attach { user, device, kind: 1 }, Step::Ack { user, device, id, step: 2 }]);
+        prop_assert_eq!(world.completions(world.now).len(), 1);
+        for step in &steps {
+            world.run_step(step);
+        }
+        world.advance(CLEANUP_MS);
+        let completions = world.completions(world.now + CLEANUP_MS);
+        world.run_step(&Step::End { id });
+        world.advance(CLEANUP_MS);
+        prop_assert_eq!(&world.completions(world.now), &completions);
+
+        world.run_step(&Step::Archive { id });
+        world.advance(CLEANUP_MS);
+        for (user, window) in completions {
+            let ack = Ack::new(EngagementId::parse(&format!("e{id}")).unwrap(), window, 2, None);
+            let reply = world.apply(Command::Ack { user: user_id(user), by: By::posted(device_id(device)), ack }).reply;
+            prop_assert!(matches!(reply, Reply::Ack(AckReply::Unknown { .. })), "{:?}", reply);
+        }
+        world.end_all();
     }
 }
 

@@ -1,6 +1,7 @@
 //! The liveness checks at the end of a run. All faults are healed, and users stay connected and complete every offer.
-//! Every accepted delivery must settle within a time limit. Then the outcome feed, the campaign totals and the
-//! responses are read into the history for the checker.
+//! Every accepted delivery must settle within a time limit, and the ledgers must free the user state of deleted and
+//! archived campaigns. Then the outcome feed, the campaign totals and the responses are read into the history for
+//! the checker.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,6 +14,7 @@ use serde_json::Value;
 use crate::clients::record::{number, text};
 use crate::context::{Context, Phase, is_for_each_device, sleep_ms};
 use crate::coverage;
+use crate::workloads::archives;
 use crate::workloads::caller::{Caller, get, parse_json, parse_json_lines};
 use crate::workloads::campaigns;
 use crate::workloads::experiment;
@@ -69,6 +71,8 @@ pub async fn run(context: &Context, workloads: Vec<tokio::task::JoinHandle<()>>,
     let unsettled = inspector.wait_until_settled().await;
     // Stop the users first. A device that connected later could complete deliveries that the reads below have missed.
     context.enter(Phase::Finished);
+    wait_until_freed(context).await;
+    archives::check_results(context, &mut inspector.caller).await;
     if checks.feed {
         inspector.read_feed().await;
     }
@@ -80,6 +84,19 @@ pub async fn run(context: &Context, workloads: Vec<tokio::task::JoinHandle<()>>,
         inspector.wait_for_webhook().await;
     }
     Findings { unsettled, violations: context.violations() }
+}
+
+/// Waits until no replica holds user state of a deleted or archived campaign.
+async fn wait_until_freed(context: &Context) {
+    let deadline_us = context.now_us() + SETTLE_TIMEOUT_MS * 1_000;
+    loop {
+        match context.unfreed().take() {
+            Some(unfreed) if unfreed.is_empty() || context.now_us() > deadline_us => {
+                return unfreed.into_iter().for_each(|text| context.report_violation(text));
+            }
+            _ => sleep_ms(POLL_INTERVAL_MS).await,
+        }
+    }
 }
 
 /// The triggers in the history, and the events that were sent for them.

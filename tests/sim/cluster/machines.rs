@@ -11,6 +11,7 @@ use std::time::Duration;
 use engage::config::{ApiKey, Config, Role, Secret, Size, Span, Storage as ConfigStorage};
 use engage::interfaces::peers::NodeId;
 use engage::interfaces::replicas::ReplicaState;
+use engage::ledger::Ledger;
 use engage::ledger::model::ids::ShardId;
 use engage::shard::{Members, RamDisk, Shards};
 use engage::tools::history::fault::Fault as HistoryFault;
@@ -495,6 +496,20 @@ impl Machines {
             }
         }
         states
+    }
+
+    /// Describes each running replica that holds user state of a deleted or archived campaign.
+    pub fn unfreed(&self) -> Vec<String> {
+        let mut found = Vec::new();
+        for machine in &self.machines {
+            let (Some(host), Some(inner)) = (&machine.host, machine.status.borrow().inner.clone()) else { continue };
+            for shard in 0..self.cluster.shards {
+                if let Some(Err(violation)) = host.block_on(async { inner.shards.read_replica(ShardId(shard), Ledger::check_freed) }) {
+                    found.push(format!("shard {shard} on {}: {}", machine.name, violation.0));
+                }
+            }
+        }
+        found
     }
 
     pub fn violations(&self) -> Vec<String> {

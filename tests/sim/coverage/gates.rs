@@ -74,6 +74,13 @@ pub const PATHS: &[(&str, u64)] = &[
     ("update", 10),
     ("campaign_ended", 3),
     ("audience_left", 20),
+    // Archiving, with acks before and after the records are freed. Half of the seeds archive.
+    ("campaign_archived", 10),
+    ("archived_ack_confirmed", 1),
+    ("archived_ack_unknown", 1),
+    ("archived_user_merged", 5),
+    ("archived_backup_taken", 1),
+    ("experiment_archived", 1),
     // Events count once. About four seeds in ten have a trigger, and each of those reaches all three paths.
     ("trigger_reached", 1),
     ("trigger_one_short", 1),

@@ -1,7 +1,8 @@
 //! Takes backups during the faults, while respondents are merged and their campaign is edited, and restores each one.
 //!
 //! A restored node must hold every response that was confirmed before its backup began exactly once (G11), and must
-//! not ask those users again (G1).
+//! not ask those users again (G1). In some runs the campaign is archived meanwhile. Later backups must then have its
+//! final results.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -25,6 +26,7 @@ use crate::network::client_net::{ADMIN_KEY, JWT_SECRET, Request};
 use crate::network::message::{Address, Message};
 use crate::network::net::Net;
 use crate::plan::Plan;
+use crate::workloads::archives;
 use crate::workloads::caller::{Caller, get, parse_json, parse_json_lines};
 use crate::workloads::campaigns::campaign_path;
 use crate::workloads::posted_ack::PostedAck;
@@ -57,6 +59,7 @@ async fn run(context: Context, plan: Plan) {
     let (mut taken, mut merges) = (0, 0);
     while taken < BACKUPS_MAX && context.is_active() {
         sleep_ms(rng.random_range(500..3_000)).await;
+        let archived = context.archives().results(ID);
         let is_done = Cell::new(false);
         let backing_up = async {
             let file = caller.back_up(plan.cluster.shards).await;
@@ -71,7 +74,8 @@ async fn run(context: Context, plan: Plan) {
         };
         if let (Some(file), ()) = tokio::join!(backing_up, merging) {
             taken += 1;
-            match check_restore(&file, &plan, &confirmed).await {
+            coverage::add("archived_backup_taken", u64::from(archived.is_some()));
+            match check_restore(&file, &plan, &confirmed, archived.as_ref()).await {
                 Ok(()) => coverage::count("backup_restored"),
                 Err(violation) => context.report_violation(format!("after a restore, {violation}")),
             }
@@ -120,15 +124,19 @@ impl Worker {
         (parse_json(&response)[0]["state"] == "completed").then_some(ack.data)
     }
 
-    /// Merges a user into a new ID, and sometimes edits the campaign.
+    /// Merges a user into a new ID, and sometimes edits or archives the campaign.
     async fn merge(&mut self, user: &mut String, number: usize) {
         let from = std::mem::replace(user, format!("backed-up-merged-{number}"));
         self.context.record(Event::Merge { user: user.clone(), from: from.clone() });
         self.caller
             .retry_until_success(&Request { method: "POST", path: format!("/v1/users/{user}/merge"), body: Some(json!({"from": from})) })
             .await;
-        if self.rng.random_bool(0.25) {
+        if self.context.archives().results(ID).is_some() {
+            coverage::count("archived_user_merged");
+        } else if self.rng.random_bool(0.25) {
             self.put_campaign(number).await;
+        } else if self.context.archives().is_enabled && self.rng.random_bool(0.2) {
+            archives::archive(&self.context, &mut self.caller, ID).await;
         }
         sleep_ms(self.rng.random_range(BETWEEN_MERGES_MS)).await;
     }
@@ -156,8 +164,9 @@ impl Worker {
     }
 }
 
-/// Restores a backup, and starts it as a single node on a network of its own.
-async fn check_restore(file: &[u8], plan: &Plan, confirmed: &[Value]) -> Result<(), String> {
+/// Restores a backup, and starts it as a single node on a network of its own. `archived` has the campaign's results
+/// if it was archived before the backup began.
+async fn check_restore(file: &[u8], plan: &Plan, confirmed: &[Value], archived: Option<&Value>) -> Result<(), String> {
     let folder = tempfile::tempdir_in(temp_root()).expect("a temporary folder");
     let mut config = Config::default();
     (config.node.name, config.node.data_dir, config.cluster.shards) =
@@ -178,7 +187,7 @@ async fn check_restore(file: &[u8], plan: &Plan, confirmed: &[Value]) -> Result<
     for _ in 0..SETTLE_MS / 250 {
         sleep_ms(250).await;
         let Some(inner) = status.borrow().inner.clone() else { continue };
-        result = check_responses(node::http_handler(&inner).await.as_ref(), confirmed).await;
+        result = check_responses(node::http_handler(&inner).await.as_ref(), confirmed, archived).await;
         if result.is_ok() {
             break;
         }
@@ -189,7 +198,11 @@ async fn check_restore(file: &[u8], plan: &Plan, confirmed: &[Value]) -> Result<
     result.map_err(|violation| format!("{violation}; the node ended with {:?}", status.borrow().exit))
 }
 
-async fn check_responses(node: &dyn Handler, confirmed: &[Value]) -> Result<(), String> {
+async fn check_responses(node: &dyn Handler, confirmed: &[Value], archived: Option<&Value>) -> Result<(), String> {
+    let results = archives::read_results(async |request| node.handle(request).await, ID).await.unwrap_or_default();
+    if let Some(archived) = archived.filter(|archived| **archived != results) {
+        return Err(format!("the results of the archived campaign changed from {archived} to {results}"));
+    }
     let read = async |path: String| {
         let response = node.handle(get(&path)).await;
         response.clone().filter(|response| response.status == 200).ok_or_else(|| format!("GET {path} returned {response:?}"))
@@ -201,7 +214,11 @@ async fn check_responses(node: &dyn Handler, confirmed: &[Value]) -> Result<(), 
     for answer in confirmed {
         let users = users_by_answer.remove(&answer.to_string()).unwrap_or_default();
         let [user] = users.as_slice() else { return Err(format!("G11: the answer {answer} is stored for {users:?}")) };
-        let delivery = parse_json(&read(format!("/v1/users/{user}/engagements/{ID}")).await?);
+        let path = format!("/v1/users/{user}/engagements/{ID}");
+        if results["archived_at"].is_u64() && node.handle(get(&path)).await.is_some_and(|response| response.status == 404) {
+            continue;
+        }
+        let delivery = parse_json(&read(path).await?);
         if delivery["state"] != "completed" {
             return Err(format!("G1: {user} has answered, but the delivery is {delivery}"));
         }

@@ -1,5 +1,5 @@
-//! Creates campaigns for everyone, edits and pauses them, and ends or deletes some. Users leave the audience for a
-//! while. A campaign that is still running must have reached every user by the end of the run.
+//! Creates campaigns for everyone, edits and pauses them, and ends, archives or deletes some. Users leave the audience
+//! for a while. A campaign that is still running must have reached every user by the end of the run.
 
 use engage::tools::history::record::Event;
 use rand::rngs::StdRng;
@@ -10,6 +10,7 @@ use tokio::task::JoinHandle;
 use crate::context::{Context, sleep_ms};
 use crate::coverage;
 use crate::network::client_net::{Request, Response};
+use crate::workloads::archives;
 use crate::workloads::caller::{Caller, is_retryable, parse_json};
 
 const ID_PREFIX: &str = "campaign-";
@@ -106,8 +107,13 @@ impl Workload {
             sleep_ms(self.rng.random_range(BETWEEN_CHANGES_MS)).await;
             self.send(end(id), "campaign_ended").await;
         }
+        if self.context.archives().is_enabled && self.rng.random_bool(0.7) {
+            sleep_ms(self.rng.random_range(BETWEEN_CHANGES_MS)).await;
+            archives::archive(&self.context, &mut self.caller, id).await;
+        }
         // A delayed PUT that arrives after the DELETE would create a new campaign with the same ID.
         if !self.has_unknown_result && self.rng.random_bool(0.3) {
+            self.context.archives().remove(id);
             self.context.record(Event::DeleteCampaign { id: id.to_owned() });
             self.send(Request { method: "DELETE", path: campaign_path(id), body: None }, "campaign_taken_back").await;
         }

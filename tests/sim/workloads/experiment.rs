@@ -2,6 +2,8 @@
 //!
 //! The history gets each participant's variant and goal events, from which the checker derives the counts (G13). It
 //! does not get their deliveries, because the other rules assume that a campaign has no resets or rounds.
+//!
+//! In some runs the participants stop early and the experiment is archived. Nothing may then change its counts.
 
 use std::time::Duration;
 
@@ -15,6 +17,7 @@ use crate::clients::record::{number, parse_frame, text};
 use crate::context::{Context, sleep_ms};
 use crate::coverage;
 use crate::network::client_net::{Request, SocketEvent, token};
+use crate::workloads::archives;
 use crate::workloads::caller::{Caller, get, is_retryable, parse_json};
 use crate::workloads::campaigns::campaign_path;
 
@@ -24,6 +27,10 @@ const GOAL_FORMAT: &str = "pdf";
 /// The number of participants that are active at a time.
 const WORKERS: usize = 3;
 const BETWEEN_ACTIONS_MS: std::ops::Range<u64> = 50..2_000;
+/// When the participants stop in a run that archives the experiment.
+const ARCHIVE_AT_US: std::ops::Range<u64> = 10_000_000..25_000_000;
+/// The number of participants who act again after the archiving.
+const RETURNING_MAX: usize = 4;
 const FRAME_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Starts the experiment. The task ends after the faults, when it has recorded the counts.
@@ -31,17 +38,26 @@ pub fn start(context: &Context, seed: u64) -> JoinHandle<()> {
     let (context, mut rng) = (context.clone(), StdRng::seed_from_u64(seed));
     tokio::task::spawn_local(async move {
         let is_listed = rng.random_bool(0.5);
+        let until_us = if context.archives().is_enabled { rng.random_range(ARCHIVE_AT_US) } else { u64::MAX };
         let mut new_worker = || {
             let caller = Caller::new(context.clone(), StdRng::seed_from_u64(rng.random()));
-            Worker { context: context.clone(), caller, rng: StdRng::seed_from_u64(rng.random()), is_listed }
+            Worker { context: context.clone(), caller, rng: StdRng::seed_from_u64(rng.random()), is_listed, until_us }
         };
         let mut publisher = new_worker();
         if publisher.start_round().await.is_none() {
             return;
         }
         let tasks: [_; WORKERS] = std::array::from_fn(|_| tokio::task::spawn_local(new_worker().run()));
+        let mut users = Vec::new();
         for task in tasks {
-            task.await.expect("a participant does not panic");
+            users.extend(task.await.expect("a participant does not panic").into_iter().flatten());
+        }
+        if context.archives().is_enabled {
+            archives::archive(&context, &mut publisher.caller, ID).await;
+            coverage::count("experiment_archived");
+            for user in users.iter().take(RETURNING_MAX) {
+                publisher.return_after_archiving(user, &users[0]).await;
+            }
         }
         publisher.record_counts().await;
     })
@@ -54,13 +70,20 @@ struct Worker {
     rng: StdRng,
     /// Whether users are assigned when they are listed. Otherwise they are assigned when they connect.
     is_listed: bool,
+    until_us: u64,
 }
 
 impl Worker {
-    async fn run(mut self) -> Option<()> {
-        while self.context.is_active() {
+    fn is_running(&self) -> bool {
+        self.context.is_active() && self.context.now_us() < self.until_us
+    }
+
+    /// Returns the final IDs of the participants.
+    async fn run(mut self) -> Option<Vec<String>> {
+        let mut users = Vec::new();
+        while self.is_running() {
             let mut user = self.enrol().await?;
-            while self.context.is_active() && self.rng.random_bool(0.75) {
+            while self.is_running() && self.rng.random_bool(0.75) {
                 match self.rng.random_range(0..10) {
                     0..3 => self.convert(&user).await?,
                     3 => self.send(goal_event(&user, "unmatched", "csv"), "goal_unmatched").await?,
@@ -70,6 +93,20 @@ impl Worker {
                 }
                 self.observe(&user).await?;
             }
+            users.push(user);
+        }
+        Some(users)
+    }
+
+    /// Sends a goal event, merges the user into `into`, and checks that the archived campaign is not offered.
+    async fn return_after_archiving(&mut self, user: &str, into: &str) -> Option<()> {
+        self.convert(user).await?;
+        if user != into {
+            self.context.record(Event::Merge { user: into.to_owned(), from: user.to_owned() });
+            self.send(post(format!("/v1/users/{into}/merge"), json!({"from": user})), "archived_user_merged").await?;
+        }
+        if let Some(offer) = self.visit(into).await {
+            self.context.report_violation(format!("{into} was offered the archived experiment: {offer}"));
         }
         Some(())
     }

@@ -7,6 +7,7 @@ pub mod survey;
 pub mod triggers;
 pub mod experiment;
 pub mod backups;
+pub mod archives;
 pub mod webhook;
 pub mod caller;
 pub mod engagements;

@@ -1,7 +1,10 @@
 //! Runs a survey whose respondents answer over HTTP, sometimes sign in, and are then erased.
 //!
 //! The responses are exported after each respondent, so G11 is checked during the faults too. Every respondent is
-//! erased by the end, which exempts them from the rules that need the outcome feed.
+//! erased by the end, which exempts them from the rules that need the outcome feed. In some runs the survey is archived,
+//! and its respondents continue to answer and sign in.
+
+use std::collections::BTreeMap;
 
 use engage::tools::history::key::Key;
 use engage::tools::history::record::Event;
@@ -13,6 +16,7 @@ use tokio::task::JoinHandle;
 use crate::context::{Context, sleep_ms};
 use crate::coverage;
 use crate::network::client_net::Request;
+use crate::workloads::archives;
 use crate::workloads::caller::{Caller, get, parse_json};
 use crate::workloads::campaigns::campaign_path;
 use crate::workloads::export;
@@ -31,13 +35,15 @@ struct Survey {
     context: Context,
     caller: Caller,
     rng: StdRng,
+    /// The delivery of each respondent, by final ID.
+    keys: BTreeMap<String, Key>,
 }
 
 /// Starts the survey. The task ends after the faults, when all respondents are erased.
 pub fn start(context: &Context, seed: u64) -> JoinHandle<()> {
     let mut rng = StdRng::seed_from_u64(seed);
     let caller = Caller::new(context.clone(), StdRng::seed_from_u64(rng.random()));
-    tokio::task::spawn_local(Survey { context: context.clone(), caller, rng }.run())
+    tokio::task::spawn_local(Survey { context: context.clone(), caller, rng, keys: BTreeMap::new() }.run())
 }
 
 impl Survey {
@@ -47,7 +53,9 @@ impl Survey {
             return;
         }
         let mut users = Vec::new();
-        for number in 1..=RESPONDENTS_MAX {
+        let is_archived = self.context.archives().is_enabled;
+        let respondents = if is_archived { self.rng.random_range(2..=RESPONDENTS_MAX / 2) } else { RESPONDENTS_MAX };
+        for number in 1..=respondents {
             sleep_ms(self.rng.random_range(BETWEEN_RESPONDENTS_MS)).await;
             if !self.context.is_active() {
                 break;
@@ -58,6 +66,12 @@ impl Survey {
                 self.erase(&user).await;
             }
             export::attempt(&self.context, &mut self.caller, ID).await;
+        }
+        if is_archived {
+            archives::archive(&self.context, &mut self.caller, ID).await;
+            self.answer_late(&mut users).await;
+            archives::wait_for_cleanup(&self.context).await;
+            self.answer_late(&mut users).await;
         }
         // The remaining responses must survive all faults.
         while self.context.is_active() {
@@ -92,7 +106,31 @@ impl Survey {
                 key.user = self.sign_in(&user).await;
             }
         }
+        self.keys.insert(key.user.clone(), key.clone());
         key.user
+    }
+
+    /// Sends each user's last step to the archived survey, and merges some of the users.
+    async fn answer_late(&mut self, users: &mut [String]) {
+        for user in users {
+            let Some(mut key) = self.keys.remove(user.as_str()) else { continue };
+            let ack = PostedAck { key: key.clone(), step: Some(STEPS), data: json!({"late": self.context.now_us()}) };
+            if let Ok(response) = ack.post(&self.context, &mut self.caller).await {
+                let message = &parse_json(&response)[0];
+                coverage::add("archived_ack_confirmed", u64::from(message["type"] == "confirm"));
+                coverage::add("archived_ack_unknown", u64::from(message["code"] == "unknown_delivery"));
+                if message["stored"] == true {
+                    self.context.report_violation(format!("the archived survey stored an answer of {user}"));
+                }
+            }
+            if self.rng.random_bool(0.3) {
+                key.user = self.sign_in(user).await;
+                user.clone_from(&key.user);
+                coverage::count("archived_user_merged");
+            }
+            self.keys.insert(user.clone(), key);
+        }
+        export::attempt(&self.context, &mut self.caller, ID).await;
     }
 
     /// Lists a user and returns the delivery. Returns `None` if the request failed or the response store is full.

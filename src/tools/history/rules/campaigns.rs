@@ -1,9 +1,11 @@
-//! A campaign reaches each user once, and its totals match the outcome feed.
+//! A campaign reaches each user once, and its totals match the outcome feed. The ledger knows its offered deliveries
+//! until the campaign is deleted or archived.
 //!
 //! In a history, an ID refers to one campaign through all its edits, and the campaign's window is `forever`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap, HashSet};
 
+use super::freed::FreedCampaigns;
 use crate::tools::history::Violation;
 use crate::tools::history::facts::Facts;
 use crate::tools::history::record::{Entry, Event, is_settled};
@@ -14,6 +16,7 @@ const SETTLED: [&str; 5] = ["completed", "dismissed", "expired", "withdrawn", "d
 #[must_use]
 pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = offered_twice(facts);
+    found.extend(freed_early(facts));
     if facts.has_end {
         found.extend(miscounted(facts));
     }
@@ -31,6 +34,33 @@ fn offered_twice(facts: &Facts<'_>) -> Vec<Violation> {
         for (key, t) in offers.skip(1) {
             let text = format!("{} was offered campaign {} a second time, as {key}", name.user, name.id);
             found.push(Violation::new("campaign", t, text).of(key));
+        }
+    }
+    found
+}
+
+/// Finds acks that got `unknown_delivery` although their record must still exist. G8 allows that error for any delivery
+/// outside the session window.
+fn freed_early(facts: &Facts<'_>) -> Vec<Violation> {
+    let freed = FreedCampaigns::new(facts.entries, facts.order);
+    let (mut offered, mut acked, mut found) = (HashSet::new(), HashMap::new(), Vec::new());
+    for (position, Entry { t, what, .. }) in facts.entries.iter().enumerate() {
+        match what {
+            Event::Offer { key, .. } if facts.campaigns.contains_key(key.id.as_str()) => {
+                offered.insert(key);
+            }
+            Event::Ack { session, key, reference: Some(reference), .. } => {
+                acked.insert((*session, *reference), offered.contains(key).then_some(key));
+            }
+            Event::Error { session, code, reference: Some(reference), .. } if code == "unknown_delivery" => {
+                if let Some(&Some(key)) = acked.get(&(*session, *reference))
+                    && !freed.may_be_freed(&key.id, facts.moment(position))
+                {
+                    let text = format!("{key} is unknown, but its campaign was neither deleted nor archived");
+                    found.push(Violation::new("campaign", *t, text).of(key).on(*session));
+                }
+            }
+            _ => {}
         }
     }
     found

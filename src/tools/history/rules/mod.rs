@@ -1,7 +1,8 @@
 //! The checker's rules.
 //!
 //! Each module checks one guarantee or a few related properties, and has a `violations` function that takes the
-//! history. [`crate::tools::history`] maps rule names to modules. [`merged`] and `erased` are preprocessing steps.
+//! history. [`crate::tools::history`] maps rule names to modules. [`merged`], `erased` and `freed` are preprocessing
+//! steps.
 
 pub mod never_again;
 pub mod nothing_lost;
@@ -26,3 +27,4 @@ pub mod responses;
 pub mod triggers;
 pub mod variants;
 pub(super) mod erased;
+mod freed;

@@ -6,7 +6,8 @@
 //! - An export has at most one response per delivery, and a client sent its data.
 //! - It has no response to a delivery that existed before its user was erased.
 //! - It reflects every confirm that was received before the export started, unless the user may have been erased.
-//! - It reflects every late answer, unless the campaign may have been deleted before the answer arrived.
+//! - It reflects every late answer, unless the campaign may have been deleted or archived before the answer arrived.
+//! - It has no data that was first sent after the campaign was archived.
 //!
 //! A merge can redirect acks to another delivery of the same campaign. For a merged user, any of these deliveries may
 //! therefore hold the confirmed data, and states and steps are not compared.
@@ -19,6 +20,7 @@ use serde_json::Value;
 
 use self::acks::{Ack, Confirm, Exchange, Subject};
 use super::erased::{Erasure, erasures};
+use super::freed::FreedCampaigns;
 use super::merged::FinalIds;
 use crate::tools::history::Violation;
 use crate::tools::history::order::{Moment, Order};
@@ -55,14 +57,8 @@ pub fn violations(entries: &[Entry]) -> Vec<Violation> {
         return found;
     }
     let ids = FinalIds::new(entries);
-    let mut deletions = HashMap::new();
-    for (position, entry) in entries.iter().enumerate() {
-        if let Event::DeleteCampaign { id } = &entry.what {
-            deletions.entry(id.as_str()).or_insert_with(|| order.moment(entries, position));
-        }
-    }
-    let checker =
-        Checker { order, deletions, exchanges: acks::exchanges(entries, order, &ids), erasures: erasures(entries, order, &ids), ids };
+    let freed = FreedCampaigns::new(entries, order);
+    let checker = Checker { order, freed, exchanges: acks::exchanges(entries, order, &ids), erasures: erasures(entries, order, &ids), ids };
     for export in &exports {
         found.extend(checker.check(export));
     }
@@ -99,8 +95,7 @@ struct Checker<'a> {
     ids: FinalIds<'a>,
     /// By engagement ID.
     exchanges: HashMap<&'a str, BTreeMap<Subject<'a>, Exchange<'a>>>,
-    /// When each campaign's deletion was first requested.
-    deletions: HashMap<&'a str, Moment>,
+    freed: FreedCampaigns<'a>,
     /// By final user ID.
     erasures: HashMap<&'a str, Vec<Erasure<'a>>>,
 }
@@ -122,8 +117,12 @@ impl<'a> Checker<'a> {
             )) {
                 found.push(violation(key, format!("{key} has two responses in one export")));
             }
-            if !acks.iter().any(|ack| self.may_be_source(ack, response)) {
-                found.push(violation(key, format!("{key} has a response that no client sent: {}", response.data)));
+            match acks.iter().find(|ack| self.may_be_source(ack, response)) {
+                None => found.push(violation(key, format!("{key} has a response that no client sent: {}", response.data))),
+                Some(first) if self.freed.is_archived(export.id, first.sent) => {
+                    found.push(violation(key, format!("{key} has a response that was sent after the archiving: {}", response.data)));
+                }
+                Some(_) => {}
             }
             if self.erasures_of(subject).any(|erasure| self.has_removed(erasure, response, acks, export)) {
                 found.push(violation(key, format!("{key} still has a response, but its user was erased")));
@@ -171,9 +170,8 @@ impl<'a> Checker<'a> {
     /// Describes the violation if data was sent for a settled delivery, but no response has data of that step or a higher one.
     fn lost_late_answer(&self, exchange: &Exchange<'_>, confirm: &Confirm<'_>, responses: &[&Response<'_>]) -> Option<String> {
         let (key, ack) = (confirm.key, exchange.late_answer_of(confirm)?);
-        let may_be_deleted = self.deletions.get(key.id.as_str()).is_some_and(|sent| !self.order.is_before(confirm.received, *sent));
         let is_kept = responses.iter().any(|response| response.step >= ack.data_step);
-        (!is_kept && !may_be_deleted).then(|| {
+        (!is_kept && !self.freed.may_be_freed(&key.id, confirm.received)).then(|| {
             format!(
                 "{key} was {} when {} arrived for step {}, and no response has reached that step",
                 confirm.state, ack.data, ack.data_step

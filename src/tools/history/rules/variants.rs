@@ -1,11 +1,12 @@
 //! G13: a user has one variant, and an experiment counts each user and each conversion once.
 //!
 //! The rule replays each user's entries in order, so one process must record them. After a merge, the assignment of
-//! either ID may have stayed. The next `variant` entry shows which one did.
+//! either ID may have stayed. The next `variant` entry shows which one did. Archiving makes the counts final.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::RangeInclusive;
 
+use super::freed::FreedCampaigns;
 use crate::tools::history::Violation;
 use crate::tools::history::facts::Facts;
 use crate::tools::history::record::{Entry, Event, Key, VariantCounts};
@@ -126,8 +127,12 @@ impl Experiment<'_> {
 pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut experiments: HashMap<&str, Experiment<'_>> = HashMap::new();
     let mut found = Vec::new();
-    for Entry { t, what, .. } in facts.entries {
+    let freed = FreedCampaigns::new(facts.entries, facts.order);
+    for (position, Entry { t, what, .. }) in facts.entries.iter().enumerate() {
+        let moment = facts.moment(position);
         match what {
+            Event::Track { campaign, .. } if freed.is_archived(campaign, moment) => {}
+            Event::Tracked { campaign, .. } if freed.may_be_freed(campaign, moment) => {}
             Event::Variant { campaign, user, variant, window } => {
                 let experiment = experiments.entry(campaign).or_default();
                 experiment.delivered.extend(window.is_some().then_some(variant.as_str()));
@@ -141,7 +146,7 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
             }
             Event::Tracked { campaign, user, id } => experiments.entry(campaign).or_default().users.entry(user).or_default().confirm(id),
             Event::Merge { user, from } => {
-                for Experiment { users, .. } in experiments.values_mut() {
+                for (_, Experiment { users, .. }) in experiments.iter_mut().filter(|(id, _)| !freed.is_archived(id, moment)) {
                     if let Some(source) = users.remove(from.as_str()) {
                         users.entry(user).or_default().absorb(source);
                     }

@@ -137,6 +137,29 @@ fn late_answer_must_be_kept() {
 }
 
 #[test]
+fn archiving_keeps_responses_and_takes_no_late_answers() {
+    let exported = |sample: Sample, step, number: i64| sample.export(&[(key(), "dismissed", step, json!(number))]).broken();
+    let archiving = |sample: Sample| sample.then(Event::Archive { id: "x".to_owned() });
+    let archived = |sample: Sample| archiving(sample).then(Event::Archived { id: "x".to_owned() });
+    assert_eq!(exported(late(archiving(dismissed()), 3, 3, true), 3, 3), [""; 0], "taken during the request");
+    assert_eq!(exported(late(archiving(dismissed()), 3, 3, false), 1, 2), [""; 0], "not taken during the request");
+    assert_eq!(exported(late(archived(dismissed()), 3, 3, true), 3, 3), ["G11"], "taken afterwards");
+    assert_eq!(exported(archived(late(dismissed(), 3, 3, false)), 1, 2), ["G12"], "dropped before the request");
+    assert_eq!(archived(dismissed()).export(&[]).broken(), ["G11"], "the response is lost");
+}
+
+#[test]
+fn campaign_delivery_is_unknown_only_after_a_deletion_or_archiving() {
+    let unknown = Event::Error { session: 1, code: "unknown_delivery".to_owned(), retry: false, reference: Some(1) };
+    let rejected = |sample: Sample| sample.then(ack(1, Some(1), 1)).then(unknown.clone());
+    let archive = |id: &str| Event::Archive { id: id.to_owned() };
+    assert_eq!(rejected(offered().then(archive("x"))).broken(), [""; 0]);
+    assert_eq!(rejected(offered().then(Event::DeleteCampaign { id: "x".to_owned() })).broken(), [""; 0]);
+    assert_eq!(rejected(offered().then(archive("y"))).broken(), ["campaign"]);
+    assert_eq!(rejected(offered()).then(archive("x")).broken(), ["campaign"]);
+}
+
+#[test]
 fn valid_exports_pass() {
     let one = || offered().answer(1, 1);
     let unconfirmed = || one().then(ack(2, Some(1), 2));

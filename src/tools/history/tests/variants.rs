@@ -18,6 +18,8 @@ pub fn history(steps: &str) -> Sample {
             [user, "attempts", id] => sample.then(track(user, id, true)),
             [user, "sends", id] => sample.then(track(user, id, true)).then(tracked(user, id)),
             [user, "sends", "unmatched", id] => sample.then(track(user, id, false)).then(tracked(user, id)),
+            ["archiving"] => sample.then(Event::Archive { id: campaign() }),
+            ["archived"] => sample.then(Event::Archive { id: campaign() }).then(Event::Archived { id: campaign() }),
             ["merge", from] => sample.merge(from),
             ["erase", user] => sample.then(Event::Erase { user: user.into() }),
             ["counts", ref rows @ ..] => {
@@ -48,6 +50,9 @@ fn planted_variant_violations_are_detected() {
         ("0 converted", "u has none, u attempts e, u sends e, counts none 1 0"),
         ("0 converted", "v has a, v sends e, merge v, counts a 1 0"),
         ("1 converted", "u has a, u sends unmatched e, counts a 1 1"),
+        ("0 converted", "u has a, u sends e, archived, counts a 1 0"),
+        ("1 converted", "u has a, archived, u sends e, counts a 1 1"),
+        ("1 assigned", "u has a, v has a, archived, merge v, counts a 1 0"),
         ("2 converted", "u has a, v has a, u sends e, u sends f, counts a 2 2"),
         ("1 converted", "u has a w1, v has a w2, v sends e, merge v, u has a w1, counts a 1 1"),
     ];
@@ -62,10 +67,12 @@ fn valid_experiments_pass() {
     let exact = [
         "u has a w1, u sends e, u sends e, u has a w2, u sends f, v has none, counts a 1 1 b 0 0 none 1 0",
         "u has none, u sends e, v has b w1, merge v, u has b w1, counts b 1 0 none 0 0",
+        "u has a, v has b, u sends e, archived, v sends f, merge v, counts a 1 1 b 1 0",
         "u has a, erase u, u has b, counts a 0 0 b 1 0",
     ];
     let may_convert = [
         "u has a, u attempts e",
+        "u has a, archiving, u sends e",
         "u sends e, u has a, u sends e",
         "u has a w1, v has a w2, v sends e, merge v, u has a w3",
         "u has a, v has b, v attempts e, v sends e, merge v, u has a",
