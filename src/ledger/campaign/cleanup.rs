@@ -126,7 +126,8 @@ impl User {
 /// An ended campaign keeps the records of offered deliveries, which confirm late acks and serve follow-ups.
 fn is_leftover(record: &Settled, campaigns: &Campaigns, version: Version) -> bool {
     record.campaign_delivery.is_some_and(|past| {
-        let is_unused = !past.was_offered && !past.was_seen && campaigns.is_gone(&record.id, past.campaign_number);
-        is_unused || version.frees_campaign_records() && campaigns.frees_user_state(past.campaign_number)
+        let is_unused = !past.was_offered && !past.was_seen || mutant!(EndedCampaignFreed);
+        is_unused && campaigns.is_gone(&record.id, past.campaign_number)
+            || version.frees_campaign_records() && campaigns.frees_user_state(past.campaign_number)
     })
 }

@@ -1,8 +1,8 @@
 //! Runs a survey whose respondents answer over HTTP, sometimes sign in, and are then erased.
 //!
 //! The responses are exported after each respondent, so G11 is checked during the faults too. Every respondent is
-//! erased by the end, which exempts them from the rules that need the outcome feed. In some runs the survey is archived,
-//! and its respondents continue to answer and sign in.
+//! erased by the end, which exempts them from the rules that need the outcome feed. In some runs the survey is
+//! archived, and its respondents continue to answer and sign in.
 
 use std::collections::BTreeMap;
 
