@@ -221,7 +221,7 @@ impl Directory {
         let mut meta = self.parts.meta.watch();
         let tick = Duration::from_millis((self.parts.lease_ms / 40).clamp(10, 250));
         loop {
-            self.record_names(&meta.borrow_and_update().clone());
+            self.follow_members(&meta.borrow_and_update().clone());
             self.refresh(&mut self.reports(), clock::monotonic_ms());
             self.record_owned_times();
             if self.own_state() != self.reports().own.state {
@@ -322,8 +322,11 @@ impl Directory {
         is_linked.then_some(Owner { node: tenure.node, term: tenure.term, link: tenure.link })
     }
 
-    fn record_names(&self, state: &MetaState) {
+    /// Records the members' names, and drops the last heartbeat of each removed node.
+    fn follow_members(&self, state: &MetaState) {
         let mut reports = self.reports();
+        let known = self.known.load();
+        reports.nodes.retain(|node, _| known.links.contains_key(node) || !state.is_removed(*node));
         for (_, member) in state.members() {
             reports.names.record(member.run, &member.name);
         }

@@ -285,3 +285,18 @@ async fn ownership_changes_propagate_immediately() {
     assert_eq!(directories[1].reachable().len(), 1);
     tasks.iter().for_each(tokio::task::JoinHandle::abort);
 }
+
+#[test]
+fn heartbeat_of_a_removed_node_is_dropped() {
+    let meta = meta_of(2);
+    let directory = directory(1, &meta);
+    let mut state = MetaState::clone(&meta.state());
+    directory.link_up(N2, 5);
+    directory.record_heartbeat(N2, heartbeat(1, None, 3), 20_000);
+    directory.link_down(N2, 5);
+    directory.follow_members(&state);
+    assert!(directory.reports().nodes.contains_key(&N2));
+    state.nodes.remove(&N2);
+    directory.follow_members(&state);
+    assert!(directory.reports().nodes.is_empty());
+}
