@@ -198,7 +198,11 @@ impl Campaigns {
             false => campaign.spec().targeting_bytes(),
         };
         let others = self.iter().filter(|other| other.id() != campaign.id());
-        !is_exempt(campaign) && bytes(campaign) > 0 && others.chain([campaign]).map(bytes).sum::<usize>() > TARGETING_MAX_BYTES
+        // An edit after the end can still enlarge the goal. Ending a campaign is never rejected.
+        let has_grown = !campaign.is_withdrawn() && self.iter().any(|own| own.id() == campaign.id() && bytes(own) < bytes(campaign));
+        (!is_exempt(campaign) || has_grown)
+            && bytes(campaign) > 0
+            && others.chain([campaign]).map(bytes).sum::<usize>() > TARGETING_MAX_BYTES
     }
 
     fn running_count(&self, at: LedgerTime) -> usize {

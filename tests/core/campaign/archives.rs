@@ -3,13 +3,15 @@
 use std::sync::Arc;
 
 use engage::ledger::campaign::catalog::CatalogScope;
-use engage::ledger::campaign::registry::{CampaignFilter, TARGETING_MAX_BYTES};
+use engage::ledger::campaign::experiment::Goal;
+use engage::ledger::campaign::registry::{CampaignFilter, KNOWN_MAX, TARGETING_MAX_BYTES};
 use engage::ledger::campaign::{Audience, CampaignReply, CampaignSpec, Change};
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::{AckReply, ListReply};
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
 use engage::ledger::targeting::condition::Condition;
+use engage::ledger::targeting::query::TargetingQuery;
 use engage::ledger::{Command, Reply};
 use serde_json::json;
 
@@ -192,5 +194,54 @@ fn ended_campaigns_are_named_until_they_are_archived() {
     for (step, named) in [(Change::Pause(true), vec![]), (Change::End, vec![id()]), (ARCHIVE, vec![])] {
         change(&mut harness, "nps", step);
         assert_eq!(Vec::from_iter(harness.ledger.ended_campaign_sizes().into_iter().map(|(id, _)| id)), named);
+    }
+}
+
+/// Returns a condition of about 5 KB.
+fn large_condition() -> Condition {
+    let accounts: Vec<String> = (0..36).map(|number| format!("{number:0140}")).collect();
+    Condition::parse(&json!({"account": {"$in": accounts}}).to_string()).unwrap()
+}
+
+#[test]
+fn goal_added_after_the_end_counts_against_the_condition_budget() {
+    let (mut harness, condition) = (Harness::new(), large_condition());
+    let mut ended = CampaignSpec { ends_at: Some(LedgerTime(harness.now + MINUTE)), ..nps() };
+    save(&mut harness, ended.clone());
+    harness.advance(MINUTE);
+    harness.bulk(|harness| {
+        for number in 0..TARGETING_MAX_BYTES / condition.text().len() {
+            save(harness, named(&format!("c{number}"), Audience::Match(condition.clone())));
+        }
+    });
+    ended.audience = Audience::Match(condition.clone());
+    assert!(matches!(save(&mut harness, ended.clone()), CampaignReply::Changed(_)));
+    ended.options.goal = Some(Goal { event: event(0).event, condition: Some(condition), within: ms(HOUR) });
+    assert_eq!(change(&mut harness, "nps", Change::Replace(Box::new(ended))), CampaignReply::TooLarge);
+}
+
+#[test]
+fn replies_about_all_stored_campaigns_fit_into_one_message() {
+    const MESSAGE_MAX_BYTES: usize = 4 * 1024 * 1024;
+    let (mut harness, condition) = (Harness::new(), large_condition());
+    assert!(KNOWN_MAX * condition.text().len() > MESSAGE_MAX_BYTES);
+    harness.skip_checks();
+    for number in 0..KNOWN_MAX {
+        let id = format!("{number:0128}");
+        let mut spec = named(&id, Audience::Match(condition.clone()));
+        spec.engagement.steps = 100;
+        spec.options.name = Some("😀".repeat(200));
+        assert!(matches!(save(&mut harness, spec), CampaignReply::Created(_)));
+        change(&mut harness, &id, Change::End);
+    }
+    for query in [
+        TargetingQuery::Explain(user("ann")),
+        TargetingQuery::Triggers { known: 1 },
+        TargetingQuery::Copies(CatalogScope::All),
+        TargetingQuery::Definitions { scope: CatalogScope::All, after: None },
+    ] {
+        let reply = harness.ledger.query_targeting(&query, LedgerTime(harness.now));
+        // The other half is the margin for the running campaigns, whose conditions are limited in total.
+        assert!(postcard::to_allocvec(&reply).unwrap().len() < MESSAGE_MAX_BYTES / 2, "{query:?}");
     }
 }
