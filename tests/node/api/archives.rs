@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::nodes::{common, dedicated};
 use crate::support::api::{Api, ApiResponse};
-use crate::support::survey::Survey;
+use crate::support::survey::{Survey, columns};
 use crate::support::{fresh, wait};
 
 async fn send(api: &Api, method: Method, id: &str, body: Value) -> ApiResponse {
@@ -59,6 +59,31 @@ async fn archiving_keeps_the_results_and_waits_for_follow_ups() {
     survey.put(&survey.spec(2)).await.problem(409, "campaign_ended");
     assert_eq!(survey.patch(&json!({"archived": false})).await.problem(400, "bad_request")["field"], "archived");
     assert!(create(&api, &fresh("follow-up"), draft).await["warnings"].to_string().contains("names the archived campaign"));
+}
+
+#[tokio::test]
+async fn export_and_erasure_reach_the_responses_of_an_archived_campaign() {
+    let node = dedicated(&[("window.length", "1s"), ("window.carry", "0s")]);
+    let (api, survey) = (Api::admin(&node), Survey::start(node.address_of(), "survey").await);
+    for user in ["ann", "laptop", "phone"] {
+        survey.respond(&survey.user(user), 2, &json!({"nps": 9})).await;
+    }
+    api.post("/v1/users/bob/merge", &json!({"from": "laptop"})).await.ok(200);
+    survey.patch(&json!({"archived": true})).await.ok(200);
+    let export = async |user: &str| api.get(&format!("/v1/users/{user}/export")).await;
+    wait::until("the records are freed", || async {
+        let is_unknown = api.get("/v1/users/ann").await.status == 404 && api.get("/v1/users/phone").await.status == 404;
+        (is_unknown && export("bob").await.ok(200)["deliveries"] == json!([])).then_some(())
+    })
+    .await;
+    api.post("/v1/users/bob/merge", &json!({"from": "phone"})).await.ok(200);
+
+    for (user, respondents, left) in [("ann", json!([["ann"]]), 2), ("bob", json!([["laptop"], ["phone"]]), 0)] {
+        assert_eq!(columns(export(user).await.ok(200)["responses"].as_array().unwrap(), &["user"]), respondents);
+        assert_eq!(api.delete(&format!("/v1/users/{user}")).await.status, 204);
+        assert_eq!(survey.responses().await.len(), left, "{user}");
+        export(user).await.problem(404, "not_found");
+    }
 }
 
 #[tokio::test]
