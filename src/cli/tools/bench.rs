@@ -13,7 +13,7 @@ use crate::cli::server::startup_message::not_optimised;
 use crate::cli::target::{Permission, Target};
 use crate::cli::{input, output};
 use crate::config::{COMMIT_DELAY_MAX_MS, Secret, Span};
-use crate::tools::bench::options::{Job, LoadTarget, Options, Own, PAGE_VIEW_RATE};
+use crate::tools::bench::options::{HISTORY_CAMPAIGN_COUNT, Job, LoadTarget, Options, Own, PAGE_VIEW_RATE};
 use crate::tools::bench::{self, BenchError, Report, Stage};
 use crate::tools::local_cluster::Progress;
 
@@ -25,7 +25,7 @@ pub(in crate::cli) struct Bench {
     job: JobName,
     /// Number of users, each with one device [default: deliver 1000; idle, recover, commit and failover 10000; absent
     /// and answers 100000; growth up to 1000000; campaign 15000; page-views twice the rate; events 10000; triggers 2000;
-    /// attributes and estimates 1000000]
+    /// attributes and estimates 1000000; history 5000, or 1000000 with --freeing]
     #[arg(long, value_parser = input::whole::<usize>(1..=10_000_000))]
     users: Option<usize>,
     /// Number of responses that `answers` loads into the response store [default: 100000]
@@ -40,7 +40,13 @@ pub(in crate::cli) struct Bench {
     /// Run `campaign` without and with personalisation, and compare the times
     #[arg(long)]
     personalize: bool,
-    /// Number of nodes to start [default: 3; absent, answers, events, attributes and estimates 1; growth up to 5]
+    /// Number of campaigns that `history` runs and archives [default: 500]
+    #[arg(long, value_name = "COUNT", value_parser = input::whole::<usize>(2..=10_000))]
+    campaigns: Option<usize>,
+    /// Run `history` with one large campaign, and compare the latency of deliveries before and while it is freed
+    #[arg(long, conflicts_with = "campaigns")]
+    freeing: bool,
+    /// Number of nodes to start [default: 3; absent, answers, events, attributes, estimates and history 1; growth up to 5]
     #[arg(long, value_parser = input::whole::<usize>(1..=9))]
     nodes: Option<usize>,
     /// Number of shards in the started cluster [default: 16; growth up to 64]
@@ -61,15 +67,15 @@ pub(in crate::cli) struct Bench {
     /// `cluster.commit_delay` of the started nodes: how long a publish or ack may wait to be batched
     #[arg(long, value_name = "SPAN", default_value = "0s", conflicts_with = "url", value_parser = input::span())]
     commit_delay: Span,
-    /// Duration of the measurement; in `answers` and `attributes`, the time between snapshots; unused in `page-views`,
-    /// `campaign` and `triggers`
+    /// Duration of the measurement; in `answers` and `attributes`, the time between snapshots; in `history`,
+    /// `outcomes.keep` (at least 1m); unused in `page-views`, `campaign` and `triggers`
     #[arg(long, default_value = "10s", value_parser = input::span())]
     span: Span,
     /// Duration of the warm-up before the measurement
     #[arg(long, default_value = "3s", value_parser = input::span())]
     warm_up: Span,
     /// Fixed rate in deliveries or page views per second (open loop) [default: closed loop; failover 1000; page-views
-    /// 400; estimates 400; triggers 100; campaign no deliveries]
+    /// 400; estimates and history 400; triggers 100; campaign no deliveries]
     #[arg(long, value_parser = input::rate())]
     rate: Option<f64>,
     /// Payload size in bytes
@@ -137,6 +143,8 @@ enum JobName {
     Attributes,
     /// Latency and accuracy of audience estimates, and the latency of deliveries without and with them
     Estimates,
+    /// Growth of memory, CPU per page view, restart time and list time with the number of archived campaigns
+    History,
 }
 
 /// The default node count for jobs that run nodes as separate processes.
@@ -163,6 +171,8 @@ impl Bench {
             (Job::Absent, _) if self.experiment => bench::run_experiment(&options, &progress).await?,
             (Job::Campaign, _) if self.personalize => bench::run_personalized(&options, &progress).await?,
             (Job::Answers, _) => bench::run_answers(&options, self.responses.unwrap_or(RESPONSES), &progress).await?,
+            (Job::History, _) if self.freeing => bench::run_freeing(&options, &progress).await?,
+            (Job::History, _) => bench::run_history(&options, self.campaigns.unwrap_or(HISTORY_CAMPAIGN_COUNT), &progress).await?,
             _ => bench::run(&options, &progress).await?,
         };
         display.borrow().end();
@@ -193,6 +203,7 @@ impl Bench {
             JobName::Triggers => Job::Triggers,
             JobName::Attributes => Job::Attributes,
             JobName::Estimates => Job::Estimates,
+            JobName::History => Job::History,
         };
         if self.rate.is_some_and(|rate| !(0.1..=1_000_000.0).contains(&rate)) {
             bail!("--rate is out of range; hint: 0.1 to 1000000 per second");
@@ -209,6 +220,12 @@ impl Bench {
         if self.conditions.is_some() && job != Job::PageViews {
             bail!("{} does not support --conditions; hint: use --conditions with page-views", job.name());
         }
+        if (self.campaigns.is_some() || self.freeing) && job != Job::History {
+            bail!("{} does not support --campaigns or --freeing; hint: use them with history", job.name());
+        }
+        if self.memory && job == Job::History && !self.freeing {
+            bail!("history does not support --memory, because it restarts a node");
+        }
         if self.rate.is_some() && matches!(job, Job::Events | Job::Attributes) {
             bail!("{} does not support --rate, because it sends as fast as the node responds", job.name());
         }
@@ -221,6 +238,8 @@ impl Bench {
             Job::Triggers => 2_000,
             Job::PageViews => (2.0 * view_rate).ceil() as usize,
             Job::Campaign => 15_000,
+            Job::History if self.freeing => 1_000_000,
+            Job::History => 5_000,
         });
         if job == Job::PageViews && (user_count as f64) < view_rate * PAGE_VIEW_GAP_MIN_S {
             bail!("a user's page views would overlap; hint: set --users to at least {PAGE_VIEW_GAP_MIN_S} times --rate");
@@ -254,7 +273,7 @@ impl Bench {
     fn place(&self, job: Job) -> anyhow::Result<LoadTarget> {
         if !self.target.is_given() {
             let (nodes, shards) = match job {
-                Job::Absent | Job::Answers | Job::Events | Job::Attributes | Job::Estimates => (1, 16),
+                Job::Absent | Job::Answers | Job::Events | Job::Attributes | Job::Estimates | Job::History => (1, 16),
                 Job::Growth => (5, 64),
                 Job::Idle | Job::Deliver | Job::Recover | Job::Commit | Job::Failover | Job::PageViews | Job::Campaign | Job::Triggers => {
                     (NODES, 16)

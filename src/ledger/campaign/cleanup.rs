@@ -55,6 +55,11 @@ impl Ledger {
         }
     }
 
+    /// Returns whether a scan is scheduled or running.
+    pub(crate) fn is_cleaning_up(&self) -> bool {
+        self.cleanup.is_some()
+    }
+
     /// Runs the next step of the scan, if it is due.
     pub(crate) fn clean_up(&mut self, effects: &mut Vec<Effect>) {
         let Some(cleanup) = self.cleanup.take_if(|cleanup| cleanup.next_at <= self.now) else { return };

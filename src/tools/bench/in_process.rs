@@ -10,12 +10,12 @@ use tokio::sync::oneshot;
 
 use super::BenchError;
 use super::jobs::answers::folder_bytes;
-use super::options::Own;
+use super::options::{LoadTarget, Own};
 use crate::client::Api;
 use crate::config::Config;
 use crate::interfaces::{Propose, Read, ShardStatus};
 use crate::ledger::model::ids::{ShardId, UserId};
-use crate::ledger::{Applied, Command, Reply};
+use crate::ledger::{Applied, Command, Ledger, Reply};
 use crate::node::Node;
 use crate::shard::Shards;
 use crate::util::clock;
@@ -79,6 +79,21 @@ impl InProcessCluster {
     pub(crate) fn api(&self) -> Result<Api, BenchError> {
         let node = &self.nodes[0];
         Ok(Api::new(&node.url(), node.config().auth.api_keys.first().map(|key| key.key.expose()))?)
+    }
+
+    /// Returns the addresses and credentials for load that uses sockets.
+    pub(crate) fn target(&self) -> LoadTarget {
+        let auth = &self.nodes[0].config().auth;
+        LoadTarget::Given {
+            addresses: self.nodes.iter().map(Node::address).collect(),
+            key: auth.api_keys.first().expect("the node has generated a key").key.clone(),
+            jwt_secret: auth.jwt_secret.clone().expect("the configuration has a secret"),
+        }
+    }
+
+    /// Returns whether a shard has yet to free what withdrawn campaigns left behind, or is too busy to be read.
+    pub(crate) fn may_be_cleaning_up(&self) -> bool {
+        (0_u16..).zip(&self.owners).any(|(shard, owner)| owner.try_read_ledger(ShardId(shard), Ledger::is_cleaning_up) != Some(false))
     }
 
     /// Waits until every replica has a snapshot of its current state and can purge the log that it covers.

@@ -33,5 +33,7 @@ mod run;
 pub use error::BenchError;
 pub use jobs::campaign::run_personalized;
 pub use jobs::experiment::run_experiment;
+pub use jobs::freeing::run_freeing;
+pub use jobs::history::run_history;
 pub use report::Report;
 pub use run::{Show, Stage, draw, run, run_answers, run_conditions};

@@ -10,6 +10,8 @@ use crate::config::Secret;
 pub const PAGE_VIEW_RATE: f64 = 400.0;
 /// The default number of events and publishes per second in [`Job::Triggers`].
 pub const TRIGGER_RATE: f64 = 100.0;
+/// The default number of campaigns in [`Job::History`].
+pub const HISTORY_CAMPAIGN_COUNT: usize = 500;
 
 /// The benchmark to run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,6 +44,8 @@ pub enum Job {
     Attributes,
     /// Latency and accuracy of audience estimates, and their effect on deliveries.
     Estimates,
+    /// The growth of costs with the number of archived campaigns.
+    History,
 }
 
 impl Job {
@@ -63,6 +67,7 @@ impl Job {
             Job::Triggers => "triggers",
             Job::Attributes => "attributes",
             Job::Estimates => "estimates",
+            Job::History => "history",
         }
     }
 }

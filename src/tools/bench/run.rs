@@ -5,8 +5,8 @@ use std::path::Path;
 use std::sync::LazyLock;
 
 use super::jobs::targeting::{attributes, conditions, estimates, events, triggers};
-use super::jobs::{absent, answers, campaign, commit, deliver, failover, growth, idle, page_views, recover};
-use super::options::{Job, LoadTarget, Options};
+use super::jobs::{absent, answers, campaign, commit, deliver, failover, growth, history, idle, page_views, recover};
+use super::options::{HISTORY_CAMPAIGN_COUNT, Job, LoadTarget, Options};
 use super::report::Report;
 use super::target_nodes::TargetNodes;
 use super::{BenchError, plot};
@@ -63,6 +63,7 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
         Job::Triggers => return triggers::run(options, show).await,
         Job::Attributes => return attributes::run(options, show).await,
         Job::Estimates => return estimates::run(options, show).await,
+        Job::History => return history::run_history(options, HISTORY_CAMPAIGN_COUNT, show).await,
         Job::Idle | Job::Deliver | Job::Recover | Job::Failover | Job::PageViews | Job::Campaign => {}
     }
     let nodes = TargetNodes::prepare(options, &|progress| show(Stage::Nodes(progress))).await?;
@@ -73,7 +74,15 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
         Job::Failover => failover::run(&nodes, options, show).await,
         Job::PageViews => page_views::run(&nodes, options, show).await,
         Job::Campaign => campaign::run(&nodes, options, show).await,
-        Job::Commit | Job::Absent | Job::Answers | Job::Growth | Job::Events | Job::Triggers | Job::Attributes | Job::Estimates => {
+        Job::Commit
+        | Job::Absent
+        | Job::Answers
+        | Job::Growth
+        | Job::Events
+        | Job::Triggers
+        | Job::Attributes
+        | Job::Estimates
+        | Job::History => {
             unreachable!("these jobs return above")
         }
     }

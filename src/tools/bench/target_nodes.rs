@@ -32,7 +32,7 @@ impl TargetNodes {
     /// Starts the nodes, or uses the given addresses.
     pub(crate) async fn prepare(options: &Options, on_progress: &dyn Fn(Progress)) -> Result<TargetNodes, BenchError> {
         match &options.place {
-            LoadTarget::Own(own) => TargetNodes::own(*own, options, on_progress).await,
+            LoadTarget::Own(own) => TargetNodes::start(*own, options, "", on_progress).await,
             LoadTarget::Given { addresses, key, jwt_secret } => {
                 let (addresses, key, jwt_secret) = (addresses.clone(), key.clone(), jwt_secret.clone());
                 allow_files(options.user_count, options.user_count as u64 + OTHER_FILES)?;
@@ -41,7 +41,8 @@ impl TargetNodes {
         }
     }
 
-    async fn own(own: Own, options: &Options, on_progress: &dyn Fn(Progress)) -> Result<TargetNodes, BenchError> {
+    /// Starts the nodes. `more` is appended to the `[cluster]` section.
+    pub(crate) async fn start(own: Own, options: &Options, more: &str, on_progress: &dyn Fn(Progress)) -> Result<TargetNodes, BenchError> {
         let user_count = options.user_count;
         // A node rejects connections when it runs short of file descriptors, so the run would never have all its users.
         let of_a_node = user_count.div_ceil(own.node_count) as u64 + file_limit::OTHER_FILES;
@@ -56,7 +57,7 @@ impl TargetNodes {
             origins: Vec::new(),
             first_port: None,
             // Disable the rate limit, which would otherwise cap the measurement.
-            more: "\n[limits]\npublishes_per_second = 0\n".to_owned(),
+            more: format!("{more}\n[limits]\npublishes_per_second = 0\n"),
             threads: Some((own.thread_count, own.thread_count)),
             disks: options.disks.clone(),
             slower_syncs: options.slower_syncs,
@@ -73,7 +74,7 @@ impl TargetNodes {
 
     /// Returns the total bytes that the nodes have written to disk, if the benchmark started them.
     pub(crate) fn disk_written_bytes(&self) -> Option<u64> {
-        self.pids()?.into_iter().map(resources::disk_written_bytes).sum()
+        self.sum(resources::disk_written_bytes)
     }
 
     /// Returns the nodes' thread wake-ups by role, if the benchmark started them.
@@ -87,7 +88,12 @@ impl TargetNodes {
 
     /// Returns the total resident memory of the nodes, if the benchmark started them.
     pub(crate) fn resident_bytes(&self) -> Option<u64> {
-        self.pids()?.into_iter().map(resources::resident_bytes).sum()
+        self.sum(resources::resident_bytes)
+    }
+
+    /// Sums a figure from [`resources`] over the nodes, if the benchmark started them.
+    pub(crate) fn sum(&self, read: fn(u32) -> Option<u64>) -> Option<u64> {
+        self.pids()?.into_iter().map(read).sum()
     }
 
     /// Returns the highest peak resident memory of any node.

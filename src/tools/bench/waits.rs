@@ -1,5 +1,6 @@
 //! Latency histograms for a whole run and for each time slot.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
@@ -83,6 +84,17 @@ impl Waits {
         ms(self.all.value_at_quantile(part))
     }
 
+    /// Like [`Waits::quantile_ms`], for the slots that overlap `period`.
+    pub(crate) fn quantile_during_ms(&self, part: f64, period: Range<Duration>) -> f64 {
+        let mut merged = histogram(2);
+        for (slot, waits) in (0_u32..).zip(&self.slots) {
+            if let Some(waits) = waits.as_ref().filter(|_| SLOT * slot < period.end && SLOT * (slot + 1) > period.start) {
+                merged.add(waits).expect("both have the same bounds");
+            }
+        }
+        ms(merged.value_at_quantile(part))
+    }
+
     /// Returns the maximum latency.
     #[must_use]
     pub fn max_ms(&self) -> f64 {
@@ -126,6 +138,7 @@ mod tests {
         one.merge(&two);
         assert_eq!(one.count(), 100);
         assert!((one.quantile_ms(0.5) - 50.0).abs() < 0.1, "{}", one.quantile_ms(0.5));
+        assert!((one.quantile_during_ms(0.5, SLOT..SLOT * 3) - 75.0).abs() < 1.0);
         let points = one.points();
         assert_eq!(points.iter().map(|point| point.at_s).collect::<Vec<_>>(), [0.0, 0.5]);
         assert!(points[1].p50_ms > points[0].max_ms);

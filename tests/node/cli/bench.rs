@@ -150,6 +150,19 @@ fn estimates_are_compared_with_the_true_counts() {
 }
 
 #[test]
+fn history_is_compared_at_two_points() {
+    let report = run_job(&["history", "--shards", "2", "--users", "20", "--campaigns", "4"], SPANS[0]);
+    assert!(metric(&report, "early_ledger_mib") > 0.0 && metric(&report, "errors") == 0.0, "{report}");
+    assert!(["resident_mib", "list_ms", "restart_s"].iter().all(|key| metric(&report, &format!("ratio_{key}")) > 0.0), "{report}");
+}
+
+#[test]
+fn freeing_is_measured() {
+    let report = run_job(&["history", "--freeing", "--memory", "--shards", "1", "--users", "2000", "--rate", "20"], SPANS[0]);
+    assert!(metric(&report, "users_completed") == 2000.0 && metric(&report, "freed_mib") > 0.0, "{report}");
+}
+
+#[test]
 fn campaign_reaches_every_user() {
     let job = ["campaign", "--nodes", "1", "--memory", "--shards", "2", "--users", "40"];
     for rate in [&[][..], &["--rate", "50"][..]] {

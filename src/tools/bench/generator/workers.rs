@@ -85,7 +85,7 @@ impl Shared {
             jwt_secret: nodes.jwt_secret.clone(),
             payload_bytes: options.payload_bytes,
             batch_count: options.batch_count,
-            is_closed_loop: options.rate.is_none() && options.job != Job::Campaign,
+            is_closed_loop: options.rate.is_none() && !matches!(options.job, Job::Campaign | Job::History),
             directive: watch::Sender::new(Directive::default()),
             over: watch::Sender::new(false),
             connected_count: AtomicU64::new(0),

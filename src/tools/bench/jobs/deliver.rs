@@ -131,7 +131,12 @@ pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
 
 /// Sums a node's won elections over all its groups. Returns `None` if the metric is missing.
 fn elections(metrics: &str) -> Option<f64> {
-    let counts = metrics.lines().filter(|line| line.starts_with(names::SHARD_ELECTIONS_TOTAL));
+    metric_sum(metrics, names::SHARD_ELECTIONS_TOTAL)
+}
+
+/// Sums all series of a metric in a node's `/metrics`. Returns `None` if the metric is missing.
+pub(super) fn metric_sum(metrics: &str, name: &str) -> Option<f64> {
+    let counts = metrics.lines().filter(|line| line.starts_with(name));
     counts.filter_map(|line| line.rsplit_once(' ')?.1.parse::<f64>().ok()).reduce(|all, more| all + more)
 }
 

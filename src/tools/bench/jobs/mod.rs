@@ -9,6 +9,8 @@ pub(super) mod campaign;
 pub(super) mod targeting;
 pub(super) mod absent;
 pub(super) mod experiment;
+pub(super) mod history;
+pub(super) mod freeing;
 pub(super) mod answers;
 pub(super) mod response_store;
 pub(super) mod survey;

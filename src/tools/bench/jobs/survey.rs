@@ -4,6 +4,7 @@
 //! Each respondent has one device and two attributes. A response takes two commands: a reset, which offers the survey
 //! again and removes the ledger's record of the previous round, and an ack of the last step.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -24,6 +25,7 @@ use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{ConnectionId, EdgeId, EngagementId, UserId, WindowId};
 use crate::ledger::model::reply::{AckReply, Reply};
 use crate::ledger::{Applied, Command};
+use crate::shard::Shards;
 use crate::tools::bench::BenchError;
 use crate::tools::bench::in_process::{InProcessCluster, propose};
 use crate::util::clock;
@@ -91,17 +93,7 @@ impl<'a> Survey<'a> {
 
     /// Resets the survey for a user. The receiver yields the window of the new offer.
     fn offer_again(&self, user: &UserId) -> oneshot::Receiver<Option<WindowId>> {
-        let (sender, receiver) = oneshot::channel();
-        let done = move |result: Result<Applied, _>| {
-            let window = result.into_iter().flat_map(|applied| applied.effects).find_map(|effect| match effect.action {
-                Action::Offer(offer) => Some(offer.window),
-                _ => None,
-            });
-            // The receiver is gone only if the run has already failed.
-            sender.send(window).ok();
-        };
-        self.cluster.owner_of(user).propose(Command::Reset { user: user.clone(), id: self.id.clone() }, Box::new(done));
-        receiver
+        propose_for_offer(self.cluster.owner_of(user), Command::Reset { user: user.clone(), id: self.id.clone() })
     }
 
     /// Returns one respondent of each shard that has any.
@@ -130,6 +122,21 @@ impl<'a> Survey<'a> {
         let summary = self.api.campaign_summary(ID, query).await?;
         Ok((summary.groups.iter().map(|group| group.responses).sum(), clock::monotonic().saturating_duration_since(started)))
     }
+}
+
+/// Proposes a command. The receiver yields the window of the offer that it causes.
+pub(super) fn propose_for_offer(owner: &Arc<Shards>, command: Command) -> oneshot::Receiver<Option<WindowId>> {
+    let (sender, receiver) = oneshot::channel();
+    let done = move |result: Result<Applied, _>| {
+        let window = result.into_iter().flat_map(|applied| applied.effects).find_map(|effect| match effect.action {
+            Action::Offer(offer) => Some(offer.window),
+            _ => None,
+        });
+        // The receiver is gone only if the run has already failed.
+        sender.send(window).ok();
+    };
+    owner.propose(command, Box::new(done));
+    receiver
 }
 
 /// Generates a survey answer with a score and random text, which does not compress.
