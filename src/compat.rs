@@ -14,7 +14,7 @@ mod variants {
     use std::path::PathBuf;
     use std::sync::Arc;
 
-    use crate::config::Origin;
+    use crate::config::secrets::Origin;
     use crate::ledger::Command;
     use crate::ledger::campaign::{Campaign, CampaignEnd, CampaignReply};
     use crate::ledger::model::time::LedgerTime;
