@@ -260,6 +260,7 @@ test("what is told of campaigns is as described", async () => {
   await ask(name, { id: "nps", body: { users: [large] } }, 413);
   await ask(name, { id: "nps", body: { users: [] }, headers: csv }, 415);
   await ask("GET /v1/campaigns", {}, 200);
+  await ask("GET /v1/campaigns", { query: "?archived=maybe" }, 400);
   for (const route of ["GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/campaigns/{id}/answers", "GET /v1/campaigns/{id}/responses", "GET /v1/campaigns/{id}/summary", "GET /v1/campaigns/{id}/experiment"]) {
     await ask(route, { id: "nps" }, 200);
     await ask(route, { id: "nobody" }, 404);

@@ -148,7 +148,7 @@ const NEVER: [(&str, &[&str]); 20] = [
     ("getUser", &["403"]),
     ("listDeliveries", &["403"]),
     ("getEngagement", &["403"]),
-    ("listCampaigns", &["400", "403"]),
+    ("listCampaigns", &["403"]),
     ("getCampaign", &["403"]),
     ("campaignDefinition", &["403"]),
     ("campaignRevisions", &["403"]),
