@@ -363,7 +363,9 @@ impl World {
             Step::ResponseStore { is_full } => vec![self.apply(Command::ResponseStore { is_full })],
             Step::Pause { id, paused } => vec![self.change(id, Change::Pause(paused))],
             Step::List { user, id } => {
-                vec![self.apply(Command::List { user: user_id(user), campaign: EngagementId::parse(&format!("e{id}")).unwrap() })]
+                let command = Command::List { user: user_id(user), campaign: EngagementId::parse(&format!("e{id}")).unwrap() };
+                // Retry the command, because random steps rarely list the same user twice.
+                vec![self.apply(command.clone()), self.apply(command)]
             }
             Step::SignOut { user } if user < 2 => {
                 self.issued_at += 1;
