@@ -106,7 +106,7 @@ fn late_answer_is_kept_unless_completed_reset_deleted_or_erased() {
     check(&ends_soon, "Expired 0/3 Some(true)", "Expired 3 [9] late");
     check(&|harness| drop(answer(harness, "laptop", 3, "[1]")), "Completed 3/3 Some(false)", "Completed 3 [1]");
     check(&|harness| drop(harness.ack("laptop", "nps", 3)), "Completed 3/3 Some(false)", "");
-    check(&|harness| drop(change(harness, "nps", Change::TakeBack)), "Withdrawn 0/3 Some(false)", "");
+    check(&|harness| drop(change(harness, "nps", Change::TakeBack)), "unknown", "");
     check(&apply(Command::Forget { user: user("u1") }), "unknown", "");
     let reset = |harness: &mut Harness| {
         harness.close("laptop");
