@@ -10,7 +10,7 @@ use super::escape::{self, StreamEscaper};
 use super::target::{Permission, Target};
 use super::time_range::RangeOptions;
 use super::{input, output, value_parsers};
-use crate::client::{Pieces, QuestionSummary, ResponseSearch, Summary, SummaryQuery};
+use crate::client::{Pieces, QuestionSummary, ResponseExport, ResponseSearch, Summary, SummaryQuery};
 
 const REMOVED: &str = " (removed)";
 
@@ -47,6 +47,12 @@ pub(super) struct Responses {
     /// Print the page after this cursor, which the previous page printed
     #[arg(long, value_name = "CURSOR", requires = "limit")]
     after: Option<String>,
+    /// Only responses that changed in any way since this time, in the formats of --from
+    #[arg(long, value_name = "TIME", value_parser = input::time(input::DateAs::StartOfDay))]
+    changed_since: Option<u64>,
+    /// With flags, append the columns late and duplicate to the CSV
+    #[arg(long, value_parser = ["flags"], requires = "csv")]
+    columns: Option<String>,
     /// Print JSON lines, which is the default
     #[arg(long = "json", conflicts_with = "csv")]
     _json: bool,
@@ -106,7 +112,8 @@ impl Responses {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let (download, condition) = (&self.download, self.filter.condition.clone().map(Value::Object));
         let search = ResponseSearch { range: self.filter.range.range()?, condition, limit: self.limit, after: self.after.clone() };
-        download.print(download.target.api(Permission::Read)?.search_responses(&download.id, &search, download.media_type()).await?).await
+        let export = ResponseExport { search, changed_since: self.changed_since, columns: self.columns.clone() };
+        download.print(download.target.api(Permission::Read)?.export_responses(&download.id, &export, download.media_type()).await?).await
     }
 }
 

@@ -72,7 +72,9 @@ pub use outbox::{Outbox, OutboxFull};
 pub use pieces::Pieces;
 pub use publish::{IntoPayload, ManyItem, Publish, Published};
 pub use raw::{Answer, Verb};
-pub use results::{QuestionProgress, QuestionSummary, ResponseSearch, ResponsesQuery, Summary, SummaryGroup, SummaryQuery, TimeRange};
+pub use results::{
+    QuestionProgress, QuestionSummary, ResponseExport, ResponseSearch, ResponsesQuery, Summary, SummaryGroup, SummaryQuery, TimeRange,
+};
 pub use revisions::{CampaignDefinition, CampaignRevision, PutCondition, SaveOptions};
 pub use stream::EventStream;
 pub use targeting::{CampaignExplanation, Track, Tracked, UserAttributes};

@@ -40,6 +40,16 @@ pub struct ResponseSearch {
     pub after: Option<String>,
 }
 
+/// Parameters for [`Api::export_responses`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ResponseExport {
+    pub search: ResponseSearch,
+    /// Return only the responses that changed in any way at this time or later.
+    pub changed_since: Option<u64>,
+    /// `flags` appends `late` and `duplicate` to a CSV.
+    pub columns: Option<String>,
+}
+
 /// Parameters for [`Api::campaign_summary`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SummaryQuery {
@@ -134,8 +144,23 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn search_responses(&self, id: &str, search: &ResponseSearch, form: &str) -> Result<Pieces, ApiError> {
+        self.export_responses(id, &ResponseExport { search: search.clone(), ..ResponseExport::default() }, form).await
+    }
+
+    /// Like [`Api::search_responses`], with the options for keeping a copy up to date.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found`.
+    pub async fn export_responses(&self, id: &str, export: &ResponseExport, form: &str) -> Result<Pieces, ApiError> {
+        let (search, changed_since) = (&export.search, export.changed_since.map(|ms| ms.to_string()));
         let (limit, condition) = (search.limit.map(|limit| limit.to_string()), search.condition.as_ref().map(Value::to_string));
-        let parameters = [("match", condition.as_deref()), ("limit", limit.as_deref()), ("after", search.after.as_deref())];
+        let parameters = [
+            ("match", condition.as_deref()),
+            ("limit", limit.as_deref()),
+            ("after", search.after.as_deref()),
+            ("changed_since", changed_since.as_deref()),
+            ("columns", export.columns.as_deref()),
+        ];
         let path = search.range.query(&format!("{}/responses", path(id)), &parameters);
         self.pieces(self.request(Method::GET, &path).header(ACCEPT, form).timeout(DOWNLOAD_TIMEOUT)).await
     }

@@ -176,7 +176,7 @@ impl Ledger {
             user.mark_identified();
             let reply = user.merge(context, other, step);
             // The scan for leftovers may have passed this user already.
-            if matches!(step, MergeStep::Take(_)) && context.settings.version.limits_targeting_data() {
+            if matches!(step, MergeStep::Take(_) | MergeStep::TakeWithResponses(..)) && context.settings.version.limits_targeting_data() {
                 user.free_leftovers(context);
             }
             reply

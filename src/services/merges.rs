@@ -11,11 +11,12 @@ use tracing::{info, warn};
 use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::Command;
-use crate::ledger::merge::{MERGES_MAX, MergeStep};
+use crate::ledger::merge::{MERGES_MAX, MergeStep, Part};
 use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::model::reply::{MergeReply, Reply};
 use crate::ledger::model::view::MergeView;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
+use crate::ledger::responses::{Response, ResponseRecord};
 
 /// Interval between checks for unfinished merges.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -124,7 +125,7 @@ impl Merges {
         loop {
             match self.step(from, into, MergeStep::Give { taken }).await? {
                 MergeReply::Part(part) if part.is_empty() => break,
-                MergeReply::Part(part) => match self.step(into, from, MergeStep::Take(part)).await? {
+                MergeReply::Part(part) => match self.step(into, from, self.take_step(from, part).await?).await? {
                     MergeReply::Taken(now) => taken = now,
                     _ => match self.restart(into, from).await? {
                         Some(now) => taken = now,
@@ -156,6 +157,22 @@ impl Merges {
         }
         self.step(from, into, MergeStep::Given).await?;
         self.end(into, from).await
+    }
+
+    /// Returns the step that applies a part. The source's responses cannot change until the target has taken it.
+    async fn take_step(&self, from: &UserId, part: Arc<Part>) -> Result<MergeStep, ReadError> {
+        let (mut moved, mut after) = (Vec::new(), None);
+        let mut has_more = part.has_answers();
+        while has_more {
+            let query = ResponseQuery::User { user: from.clone(), after };
+            let ResponseReply::Page { responses, next } = self.read.responses(self.read.shard_of(from), &query).await? else { break };
+            for Response { key, record } in responses.into_iter().filter(|response| part.moves(&response.key)) {
+                moved.push(Response { key, record: ResponseRecord { data: None, ..record } });
+            }
+            has_more = next.is_some();
+            after = next;
+        }
+        Ok(if moved.is_empty() { MergeStep::Take(part) } else { MergeStep::TakeWithResponses(part, moved) })
     }
 
     /// Restarts a merge whose target rejected a part, because another task ended the merge or both IDs were erased.

@@ -10,6 +10,7 @@ use crate::ledger::campaign::{Audience, CampaignSpec, Change};
 use crate::ledger::merge::MergeStep;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::responses::Response;
 use crate::ledger::targeting::writes::Identify;
 use crate::ledger::{Applied, Command};
 
@@ -169,6 +170,9 @@ pub fn command_bytes(command: &Command) -> u64 {
         | Command::WithdrawPicker { .. }
         | Command::SignOut { .. }
         | Command::Reset { .. } => 32,
+        Command::Merge { other, step: MergeStep::TakeWithResponses(part, responses), .. } => {
+            32 + other.as_str().len() + part.bytes() + responses.iter().map(Response::bytes).sum::<usize>()
+        }
         Command::Merge { other, step, .. } => 32 + other.as_str().len() + if let MergeStep::Take(part) = step { part.bytes() } else { 0 },
         Command::DismissWithData { data, .. } => 32 + data.0.len(),
         Command::ChangeCampaign { change: Change::Put(spec) | Change::Replace(spec), .. } => campaign_bytes(spec),

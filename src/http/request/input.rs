@@ -222,7 +222,7 @@ impl Query {
     }
 
     /// Parses a time. A value in another unit is rejected, because it would silently select everything or nothing.
-    fn time(&self, name: &str) -> Result<Option<LedgerTime>, Problem> {
+    pub(crate) fn time(&self, name: &str) -> Result<Option<LedgerTime>, Problem> {
         let invalid = |hint: &str| bad(name, &format!("must be a time in milliseconds since the Unix epoch; hint: {hint}"));
         let example = "for 2027-01-15 in UTC, use 1799971200000";
         match self.number(name, 0..=TIME_MAX_MS).map_err(|_| invalid(example))? {

@@ -139,9 +139,8 @@ impl User {
             }
             // Remembered answers stay with the surviving record.
             let done_at = survivor.and_then(|survivor| survivor.done_at);
-            for result in [other.result.take(), own.result.take()] {
-                own.add_result(result.filter(|result| done_at.is_none_or(|at| result.at == at)));
-            }
+            let results = [other.result.take(), own.result.take()];
+            own.merge_results(results.into_iter().flatten().filter(|result| done_at.is_none_or(|at| result.at == at)), context);
         });
         if !mutant!(MergeCountsBothVariants) {
             other.subtract(context);

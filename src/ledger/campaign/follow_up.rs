@@ -55,6 +55,15 @@ impl Participation {
         let both = self.result.take().into_iter().chain(result);
         self.result = both.max_by_key(|result| (result.has_user_input(), result.at, !result.answers.is_empty()));
     }
+
+    /// Keeps one of the results of two merged IDs. A completion outranks any other state.
+    pub(super) fn merge_results(&mut self, results: impl Iterator<Item = CampaignResult>, context: &Context<'_>) {
+        let outranks = |result: &CampaignResult| result.state == State::Completed && context.settings.version.completion_survives_merge();
+        let (completions, others): (Vec<_>, Vec<_>) = results.partition(outranks);
+        for result in if completions.is_empty() { others } else { completions } {
+            self.add_result(Some(result));
+        }
+    }
 }
 
 impl Audience {

@@ -26,7 +26,7 @@ use super::model::reply::{MergeReply, State};
 use super::model::time::{LedgerTime, Millis};
 use super::model::version::Version;
 use super::outcomes::outcome::Reason;
-use super::responses::Cause;
+use super::responses::{Response, ResponseKey};
 use super::targeting::Targeting;
 use super::user::context::Context;
 use super::user::delivery::{Delivery, Ending};
@@ -66,6 +66,9 @@ pub enum MergeStep {
     EndAndKeep,
     /// Target: removes the entry of a finished merge, because the source is being erased.
     Unlink,
+    /// Target: like `Take`, with the stored responses of the part's deliveries, whose attributes and times the source's
+    /// ledger does not know. Their data is omitted.
+    TakeWithResponses(Arc<Part>, Vec<Response>),
 }
 
 /// A batch of items that moves from the source to the target.
@@ -81,6 +84,23 @@ impl Part {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.items.is_empty()
+    }
+
+    /// Returns whether the part has a delivery that the user has begun to answer.
+    pub(crate) fn has_answers(&self) -> bool {
+        self.answered().next().is_some()
+    }
+
+    /// Returns whether this response of the source may belong to one of the part's deliveries.
+    pub(crate) fn moves(&self, key: &ResponseKey) -> bool {
+        self.answered().any(|own| own.window == key.window && own.content.campaign().is_none_or(|number| number == key.campaign))
+    }
+
+    fn answered(&self) -> impl Iterator<Item = &Delivery> {
+        self.items.iter().filter_map(|item| match item {
+            Moved::Delivery(delivery) if delivery.has_answers() => Some(delivery),
+            _ => None,
+        })
     }
 
     /// Returns the lowest rule version that can decode this part.
@@ -208,7 +228,8 @@ impl User {
         match step {
             MergeStep::Begin => self.begin_merge(context, other),
             MergeStep::Give { taken } => self.export_part(context, other, *taken),
-            MergeStep::Take(part) => self.receive_part(context, other, part),
+            MergeStep::Take(part) => self.receive_part(context, other, part, &[]),
+            MergeStep::TakeWithResponses(part, responses) => self.receive_part(context, other, part, responses),
             MergeStep::Given => {
                 let merged = self.profile.as_mut().and_then(|profile| profile.merged.as_mut());
                 for moved in merged.filter(|merged| merged.into == *other).and_then(|merged| merged.moving.take()).into_iter().flatten() {
@@ -326,13 +347,13 @@ impl User {
         }
     }
 
-    fn receive_part(&mut self, context: &mut Context<'_>, from: &UserId, part: &Part) -> MergeReply {
+    fn receive_part(&mut self, context: &mut Context<'_>, from: &UserId, part: &Part, responses: &[Response]) -> MergeReply {
         let stage = |user: &User| user.open_merges().find(|(known, _)| *known == from).map(|(_, stage)| stage);
         let Some(Stage::Taking(taken)) = stage(self) else { return MergeReply::Unknown };
         if part.taken != taken {
             return MergeReply::Taken(taken);
         }
-        part.items.iter().for_each(|item| self.take(context, item.clone()));
+        part.items.iter().for_each(|item| self.take(context, item.clone(), responses));
         // The new items may change which campaigns the user should receive.
         self.evaluated_change = 0;
         let taken = taken + part.items.len() as u32;
@@ -355,12 +376,11 @@ impl User {
         MergeReply::Done
     }
 
-    fn take(&mut self, context: &mut Context<'_>, item: Moved) {
+    fn take(&mut self, context: &mut Context<'_>, item: Moved, responses: &[Response]) {
         match item {
             Moved::Settled(record) => self.receive_record(context, record),
             Moved::Delivery(mut delivery) => {
-                self.separate_response(context, &mut delivery);
-                self.record_progress(context, &delivery, Cause::Server);
+                self.receive_response(context, &mut delivery, responses);
                 self.receive_delivery(context, delivery);
             }
             Moved::Participation { participation, window } => self.receive_participation(context, participation, window),
@@ -416,7 +436,14 @@ impl User {
                 true => record.times.settled_at > own.times.settled_at,
                 false => context.settings.version.merge_extends_records() && record.times.closes_at > own.times.closes_at,
             };
-            if !is_done(record.state) || (is_done(own.state) && !lasts_longer) {
+            if outranks(context, &own, &record) {
+                let mut extended = own.clone();
+                extend_record(context, &mut extended, record.times.closes_at);
+                self.remove_record(context, &own);
+                self.remember(&extended, context);
+                return self.add_key_alias(context, &id, (window, own.window));
+            }
+            if !is_done(record.state) || (is_done(own.state) && !lasts_longer && !outranks(context, &record, &own)) {
                 // The source's spread may be the one that continues, and must not reach this device again.
                 if record.scope == Scope::Device && context.settings.version.merge_keeps_device_records() {
                     self.keep_record(context, &record);
@@ -529,6 +556,12 @@ pub(super) fn is_done(state: State) -> bool {
 pub(super) fn is_final(context: &Context<'_>, record: &Settled) -> bool {
     let is_withdrawn = record.state == State::Withdrawn && record.reason == Some(Reason::Publisher);
     is_done(record.state) || is_withdrawn && context.settings.version.withdrawal_survives_merge() && !mutant!(MergeBringsBack)
+}
+
+/// Returns whether `record` completed a campaign that `other` dismissed. The completion stays for follow-ups.
+fn outranks(context: &Context<'_>, record: &Settled, other: &Settled) -> bool {
+    let applies = context.settings.version.completion_survives_merge() && record.campaign_delivery.is_some();
+    applies && (record.state, other.state) == (State::Completed, State::Dismissed)
 }
 
 /// Extends a record to block for as long as the copy that it replaces would have.

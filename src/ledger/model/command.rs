@@ -174,6 +174,9 @@ impl Command {
             Command::Defer { user, device, connection, defer } if defer.missing_step > 0 => {
                 Command::Defer { user, device, connection, defer: Defer { missing_step: 0, ..defer } }.for_version(version)
             }
+            Command::Merge { user, other, step: MergeStep::TakeWithResponses(part, _) } => {
+                Command::Merge { user, other, step: MergeStep::Take(part) }.for_version(version)
+            }
             Command::Identify { user, identify } => Command::SetAttributes { user, patch: identify.patch }.for_version(version),
             Command::Track { user, track } if !track.fits_4_fields() => {
                 Command::Track { user, track: Track { is_anonymous: false, occurred_at: None, ..track } }.for_version(version)
@@ -221,6 +224,7 @@ impl Command {
             Command::Takeover { settings, .. } => settings.version,
             Command::Upgrade { settings } => settings.version.max(Version::EXTENDED_COMMANDS),
             Command::Merge { step: MergeStep::Take(part), .. } => part.version(),
+            Command::Merge { step: MergeStep::TakeWithResponses(part, _), .. } => part.version().max(Version::RESPONSE_SYNC),
             Command::ResponseStore { .. }
             | Command::ChangeCampaign { change: Change::End, .. }
             | Command::Merge { step: MergeStep::EndAndKeep | MergeStep::Unlink, .. } => Version::RESPONSE_STORE,

@@ -543,6 +543,20 @@ impl Version {
         self >= Version::NINTH
     }
 
+    /// The first version that decodes the responses in a merge part, omits duplicates from summaries, and selects
+    /// responses by their last change.
+    pub(crate) const RESPONSE_SYNC: Version = Version::NINTH;
+
+    /// In a merge, a campaign's completion outranks the other ID's dismissal and remembered result.
+    pub(crate) fn completion_survives_merge(self) -> bool {
+        self >= Version::NINTH
+    }
+
+    /// Closing a delivery without new data does not change the time of its response.
+    pub(crate) fn closing_keeps_response_time(self) -> bool {
+        self >= Version::NINTH
+    }
+
     /// The first version that decodes archived campaigns, and serves the paged catalog.
     pub(crate) const ARCHIVES: Version = Version::NINTH;
 

@@ -82,10 +82,10 @@ pub struct ResponseRecord {
     pub started_at: LedgerTime,
     /// The time of the user's last answer.
     pub at: LedgerTime,
-    /// The time of the last change, which is later than `at` if the delivery expired or was withdrawn. Use it only for
-    /// a settled record, because an import overwrites it in an open one.
+    /// The time of the last change, which is later than `at` if the delivery ended or moved without new data. An import
+    /// may set it to an earlier time in an open record.
     pub changed_at: LedgerTime,
-    /// Whether a merge discarded this delivery in favour of the other ID's copy.
+    /// Whether a merge discarded this delivery in favour of the other ID's copy. The API calls this a duplicate.
     pub is_superseded: bool,
     /// Whether the data arrived after the delivery had settled (G12).
     #[serde(default)]
@@ -103,6 +103,13 @@ pub struct Response {
     pub record: ResponseRecord,
 }
 
+impl Response {
+    /// Returns the approximate size.
+    pub(crate) fn bytes(&self) -> usize {
+        320 + self.record.data.iter().chain(&self.record.attributes).map(|json| json.0.len()).sum::<usize>()
+    }
+}
+
 /// What caused a response to change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cause {
@@ -110,6 +117,8 @@ pub enum Cause {
     User,
     /// The delivery ended or moved without input from the user.
     Server,
+    /// The user completed or dismissed the delivery without new data.
+    Closing,
 }
 
 impl ResponseRecord {
@@ -135,8 +144,18 @@ impl ResponseRecord {
     /// Combines this update with the stored record, keeping the fields that the ledger does not remember.
     #[must_use]
     pub fn after(self, stored: ResponseRecord, cause: Cause) -> ResponseRecord {
-        let (at, revision) = if cause == Cause::User { (self.at, self.revision) } else { (stored.at, stored.revision) };
+        let (at, revision) = match cause {
+            Cause::User => (self.at, self.revision),
+            Cause::Server => (stored.at, stored.revision),
+            Cause::Closing => (stored.at, self.revision),
+        };
         ResponseRecord { attributes: stored.attributes, started_at: stored.started_at, at, revision, ..self }
+    }
+
+    /// Returns whether the record changed at or after `since`. Without a time, every record did.
+    #[must_use]
+    pub fn is_changed_since(&self, since: Option<LedgerTime>) -> bool {
+        since.is_none_or(|since| self.changed_at.max(self.at) >= since)
     }
 }
 

@@ -21,8 +21,13 @@ pub enum ResponseQuery {
     User { user: UserId, after: Option<ResponseKey> },
     /// A `Summary` in the form that rule version 7 decodes.
     PlainSummary { spec: PlainSummarySpec, after: Option<ResponseKey> },
-    /// Returns [`ResponseReply::Tally`].
+    /// Returns [`ResponseReply::Tally`]. An owner of an earlier release counts duplicates too.
     Summary { spec: SummarySpec, after: Option<ResponseKey> },
+    /// A `Summary` that only owners which omit duplicates decode.
+    Tally { spec: SummarySpec, changed_since: Option<LedgerTime>, after: Option<ResponseKey> },
+    /// Like `Campaign`, for the records that changed at or after `since`. An owner of an earlier release returns the
+    /// others too.
+    Changed { campaign: u64, range: TimeRange, since: LedgerTime, after: Option<ResponseKey> },
 }
 
 /// A [`SummarySpec`] with one layout, and without a filter or cursor.
@@ -38,7 +43,7 @@ pub struct PlainSummarySpec {
 
 impl From<PlainSummarySpec> for SummarySpec {
     fn from(PlainSummarySpec { campaign, questions, range, interval, by, newest }: PlainSummarySpec) -> SummarySpec {
-        SummarySpec { campaign, map: QuestionMap::unedited(questions), range, filter: None, interval, by, newest, after: None }
+        SummarySpec { campaign, map: QuestionMap::unedited(questions), range, interval, by, newest, ..SummarySpec::default() }
     }
 }
 
@@ -49,13 +54,17 @@ impl ResponseQuery {
         match self {
             _ if version < Version::RESPONSE_STORE => None,
             ResponseQuery::Summary { spec, after } if version < Version::REVISIONS => {
-                let SummarySpec { campaign, map, range, filter: None, interval, by, newest, after: None } = spec.clone() else {
+                let SummarySpec { campaign, map, range, filter: None, interval, by, newest, after: None, .. } = spec.clone() else {
                     return None;
                 };
                 let is_plain = !map.is_edited() && interval != Some(Interval::Quarter) && by.as_deref() != Some(BY_LANGUAGE);
                 let questions = map.questions.into_iter().map(|mapped| mapped.question).collect();
                 let spec = PlainSummarySpec { campaign, questions, range, interval, by, newest };
                 is_plain.then(|| ResponseQuery::PlainSummary { spec, after: after.clone() })
+            }
+            ResponseQuery::Tally { .. } if version < Version::RESPONSE_SYNC => None,
+            ResponseQuery::Changed { campaign, range, after, .. } if version < Version::RESPONSE_SYNC => {
+                Some(ResponseQuery::Campaign { campaign: *campaign, range: *range, after: after.clone() })
             }
             _ => Some(self.clone()),
         }

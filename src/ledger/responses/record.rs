@@ -38,34 +38,54 @@ impl Collector {
 impl User {
     /// Stores the current answers of an open delivery.
     pub(crate) fn record_progress(&self, context: &mut Context<'_>, delivery: &Delivery, cause: Cause) {
-        self.record(context, delivery, (State::InProgress, false), cause);
+        if let Some(response) = self.response_to(context, delivery, State::InProgress) {
+            context.put_response(response, cause);
+        }
     }
 
     /// Stores the final state of a delivery's response.
     pub(crate) fn record_ending(&self, context: &mut Context<'_>, delivery: &Delivery, ending: &Ending) {
         let is_lost = mutant!(ResponseEndNotStored) && ending.state == State::Completed;
-        if ending.reason != Some(Reason::UserForgotten) && !is_lost {
-            let cause = if ending.by.is_some() { Cause::User } else { Cause::Server };
-            self.record(context, delivery, (ending.state, ending.reason == Some(Reason::Merged)), cause);
+        if ending.reason != Some(Reason::UserForgotten)
+            && !is_lost
+            && let Some(mut response) = self.response_to(context, delivery, ending.state)
+        {
+            response.record.is_superseded = ending.reason == Some(Reason::Merged);
+            let cause = match ending.by {
+                None => Cause::Server,
+                Some(_) if ending.has_new_data => Cause::User,
+                Some(_) => context.closing_cause(),
+            };
+            context.put_response(response, cause);
         }
     }
 
-    fn record(&self, context: &mut Context<'_>, delivery: &Delivery, (state, is_superseded): (State, bool), cause: Cause) {
-        if !context.settings.version.stores_responses() || delivery.is_test {
-            return;
+    /// Stores the response of a delivery that a merge brings. It keeps the attributes and times of its entry in
+    /// `originals`, if there is one.
+    pub(crate) fn receive_response(&self, context: &mut Context<'_>, delivery: &mut Delivery, originals: &[Response]) {
+        let window = delivery.window;
+        self.separate_response(context, delivery);
+        let Some(Response { key, mut record }) = self.response_to(context, delivery, State::InProgress) else { return };
+        if let Some(original) = originals.iter().find(|original| (original.key.campaign, original.key.window) == (key.campaign, window)) {
+            record = record.after(original.record.clone(), Cause::Server);
         }
-        let Some(collector) = context.campaigns.collector_of(&delivery.content) else { return };
+        context.put_response(Response { key, record }, Cause::Server);
+    }
+
+    /// Returns a delivery's response, unless nothing is stored for it.
+    fn response_to(&self, context: &Context<'_>, delivery: &Delivery, state: State) -> Option<Response> {
+        if !context.settings.version.stores_responses() || delivery.is_test {
+            return None;
+        }
+        let collector = context.campaigns.collector_of(&delivery.content)?;
         let record = ResponseRecord {
             step: u32::from(delivery.data_step()),
             data: delivery.data().cloned(),
             revision: delivery.data_revision(),
-            is_superseded,
             variant: context.campaigns.variant_id(&delivery.id(), delivery.arm),
             ..ResponseRecord::new(state, context.at)
         };
-        if collector.stores(&record) {
-            self.put_response(context, (&delivery.id(), delivery.window), record, cause);
-        }
+        if collector.stores(&record) { self.response(context, (&delivery.id(), delivery.window), record) } else { None }
     }
 
     /// Stores an answer that arrived after its delivery had settled.
@@ -79,16 +99,17 @@ impl User {
             variant: context.campaigns.variant_id(&settled.id, settled.arm),
             ..ResponseRecord::new(settled.state, context.at)
         };
-        self.put_response(context, (&settled.id, settled.window), record, Cause::User);
+        if let Some(response) = self.response(context, (&settled.id, settled.window), record) {
+            context.put_response(response, Cause::User);
+        }
     }
 
-    /// Stores a response to the campaign with this ID, if there is one.
-    fn put_response(&self, context: &mut Context<'_>, (id, window): (&EngagementId, WindowId), record: ResponseRecord, cause: Cause) {
-        let Some(campaign) = context.campaigns.get(id) else { return };
+    /// Adds the key and the user's attributes to a record. Returns `None` if no campaign has this ID.
+    fn response(&self, context: &Context<'_>, (id, window): (&EngagementId, WindowId), record: ResponseRecord) -> Option<Response> {
+        let campaign = context.campaigns.get(id)?;
         let record = ResponseRecord { attributes: self.response_attributes(&campaign.spec().options.record), ..record };
         let key = ResponseKey { campaign: campaign.number, user: context.user.clone(), window };
-        context.campaigns.record_response(key.campaign);
-        context.responses.push(ResponseChange::Put(Response { key, record }, cause));
+        Some(Response { key, record })
     }
 
     /// Returns the token tags and the stored attributes with these names, as a JSON object. Tags take precedence.
@@ -105,7 +126,7 @@ impl User {
 
     /// Gives a delivery that a merge brings a new window if its response would replace this user's own. Two shards can
     /// issue the same window ID.
-    pub(crate) fn separate_response(&self, context: &mut Context<'_>, incoming: &mut Delivery) {
+    fn separate_response(&self, context: &mut Context<'_>, incoming: &mut Delivery) {
         let (id, window) = (incoming.id(), incoming.window);
         let is_taken = || self.replay.of(&id).any(|own| own.window == window) || self.settled.of(&id).any(|own| own.window == window);
         if context.settings.version.stores_responses() && incoming.is_of_campaign() && incoming.has_answers() && is_taken() {
@@ -121,12 +142,22 @@ impl User {
 }
 
 impl Delivery {
-    fn has_answers(&self) -> bool {
+    pub(crate) fn has_answers(&self) -> bool {
         self.step > 0 || self.data().is_some()
     }
 }
 
 impl Context<'_> {
+    fn put_response(&mut self, response: Response, cause: Cause) {
+        self.campaigns.record_response(response.key.campaign);
+        self.responses.push(ResponseChange::Put(response, cause));
+    }
+
+    /// Returns the cause for a completion or dismissal without new data.
+    pub(crate) fn closing_cause(&self) -> Cause {
+        if self.settings.version.closing_keeps_response_time() { Cause::Closing } else { Cause::User }
+    }
+
     /// Removes the response of an open delivery that a merge has transferred. The target has stored its own copy.
     pub(crate) fn remove_moved_response(&mut self, delivery: &Delivery) {
         let has_response = self.settings.version.stores_responses() && delivery.has_answers();

@@ -40,6 +40,9 @@ pub struct SummarySpec {
     pub newest: usize,
     /// Skips the responses that are not older than this.
     pub after: Option<PageCursor>,
+    /// Skips the responses that last changed before this. Earlier releases lack the field, so the query carries it.
+    #[serde(skip)]
+    pub changed_since: Option<LedgerTime>,
 }
 
 /// A response's position among a campaign's responses. A newer response has a higher one.
@@ -169,7 +172,8 @@ impl<'a> Counter<'a> {
         let (spec, record) = (self.spec, &response.record);
         let is_page = spec.newest > 0;
         // The filter is the most expensive test.
-        let is_candidate = spec.range.contains(record.at) && (!is_page || self.fits_on_page(response));
+        let is_candidate =
+            spec.range.contains(record.at) && record.is_changed_since(spec.changed_since) && (!is_page || self.fits_on_page(response));
         if !is_candidate || self.matcher.as_mut().is_some_and(|matcher| !matcher.matches(record)) {
             return;
         }
@@ -185,6 +189,13 @@ impl<'a> Counter<'a> {
 
 impl Tally {
     fn count(&mut self, spec: &SummarySpec, Response { record, .. }: &Response) {
+        let attributes = record.attributes.as_ref().filter(|_| record.data.is_some());
+        let attributes = attributes.map_or_else(Vec::new, |attributes| json::fields(&attributes.0));
+        // An export has duplicates too, and takes its columns from these names.
+        attributes.iter().for_each(|(Text(name), _)| self.record_attribute(name));
+        if record.is_superseded {
+            return;
+        }
         let is_by_language = spec.by.as_deref() == Some(BY_LANGUAGE);
         let needs_data = is_by_language || !spec.map.questions.is_empty();
         let data = record.data.as_ref().filter(|_| needs_data).map_or_else(Vec::new, |data| json::fields(&data.0));
@@ -194,8 +205,6 @@ impl Tally {
             return;
         }
         spec.map.add_earlier_answers(Origin::from(record), &data, &mut answers);
-        let attributes = record.attributes.as_ref().map_or_else(Vec::new, |attributes| json::fields(&attributes.0));
-        attributes.iter().for_each(|(Text(name), _)| self.record_attribute(name));
         let period = spec.interval.map(|interval| interval.start_of(record.at));
         let values = match spec.by.as_deref() {
             Some(BY_VARIANT) => vec![record.variant.as_ref().map(ToString::to_string)],
@@ -256,10 +265,8 @@ impl Tally {
         let group = |(key, group): (&GroupKey, &GroupTally)| {
             128 + key.value.as_ref().map_or(0, String::len) + group.questions.iter().map(question).sum::<usize>()
         };
-        let response =
-            |Response { record, .. }: &Response| 320 + record.data.iter().chain(&record.attributes).map(|json| json.0.len()).sum::<usize>();
         let names: usize = self.attributes.iter().map(String::len).sum();
-        names + self.groups.iter().map(group).sum::<usize>() + self.newest.iter().map(response).sum::<usize>()
+        names + self.groups.iter().map(group).sum::<usize>() + self.newest.iter().map(Response::bytes).sum::<usize>()
     }
 }
 

@@ -90,7 +90,7 @@ impl User {
         }
         if state.is_settled() {
             reply.yours = true;
-            self.settle(context, index, Ending::by_user(state, by));
+            self.settle(context, index, Ending { has_new_data: has_data && is_different, ..Ending::by_user(state, by) });
         } else if step > step_before || has_data {
             if is_changed {
                 self.record_progress(context, self.replay.get(index), Cause::User);
@@ -127,9 +127,11 @@ impl User {
     fn dismiss(&mut self, context: &mut Context<'_>, index: usize, by: &By, ack: &Ack, step: u8) -> Confirm {
         let delivery = self.replay.get_mut(index);
         delivery.clear_missing(context);
-        let is_different = ack.data.as_ref() != delivery.data() || step > delivery.data_step();
-        if delivery.accept_data(context.settings.version, &by.device, ack, step) && is_different {
-            self.record_progress(context, self.replay.get(index), Cause::User);
+        let is_different = ack.data.as_ref() != delivery.data();
+        let is_changed = is_different || step > delivery.data_step();
+        if delivery.accept_data(context.settings.version, &by.device, ack, step) && is_changed {
+            let cause = if is_different { Cause::User } else { context.closing_cause() };
+            self.record_progress(context, self.replay.get(index), cause);
         }
         if !self.replay.get(index).is_seen() {
             let delivery = self.replay.get(index);

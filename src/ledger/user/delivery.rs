@@ -518,14 +518,16 @@ pub(crate) struct Ending {
     pub reason: Option<Reason>,
     /// The sender of the ack or dismiss that settled it.
     pub by: Option<By>,
+    /// Whether that message has data that the response lacks.
+    pub has_new_data: bool,
 }
 
 impl Ending {
     pub fn by_user(state: State, by: &By) -> Ending {
-        Ending { state, reason: None, by: Some(by.clone()) }
+        Ending { state, reason: None, by: Some(by.clone()), has_new_data: false }
     }
 
     pub fn because(state: State, reason: Reason) -> Ending {
-        Ending { state, reason: Some(reason), by: None }
+        Ending { state, reason: Some(reason), by: None, has_new_data: false }
     }
 }

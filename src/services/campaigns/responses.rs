@@ -35,16 +35,20 @@ impl Responses {
     /// [`ReadError`]. The call can be retried.
     pub async fn next(&mut self) -> Result<Option<Vec<Response>>, ReadError> {
         while self.shard < self.read.shard_count() {
-            let Selection { campaign, map, range, filter } = &self.selection;
-            let query = ResponseQuery::Campaign { campaign: *campaign, range: *range, after: self.after.clone() };
+            let Selection { campaign, map, range, filter, changed_since } = &self.selection;
+            let query = match *changed_since {
+                Some(since) => ResponseQuery::Changed { campaign: *campaign, range: *range, since, after: self.after.clone() },
+                None => ResponseQuery::Campaign { campaign: *campaign, range: *range, after: self.after.clone() },
+            };
             let ResponseReply::Page { mut responses, next } = self.read.responses(ShardId(self.shard), &query).await? else {
                 return Err(ReadError);
             };
             self.shard += u16::from(next.is_none());
             self.after = next;
             let mut matcher = filter.as_ref().map(|filter| Matcher::new(filter, map));
-            responses
-                .retain(|Response { record, .. }| record.data.is_some() && matcher.as_mut().is_none_or(|matcher| matcher.matches(record)));
+            // An owner of an earlier release also returns unchanged records.
+            responses.retain(|Response { record, .. }| record.data.is_some() && record.is_changed_since(*changed_since));
+            responses.retain(|Response { record, .. }| matcher.as_mut().is_none_or(|matcher| matcher.matches(record)));
             if !responses.is_empty() {
                 return Ok(Some(responses));
             }

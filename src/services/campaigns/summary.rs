@@ -9,6 +9,7 @@ use super::{CampaignError, Campaigns};
 use crate::interfaces::ReadError;
 use crate::interfaces::calls::CallError;
 use crate::ledger::model::ids::ShardId;
+use crate::ledger::model::time::LedgerTime;
 use crate::ledger::responses::Response;
 use crate::ledger::responses::filter::ResponseFilter;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply, StoreUsage, TimeRange};
@@ -33,6 +34,8 @@ pub struct Selection {
     pub map: QuestionMap,
     pub range: TimeRange,
     pub filter: Option<ResponseFilter>,
+    /// Selects only the responses that changed at or after this time.
+    pub changed_since: Option<LedgerTime>,
 }
 
 /// Responses, newest first.
@@ -45,8 +48,8 @@ pub struct Page {
 
 impl Selection {
     fn spec(&self) -> SummarySpec {
-        let Selection { campaign, map, range, filter } = self.clone();
-        SummarySpec { campaign, map, range, filter, ..SummarySpec::default() }
+        let Selection { campaign, map, range, filter, changed_since } = self.clone();
+        SummarySpec { campaign, map, range, filter, changed_since, ..SummarySpec::default() }
     }
 }
 
@@ -87,26 +90,33 @@ impl Campaigns {
         if let Some(cached) = self.tallies.get(spec, shard, digest) {
             return Ok(cached);
         }
-        let (mut total, mut after, mut is_unchanged) = (Tally::default(), None, true);
+        let (mut total, mut after, mut is_cacheable) = (Tally::default(), None, true);
         loop {
             // Once a page is full, the shard can skip everything that is older than its last response.
             let page_start = total.newest.last().filter(|_| total.newest.len() == spec.newest).map(|oldest| oldest.record.at);
             let range = TimeRange { from: spec.range.from.max(page_start), ..spec.range };
-            let query = ResponseQuery::Summary { spec: SummarySpec { range, ..spec.clone() }, after };
-            let (tally, now, next) = match self.parts.read.responses(shard, &query).await? {
+            let part = || SummarySpec { range, ..spec.clone() };
+            let query = ResponseQuery::Tally { spec: part(), changed_since: spec.changed_since, after: after.clone() };
+            let mut reply = self.parts.read.responses(shard, &query).await?;
+            if reply == ResponseReply::NoStore && spec.changed_since.is_none() {
+                // This owner counts duplicates. Its upgrade will change the counts, but not the digest.
+                is_cacheable = false;
+                reply = self.parts.read.responses(shard, &ResponseQuery::Summary { spec: part(), after }).await?;
+            }
+            let (tally, now, next) = match reply {
                 ResponseReply::Tally { tally, digest, next } => (tally, digest, next),
                 ResponseReply::NoStore => return Err(CallError::TooNew.into()),
                 _ => return Err(ReadError.into()),
             };
             add_within_limits(&mut total, spec, &tally)?;
-            is_unchanged &= now == digest;
+            is_cacheable &= now == digest;
             if next.is_none() {
                 break;
             }
             after = next;
         }
         let tally = Arc::new(total);
-        if is_unchanged {
+        if is_cacheable {
             self.tallies.insert(CachedTally {
                 spec: spec.clone(),
                 shard,

@@ -6,9 +6,9 @@ use super::ResponseStore;
 use super::store::{Totals, damaged, decode};
 use crate::ledger::Ledger;
 use crate::ledger::model::ids::UserId;
-use crate::ledger::responses::query::{CampaignUsage, ResponseQuery, ResponseReply, StoreUsage, TimeRange};
+use crate::ledger::responses::query::{CampaignUsage, ResponseQuery, ResponseReply, StoreUsage};
 use crate::ledger::responses::summary::{Counter, SummarySpec};
-use crate::ledger::responses::{Response, ResponseKey};
+use crate::ledger::responses::{Response, ResponseKey, ResponseRecord};
 
 /// The number of records that one query scans.
 const SCANNED_MAX: usize = 16_384;
@@ -23,10 +23,19 @@ impl ResponseStore {
         self.check()?;
         match query {
             ResponseQuery::Usage => Ok(ResponseReply::Usage(self.usage())),
-            ResponseQuery::Campaign { campaign, range, after } => page(self.responses(&campaign.to_be_bytes(), after.as_ref()), *range),
+            ResponseQuery::Campaign { campaign, range, after } => {
+                page(self.responses(&campaign.to_be_bytes(), after.as_ref()), |record| range.contains(record.at))
+            }
+            ResponseQuery::Changed { campaign, range, since, after } => {
+                let is_selected = |record: &ResponseRecord| range.contains(record.at) && record.is_changed_since(Some(*since));
+                page(self.responses(&campaign.to_be_bytes(), after.as_ref()), is_selected)
+            }
             ResponseQuery::User { user, after } => self.page_of_user(user, after.as_ref()),
             ResponseQuery::PlainSummary { spec, after } => self.tally(&spec.clone().into(), after.as_ref()),
             ResponseQuery::Summary { spec, after } => self.tally(spec, after.as_ref()),
+            ResponseQuery::Tally { spec, changed_since, after } => {
+                self.tally(&SummarySpec { changed_since: *changed_since, ..spec.clone() }, after.as_ref())
+            }
         }
     }
 
@@ -71,7 +80,7 @@ impl ResponseStore {
         };
         let prefixes: Vec<Vec<u8>> = live(&self.totals());
         let unread = prefixes.iter().filter(|prefix| after.is_none_or(|after| **prefix >= ResponseKey::prefix(after.campaign, user)));
-        page(unread.flat_map(|prefix| self.responses(prefix, after)), TimeRange::default())
+        page(unread.flat_map(|prefix| self.responses(prefix, after)), |_| true)
     }
 
     fn tally(&self, spec: &SummarySpec, after: Option<&ResponseKey>) -> io::Result<ResponseReply> {
@@ -103,14 +112,17 @@ impl ResponseStore {
     }
 }
 
-fn page(scanned: impl Iterator<Item = io::Result<(Response, usize)>>, range: TimeRange) -> io::Result<ResponseReply> {
+fn page(
+    scanned: impl Iterator<Item = io::Result<(Response, usize)>>,
+    selects: impl Fn(&ResponseRecord) -> bool,
+) -> io::Result<ResponseReply> {
     let (mut responses, mut page_bytes) = (Vec::new(), 0);
     for (scanned, count) in scanned.zip(1..) {
         let (response, bytes) = scanned?;
-        let is_in_range = range.contains(response.record.at);
-        page_bytes += if is_in_range { bytes } else { 0 };
+        let is_selected = selects(&response.record);
+        page_bytes += if is_selected { bytes } else { 0 };
         let next = (count == SCANNED_MAX || page_bytes > REPLY_BYTES).then(|| response.key.clone());
-        responses.extend(is_in_range.then_some(response));
+        responses.extend(is_selected.then_some(response));
         if next.is_some() {
             return Ok(ResponseReply::Page { responses, next });
         }

@@ -32,17 +32,23 @@ fn estimate(harness: &Harness, history: &Value) -> u64 {
     harness.ledger.population(LedgerTime(harness.now)).sample(&query).audience.matching_count
 }
 
-/// Returns a visitor who was offered a survey that remembers `score` and `why`.
-fn surveyed() -> Harness {
+/// Returns a survey that remembers `score` and `why`.
+fn survey() -> CampaignSpec {
     let questions = json!([
         {"id": "score", "type": "rating", "score": "nps"},
         {"id": "why", "type": "one", "choices": [{"id": "price"}]},
         {"id": "ease", "type": "rating"},
     ]);
-    let (mut harness, mut spec) = (visitor(), nps());
+    let mut spec = nps();
     spec.engagement.payload = Payload(json!({"kind": "survey", "questions": questions}).to_string().into());
     spec.options.remember = vec!["score".to_owned(), "why".to_owned()];
-    put(&mut harness, spec);
+    spec
+}
+
+/// Returns a visitor who was offered the survey.
+fn surveyed() -> Harness {
+    let mut harness = visitor();
+    put(&mut harness, survey());
     harness.attach("phone");
     harness
 }
@@ -134,6 +140,30 @@ fn merge_keeps_the_answers_of_the_surviving_record() {
     harness.ack_with("phone", ack);
     merge(&mut harness);
     assert_eq!(estimate(&harness, &json!({"answer.score": 3})), 1);
+}
+
+#[test]
+fn completion_outranks_the_dismissal_of_a_merged_id() {
+    for (completes, dismisses) in [("anon", "ann"), ("ann", "anon")] {
+        // With a window, the later dismissal blocks for longer. After a long wait, only the results are left.
+        for (window, wait) in [(None, 0), (Some(Millis(HOUR)), 0), (Some(Millis(HOUR)), 1_000 * HOUR)] {
+            let (mut harness, mut spec) = (Harness::new(), survey());
+            (spec.engagement.is_forever, spec.engagement.window) = (window.is_none(), window);
+            put(&mut harness, spec);
+            harness.user = user(completes);
+            harness.attach("phone");
+            answer(&mut harness, &json!({"score": 3}));
+            harness.close("phone");
+            harness.advance(1_000);
+            harness.user = user(dismisses);
+            harness.attach("laptop");
+            harness.dismiss("laptop", "nps");
+            harness.close("laptop");
+            harness.advance(wait);
+            merge(&mut harness);
+            assert_eq!(estimate(&harness, &json!({"state": "completed", "answer.score": 3})), 1, "{completes} {window:?} {wait}");
+        }
+    }
 }
 
 #[test]

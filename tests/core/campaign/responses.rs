@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use engage::ledger::campaign::registry::CampaignFilter;
 use engage::ledger::campaign::{CampaignEnd, CampaignReply, CampaignSpec, Change};
 use engage::ledger::merge::MergeStep;
-use engage::ledger::model::command::Attach;
+use engage::ledger::model::command::{Ack, Attach};
 use engage::ledger::model::engagement::{Engagement, Payload};
 use engage::ledger::model::ids::EngagementId;
 use engage::ledger::model::limits::{HashKey, Settings};
-use engage::ledger::model::reply::AttachReply;
+use engage::ledger::model::reply::{AttachReply, MergeReply};
 use engage::ledger::model::version::Version;
 use engage::ledger::outcomes::outcome::{Outcome, OutcomeKind};
 use engage::ledger::responses::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
@@ -285,4 +285,35 @@ fn merge_keeps_both_responses_if_two_shards_issued_the_same_window() {
     merge_between(&mut target, &mut source);
     assert_eq!(stored(&target), ["ann Completed 9", "ann Withdrawn 2"]);
     assert!(stored(&source).is_empty());
+}
+
+#[test]
+fn closing_changes_the_time_only_with_new_data() {
+    for (version, data, keeps_time) in [
+        (Version::NEWEST, None, true),
+        (Version::NEWEST, Some("4"), true),
+        (Version::NEWEST, Some("5"), false),
+        (Version::EIGHTH, None, false),
+    ] {
+        for is_dismiss in [true, false] {
+            let mut harness = respondent(version);
+            answer(&mut harness, 1, "4");
+            let answered_at = harness.now;
+            harness.advance(1_000);
+            harness.ack_with("phone", Ack { is_dismiss, ..harness.build_ack("nps", 3, data) });
+            let times: Vec<_> = store_of(&harness).values().map(|record| (record.at.0, record.changed_at.0)).collect();
+            assert_eq!(times, [(if keeps_time { answered_at } else { harness.now }, harness.now)], "{version:?} {data:?} {is_dismiss}");
+        }
+    }
+}
+
+#[test]
+fn older_rules_take_a_part_without_its_responses() {
+    let mut harness = respondent(Version::EIGHTH);
+    answer(&mut harness, 1, "4");
+    step(&mut harness, ("ann", "u1"), MergeStep::Begin);
+    let MergeReply::Part(part) = step(&mut harness, ("u1", "ann"), MergeStep::Give { taken: 0 }).0 else { panic!("no part") };
+    let command = |step| Command::Merge { user: user("ann"), other: user("u1"), step };
+    let newest = command(MergeStep::TakeWithResponses(part.clone(), Vec::new()));
+    assert_eq!(newest.for_version(Version::EIGHTH), Some(command(MergeStep::Take(part))));
 }

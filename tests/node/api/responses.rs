@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use crate::nodes::{common, dedicated};
 use crate::support::api::Api;
+use crate::support::node::READ_KEY;
 use crate::support::survey::{Survey, columns};
 use crate::support::{fresh, keys, wait, words};
 
@@ -55,8 +56,9 @@ async fn later_acks_update_the_response() {
     let corrected = device.ack_with_data(&offer, 1, &json!({"nps": 8})).await;
     assert_eq!(columns(&survey.responses().await, &fields), json!([["in_progress", 1, {"nps": 8}, started_at, corrected["at"]]]));
 
-    let dismissed = device.dismiss(&offer).await;
-    assert_eq!(columns(&survey.responses().await, &fields), json!([["dismissed", 1, {"nps": 8}, started_at, dismissed["at"]]]));
+    distinct_time(&corrected).await;
+    device.dismiss(&offer).await;
+    assert_eq!(columns(&survey.responses().await, &fields), json!([["dismissed", 1, {"nps": 8}, started_at, corrected["at"]]]));
 }
 
 #[tokio::test]
@@ -120,6 +122,8 @@ async fn bad_parameters_are_rejected_by_name() {
         (format!("/responses?{reversed}"), &["from", "to"][..]),
         (format!("/summary?{reversed}"), &["from", "to"]),
         ("/responses?from=yesterday".to_owned(), &["from"]),
+        ("/responses?changed_since=1800000000".to_owned(), &["changed_since"]),
+        ("/responses?columns=late".to_owned(), &["columns"]),
         ("/responses?limit=0".to_owned(), &["limit"]),
         ("/responses?limit=1001".to_owned(), &["limit"]),
         ("/summary?interval=fortnight".to_owned(), &["interval"]),
@@ -174,15 +178,79 @@ async fn put_over_deleted_campaign_warns_of_lost_responses() {
 async fn merge_moves_an_unfinished_response() {
     let (survey, api) = (start_survey().await, Api::admin(common()));
     let (ann, visitor) = (survey.user(&fresh("ann")), survey.user(&fresh("visitor")));
-    survey.respond(&visitor, 1, &json!({"nps": 6})).await;
+    let at = distinct_time(&survey.respond(&visitor.clone().with("plan", json!("none")), 1, &json!({"nps": 6})).await).await;
 
     api.post(&format!("/v1/users/{}/merge", ann.id), &json!({"from": visitor.id})).await.ok(200);
     let fields = ["user", "state", "data"];
     assert_eq!(columns(&survey.responses().await, &fields), json!([[ann.id, "in_progress", {"nps": 6}]]));
+    let moved = survey.get(&format!("/responses?changed_since={}", at + 1)).await.lines();
+    assert_eq!(columns(&moved, &["attributes", "started_at", "at"]), json!([[{"plan": "none", "survey": survey.id}, at, at]]));
 
     let data = json!({"nps": 6, "why": "slow"});
     survey.respond(&ann, 2, &data).await;
     assert_eq!(columns(&survey.responses().await, &fields), json!([[ann.id, "completed", data]]));
+}
+
+#[tokio::test]
+async fn summary_omits_only_the_unfinished_copy_of_a_merged_user() {
+    let (survey, api, ann) = (start_survey().await, Api::admin(common()), fresh("ann"));
+    survey.respond(&survey.user(&ann), 2, &json!({"nps": 0})).await;
+    for (step, nps) in [(1, 1), (2, 2)] {
+        let visitor = survey.user(&fresh("visitor"));
+        survey.respond(&visitor, step, &json!({"nps": nps})).await;
+        api.post(&format!("/v1/users/{ann}/merge"), &json!({"from": visitor.id})).await.ok(200);
+    }
+    let summary = survey.get("/summary").await.ok(200);
+    assert_eq!(summary["groups"][0]["questions"]["nps"]["counts"], json!({"0": 1, "2": 1}));
+    assert_eq!(summary["progress"]["why"]["left"], 0);
+    let duplicates: Vec<Value> = survey.responses().await.into_iter().filter(|response| response.get("duplicate").is_some()).collect();
+    assert_eq!(columns(&duplicates, &["data", "duplicate"]), json!([[{"nps": 1}, true]]));
+
+    let table = survey.csv("/responses?columns=flags").await;
+    let count = |ending: &str| table.lines().filter(|line| line.ends_with(ending)).count();
+    assert_eq!([",attributes,late,duplicate", ",false,true", ",false,false"].map(count), [1, 1, 2], "{table}");
+}
+
+#[tokio::test]
+async fn changed_since_returns_a_response_that_was_only_closed() {
+    let survey = start_survey().await;
+    let (mut device, offer) = survey.offer_to(&survey.user(&fresh("ann"))).await;
+    let at = device.ack_with_data(&offer, 1, &json!({"nps": 2})).await["at"].clone();
+    let since = distinct_time(&survey.respond(&survey.user(&fresh("bob")), 2, &json!({"nps": 9})).await).await + 1;
+    device.dismiss(&offer).await;
+    for page in ["", "&limit=5"] {
+        let changed = survey.get(&format!("/responses?changed_since={since}{page}")).await.lines();
+        assert_eq!(columns(&changed, &["state", "at"]), json!([["dismissed", at]]), "{page}");
+    }
+    assert_eq!(survey.get("/responses?limit=5").await.lines().len(), 2);
+}
+
+#[tokio::test]
+async fn guide_keeps_a_sqlite_copy_equal_to_the_export() {
+    const PRINT: &str = r#"
+rows = database.execute("SELECT response FROM responses ORDER BY user")
+print(json.dumps([json.loads(text) for text, in rows]))"#;
+    let guide = include_str!("../../../docs/guides/outcomes.md");
+    let (script, _) = guide.split_once("```python\n").and_then(|(_, rest)| rest.split_once("```")).expect("the guide has the script");
+    let (survey, api, folder) = (start_survey().await, Api::admin(common()), tempfile::tempdir().unwrap());
+    let sync = async |after: &str| {
+        let mut python = std::process::Command::new("python3");
+        python.args(["-c", &format!("{script}{PRINT}"), &survey.id]).current_dir(folder.path()).env("no_proxy", "*");
+        let output = python.env("ENGAGE_URL", common().url()).env("ENGAGE_API_KEY", READ_KEY).output().expect("python3 runs");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        assert_eq!(serde_json::from_slice::<Vec<Value>>(&output.stdout).unwrap(), survey.responses().await, "after {after}");
+    };
+    let (ann, bob, visitor) = (fresh("ann"), fresh("bob"), fresh("visitor"));
+    for user in [&bob, &visitor] {
+        survey.respond(&survey.user(user), 1, &json!({"nps": 5})).await;
+    }
+    sync("the first answers").await;
+    survey.respond(&survey.user(&bob), 2, &json!({"nps": 6})).await;
+    sync("an update").await;
+    api.post(&format!("/v1/users/{ann}/merge"), &json!({"from": visitor})).await.ok(200);
+    sync("a merge").await;
+    assert_eq!(api.delete(&format!("/v1/users/{bob}")).await.status, 204);
+    sync("an erasure").await;
 }
 
 #[tokio::test]

@@ -41,6 +41,9 @@ async fn responses_are_filtered_and_escaped() {
     let response = parsed(&campaign(&["responses", &id, "--from", "2020-01-01", "--limit", "5"], READ_KEY));
     assert_eq!((&response["user"], &response["data"]["why"]), (&json!(user), &json!(TEXT)));
     assert_eq!(campaign(&["responses", &id, "--to", "2020-01-01T00:00:00+01:00"], READ_KEY).stdout, "");
+    let table = campaign(&["responses", &id, "--changed-since", "2020-01-01", "--csv", "--columns", "flags"], READ_KEY).stdout;
+    assert!(table.trim_end().ends_with(",false,false"), "{table}");
+    assert_eq!(campaign(&["responses", &id, "--changed-since", "2100-01-01"], READ_KEY).stdout, "");
     for arguments in [&["responses", &id][..], &["responses", &id, "--csv"], &["answers", &id], &["answers", &id, "--csv"]] {
         let text = campaign(arguments, READ_KEY).stdout;
         assert!(text.contains(&user) && !text.replace(['\r', '\n'], "").contains(char::is_control), "{arguments:?}: {text:?}");

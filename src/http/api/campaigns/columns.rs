@@ -89,19 +89,22 @@ pub(crate) struct ResponseColumns {
     questions: QuestionColumns,
     attributes: Vec<String>,
     has_variants: bool,
+    /// Whether to append `late` and `duplicate`. They are optional, because imports rely on the number of columns.
+    pub has_flags: bool,
 }
 
 impl ResponseColumns {
     /// Returns the layout with one column per question, one per attribute, and `variant` if there are variants.
     pub(crate) fn new(questions: QuestionColumns, attributes: impl IntoIterator<Item = String>, variants: &[Variant]) -> ResponseColumns {
-        ResponseColumns { questions, attributes: attributes.into_iter().collect(), has_variants: !variants.is_empty() }
+        ResponseColumns { questions, attributes: attributes.into_iter().collect(), has_variants: !variants.is_empty(), has_flags: false }
     }
 
     /// Encodes the header row.
     pub(crate) fn header(&self) -> Bytes {
         let mut first = vec!["user", "window", "state", "step", "revision", "started_at", "at"];
         first.extend(self.has_variants.then_some("variant"));
-        header(&first, &self.questions.names, &self.attributes, &["data", "attributes"])
+        let last: &[&str] = if self.has_flags { &["data", "attributes", "late", "duplicate"] } else { &["data", "attributes"] };
+        header(&first, &self.questions.names, &self.attributes, last)
     }
 
     /// Encodes one row per response.
@@ -126,6 +129,9 @@ impl ResponseColumns {
         row.extend(self.questions.cells(record.into(), data));
         row.extend(Cell::fields(attributes, &self.attributes));
         row.extend([Cell::json(data), Cell::json(attributes)]);
+        if self.has_flags {
+            row.extend([record.is_late, record.is_superseded].map(|flag| Cell::text(&flag.to_string())));
+        }
         row
     }
 }

@@ -61,6 +61,9 @@ pub struct ResponseLine {
     /// Present if the answers arrived after the delivery had settled.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub late: Option<bool>,
+    /// Present if a merge discarded this unfinished delivery in favour of the other ID's copy. Summaries omit it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub duplicate: Option<bool>,
     /// The user's variant. Present if the campaign has variants.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variant: Option<String>,
@@ -79,6 +82,7 @@ impl From<&Response> for ResponseLine {
             started_at: record.started_at.0,
             at: record.at.0,
             late: record.is_late.then_some(true),
+            duplicate: record.is_superseded.then_some(true),
             variant: record.variant.as_ref().map(ToString::to_string),
         }
     }
@@ -100,6 +104,8 @@ pub(crate) fn empty_object() -> Box<RawValue> {
         schemas::TimeRangeQuery,
         ("limit" = Option<u64>, Query, description = "Return only this many of the newest responses, newest first.", minimum = 1, maximum = 1000),
         ("after" = Option<String>, Query, description = "The `Engage-Cursor` of the previous page. Requires `limit`.", max_length = 64),
+        ("changed_since" = Option<i64>, Query, description = "Include only responses that changed in any way at this time or later, in milliseconds since the Unix epoch. Removed responses are not reported.", minimum = 0, maximum = 9_007_199_254_740_991_i64),
+        ("columns" = Option<String>, Query, description = "`flags` appends `late` and `duplicate` to the CSV.", pattern = "^flags$"),
     ),
     responses(
         (status = 200, description = "The responses, in the format selected by `Accept`.", content((ResponseLine = "application/x-ndjson"), (schemas::ResponseTable = "text/csv")),
@@ -109,15 +115,26 @@ pub(crate) fn empty_object() -> Box<RawValue> {
 )]
 pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let permit = api.limits.feeds.enter()?;
-    let query = Query::read(&request, &["from", "to", "match", "limit", "after"])?;
+    let query = Query::read(&request, &["from", "to", "match", "limit", "after", "changed_since", "columns"])?;
+    let changed_since = query.time("changed_since")?;
+    let has_flags = match query.text("columns") {
+        None => false,
+        Some("flags") => true,
+        Some(_) => return Err(input::bad("columns", "must be flags")),
+    };
     let (limit, after, format) =
         (query.number("limit", 1..=LIMIT_MAX)?, query.text("after").map(parse_cursor).transpose()?, Format::of(&request));
     if after.is_some() && limit.is_none() {
         return Err(input::bad("after", "requires `limit`; hint: repeat the parameters of the previous page"));
     }
-    let (campaign, selection) = select(&api, &campaigns, &request, &query).await?;
-    let questions = || QuestionColumns::new(&campaign.spec().engagement.payload, selection.map.clone());
-    let variants = &campaign.spec().options.variants;
+    let (campaign, all) = select(&api, &campaigns, &request, &query).await?;
+    let selection = Selection { changed_since, ..all.clone() };
+    let columns_for = |attributes: Vec<String>| {
+        let questions = QuestionColumns::new(&campaign.spec().engagement.payload, all.map.clone());
+        let mut columns = ResponseColumns::new(questions, attributes, &campaign.spec().options.variants);
+        columns.has_flags = has_flags;
+        columns
+    };
     let failed = |error| to_problem(&api, error);
     let mut response = format.response("responses");
     if let Some(limit) = limit {
@@ -129,14 +146,15 @@ pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request:
         if format == Format::Ndjson {
             return Ok(response.body(json::lines(responses.iter().map(ResponseLine::from))));
         }
-        let columns = ResponseColumns::new(questions(), attribute_names(&responses), variants);
+        let columns = columns_for(attribute_names(&responses));
         return Ok(response.body([columns.header(), columns.rows(&responses)].concat()));
     }
     let columns = match format {
         Format::Ndjson => None,
         Format::Csv => {
-            let tally = export::scan(async { campaigns.summary(&selection, None, None).await.map_err(failed) }).await?;
-            Some(ResponseColumns::new(questions(), tally.attributes, variants))
+            // The changed rows get the same columns as a full export.
+            let tally = export::scan(async { campaigns.summary(&all, None, None).await.map_err(failed) }).await?;
+            Some(columns_for(tally.attributes.into_iter().collect()))
         }
     };
     let responses = campaigns.responses(selection).await.map_err(failed)?;
@@ -172,7 +190,7 @@ pub(super) async fn select(
         }
     }
     let filter = condition.map(|condition| ResponseFilter::new(condition, LedgerTime(clock::cluster_ms())));
-    Ok((Arc::clone(&campaign), Selection { campaign: campaign.number, map, range, filter }))
+    Ok((Arc::clone(&campaign), Selection { campaign: campaign.number, map, range, filter, changed_since: None }))
 }
 
 fn parse_cursor(text: &str) -> Result<PageCursor, Problem> {

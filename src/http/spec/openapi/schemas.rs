@@ -234,7 +234,8 @@ pub struct SummaryQuery {
 /// Responses as CSV, with a header row. The columns are `user`, `window`, `state`, `step`, `revision`, `started_at` and
 /// `at`, one per question, `attributes.<name>` for up to 100 attributes, and `data` and `attributes` as JSON. Text that
 /// a spreadsheet could interpret as a formula is prefixed with an apostrophe. The JSON columns have the exact values.
-/// A campaign with variants has `variant` after `at`.
+/// A campaign with variants has `variant` after `at`. `columns=flags` appends `late` and `duplicate`, as `true` or
+/// `false`.
 #[derive(ToSchema)]
 #[schema(value_type = String)]
 pub struct ResponseTable(String);
