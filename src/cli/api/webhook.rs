@@ -47,9 +47,12 @@ struct Put {
     /// Send only this campaign's outcomes; can be repeated
     #[arg(long = "campaign", value_name = "ID", value_parser = value_parsers::text)]
     campaigns: Vec<String>,
-    /// Send only these outcome types, separated by commas [default: all, or finished responses with --format]
+    /// Send only these outcome types, separated by commas [default: all, or responses with --format]
     #[arg(long, value_name = "TYPES", value_delimiter = ',')]
     outcomes: Vec<String>,
+    /// Post an unfinished response once it has been idle for this long [default: 10m]
+    #[arg(long, value_name = "DURATION", requires = "format", conflicts_with = "outcomes", value_parser = input::period())]
+    partial_after: Option<String>,
     /// Send only matching answers, such as '{"answer.nps":{"$lte":6}}'
     #[arg(long = "match", value_name = "JSON", value_parser = value_parsers::object)]
     condition: Option<Map<String, Value>>,
@@ -78,6 +81,7 @@ impl Put {
             url: self.to.expose().to_owned(),
             format: self.format.clone(),
             outcomes: self.outcomes.clone(),
+            partial_after: self.partial_after.clone(),
             campaigns: self.campaigns.clone(),
             condition: self.condition.clone(),
             batch: self.batch,

@@ -7,11 +7,13 @@ use utoipa::ToSchema;
 
 use crate::config::{Role, Secret};
 use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::time::Millis;
 use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::targeting::condition::Condition;
 use crate::protocol::api::fields::{BodyError, Fields, new_id};
 use crate::protocol::code::Code;
+use crate::protocol::duration;
 use crate::services::webhooks::{ChatFormat, HookError, HookStatus, Hooks, Rights, WebhookSpec};
 
 use super::outcomes::{cursor, unknown_outcome};
@@ -28,6 +30,9 @@ const BATCH_MAX: i64 = 1_000;
 const CAMPAIGNS_MAX: usize = 100;
 /// Limit on `match`. The sender commits the whole webhook after each batch.
 const MATCH_MAX_BYTES: usize = 4_096;
+const PARTIAL_AFTER_MIN: Millis = Millis(1_000);
+/// The webhook retains outcomes for this long, and a new sender reads them again.
+const PARTIAL_AFTER_MAX: Millis = Millis(7 * 24 * 3_600_000);
 
 /// A webhook and its delivery status.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -43,8 +48,11 @@ pub struct WebhookBody {
     #[serde(rename = "match", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Object>)]
     pub condition: Option<Box<RawValue>>,
-    /// Outcome types to send. Empty means all, or finished responses for Slack and Teams.
+    /// Outcome types to send. Empty means all, or responses for Slack and Teams.
     pub outcomes: Vec<String>,
+    /// How long an unfinished response must be idle before it is posted. Only for Slack and Teams without `outcomes`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub partial_after: Option<String>,
     /// Campaigns to send outcomes for. Empty means no filter.
     pub campaigns: Vec<String>,
     pub batch: u16,
@@ -95,6 +103,7 @@ impl WebhookBody {
         let failure = hook.failure.as_ref();
         WebhookBody {
             name,
+            partial_after: hook.idle_time().map(duration::format),
             url: hook.url,
             format: hook.format,
             condition: hook.condition.and_then(|condition| RawValue::from_string(condition.text().to_owned()).ok()),
@@ -223,7 +232,7 @@ async fn read(api: &Api, request: &HttpRequest, payload: web::Payload) -> Result
 }
 
 /// Fields accepted in a webhook request body.
-pub(crate) const FIELDS: &[&str] = &["url", "outcomes", "campaigns", "batch", "secret", "match", "format"];
+pub(crate) const FIELDS: &[&str] = &["url", "outcomes", "campaigns", "batch", "secret", "match", "format", "partial_after"];
 
 fn parse_spec(body: &[u8]) -> Result<WebhookSpec, BodyError> {
     let fields = Fields::read(body, FIELDS)?;
@@ -234,9 +243,15 @@ fn parse_spec(body: &[u8]) -> Result<WebhookSpec, BodyError> {
     if format.is_some() && secret.is_some() {
         return Err(BodyError::bad("secret", "cannot be combined with `format`, because chat messages are not signed"));
     }
+    let outcomes = parse_list(&fields, "outcomes", OutcomeKind::ALL.len(), what)?;
+    let partial_after = fields.duration("partial_after", PARTIAL_AFTER_MIN..=PARTIAL_AFTER_MAX)?;
+    if partial_after.is_some() && (format.is_none() || !outcomes.is_empty()) {
+        return Err(BodyError::bad("partial_after", "requires `format`, and cannot be combined with `outcomes`"));
+    }
     Ok(WebhookSpec {
         url: fields.text("url")?.ok_or_else(|| BodyError::bad("url", "is required"))?.trim().to_owned(),
-        outcomes: parse_list(&fields, "outcomes", OutcomeKind::ALL.len(), what)?,
+        outcomes,
+        partial_after,
         campaigns: parse_list(&fields, "campaigns", CAMPAIGNS_MAX, |text| new_id(text, EngagementId::parse))?,
         batch: u16::try_from(batch).expect("BATCH_MAX fits"),
         condition: parse_condition(&fields)?,

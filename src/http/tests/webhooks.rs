@@ -58,7 +58,7 @@ impl Receiver {
     /// Like `take`, but responds with `status`.
     async fn respond(&mut self, status: u16) -> Vec<String> {
         let (outgoing, respond) = self.next().await;
-        respond.send(Received { status, retry_after: None }).expect("the sender is waiting");
+        respond.send(Received { status, retry_after: None, cause: None }).expect("the sender is waiting");
         outcomes_of(&outgoing).iter().map(|outcome| outcome["id"].as_str().unwrap().to_owned()).collect()
     }
 }
@@ -139,6 +139,7 @@ fn spec(campaigns: &[&str]) -> WebhookSpec {
         secret: None,
         format: None,
         condition: None,
+        partial_after: None,
     }
 }
 
@@ -200,7 +201,7 @@ async fn retry_omits_erased_user() {
     // This outcome arrives before the retry, but belongs to the next message.
     node.read.happened("bb", "nps", 1);
     node.read.change(|facts| facts.logs[1].retained[1].is_anonymous = true);
-    respond.send(Received { status: 503, retry_after: None }).unwrap();
+    respond.send(Received { status: 503, retry_after: None, cause: None }).unwrap();
     let (again, _answer) = receiver.next().await;
     let outcomes = outcomes_of(&again);
     assert_eq!((&again.id, outcomes.len(), &outcomes[0]["user"]), (&first.id, 1, &Value::Null));
@@ -332,10 +333,10 @@ async fn retry_keeps_id_during_cluster_secret_rotation() {
     tokio::spawn(Arc::clone(&hooks).run_maintenance());
     node.read.happened("a", "nps", 1);
     let (first, respond) = receiver.next().await;
-    respond.send(Received { status: 503, retry_after: None }).unwrap();
+    respond.send(Received { status: 503, retry_after: None, cause: None }).unwrap();
     hooks.take_cluster_secrets(&all(&["new", "old"]));
     let (second, respond) = receiver.next().await;
-    respond.send(Received { status: 503, retry_after: None }).unwrap();
+    respond.send(Received { status: 503, retry_after: None, cause: None }).unwrap();
     hooks.take_cluster_secrets(&all(&["new"]));
     let (third, _answer) = receiver.next().await;
     assert_eq!((&second.id, &third.id), (&first.id, &first.id));

@@ -70,6 +70,19 @@ impl Cursor {
     pub fn positions(&self) -> &[u64] {
         &self.positions
     }
+
+    /// Returns the position just before the cursor's outcome.
+    pub(crate) fn before(&self) -> Cursor {
+        let mut before = self.clone();
+        let position = &mut before.positions[usize::from(self.shard.0)];
+        *position = position.saturating_sub(1);
+        before
+    }
+
+    /// Returns the cursor with the earlier position in each shard. Both must have the same number of shards.
+    pub(crate) fn earliest(&self, other: &Cursor) -> Cursor {
+        Cursor::new(self.shard, self.positions.iter().zip(&other.positions).map(|(own, other)| *own.min(other)).collect())
+    }
 }
 
 impl fmt::Display for Cursor {

@@ -1,4 +1,4 @@
-//! Slack and Teams: their message formats, size limits and hosts.
+//! Slack and Teams: their message formats, size limits, hosts and errors.
 //!
 //! All text goes into elements that have no markup: `plain_text` in Slack's Block Kit, and `TextRun` in an Adaptive Card.
 
@@ -9,9 +9,10 @@ use utoipa::ToSchema;
 
 use super::addresses::is_loopback;
 use super::entry::Entry;
+use super::post::Received;
 
 /// Slack accepts 50 blocks in a message.
-const BLOCKS_MAX: usize = 50;
+pub(super) const BLOCKS_MAX: usize = 50;
 /// Limit on all blocks of a message. It stays within the 28 KB of Teams even when counted as UTF-16.
 const BLOCKS_MAX_BYTES: usize = 12_000;
 /// Slack's limit on the text of a section.
@@ -19,6 +20,23 @@ const SECTION_CHARACTERS_MAX: usize = 3_000;
 const HEADING_CHARACTERS_MAX: usize = 400;
 /// Replaces the path and query of a URL, which contain the credential.
 pub(super) const MASK: &str = "/…";
+
+/// Error codes that concern the URL or its channel, whichever status they come with.
+const DEAD_URL_CAUSES: &[&str] = &[
+    // Slack.
+    "action_prohibited",
+    "channel_is_archived",
+    "channel_not_found",
+    "invalid_token",
+    "no_active_hooks",
+    "no_service",
+    "no_service_id",
+    "no_team",
+    "team_disabled",
+    "user_not_found",
+    // Teams: a workflow that is turned off, suspended or deleted.
+    "WorkflowTriggerIsNotEnabled",
+];
 
 /// A chat service that receives readable messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -33,7 +51,19 @@ impl ChatFormat {
     pub(super) fn hosts(self) -> &'static [&'static str] {
         match self {
             ChatFormat::Slack => &["hooks.slack.com", "hooks.slack-gov.com"],
-            ChatFormat::Teams => &["*.api.powerplatform.com", "*.logic.azure.com", "*.webhook.office.com"],
+            ChatFormat::Teams => &[
+                "*.api.powerplatform.com",
+                "*.logic.azure.com",
+                "*.webhook.office.com",
+                // The US government clouds: GCC, GCC High and DoD.
+                "*.api.gov.powerplatform.microsoft.us",
+                "*.api.high.powerplatform.microsoft.us",
+                "*.api.appsplatform.us",
+                "*.logic.azure.us",
+                // China.
+                "*.api.powerplatform.partner.microsoftonline.cn",
+                "*.logic.azure.cn",
+            ],
         }
     }
 
@@ -55,6 +85,28 @@ impl ChatFormat {
 pub enum Listener {
     Loopback,
     Network,
+}
+
+/// What a chat service's error response applies to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Rejected {
+    /// Only this message.
+    Message,
+    /// Every message, until the URL is replaced or repaired.
+    Url,
+}
+
+impl Rejected {
+    /// Returns `None` for a success or a temporary failure, such as proxy authentication, a timeout or a rate limit.
+    pub(super) fn of(received: &Received) -> Option<Rejected> {
+        let is_dead = received.cause.as_deref().is_some_and(|cause| DEAD_URL_CAUSES.contains(&cause));
+        match received.status {
+            407 | 408 | 429 => None,
+            400 | 413 | 422 if !is_dead => Some(Rejected::Message),
+            400..=499 => Some(Rejected::Url),
+            _ => None,
+        }
+    }
 }
 
 /// Returns a URL without its credential.
@@ -170,6 +222,8 @@ mod tests {
             (ChatFormat::Slack, "https://app.example\\@hooks.slack.com/x", false),
             (ChatFormat::Teams, "https://a.b.environment.api.powerplatform.com:443/x?sig=y", true),
             (ChatFormat::Teams, "https://a.webhook.office.com/x", true),
+            (ChatFormat::Teams, "https://a.environment.api.high.powerplatform.microsoft.us/x", true),
+            (ChatFormat::Teams, "https://prod-01.chinaeast2.logic.azure.cn/x", true),
             (ChatFormat::Teams, "https://awebhook.office.com/x", false),
             (ChatFormat::Teams, "https://hooks.slack.com/x", false),
         ] {
@@ -181,6 +235,14 @@ mod tests {
         }
         let allows_loopback = |listener| ChatFormat::Slack.allows_editor("https://localhost:8080/x", listener);
         assert!(allows_loopback(Listener::Loopback) && !allows_loopback(Listener::Network));
+    }
+
+    #[test]
+    fn only_an_invalid_message_is_skipped() {
+        let rejected = |status, cause: Option<&str>| Rejected::of(&Received { status, retry_after: None, cause: cause.map(str::to_owned) });
+        assert_eq!([rejected(400, Some("invalid_blocks")), rejected(400, None), rejected(413, None)], [Some(Rejected::Message); 3]);
+        assert_eq!([rejected(400, Some("no_team")), rejected(401, None), rejected(404, None)], [Some(Rejected::Url); 3]);
+        assert_eq!([rejected(200, None), rejected(429, None), rejected(500, Some("rollup_error"))], [None; 3]);
     }
 
     #[test]

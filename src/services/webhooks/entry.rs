@@ -20,7 +20,7 @@ pub(super) struct Entry {
 
 impl Entry {
     /// Describes an outcome. Answers that `campaign` has no question for are listed under their keys.
-    pub(super) fn new(outcome: &Outcome, campaign: Option<&CampaignSpec>) -> Entry {
+    pub(super) fn new(outcome: &Outcome, state: &str, campaign: Option<&CampaignSpec>) -> Entry {
         let name = campaign.and_then(|campaign| campaign.options.name.as_deref()).unwrap_or(outcome.id.as_str());
         let variant = outcome.variant.as_ref().map(|variant| format!(" (variant {variant})")).unwrap_or_default();
         let user = if outcome.is_anonymous { "erased user" } else { outcome.user.as_str() };
@@ -39,7 +39,7 @@ impl Entry {
             let omitted = answers.split_off(ANSWERS_MAX);
             answers.push(("More answers".to_owned(), omitted.len().to_string()));
         }
-        Entry { heading: format!("{name}{variant} · {} · {user}", outcome.what.as_str()), answers }
+        Entry { heading: format!("{name}{variant} · {state} · {user}"), answers }
     }
 }
 

@@ -6,11 +6,16 @@ use super::chat::{self, ChatFormat};
 use super::entry;
 use crate::config::Secret;
 use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::time::Millis;
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind};
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::targeting::attributes::Value;
 use crate::ledger::targeting::condition::{Condition, Inputs};
+use crate::protocol::api::cursor::Cursor;
 use crate::services::outcome_feed::filter::Filter;
+
+/// The default of `partial_after`.
+const PARTIAL_AFTER: Millis = Millis(600_000);
 
 /// A webhook.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,7 +28,7 @@ pub struct Hook {
     /// A test of an outcome's answers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub condition: Option<Condition>,
-    /// Outcome kinds to send. Empty means all, or finished responses for a chat format.
+    /// Outcome kinds to send. Empty means all, or responses for a chat format.
     #[serde(default)]
     pub outcomes: Vec<String>,
     /// Campaigns whose outcomes are sent. Empty means no restriction.
@@ -50,6 +55,13 @@ pub struct Hook {
     pub is_ended: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rejections: Option<Rejections>,
+    /// `None` means the default. See [`Hook::idle_time`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partial_after: Option<Millis>,
+    /// The position before the oldest unfinished response that is not posted yet. `None` means `cursor`. Versions that
+    /// do not post unfinished responses remove this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partial_cursor: Option<String>,
 }
 
 /// The chat messages that were rejected and skipped.
@@ -102,6 +114,15 @@ pub struct WebhookSpec {
     pub batch: u16,
     /// A `whsec_…` secret. `None` keeps the existing secret or generates one.
     pub secret: Option<Secret>,
+    /// How long an unfinished response must be idle before it is posted. `None` means the default.
+    pub partial_after: Option<Millis>,
+}
+
+impl WebhookSpec {
+    /// Returns `partial_after` unless it is the default.
+    pub(super) fn custom_partial_after(&self) -> Option<Millis> {
+        self.partial_after.filter(|span| *span != PARTIAL_AFTER)
+    }
 }
 
 impl Hook {
@@ -122,16 +143,38 @@ impl Hook {
             failure: None,
             is_ended: false,
             rejections: None,
+            partial_after: None,
+            partial_cursor: None,
         }
     }
 
     pub(super) fn apply_spec(&mut self, spec: &WebhookSpec) {
-        let WebhookSpec { url, format, condition, outcomes, campaigns, batch, secret: _ } = spec;
+        let WebhookSpec { url, format, condition, outcomes, campaigns, batch, secret: _, partial_after: _ } = spec;
         self.url = if format.is_some() { chat::mask(url) } else { url.clone() };
         (self.format, self.condition, self.batch) = (*format, condition.clone(), *batch);
         self.outcomes = outcomes.iter().map(|what| what.as_str().to_owned()).collect();
         self.campaigns.clone_from(campaigns);
         (self.failure, self.is_ended) = (None, false);
+        self.partial_after = spec.custom_partial_after();
+        if self.idle_time().is_none() {
+            self.partial_cursor = None;
+        }
+    }
+
+    /// Returns how long an unfinished response must be idle before it is posted, or `None` if none is posted.
+    #[must_use]
+    pub fn idle_time(&self) -> Option<Millis> {
+        (self.format.is_some() && self.outcomes.is_empty()).then_some(self.partial_after.unwrap_or(PARTIAL_AFTER))
+    }
+
+    /// Moves the webhook to `after`. Unfinished responses keep waiting, unless the move skips outcomes.
+    pub(super) fn move_to(&mut self, after: &Cursor) {
+        let shard_count = u16::try_from(after.positions().len()).unwrap_or(u16::MAX);
+        let parse = |text: &str| Cursor::parse(text, shard_count).ok();
+        let is_rewind = parse(&self.cursor).is_some_and(|cursor| after.earliest(&cursor) == *after);
+        let partial_cursor = self.partial_cursor.as_deref().and_then(parse).filter(|_| is_rewind);
+        self.partial_cursor = partial_cursor.map(|cursor| cursor.earliest(after).to_string());
+        self.cursor = after.to_string();
     }
 
     pub(super) fn rotate(&mut self, newest: SealedKey, now: u64, until: u64) {
@@ -161,12 +204,21 @@ impl Hook {
     /// Returns whether to send an outcome that has passed [`Hook::filter`].
     pub(super) fn selects(&self, outcome: &Outcome) -> bool {
         let is_selected = self.format.is_none() || !self.outcomes.is_empty() || is_finished_response(outcome);
-        is_selected && self.condition.as_ref().is_none_or(|condition| outcome.data.is_some() && answers_match(condition, outcome))
+        is_selected && self.meets_condition(outcome)
+    }
+
+    /// Returns whether to post an outcome if its response stays idle.
+    pub(super) fn selects_unfinished(&self, outcome: &Outcome) -> bool {
+        outcome.what == OutcomeKind::Step && outcome.data.is_some() && !outcome.is_anonymous && self.meets_condition(outcome)
+    }
+
+    fn meets_condition(&self, outcome: &Outcome) -> bool {
+        self.condition.as_ref().is_none_or(|condition| outcome.data.is_some() && answers_match(condition, outcome))
     }
 }
 
 /// Partial answers count too, because many users give a score and then close the survey.
-fn is_finished_response(outcome: &Outcome) -> bool {
+pub(super) fn is_finished_response(outcome: &Outcome) -> bool {
     match outcome.what {
         OutcomeKind::Completed => true,
         OutcomeKind::Dismissed | OutcomeKind::Expired | OutcomeKind::Late => outcome.data.is_some(),
@@ -189,5 +241,15 @@ mod tests {
     fn recreated_hook_has_a_new_edition() {
         let [before, again] = [1_000, 1_001].map(|now| Hook::new(String::new(), now));
         assert_ne!(before.edition, again.edition);
+    }
+
+    #[test]
+    fn replay_keeps_unfinished_responses_unless_it_skips() {
+        let at = |position| Cursor::new(crate::ledger::model::ids::ShardId(0), vec![position]);
+        for (target, expected) in [(2, Some(2)), (7, Some(5)), (12, None)] {
+            let mut hook = Hook { partial_cursor: Some(at(5).to_string()), ..Hook::new(at(10).to_string(), 0) };
+            hook.move_to(&at(target));
+            assert_eq!(hook.partial_cursor, expected.map(|position| at(position).to_string()));
+        }
     }
 }

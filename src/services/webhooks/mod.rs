@@ -11,6 +11,7 @@ mod entry;
 mod gauges;
 mod hook;
 mod pacer;
+mod partials;
 mod post;
 mod secret;
 mod send;
@@ -34,8 +35,9 @@ use crate::config::Secret;
 use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::Owners;
 use crate::interfaces::{Read, ReadError};
+use crate::ledger::campaign::Change;
 use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::ids::{NoteName, ReaderName, ShardId, UserId};
+use crate::ledger::model::ids::{EngagementId, NoteName, ReaderName, ShardId, UserId};
 use crate::ledger::model::view::FeedState;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::storage::notes::{Note, NoteReply};
@@ -178,14 +180,18 @@ pub fn note_name(name: &str) -> Result<NoteName, String> {
     NoteName::parse(&format!("{PREFIX}{name}")).map_err(|error| format!("is not a valid ID: {error}"))
 }
 
-/// Shifts a webhook's cursor by `moved_by`, the amount by which a restore raised each shard's sequence numbers, so that
-/// sending resumes after the last delivered outcome. Returns `None` if the note needs no change.
+/// Shifts a webhook's cursors by `moved_by`, the amount by which a restore raised each shard's sequence numbers, so
+/// that sending resumes after the last delivered outcome. Returns `None` if the note needs no change.
 #[must_use]
 pub fn restored_note(name: &NoteName, text: &Payload, moved_by: &[u64]) -> Option<Payload> {
     let mut hook: Hook = name.as_str().starts_with(PREFIX).then(|| serde_json::from_slice(&text.0).ok())??;
-    let cursor = Cursor::parse(&hook.cursor, u16::try_from(moved_by.len()).ok()?).ok()?;
-    let positions = cursor.positions().iter().zip(moved_by).map(|(position, by)| position.saturating_add(*by)).collect();
-    hook.cursor = Cursor::new(cursor.shard(), positions).to_string();
+    let shift = |text: &str| {
+        let cursor = Cursor::parse(text, u16::try_from(moved_by.len()).ok()?).ok()?;
+        let positions = cursor.positions().iter().zip(moved_by).map(|(position, by)| position.saturating_add(*by)).collect();
+        Some(Cursor::new(cursor.shard(), positions).to_string())
+    };
+    hook.cursor = shift(&hook.cursor)?;
+    hook.partial_cursor = hook.partial_cursor.as_deref().and_then(shift);
     Some(text_of(&hook))
 }
 
@@ -286,12 +292,18 @@ impl Hooks {
             let format = spec.format.ok_or(HookError::Forbidden { field: "format", must })?;
             // A masked URL is never stored as a destination. `keeps_secret` checks it.
             if !spec.url.ends_with(chat::MASK) && !format.allows_editor(&spec.url, self.parts.post.listener()) {
-                let must = format!("must be an HTTPS URL on {} for an editor", format.hosts().join(" or "));
+                let must = format!("must be an HTTPS URL on one of these hosts for an editor: {}", format.hosts().join(", "));
                 return Err(HookError::Forbidden { field: "url", must });
             }
         }
         self.parts.post.check(&spec.url).map_err(|must| HookError::Bad { field: "url", must })?;
-        if spec.format.is_some() || spec.condition.is_some() {
+        if spec.custom_partial_after().is_some() {
+            // An older node would remove the field. Like the command below, this one changes nothing, but it needs
+            // rules 9.
+            let id = EngagementId::parse("webhook").expect("the ID is valid");
+            let change = Change::Archive { if_unchanged: Some((u64::MAX, u64::MAX)) };
+            self.parts.users.call_shard(WEBHOOK_SHARD, Command::ChangeCampaign { id, change }).await?;
+        } else if spec.format.is_some() || spec.condition.is_some() {
             // An older sender would ignore both fields, and writing a note never upgrades the rules. This command changes
             // nothing but needs rules 8, so it either upgrades the shard or fails with `TooNew`.
             let mut ids = (0..u32::MAX).filter_map(|number| UserId::parse(&format!("{PREFIX}{number}")).ok());
@@ -333,8 +345,9 @@ impl Hooks {
         readers::store_position(self.parts.users.as_ref(), &reader_of(name), after).await?;
         self.change(name, |hook| {
             let mut hook = rights.require(hook)?;
+            hook.move_to(after);
             // A webhook that its receiver ended stays ended. It resumes from this cursor on the next PUT.
-            (hook.cursor, hook.failure) = (after.to_string(), hook.failure.filter(|_| hook.is_ended));
+            hook.failure = hook.failure.filter(|_| hook.is_ended);
             Ok(Some(hook))
         })
         .await?;
@@ -378,16 +391,17 @@ impl Hooks {
             None => send::body("test", now, &[]),
         };
         let received = match self.outgoing(name, &hook, &format!("test_{now}"), body) {
-            Some(outgoing) => self.post(&hook, outgoing, TEST_WAIT_MAX).await,
+            Some(outgoing) => self.post_test(&hook, outgoing).await,
             None => Err(UNDECRYPTABLE_SECRET.to_owned()),
         };
         let took = clock::monotonic().saturating_duration_since(started);
-        Ok(TestResult { status: received.as_ref().ok().map(|received| received.status), error: send::failure_reason(&received), took })
+        let error = send::failure_reason(&hook, &received);
+        Ok(TestResult { status: received.ok().map(|received| received.status), error, took })
     }
 
-    /// Sends a message once. A chat message first waits up to `wait_max` for the rate limit of its URL.
-    async fn post(&self, hook: &Hook, outgoing: Outgoing, wait_max: Duration) -> Result<Received, String> {
-        if hook.format.is_some() && !self.pacer.wait(&outgoing.url, wait_max).await {
+    /// Sends a test message once. It does not wait behind the responses for a busy Teams URL, which could take minutes.
+    async fn post_test(&self, hook: &Hook, outgoing: Outgoing) -> Result<Received, String> {
+        if hook.format.is_some() && !self.pacer.wait(outgoing.url.as_bytes(), pacer::Pace::Steady, TEST_WAIT_MAX).await {
             return Err("too many messages are waiting for this URL; hint: try again in a few seconds".to_owned());
         }
         self.parts.post.post(outgoing).await

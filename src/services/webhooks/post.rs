@@ -19,7 +19,9 @@ use crate::util::outbound::{retry_after, with_causes};
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How much of a chat service's response is searched for an error.
-const RESPONSE_MAX_BYTES: usize = 1_024;
+const RESPONSE_MAX_BYTES: usize = 4_096;
+/// Maximum length of an error code.
+const CAUSE_MAX_BYTES: usize = 64;
 
 /// A message. Never log it, because a chat URL is a credential.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,10 +36,12 @@ pub struct Outgoing {
 }
 
 /// A receiver's response.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Received {
     pub status: u16,
     pub retry_after: Option<Duration>,
+    /// The error code in the body of a chat service's response, such as `no_service`.
+    pub cause: Option<String>,
 }
 
 /// Sends messages to webhook receivers.
@@ -163,26 +167,42 @@ impl Post for HttpPost {
         }
         let client = self.client(&url, proxy).map_err(|error| self.describe(error, proxy))?;
         let is_chat = signature.is_empty();
-        let mut request = client.post(url).header(CONTENT_TYPE, "application/json").body(body);
+        let mut request = client.post(url.clone()).header(CONTENT_TYPE, "application/json").body(body);
         if !is_chat {
             request = request.header("webhook-id", id).header("webhook-timestamp", seconds).header("webhook-signature", signature);
         }
         let response = request.send().await.map_err(|error| self.describe(error, proxy))?;
         let (status, retry_after) = (response.status().as_u16(), retry_after(response.headers()));
-        let status = if is_chat && status == 200 { status_in_body(response).await.unwrap_or(status) } else { status };
-        Ok(Received { status, retry_after })
+        let body = if is_chat && (status == 200 || status >= 400) { start_of_body(response).await } else { String::new() };
+        Ok(match status {
+            200 => Received { status: status_in_body(&body).unwrap_or(status), retry_after, cause: None },
+            _ => Received { status, retry_after, cause: cause_in_body(&body, &url) },
+        })
     }
 }
 
-/// Returns the error status that a Teams connector reports in the body of a 200 response.
-async fn status_in_body(mut response: Response) -> Option<u16> {
+async fn start_of_body(mut response: Response) -> String {
     let mut body = Vec::new();
     while body.len() < RESPONSE_MAX_BYTES
         && let Ok(Some(chunk)) = response.chunk().await
     {
         body.extend(chunk.into_iter().take(RESPONSE_MAX_BYTES));
     }
-    String::from_utf8_lossy(&body).split_once("endpoint returned HTTP error ")?.1.get(..3)?.parse().ok()
+    String::from_utf8_lossy(&body).into_owned()
+}
+
+/// Returns the error status that a Teams connector reports in the body of a 200 response.
+fn status_in_body(body: &str) -> Option<u16> {
+    body.split_once("endpoint returned HTTP error ")?.1.get(..3)?.parse().ok()
+}
+
+/// Returns the error code of Slack, which is the whole body, or of a Teams workflow. Other text is not shown, because
+/// it may repeat the secret parts of `url`.
+fn cause_in_body(body: &str, url: &Url) -> Option<String> {
+    let json: serde_json::Value = serde_json::from_str(body).unwrap_or_default();
+    let code = json["error"]["code"].as_str().unwrap_or(body).trim();
+    let is_code = (1..=CAUSE_MAX_BYTES).contains(&code.len()) && code.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+    (is_code && !url.as_str().contains(code)).then(|| code.to_owned())
 }
 
 #[cfg(test)]
@@ -221,6 +241,20 @@ mod tests {
             Ok(()),
             "only the proxy may be able to resolve a name"
         );
+    }
+
+    #[test]
+    fn cause_is_only_an_error_code() {
+        let url = Url::parse("https://chat.example/services/Secret").unwrap();
+        for (body, cause) in [
+            ("no_service\n", Some("no_service")),
+            (r#"{"error":{"code":"WorkflowNotFound","message":"Secret"}}"#, Some("WorkflowNotFound")),
+            ("Cannot POST /services/Secret", None),
+            ("Secret", None),
+            ("", None),
+        ] {
+            assert_eq!(cause_in_body(body, &url).as_deref(), cause, "{body}");
+        }
     }
 
     #[test]

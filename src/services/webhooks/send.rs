@@ -2,7 +2,7 @@
 //!
 //! A batch is sent only after the previous one was delivered and its cursor committed. No outcome is skipped, and first
 //! deliveries are in order per user, even if two nodes briefly send concurrently. The exception is a chat message
-//! that its service rejects, which is counted and skipped.
+//! that its service rejects as invalid, which is counted and skipped.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -14,9 +14,10 @@ use rand::RngExt as _;
 use tracing::{info, warn};
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::chat::{ChatFormat, Message};
+use super::chat::{ChatFormat, Message, Rejected};
 use super::entry::Entry;
-use super::pacer::CHAT_INTERVAL;
+use super::pacer::{CHAT_INTERVAL, Pace};
+use super::partials::Partials;
 use super::post::Received;
 use super::{Failure, Hook, Hooks, POLL_INTERVAL, Rejections, UNDECRYPTABLE_SECRET, WEBHOOK_SHARD, reader_of};
 use crate::interfaces::ReadError;
@@ -49,14 +50,16 @@ const ERROR_CHARACTERS_MAX: usize = 300;
 
 /// Sends until the webhook ends or is changed elsewhere. [`Hooks::run_maintenance`] restarts the sender if needed.
 pub(super) async fn run(hooks: Arc<Hooks>, name: NoteName, revision: u64, hook: Hook) {
-    let feed = loop {
-        match open(&hooks, &name, &hook).await {
-            Ok(feed) => break feed,
-            Err(_) => tokio::time::sleep(RETRY_PAUSE).await,
+    let (feed, partials) = loop {
+        if let Ok(feed) = open(&hooks, &name, &hook).await
+            && let Ok(partials) = Partials::open(&hooks.parts.read, &name, &hook, feed.cursor()).await
+        {
+            break (feed, partials);
         }
+        tokio::time::sleep(RETRY_PAUSE).await;
     };
     let filter = hook.filter();
-    let mut sender = Sender { hooks, name, revision, hook, feed, filter, saved_at: clock::monotonic() };
+    let mut sender = Sender { hooks, name, revision, hook, feed, partials, filter, saved_at: clock::monotonic() };
     while sender.send_next().await {}
 }
 
@@ -88,10 +91,11 @@ async fn open(hooks: &Hooks, name: &NoteName, hook: &Hook) -> Result<Feed, FeedE
 }
 
 /// Reads up to one batch of the outcomes that `hook` sends. The feed may advance beyond them.
-async fn read_page(feed: &mut Feed, hook: &Hook, filter: &Filter) -> Result<Page, FeedError> {
+async fn read_page(feed: &mut Feed, hook: &Hook, filter: &Filter, partials: Option<&Partials>) -> Result<Page, FeedError> {
     let batch = usize::from(hook.batch);
     let page = feed.page(if hook.filters_by_answers() { CANDIDATES_MAX } else { batch }, filter).await?;
-    Ok(Page { outcomes: page.outcomes.into_iter().filter(|(_, outcome)| hook.selects(outcome)).take(batch).collect(), ..page })
+    let is_sent = |outcome: &Outcome| hook.selects(outcome) && !partials.is_some_and(|partials| partials.is_repeat(outcome));
+    Ok(Page { outcomes: page.outcomes.into_iter().filter(|(_, outcome)| is_sent(outcome)).take(batch).collect(), ..page })
 }
 
 struct Sender {
@@ -101,6 +105,8 @@ struct Sender {
     revision: u64,
     hook: Hook,
     feed: Feed,
+    /// `None` unless the webhook posts unfinished responses.
+    partials: Option<Partials>,
     filter: Filter,
     saved_at: Instant,
 }
@@ -110,7 +116,10 @@ struct Batch {
     /// Stable across retries and nodes. A requested replay gets a different ID.
     id: String,
     body: String,
+    /// Includes `unfinished`.
     outcome_count: usize,
+    /// The last steps of idle responses. They precede the outcomes between `start` and `end`.
+    unfinished: Vec<Outcome>,
     /// The position just before the first outcome.
     start: Cursor,
     /// The position after the last outcome.
@@ -121,8 +130,8 @@ impl Sender {
     /// Sends the next batch or waits for one. Returns `false` if this sender must stop.
     async fn send_next(&mut self) -> bool {
         let mut changed = self.hooks.parts.read.outcomes_changed();
-        let page = match read_page(&mut self.feed, &self.hook, &self.filter).await {
-            Ok(page) => page,
+        let (unfinished, page) = match self.read_next().await {
+            Ok(next) => next,
             Err(FeedError::Read(_)) => {
                 tokio::time::sleep(RETRY_PAUSE).await;
                 return true;
@@ -130,25 +139,26 @@ impl Sender {
             // The restarted sender finds a valid position.
             Err(FeedError::Expired(_)) => return false,
         };
-        if page.outcomes.is_empty() {
+        if unfinished.is_empty() && page.outcomes.is_empty() {
             // An erasure can remove the answers for which a failed batch was selected, leaving nothing to retry.
             if !page.has_more && self.hook.filters_by_answers() && self.hook.failure.take().is_some() {
                 return self.save().await;
             }
             let is_save_due = clock::monotonic().saturating_duration_since(self.saved_at) >= SAVE_INTERVAL;
-            if is_save_due && self.feed.cursor().to_string() != self.hook.cursor {
+            if is_save_due && (self.feed.cursor().to_string() != self.hook.cursor || self.partial_cursor() != self.hook.partial_cursor) {
                 self.hook.cursor = self.feed.cursor().to_string();
                 return self.save().await;
             }
             if !page.has_more {
                 // Read again after either a timeout or a notification.
-                let _ = tokio::time::timeout(SAVE_INTERVAL, changed.changed()).await;
+                let wait = self.partials.as_ref().and_then(Partials::next_due).map_or(SAVE_INTERVAL, |due| due.min(SAVE_INTERVAL));
+                let _ = tokio::time::timeout(wait, changed.changed()).await;
                 tokio::time::sleep(READ_DELAY).await;
             }
             return true;
         }
         // The restarted sender reads these outcomes again.
-        let Ok(batch) = self.batch(&page.outcomes).await else { return false };
+        let Ok(batch) = self.batch(unfinished, &page.outcomes).await else { return false };
         let can_continue = self.deliver(batch).await;
         if self.hook.format.is_some() {
             // Waiting before the next read lets the outcomes of this interval share a message.
@@ -157,24 +167,38 @@ impl Sender {
         can_continue
     }
 
+    /// Returns the unfinished responses that are due, and the next outcomes. After an error, the feed has not moved.
+    async fn read_next(&mut self) -> Result<(Vec<Outcome>, Page), FeedError> {
+        let start = self.feed.cursor();
+        let page = read_page(&mut self.feed, &self.hook, &self.filter, self.partials.as_ref()).await?;
+        let Some(partials) = &mut self.partials else { return Ok((Vec::new(), page)) };
+        // In a backlog, the older of the two kinds goes first, so that neither starves.
+        let until = page.outcomes.first().map(|(_, first)| first.at);
+        let unfinished = partials.due(&self.hook, until).await.inspect_err(|_| self.feed.go_back_to(&start))?;
+        Ok((unfinished, Page { has_more: page.has_more || partials.is_behind(), ..page }))
+    }
+
+    fn partial_cursor(&self) -> Option<String> {
+        self.partials.as_ref().map(|partials| partials.cursor().to_string())
+    }
+
     /// Builds a batch from as many outcomes as fit in one message.
-    async fn batch(&self, page: &[(Cursor, Outcome)]) -> Result<Batch, ReadError> {
+    async fn batch(&self, mut unfinished: Vec<Outcome>, page: &[(Cursor, Outcome)]) -> Result<Batch, ReadError> {
         let (body, outcome_count) = match self.hook.format {
-            Some(format) => self.chat_body(format, page).await?,
+            Some(format) => self.chat_body(format, &unfinished, page).await?,
             None => self.json_body(page),
         };
+        unfinished.truncate(outcome_count);
+        let included = &page[..outcome_count - unfinished.len()];
         // Hash only what identifies the outcomes. Scan positions in other shards differ between senders.
         let mut names = format!("{}\n{}", self.name, self.hook.edition);
-        for (cursor, _) in &page[..outcome_count] {
+        for (cursor, _) in included {
             write!(names, "\n{}-{}", cursor.shard(), cursor.positions()[usize::from(cursor.shard().0)])
                 .expect("writing to a string cannot fail");
         }
-        let (first, _) = &page[0];
-        let mut before = first.positions().to_vec();
-        before[usize::from(first.shard().0)] -= 1;
-        let start = Cursor::new(first.shard(), before);
-        let end = page[outcome_count - 1].0.clone();
-        Ok(Batch { id: format!("msg_{:032x}", xxh3_128(names.as_bytes())), body, outcome_count, start, end })
+        let start = page.first().map_or_else(|| self.feed.cursor(), |(first, _)| first.before());
+        let end = included.last().map_or(&start, |(last, _)| last).clone();
+        Ok(Batch { id: format!("msg_{:032x}", xxh3_128(names.as_bytes())), body, outcome_count, unfinished, start, end })
     }
 
     /// Returns the JSON message for the start of `page`, and its number of outcomes.
@@ -194,41 +218,70 @@ impl Sender {
         (body("outcomes", last.at.0, &lines), lines.len())
     }
 
-    /// Returns the chat message for the start of `page`, and its number of outcomes.
-    async fn chat_body(&self, format: ChatFormat, page: &[(Cursor, Outcome)]) -> Result<(String, usize), ReadError> {
+    /// Returns the chat message for the start of `unfinished` and `page`, and its number of outcomes.
+    async fn chat_body(
+        &self,
+        format: ChatFormat,
+        unfinished: &[Outcome],
+        page: &[(Cursor, Outcome)],
+    ) -> Result<(String, usize), ReadError> {
         let mut campaigns = BTreeMap::new();
         let mut message = Message::new(format);
-        for (_, outcome) in page {
+        let mut outcomes: Vec<(&Outcome, &str)> = unfinished.iter().map(|outcome| (outcome, "unfinished")).collect();
+        outcomes.extend(page.iter().map(|(_, outcome)| (outcome, outcome.what.as_str())));
+        outcomes.truncate(usize::from(self.hook.batch));
+        for (outcome, state) in outcomes {
             if !campaigns.contains_key(&outcome.id) {
                 let views = self.hooks.parts.read.campaigns(WEBHOOK_SHARD, &CampaignFilter::Whole(outcome.id.clone())).await?;
                 campaigns.insert(outcome.id.clone(), views);
             }
-            if !message.push(&Entry::new(outcome, campaigns[&outcome.id].first().map(|view| view.campaign.spec()))) {
+            if !message.push(&Entry::new(outcome, state, campaigns[&outcome.id].first().map(|view| view.campaign.spec()))) {
                 break;
             }
         }
         Ok((message.body(), message.entry_count()))
     }
 
-    /// Reads a batch again before a retry, because outcomes may have been dropped or users erased.
-    async fn read_again(&self, batch: &Batch) -> Result<Option<Batch>, FeedError> {
-        let mut feed = Feed::after(Arc::clone(&self.hooks.parts.read), &batch.start).await?;
-        feed.end_at(batch.end.clone());
-        let retained = read_page(&mut feed, &self.hook, &self.filter).await?.outcomes;
-        Ok(if retained.is_empty() { None } else { Some(self.batch(&retained).await?) })
+    /// Reads a batch again after a wait, because outcomes may have been dropped or users erased. A chat message also
+    /// gains the outcomes that have arrived since.
+    async fn read_again(&mut self, batch: &Batch) -> Result<Option<Batch>, FeedError> {
+        let (unfinished, page) = if self.hook.format.is_some() {
+            self.feed.go_back_to(&batch.start);
+            self.read_next().await?
+        } else {
+            let mut feed = Feed::after(Arc::clone(&self.hooks.parts.read), &batch.start).await?;
+            feed.end_at(batch.end.clone());
+            (Vec::new(), read_page(&mut feed, &self.hook, &self.filter, None).await?)
+        };
+        Ok(if unfinished.is_empty() && page.outcomes.is_empty() { None } else { Some(self.batch(unfinished, &page.outcomes).await?) })
+    }
+
+    /// Waits until the next attempt is due and the rate limit of a chat URL allows it.
+    async fn wait_for_turn(&self) {
+        if let Some(failure) = &self.hook.failure {
+            tokio::time::sleep(Duration::from_millis(failure.next_try_at.saturating_sub(clock::cluster_ms()))).await;
+        }
+        let Some(format) = self.hook.format else { return };
+        let pace = if format == ChatFormat::Teams { Pace::Slowing } else { Pace::Steady };
+        let keys = self.hooks.keys(&self.name, &self.hook);
+        if let Some(url) = keys.first() {
+            // The number of webhooks limits this wait.
+            self.hooks.pacer.wait(url, pace, Duration::MAX).await;
+        }
     }
 
     /// Retries a batch until it is delivered, skipped or no longer retained. Returns `false` if this sender must stop.
     async fn deliver(&mut self, mut batch: Batch) -> bool {
         loop {
-            if let Some(failure) = &self.hook.failure {
-                tokio::time::sleep(Duration::from_millis(failure.next_try_at.saturating_sub(clock::cluster_ms()))).await;
+            if self.hook.failure.is_some() || self.hook.format.is_some() {
+                self.wait_for_turn().await;
                 match self.read_again(&batch).await {
                     Ok(Some(retained)) => batch = retained,
                     Err(FeedError::Read(_)) => {
                         tokio::time::sleep(RETRY_PAUSE).await;
                         continue;
                     }
+                    Ok(None) if self.hook.format.is_some() => return true,
                     // The restarted sender resumes at the oldest retained outcome.
                     Ok(None) | Err(FeedError::Expired(_)) => return false,
                 }
@@ -241,14 +294,13 @@ impl Sender {
                 }
                 continue;
             };
-            let received = self.hooks.post(&self.hook, outgoing, RETRY_DELAY_MAX).await;
+            let received = self.hooks.parts.post.post(outgoing).await;
             let now = clock::cluster_ms();
-            let Some(error) = failure_reason(&received).filter(|_| !mutant!(RefusedCountsAsSent)) else {
+            let Some(error) = failure_reason(&self.hook, &received).filter(|_| !mutant!(RefusedCountsAsSent)) else {
                 counter!(names::WEBHOOK_OUTCOMES_TOTAL).increment(*outcome_count as u64);
                 self.hook.sent += *outcome_count as u64;
-                (self.hook.last_sent_at, self.hook.failure) = (Some(now), None);
-                self.hook.cursor = end.to_string();
-                return self.save().await;
+                self.hook.last_sent_at = Some(now);
+                return self.continue_after(&batch).await;
             };
             counter!(names::WEBHOOK_FAILURES_TOTAL).increment(1);
             if matches!(received, Ok(Received { status: 410, .. })) {
@@ -257,7 +309,7 @@ impl Sender {
                 let _ = self.save().await;
                 return false;
             }
-            if self.hook.format.is_some() && received.as_ref().is_ok_and(is_rejection) {
+            if self.hook.format.is_some() && received.as_ref().ok().and_then(Rejected::of) == Some(Rejected::Message) {
                 return self.skip(&batch, error).await;
             }
             let retry_after = received.ok().and_then(|received| received.retry_after).unwrap_or_default();
@@ -274,7 +326,15 @@ impl Sender {
         warn!(hook = self.name.as_str(), outcomes = batch.outcome_count, error, "chat message was rejected and skipped");
         let count = self.hook.rejections.as_ref().map_or(0, |rejections| rejections.count) + 1;
         self.hook.rejections = Some(Rejections { count, last_at: clock::cluster_ms(), last_error: error });
+        self.continue_after(batch).await
+    }
+
+    /// Commits the position after a batch. Returns `false` if [`Sender::save`] does.
+    async fn continue_after(&mut self, batch: &Batch) -> bool {
         (self.hook.cursor, self.hook.failure) = (batch.end.to_string(), None);
+        if let Some(partials) = &mut self.partials {
+            partials.mark_posted(&batch.unfinished);
+        }
         self.save().await
     }
 
@@ -316,6 +376,7 @@ impl Sender {
 
     /// Commits progress. Returns `false` if the webhook was changed or deleted elsewhere.
     async fn save(&mut self) -> bool {
+        self.hook.partial_cursor = self.partial_cursor();
         self.revision = loop {
             match self.hooks.write(&self.name, self.revision, Some(&self.hook)).await {
                 Ok(NoteReply::Written(revision)) => break revision,
@@ -326,6 +387,7 @@ impl Sender {
         // Move the reader last, because a concurrent change to the webhook may have repositioned it.
         if let Ok(cursor) = Cursor::parse(&self.hook.cursor, self.hooks.parts.read.shard_count())
             && clock::monotonic().saturating_duration_since(self.saved_at) >= SAVE_INTERVAL
+            && let cursor = self.partials.as_ref().map_or(cursor.clone(), |partials| cursor.earliest(&partials.cursor()))
             // A failure only retains extra outcomes until the next save.
             && readers::store_position(self.hooks.parts.users.as_ref(), &reader_of(&self.name), &cursor).await.is_ok()
         {
@@ -335,11 +397,6 @@ impl Sender {
     }
 }
 
-/// Returns whether a retry would get the same response. Proxy authentication, timeouts and rate limits are temporary.
-fn is_rejection(received: &Received) -> bool {
-    (400..500).contains(&received.status) && !matches!(received.status, 407 | 408 | 429)
-}
-
 /// The body of a JSON message.
 pub(super) fn body(kind: &str, now: u64, lines: &[String]) -> String {
     let timestamp = humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(now));
@@ -347,13 +404,19 @@ pub(super) fn body(kind: &str, now: u64, lines: &[String]) -> String {
 }
 
 /// Returns the reason that delivery failed, or `None` on success.
-pub(super) fn failure_reason(received: &Result<Received, String>) -> Option<String> {
-    match received {
-        Ok(Received { status: 200..=299, .. }) => None,
-        Ok(Received { status: status @ 300..=399, .. }) => {
-            Some(format!("receiver responded with {status}; hint: redirects are not followed, so use the final URL"))
+pub(super) fn failure_reason(hook: &Hook, received: &Result<Received, String>) -> Option<String> {
+    let received = match received {
+        Ok(received) => received,
+        Err(error) => return Some(error.clone()),
+    };
+    let hint = match received.status {
+        200..=299 => return None,
+        300..=399 => "; hint: redirects are not followed, so use the final URL",
+        _ if hook.format.is_some() && Rejected::of(received) == Some(Rejected::Url) => {
+            "; hint: restore the channel or workflow, or save a new URL"
         }
-        Ok(Received { status, .. }) => Some(format!("receiver responded with {status}")),
-        Err(error) => Some(error.clone()),
-    }
+        _ => "",
+    };
+    let cause = received.cause.as_ref().map(|cause| format!(" ({cause})")).unwrap_or_default();
+    Some(format!("receiver responded with {}{cause}{hint}", received.status))
 }

@@ -35,6 +35,12 @@ impl Channel {
         received
     }
 
+    /// Accepts the next Slack message and returns the first line of each entry.
+    async fn headings(&self) -> Vec<String> {
+        let heading = |block: &Value| block["text"]["text"].as_str().and_then(|text| text.lines().next()).expect("a text").to_owned();
+        self.accept().await["blocks"].as_array().expect("a list of blocks").iter().map(heading).collect()
+    }
+
     /// Accepts the next message and returns it.
     async fn accept(&self) -> Value {
         let mut received = self.receive().await;
@@ -72,7 +78,7 @@ async fn slack_skips_a_rejected_message_and_batches_matching_answers() {
     let (mut device, offer) = survey.offer_to(&bob).await;
     device.ack_with_data(&offer, 1, &json!({"nps": 6})).await;
     device.dismiss(&offer).await;
-    held.respond(400).await;
+    held.respond_with(400, "", b"invalid_blocks").await;
 
     let (id, title) = (&survey.id, "Would you recommend version 1?");
     let texts = [
@@ -82,8 +88,55 @@ async fn slack_skips_a_rejected_message_and_batches_matching_answers() {
     let blocks = texts.map(|text| json!({"type": "section", "text": {"type": "plain_text", "text": text, "emoji": false}}));
     assert_eq!(channel.accept().await["blocks"], json!(blocks));
     let status = until_field(&api, &path, "sent", 2).await;
-    assert_eq!((&status["rejected"], &status["last_rejection"]), (&json!(1), &json!("receiver responded with 400")));
+    assert_eq!((&status["rejected"], &status["last_rejection"]), (&json!(1), &json!("receiver responded with 400 (invalid_blocks)")));
     assert!(api.metric("engage_webhook_rejected_total").await >= 1.0);
+    assert_eq!(api.delete(&path).await.status, 204);
+}
+
+#[tokio::test]
+async fn idle_response_is_posted_once_even_after_a_restart() {
+    let (mut node, channel, path) = (dedicated(&[]), Channel::start().await, "/v1/webhooks/team");
+    let (api, survey) = (Api::admin(&node), Survey::start(node.address_of(), "survey").await);
+    let mut hook = json!({"url": channel.url, "format": "slack", "match": {"answer.nps": {"$lte": 6}}});
+    put(&api, path, &json!({"url": channel.url, "partial_after": "1s"})).await.problem(400, "bad_request");
+    assert_eq!(put(&api, path, &hook).await.ok(200)["partial_after"], "10m");
+    for (user, score) in [("erased", 1), ("promoter", 10), ("ann", 3), ("bob", 2)] {
+        survey.respond(&survey.user(user), 1, &json!({"nps": score})).await;
+    }
+    survey.respond(&survey.user("ann"), 2, &json!({"nps": 3, "why": "slow"})).await;
+    assert_eq!(channel.headings().await, ["survey · completed · ann"]);
+    until_field(&api, path, "sent", 1).await;
+    assert!(api.delete("/v1/users/erased").await.status < 300);
+
+    node.kill();
+    node.start_again_async().await;
+    let (api, survey) = (Api::admin(&node), survey.at(node.address_of()));
+    hook["partial_after"] = json!("1s");
+    put(&api, path, &hook).await.ok(200);
+    assert_eq!(channel.headings().await, ["survey · unfinished · bob"]);
+    let (mut device, offer) = survey.offer_to(&survey.user("bob")).await;
+    device.dismiss(&offer).await;
+    survey.respond(&survey.user("cy"), 1, &json!({"nps": 0})).await;
+    assert_eq!(channel.headings().await, ["survey · unfinished · cy"], "Bob's dismissal has no new answers");
+    survey.respond(&survey.user("cy"), 2, &json!({"nps": 0, "why": "no export"})).await;
+    assert_eq!(channel.headings().await, ["survey · completed · cy"]);
+}
+
+#[tokio::test]
+async fn dead_url_keeps_its_responses_for_the_next_one() {
+    let (api, dead, path) = (Api::admin(common()), Channel::start().await, format!("/v1/webhooks/{}", fresh("hook")));
+    let survey = Survey::start(common().address_of(), &fresh("survey")).await;
+    let hook = |channel: &Channel| json!({"url": channel.url, "format": "teams", "campaigns": [survey.id]});
+    put(&api, &path, &hook(&dead)).await.ok(200);
+    let ann = survey.user(&fresh("ann"));
+    survey.respond(&ann, 2, &json!({"nps": 2})).await;
+    dead.receive().await.respond_with(400, "", br#"{"error":{"code":"WorkflowTriggerIsNotEnabled"}}"#).await;
+    let status = until_field(&api, &path, "tries", 1).await;
+    assert_eq!((&status["state"], &status["rejected"]), (&json!("failing"), &json!(0)));
+    assert!(status["error"].to_string().contains("400 (WorkflowTriggerIsNotEnabled)"), "{status}");
+    let channel = Channel::start().await;
+    put(&api, &path, &hook(&channel)).await.ok(200);
+    assert!(channel.accept().await.to_string().contains(&ann.id));
     assert_eq!(api.delete(&path).await.status, 204);
 }
 
@@ -148,7 +201,8 @@ async fn editor_manages_only_chat_webhooks() {
             serde_json::from_str::<Value>(&output.stdout).expect("valid JSON")
         })
     };
-    let created = cli(r#"put team --format slack --campaign survey --match {"answer.nps":1}"#).await.unwrap();
+    let created = cli(r#"put team --format slack --campaign survey --partial-after 90s --match {"answer.nps":1}"#).await.unwrap();
+    assert_eq!(created["partial_after"], "90s");
     assert_eq!(cli("list").await.unwrap(), json!([created]));
     let (result, message) = tokio::join!(cli("test team"), channel.accept());
     assert!(result.unwrap()["delivered"] == true && message["blocks"].to_string().contains("test message"));

@@ -115,7 +115,7 @@ async fn receive(context: Context, mut rng: StdRng) {
         let (quick_ms, slow_ms) = (rng.random_range(0..50), rng.random_range(5_000..40_000));
         let context = context.clone();
         tokio::task::spawn_local(async move {
-            let status = |status| Some(Received { status, retry_after: None });
+            let status = |status| Some(Received { status, retry_after: None, cause: None });
             let received = match mode {
                 Mode::Well | Mode::Slow | Mode::Mute => {
                     record_outcomes(&context, &outgoing);
@@ -123,7 +123,7 @@ async fn receive(context: Context, mut rng: StdRng) {
                 }
                 Mode::Away => None,
                 Mode::Broken => status(500),
-                Mode::Busy => Some(Received { status: 429, retry_after: Some(Duration::from_millis(slow_ms)) }),
+                Mode::Busy => Some(Received { status: 429, retry_after: Some(Duration::from_millis(slow_ms)), cause: None }),
             };
             coverage::count(&format!("hook_{mode:?}").to_lowercase());
             sleep_ms(if mode == Mode::Slow { slow_ms } else { quick_ms }).await;

@@ -380,8 +380,12 @@ pub struct Webhook {
     campaigns: Option<Vec<String>>,
     #[schema(schema_with = enums::answers_condition_option)]
     r#match: Option<String>,
-    /// Posts readable chat messages instead of signed JSON. `outcomes` then defaults to finished responses.
+    /// Posts readable chat messages instead of signed JSON. `outcomes` then defaults to responses.
     format: Option<crate::services::webhooks::ChatFormat>,
+    /// Posts an unfinished response once it has been idle for this long, from `1s` to `7d`. Defaults to `10m`. Requires
+    /// `format`, and cannot be combined with `outcomes`.
+    #[schema(examples("10m"))]
+    partial_after: Option<String>,
     /// Maximum number of outcomes per message. Defaults to 100.
     #[schema(minimum = 1, maximum = 1000)]
     batch: Option<u16>,

@@ -5,6 +5,7 @@ import { Dialog } from "@/ui/Dialog";
 import { Select, TextField } from "@/ui/Field";
 import { Notice } from "@/ui/Notice";
 import { type AnswerFilters, matchText } from "./answerFilters";
+import { PartialAfterField, partialAfterBody, partialAfterOf } from "./PartialAfterField";
 import { refreshWebhooks, type Webhook } from "./queries";
 import { CHAT_SERVICES, createWebhook, parseMatch, putWebhook, urlHint } from "./settings";
 
@@ -22,9 +23,11 @@ export function NotificationDialog({ campaignId, filters, webhook, onClose }: No
   const [format, setFormat] = useState(webhook?.format ?? "slack");
   const [url, setUrl] = useState(webhook?.url ?? "");
   const [match, setMatch] = useState(stored);
+  const [partialAfter, setPartialAfter] = useState(partialAfterOf(webhook));
+  const postsUnfinished = !webhook?.outcomes.length;
   const save = useMutation({
     mutationFn: () => {
-      const body = { url, format, match: parseMatch(match) };
+      const body = { url, format, match: parseMatch(match), ...(postsUnfinished && partialAfterBody(partialAfter)) };
       if (!webhook) return createWebhook(name.trim(), { ...body, campaigns: [campaignId] });
       const { campaigns, batch, outcomes } = webhook;
       return putWebhook(webhook.name, { ...body, campaigns, batch, outcomes: outcomes as Schemas["Outcome"][] });
@@ -60,6 +63,7 @@ export function NotificationDialog({ campaignId, filters, webhook, onClose }: No
         onChange={setMatch}
         options={filters.has(stored) ? [...filters] : [...filters, [stored, "Custom condition"]]}
       />
+      {postsUnfinished && <PartialAfterField value={partialAfter} onChange={setPartialAfter} />}
     </Dialog>
   );
 }

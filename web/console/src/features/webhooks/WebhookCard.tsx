@@ -7,6 +7,7 @@ import { Button } from "@/ui/Button";
 import { Menu } from "@/ui/Menu";
 import { Badge, ErrorNotice, Notice } from "@/ui/Notice";
 import { Card, Facts } from "@/ui/Page";
+import { partialAfterOf } from "./PartialAfterField";
 import type { Webhook } from "./queries";
 import { CHAT_SERVICES } from "./settings";
 import { outcomeLabel } from "./WebhookDialog";
@@ -27,6 +28,7 @@ export function WebhookCard({
   const test = useMutation({
     mutationFn: () => bodyOf(api.POST("/v1/webhooks/{name}/test", { params: { path: { name } } })),
   });
+  const defaultOutcomes = format ? `Responses, including those left unfinished for ${partialAfterOf(webhook)}` : "All";
   const actions = (
     <>
       <Button disabled={test.isPending} onClick={() => test.mutate()}>
@@ -50,6 +52,9 @@ export function WebhookCard({
           The webhook stopped because the receiver returned 410. To restart it, edit and save it.
         </Notice>
       )}
+      {format && state !== "active" && (
+        <p className="muted">Responses wait, and are posted when the URL works again or you save a new one.</p>
+      )}
       <Facts
         items={{
           Status: <Badge tone={state === "active" ? "good" : "danger"}>{humanize(state)}</Badge>,
@@ -57,7 +62,7 @@ export function WebhookCard({
           "Failing since": failingSince && `${formatTimestamp(failingSince)} (${plural(webhook.tries, "attempt")})`,
           "Next retry": webhook.next_try_at && formatTimestamp(webhook.next_try_at),
           Service: format && CHAT_SERVICES[format],
-          Outcomes: webhook.outcomes.map(outcomeLabel).join(", ") || (format ? "Finished responses" : "All"),
+          Outcomes: webhook.outcomes.map(outcomeLabel).join(", ") || defaultOutcomes,
           "Only for": webhook.campaigns.length > 0 && formatList(webhook.campaigns),
           Answers: webhook.match && (matchLabel ?? <code>{JSON.stringify(webhook.match)}</code>),
           Backlog: webhook.behind === 0 ? "None" : plural(webhook.behind, "outcome"),

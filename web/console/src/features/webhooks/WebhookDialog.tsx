@@ -6,6 +6,7 @@ import { humanize } from "@/lib/format";
 import { Dialog } from "@/ui/Dialog";
 import { Checkbox, Select, TextArea, TextField } from "@/ui/Field";
 import { matchText } from "./answerFilters";
+import { PartialAfterField, partialAfterBody, partialAfterOf } from "./PartialAfterField";
 import { refreshWebhooks, type Webhook } from "./queries";
 import { SecretDialog } from "./SecretDialog";
 import { CHAT_SERVICES, type ChatFormat, createWebhook, parseMatch, putWebhook, urlHint } from "./settings";
@@ -24,6 +25,8 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
   const [outcomes, setOutcomes] = useState(webhook?.outcomes ?? []);
   const [ids, setIds] = useState(webhook?.campaigns.join("\n") ?? "");
   const [batch, setBatch] = useState(String(webhook?.batch ?? 100));
+  const [partialAfter, setPartialAfter] = useState(partialAfterOf(webhook));
+  const postsUnfinished = format !== "" && outcomes.length === 0;
   const save = useMutation({
     mutationFn: () => {
       // A stored ID can start or end with a space.
@@ -36,6 +39,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
         batch: Number(batch),
         format: format || undefined,
         match: parseMatch(match),
+        ...(postsUnfinished && partialAfterBody(partialAfter)),
       };
       return webhook ? putWebhook(webhook.name, body) : createWebhook(name.trim(), body);
     },
@@ -91,8 +95,9 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
             />
           ))}
         </div>
-        <p className="muted small">Select none to send {format ? "finished responses" : "all"}.</p>
+        <p className="muted small">Select none to send {format ? "responses" : "all"}.</p>
       </fieldset>
+      {postsUnfinished && <PartialAfterField value={partialAfter} onChange={setPartialAfter} />}
       <TextArea
         label="Campaign or engagement IDs"
         hint="One per line. Empty means all."
