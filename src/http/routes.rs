@@ -61,7 +61,7 @@ const WRITE_KEY_ROUTE: &str = "/v1/batch";
 const WRITE_KEY_PATHS: [&str; 3] = [WRITE_KEY_ROUTE, "/v1/import", "/v1/import/"];
 
 /// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
-const AUDITED_ROUTES: [(Method, &str, Action, Target); 21] = [
+const AUDITED_ROUTES: [(Method, &str, Action, Target); 22] = [
     (Method::DELETE, "/v1/users/{user}", Action::Always("user.erase"), Target::User),
     (Method::GET, "/v1/users/{user}/export", Action::Always("user.export"), Target::User),
     (Method::POST, "/v1/users/{user}/picker", Action::Always("picker.start"), Target::User),
@@ -72,6 +72,7 @@ const AUDITED_ROUTES: [(Method, &str, Action, Target); 21] = [
     (Method::POST, "/v1/campaigns/{id}/users", Action::Always("campaign.add_users"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/test", Action::Always("campaign.test"), Target::Path),
     (Method::GET, "/v1/campaigns/{id}/answers", Action::Always("campaign.export"), Target::Path),
+    (Method::GET, "/v1/campaigns/{id}/assignments", Action::Always("campaign.export"), Target::Path),
     (Method::GET, "/v1/campaigns/{id}/responses", Action::UnlessLimited("campaign.export"), Target::Path),
     (Method::POST, "/v1/outcomes/readers/{name}", Action::SetByHandler, Target::Path),
     (Method::DELETE, "/v1/outcomes/readers/{name}", Action::Always("reader.delete"), Target::Path),
@@ -255,6 +256,12 @@ pub static ROUTES: &[ApiRoute] = &[
         method: Method::GET,
         access: READERS,
         handler: || web::get().to(campaigns::experiment::get),
+    },
+    ApiRoute {
+        path: "/v1/campaigns/{id}/assignments",
+        method: Method::GET,
+        access: READERS,
+        handler: || web::get().to(campaigns::assignments::list).wrap(Compress::default()),
     },
     ApiRoute {
         path: "/v1/campaigns/{id}/answers",

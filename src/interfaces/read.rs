@@ -8,6 +8,7 @@ use tokio::sync::watch;
 
 use super::ShardStatus;
 use crate::ledger::Ledger;
+use crate::ledger::campaign::assignment_list::AssignmentPage;
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
@@ -46,6 +47,7 @@ pub enum Query {
     Responses(ShardId, ResponseQuery),
     Export { user: UserId, after: u64 },
     Targeting(ShardId, TargetingQuery),
+    Assignments { shard: ShardId, campaign: u64, after: Option<UserId> },
 }
 
 /// The result of a [`Query`].
@@ -67,6 +69,7 @@ pub enum Answer {
     Responses(ResponseReply),
     Export(Option<Box<ExportPage>>),
     Targeting(TargetingReply),
+    Assignments(Option<AssignmentPage>),
 }
 
 /// The subject of a query. It determines the shard, and the commands that the owner applies first.
@@ -104,6 +107,7 @@ impl Query {
             | Query::Campaigns(shard, _)
             | Query::Merges(shard)
             | Query::UsersWith { shard, .. }
+            | Query::Assignments { shard, .. }
             | Query::Responses(shard, _) => Scope::Shard(*shard),
             Query::Targeting(shard, query) => query.user().map_or(Scope::Shard(*shard), Scope::UserWithDevices),
         }
@@ -132,6 +136,7 @@ impl Query {
             Query::MergedInto(_) => (Version::MERGES, Ok(Answer::MergedInto(None))),
             Query::Past { .. } => (Version::PAST_QUERY, Ok(Answer::Past(PastView::default()))),
             Query::Export { .. } => (Version::RESPONSE_STORE, Ok(Answer::Export(None))),
+            Query::Assignments { .. } => (Version::WINNERS, Err(ReadError)),
             Query::Targeting(_, query) => (query.version(), Ok(Answer::Targeting(TargetingReply::Unsupported))),
         };
         if version < needed { ControlFlow::Break(fallback) } else { ControlFlow::Continue(self.clone()) }
@@ -176,6 +181,10 @@ impl Query {
                 let state = if *after == 0 { ledger.user_state(user) } else { None };
                 let (outcomes, user, after) = (ledger.outcomes().clone(), user.clone(), *after);
                 Lookup::Blocking(Box::new(move || Answer::Export(Some(Box::new(ExportPage::new(state, &outcomes, &user, after))))))
+            }
+            Query::Assignments { campaign, after, .. } => {
+                let (view, campaign, after) = (ledger.view(), *campaign, after.clone());
+                Lookup::Blocking(Box::new(move || Answer::Assignments(view.assignments(campaign, after.as_ref()))))
             }
             Query::Targeting(_, query) => Lookup::Ready(Answer::Targeting(ledger.query_targeting(query, now()))),
         })
@@ -275,6 +284,11 @@ pub trait Read: Send + Sync {
     /// after 0. Returns `None` if the shard's owner is too old to export users.
     async fn export(&self, user: &UserId, after: u64) -> Result<Option<ExportPage>, ReadError> {
         ask!(self, Query::Export { user: user.clone(), after }, Answer::Export).map(|page| page.map(|page| *page))
+    }
+
+    /// See [`crate::ledger::storage::snapshot::View::assignments`].
+    async fn assignments(&self, shard: ShardId, campaign: u64, after: Option<UserId>) -> Result<Option<AssignmentPage>, ReadError> {
+        ask!(self, Query::Assignments { shard, campaign, after }, Answer::Assignments)
     }
 
     /// See [`crate::ledger::Ledger::query_targeting`]. A query about a user must go to that user's shard.

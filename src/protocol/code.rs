@@ -21,6 +21,7 @@ pub enum Code {
     CampaignEnded,
     InUse,
     CursorExpired,
+    Archived,
     PreconditionFailed,
     TooLarge,
     UnsupportedMediaType,
@@ -76,7 +77,7 @@ impl Meaning {
 
 impl Code {
     /// All codes, in declaration order.
-    pub const ALL: [Code; 31] = [
+    pub const ALL: [Code; 32] = [
         Code::BadRequest,
         Code::UnknownField,
         Code::BadMessage,
@@ -95,6 +96,7 @@ impl Code {
         Code::CampaignEnded,
         Code::InUse,
         Code::CursorExpired,
+        Code::Archived,
         Code::PreconditionFailed,
         Code::TooLarge,
         Code::UnsupportedMediaType,
@@ -132,6 +134,7 @@ impl Code {
             Code::CampaignEnded => meaning("campaign_ended", "The campaign has ended", 409),
             Code::InUse => meaning("in_use", "Another campaign depends on this one", 409),
             Code::CursorExpired => meaning("cursor_expired", "Outcomes after this cursor are no longer retained", 410),
+            Code::Archived => meaning("archived", "The campaign was archived or deleted", 410),
             Code::PreconditionFailed => meaning("precondition_failed", "The resource is not in the expected state", 412),
             Code::TooLarge => meaning("too_large", "The request is too large", 413).closes(4413),
             Code::UnsupportedMediaType => meaning("unsupported_media_type", "The body is not JSON", 415),

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::cluster::format;
 use crate::interfaces::calls::CallError;
 use crate::interfaces::read::{Answer, Query};
+use crate::ledger::campaign::assignment_list::AssignmentPage;
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::{Engagement, Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
@@ -71,6 +72,7 @@ pub(crate) enum OwnerRequest {
     Export { user: UserId, after: u64 },
     Targeting(ShardId, TargetingQuery),
     Commands(Vec<Command>),
+    Assignments { shard: ShardId, campaign: u64, after: Option<UserId> },
 }
 
 /// The response to a [`OwnerRequest`].
@@ -96,6 +98,7 @@ pub(crate) enum OwnerResponse {
     Targeting(TargetingReply),
     /// One result for each command, without its effects.
     Results(Vec<Result<Applied, CallError>>),
+    Assignments(Option<AssignmentPage>),
 }
 
 /// Converts between the variants that an enum of reads shares with a message. The message keeps its own order, which
@@ -139,6 +142,7 @@ convert_reads! {
     Responses(shard, query),
     Export { user, after },
     Targeting(shard, query),
+    Assignments { shard, campaign, after },
 }
 
 convert_reads! {
@@ -158,6 +162,7 @@ convert_reads! {
     Responses(reply),
     Export(page),
     Targeting(reply),
+    Assignments(page),
 }
 
 /// Lowers the limit of a query from another node, so that its answer fits in a response.

@@ -96,6 +96,7 @@ pub struct ExportedAssignment {
     pub variant: Option<String>,
     pub assigned_at: u64,
     pub converted: bool,
+    pub converted_at: Option<u64>,
 }
 
 /// The user's result in a campaign, which is kept for follow-ups.
@@ -220,10 +221,12 @@ impl<'a> UserExport<'a> {
             attributes,
             triggers,
             campaigns,
+            conversions,
         } = state;
         let assignment = |export: &CampaignExport| {
             let (campaign, variant) = (export.id.to_string(), export.variant.as_ref().map(ToString::to_string));
-            Some(ExportedAssignment { campaign, variant, assigned_at: export.assigned_at?.0, converted: export.is_converted })
+            let converted_at = conversions.iter().find(|(id, _)| *id == export.id).map(|(_, at)| at.0);
+            Some(ExportedAssignment { campaign, variant, assigned_at: export.assigned_at?.0, converted: export.is_converted, converted_at })
         };
         let result = |export: &CampaignExport| {
             let answers = export.answers.iter().map(|(question, answer)| (question.clone(), answer.to_json())).collect();

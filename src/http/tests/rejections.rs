@@ -115,6 +115,7 @@ async fn role_permissions_match_documentation() {
     ];
     let results = [
         "GET /v1/campaigns/{id}/experiment",
+        "GET /v1/campaigns/{id}/assignments",
         "GET /v1/campaigns/{id}/answers",
         "GET /v1/campaigns/{id}/responses",
         "GET /v1/campaigns/{id}/summary",

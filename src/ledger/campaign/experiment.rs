@@ -13,6 +13,7 @@ use super::{Campaign, CampaignEnd};
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{EngagementId, EventName, UserId, VariantId};
 use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::version::Version;
 use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::targeting::condition::Condition;
 use crate::ledger::targeting::trigger::Trigger;
@@ -22,6 +23,8 @@ pub const VARIANTS_MAX: usize = 8;
 /// The longest `within` of a goal, which limits the number of maturity buckets.
 pub const WITHIN_MAX: Millis = Millis(365 * DAY_MS);
 const DAY_MS: u64 = 86_400_000;
+/// How long a goal takes late events after its campaign's last user has matured.
+const LATE_EVENTS: Millis = Millis(30 * DAY_MS);
 /// A goal's `within` is split into this many buckets, or into days if those are shorter.
 const BUCKETS_MIN: u64 = 16;
 
@@ -66,6 +69,13 @@ impl Arm {
     pub fn index(self) -> usize {
         usize::from(self.0.get() - 1)
     }
+}
+
+/// The variant that the publisher chose to end an experiment with.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Winner {
+    pub variant: VariantId,
+    pub at: LedgerTime,
 }
 
 /// The event that counts as a conversion.
@@ -145,6 +155,16 @@ impl Campaign {
         self.spec().options.variants.get(arm?.index())
     }
 
+    /// Returns the arm of a variant that is not the control.
+    pub(crate) fn deliverable_arm(&self, id: &VariantId) -> Option<Arm> {
+        self.spec().options.variants.iter().position(|variant| variant.id == *id && !variant.is_control).map(Arm::at)
+    }
+
+    /// Returns when the results became final, because a winner was set or the campaign was archived.
+    fn frozen_at(&self) -> Option<LedgerTime> {
+        self.winner.as_ref().map(|winner| winner.at).or(self.archived_at())
+    }
+
     /// Returns whether users of this arm get a delivery. `None` is the only arm of a campaign without variants.
     pub(super) fn delivers_to(&self, arm: Option<Arm>) -> bool {
         self.variant(arm).map_or(arm.is_none() && self.spec().options.variants.is_empty(), |variant| !variant.is_control)
@@ -162,9 +182,14 @@ impl Campaign {
         index.map(Arm::at)
     }
 
-    /// Returns the goal from the launch until `within` after the campaign's end.
-    pub(crate) fn active_goal(&self, at: LedgerTime) -> Option<&Goal> {
-        let goal = self.spec().options.goal.as_ref().filter(|_| !self.spec().options.is_draft)?;
+    /// Returns the goal while it takes events, which includes those that arrive late.
+    pub(crate) fn active_goal(&self, at: LedgerTime, version: Version) -> Option<&Goal> {
+        self.open_goal(if version.takes_late_goal_events() { at.before(LATE_EVENTS) } else { at })
+    }
+
+    /// Returns the goal from the launch until `within` after the campaign's end, unless the results are final.
+    pub(super) fn open_goal(&self, at: LedgerTime) -> Option<&Goal> {
+        let goal = self.spec().options.goal.as_ref().filter(|_| !self.spec().options.is_draft && self.winner.is_none())?;
         let ended_at = match self.ended {
             Some(CampaignEnd::Deleted(_) | CampaignEnd::Archived { .. }) => return None,
             Some(CampaignEnd::Reached(ended_at) | CampaignEnd::Stopped(ended_at)) => Some(ended_at),
@@ -179,11 +204,13 @@ impl Campaigns {
         arm.and_then(|_| self.get(campaign)?.variant(arm)).map(|variant| variant.id.clone())
     }
 
-    /// Adds an assignment to the counters if `sign` is 1, or subtracts it if `sign` is -1. The counters of an archived
-    /// campaign are final.
+    /// Adds an assignment to the counters if `sign` is 1, or subtracts it if `sign` is -1.
     pub(super) fn count_assignment(&mut self, number: u64, assignment: Assignment, sign: i64, at: LedgerTime) {
-        let Some(campaign) = self.by_number(number).filter(|campaign| campaign.archived_at().is_none()) else { return };
+        let Some(campaign) = self.by_number(number).filter(|campaign| campaign.frozen_at().is_none()) else { return };
         let matures_at = campaign.spec().options.goal.as_ref().map(|goal| goal.matures_at(assignment.at));
+        if assignment.crossed.is_some() {
+            *self.crossed.entry(number).or_default() += sign;
+        }
         let Counters { all, recent } = Arc::make_mut(self.experiments.entry(number).or_default());
         while let Some(matured) = recent.first_entry().filter(|bucket| *bucket.key() <= at) {
             matured.remove();
@@ -192,7 +219,7 @@ impl Campaigns {
         for tally in bucket.into_iter().chain([all]).filter_map(|arms| arms.get_mut(assignment.arm.map_or(0, Arm::index))) {
             tally.assigned += sign;
             tally.shown += sign * i64::from(assignment.is_shown);
-            tally.converted += sign * i64::from(assignment.is_converted);
+            tally.converted += sign * i64::from(assignment.is_converted());
         }
     }
 
@@ -200,7 +227,7 @@ impl Campaigns {
     pub fn arm_counts(&self, number: u64, at: LedgerTime) -> Vec<ArmCounts> {
         let arm_count = self.by_number(number).map_or(0, |campaign| campaign.spec().options.variants.len().max(1));
         // Users who can no longer convert must not mature.
-        let at = self.by_number(number).and_then(|campaign| campaign.archived_at()).unwrap_or(at);
+        let at = self.by_number(number).and_then(|campaign| campaign.frozen_at()).unwrap_or(at);
         let counters = self.experiments.get(&number).cloned().unwrap_or_default();
         let counts = |(index, &Tally { assigned, shown, converted }): (usize, &Tally)| {
             let recent = || counters.recent.range(at.plus(Millis(1))..).map(|(_, arms)| arms[index]);

@@ -139,10 +139,12 @@ impl User {
         self.settled.of(campaign.id()).for_each(|record| own.add_result(CampaignResult::of(&record, campaign)));
         let open = self.replay.of(campaign.id()).map(|delivery| delivery.state).find(|state| *state > State::Queued);
         let result = own.result.filter(|result| result.has_user_input() || open.is_none());
+        let winner = self.arm_after_winner(campaign).filter(|_| result.is_some() || open.is_some());
+        let arm = winner.or(own.assignment.and_then(|assignment| assignment.delivered_arm()));
         let fields = [
             ("state", json!(result.as_ref().map(|result| result.state).or(open))),
             ("at", json!(result.as_ref().and_then(|result| timestamp(result.at)))),
-            ("variant", json!(own.assignment.and_then(|assignment| campaign.variant(assignment.arm)).map(|variant| &variant.id))),
+            ("variant", json!(campaign.variant(arm).map(|variant| &variant.id))),
         ];
         let answers = result.into_iter().flat_map(|result| result.answers);
         let (names, values): (Vec<String>, Vec<Value>) = answers.map(|(id, value)| (format!("{ANSWER_PREFIX}{id}"), value)).unzip();

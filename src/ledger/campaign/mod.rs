@@ -16,8 +16,10 @@ pub(super) mod cleanup;
 pub(super) mod collection;
 pub(super) mod deliveries;
 mod eligibility;
+mod encoding;
 pub mod experiment;
 mod assignment;
+pub mod assignment_list;
 pub mod follow_up;
 pub(super) mod participation;
 pub mod options;
@@ -32,12 +34,13 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use self::experiment::Variant;
+use self::encoding::EncodedCampaign;
+use self::experiment::{Variant, Winner};
 use self::options::{CampaignOptions, EncodedSpec};
 use self::registry::Moment;
 use self::revisions::Edit;
 use super::model::engagement::{Engagement, Payload, SettleOn};
-use super::model::ids::EngagementId;
+use super::model::ids::{EngagementId, VariantId};
 use super::model::time::LedgerTime;
 use super::model::version::Version;
 use super::targeting::condition::Condition;
@@ -137,9 +140,9 @@ impl Reached {
 /// A delivery stores `number` in [`Engagement::campaign`] and `content_revision` in [`Engagement::revision`]. The
 /// `revision` of an offer or a response is therefore the campaign's `content_revision`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "EncodedCampaign", into = "EncodedCampaign")]
 pub struct Campaign {
     /// The publisher's settings.
-    #[serde(rename = "wanted")]
     pub spec: CampaignSpec,
     /// The internal identity, unique within the cluster and never reused.
     pub number: u64,
@@ -154,6 +157,7 @@ pub struct Campaign {
     pub is_paused: bool,
     pub ended: Option<CampaignEnd>,
     pub created_at: LedgerTime,
+    pub winner: Option<Winner>,
 }
 
 /// Why and when a campaign ended early.
@@ -254,6 +258,7 @@ impl Campaign {
     #[must_use]
     pub fn version(&self) -> Version {
         self.spec().version().max(match self.ended {
+            _ if self.winner.is_some() => Version::WINNERS,
             None | Some(CampaignEnd::Deleted(_) | CampaignEnd::Reached(_)) => Version::RELEASED,
             Some(CampaignEnd::Stopped(_)) => Version::RESPONSE_STORE,
             Some(CampaignEnd::Archived { .. }) => Version::ARCHIVES,
@@ -320,6 +325,8 @@ pub enum Change {
         /// If set, the change is ignored unless the campaign still has this number and edition.
         if_unchanged: Option<(u64, u64)>,
     },
+    /// Freezes the experiment's results, and gives this variant to every user who has not seen the campaign.
+    Winner(VariantId),
 }
 
 /// The result of a [`Change`].
@@ -351,6 +358,8 @@ pub enum CampaignReply {
     TooManyLayouts,
     /// The campaign cannot be archived, because the audience of an unfinished campaign names it.
     InUse,
+    /// The winner is not a variant with a payload of a launched campaign.
+    InvalidWinner,
 }
 
 /// A field that cannot change after the campaign's first offer or assignment.
@@ -364,6 +373,7 @@ pub enum Fixed {
     /// The IDs, order, weights and control flags of the variants.
     Variants,
     Goal,
+    Winner,
 }
 
 impl Fixed {
@@ -411,10 +421,11 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
                 is_paused: false,
                 ended: None,
                 created_at: at,
+                winner: None,
             }));
         }
         (None, Change::TakeBack) => return before.map_or(CampaignReply::Unknown, |deleted| CampaignReply::Same(Arc::clone(deleted))),
-        (None, Change::Pause(_) | Change::Reached { .. } | Change::End | Change::Archive { .. }) => {
+        (None, Change::Pause(_) | Change::Reached { .. } | Change::End | Change::Archive { .. } | Change::Winner(_)) => {
             return if before.is_some() { CampaignReply::Ended } else { CampaignReply::Unknown };
         }
     };
@@ -431,7 +442,7 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
         Change::Put(_) | Change::Replace(_) if before.is_withdrawn() => return CampaignReply::Ended,
         Change::Put(spec) | Change::Replace(spec) if before.spec().options.is_draft && is_late(&spec) => return CampaignReply::Late,
         Change::Put(spec) | Change::Replace(spec) => {
-            if let Some(fixed) = Fixed::of(before.spec(), &spec).filter(|_| keeps_fixed) {
+            if let Some(fixed) = Fixed::of(before.spec(), &spec).filter(|_| keeps_fixed || before.winner.is_some()) {
                 return CampaignReply::Fixed(fixed);
             }
             let revision = before.revision + 1;
@@ -465,6 +476,13 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
             let ended_at = before.ended_at(at).unwrap_or(at);
             Campaign { ended: Some(CampaignEnd::Archived { ended_at, has_reached_quota: before.has_reached_quota(), at }), ..next }
         }
+        Change::Winner(variant) => match &before.winner {
+            Some(winner) if winner.variant == variant => return CampaignReply::Same(Arc::clone(before)),
+            Some(_) => return CampaignReply::Fixed(Fixed::Winner),
+            None if before.is_withdrawn() => return CampaignReply::Ended,
+            None if before.spec().options.is_draft || before.deliverable_arm(&variant).is_none() => return CampaignReply::InvalidWinner,
+            None => Campaign { winner: Some(Winner { variant, at }), ..next },
+        },
         Change::TakeBack => Campaign { ended: Some(CampaignEnd::Deleted(at)), ..next },
         Change::Reached { number, revision } => {
             if (number, revision) != (before.number, before.revision) || before.ended.is_some() {

@@ -17,7 +17,8 @@ pub(crate) struct Participation {
     pub result: Option<CampaignResult>,
 }
 
-/// All participations of a user. An assignment packs into about 13 bytes, and the outer box keeps `User` small.
+/// All participations of a user. An assignment packs into about 13 bytes, or 22 with a conversion, and the outer box
+/// keeps `User` small.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Participations(Option<Box<Packed>>);
 

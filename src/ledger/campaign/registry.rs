@@ -34,8 +34,10 @@ const SWEEP_INTERVAL: Millis = Millis(60);
 const CLOCK_SKEW_MAX: Millis = Millis(3_600_000);
 /// Maximum number of stored campaigns, including ended and deleted ones.
 pub const KNOWN_MAX: usize = 1_024;
-/// Maximum size of the conditions and names in use, so that the list of triggers fits into one message.
+/// Maximum sum of `CampaignSpec::targeting_bytes` over the unfinished campaigns.
 pub const TARGETING_MAX_BYTES: usize = 1024 * 1024;
+/// The limit with the goals that still take events after their campaign's end, so that all triggers fit into one message.
+const TRIGGERS_MAX_BYTES: usize = 3 * 1024 * 1024;
 /// Maximum number of campaigns that a shard remembers as not received yet.
 const SKIPPED_MAX: usize = 256;
 /// A longer payload `kind` is left out of listings.
@@ -49,6 +51,8 @@ pub(crate) struct Campaigns {
     pub collection: Collection,
     /// The counters of experiments, by campaign number.
     pub experiments: BTreeMap<u64, Arc<Counters>>,
+    /// The number of merged users who had two variants, by campaign number. Like the counters, it can be negative.
+    pub crossed: BTreeMap<u64, i64>,
     /// The numbers of the campaigns that have not reached this shard although a later one has.
     pub skipped: BTreeSet<u64>,
     /// Derived: the campaigns that can still reach a user or count an event, in the order of their IDs. Each user's
@@ -191,18 +195,20 @@ impl Campaigns {
 
     /// Returns whether the conditions in use would be too large with this version of a campaign.
     fn exceeds_targeting_limit(&self, campaign: &Arc<Campaign>, Moment { at, version, .. }: Moment) -> bool {
-        let is_exempt = |campaign: &Campaign| version.exempts_ended_campaigns() && campaign.state(at) == CampaignState::Ended;
-        let bytes = |campaign: &Arc<Campaign>| match is_exempt(campaign) {
-            // A goal still takes events after the end.
-            true => campaign.active_goal(at).and_then(|goal| goal.condition.as_ref()).map_or(0, |condition| condition.text().len()),
-            false => campaign.spec().targeting_bytes(),
+        let is_exempt = |any: &Campaign| version.exempts_ended_campaigns() && any.state(at) == CampaignState::Ended;
+        let unfinished_bytes = |any: &Campaign| if is_exempt(any) { 0 } else { any.spec().targeting_bytes() };
+        let goal_bytes = |any: &Campaign| {
+            let goal = any.active_goal(at, version).filter(|_| is_exempt(any));
+            goal.and_then(|goal| goal.condition.as_ref()).map_or(0, |condition| condition.text().len())
         };
-        let others = self.iter().filter(|other| other.id() != campaign.id());
+        let all = || self.iter().filter(|other| other.id() != campaign.id()).chain([campaign]);
+        let bytes: usize = all().map(|any| unfinished_bytes(any)).sum();
+        let trigger_bytes = bytes + all().map(|any| goal_bytes(any)).sum::<usize>();
         // An edit after the end can still enlarge the goal. Ending a campaign is never rejected.
-        let has_grown = !campaign.is_withdrawn() && self.iter().any(|own| own.id() == campaign.id() && bytes(own) < bytes(campaign));
-        (!is_exempt(campaign) || has_grown)
-            && bytes(campaign) > 0
-            && others.chain([campaign]).map(bytes).sum::<usize>() > TARGETING_MAX_BYTES
+        let has_larger_goal = self.get(campaign.id()).is_some_and(|own| unfinished_bytes(own) + goal_bytes(own) < goal_bytes(campaign));
+        let is_counted = unfinished_bytes(campaign) > 0;
+        is_counted && bytes > TARGETING_MAX_BYTES
+            || (is_counted || has_larger_goal && !campaign.is_withdrawn()) && trigger_bytes > TRIGGERS_MAX_BYTES
     }
 
     fn running_count(&self, at: LedgerTime) -> usize {
@@ -282,6 +288,7 @@ impl Campaigns {
             self.collection.forget(removed.snapshot.campaign.number);
             self.has_withdrawn |= !removed.snapshot.campaign.is_deleted();
             self.experiments.remove(&removed.snapshot.campaign.number);
+            self.crossed.remove(&removed.snapshot.campaign.number);
             Arc::make_mut(&mut self.ids).remove(&removed.snapshot.campaign.number);
             self.removed.push(removed.snapshot.campaign.number);
             self.recompute_derived();

@@ -181,9 +181,9 @@ impl<'a> Subject<'a> {
 impl Campaigns {
     /// Returns the triggers of the campaigns that are running, or can start or resume without an edit, and the
     /// goals for which users can still convert.
-    pub fn triggers(&self, at: LedgerTime) -> impl Iterator<Item = Cow<'_, Trigger>> {
+    pub fn triggers(&self, at: LedgerTime, version: Version) -> impl Iterator<Item = Cow<'_, Trigger>> {
         let is_live = move |campaign: &&Arc<Campaign>| !matches!(campaign.state(at), CampaignState::Draft | CampaignState::Ended);
-        let goals = self.active().filter_map(move |campaign| campaign.active_goal(at)).map(Goal::to_trigger).map(Cow::Owned);
+        let goals = self.active().filter_map(move |campaign| campaign.active_goal(at, version)).map(Goal::to_trigger).map(Cow::Owned);
         self.active().filter(is_live).filter_map(|campaign| campaign.trigger()).map(Cow::Borrowed).chain(goals)
     }
 

@@ -112,6 +112,9 @@ impl Part {
             }
             Moved::Delivery(delivery) if !delivery.fits_16_fields() => Version::OFFLINE_ANSWERS,
             Moved::Settled(record) if record.data.is_some() => Version::OFFLINE_ANSWERS,
+            Moved::Participation { participation, .. } if participation.assignment.is_some_and(|own| !own.fits_version_8()) => {
+                Version::WINNERS
+            }
             Moved::Participation { .. } | Moved::Settled(Settled { arm: Some(_), .. }) => Version::EXPERIMENTS,
             Moved::Targeting(targeting) => targeting.version(),
             Moved::Delivery(delivery) if delivery.was_snoozed || delivery.advanced_by != 0 => Version::EXTENDED_MERGE_PARTS,

@@ -235,6 +235,7 @@ impl Command {
             Command::ChangeCampaign { change: Change::Put(spec), .. } => spec.version(),
             Command::ChangeCampaign { change: Change::Edit(edit), .. } => edit.spec.version().max(Version::REVISIONS),
             Command::ChangeCampaign { change: Change::Archive { .. }, .. } => Version::ARCHIVES,
+            Command::ChangeCampaign { change: Change::Winner(_), .. } => Version::WINNERS,
             Command::CopyCampaign(campaign) => campaign.version(),
             Command::Reader { .. }
             | Command::Note { .. }

@@ -33,7 +33,7 @@ impl Version {
     pub const SEVENTH: Version = Version(7);
     /// Rule version 8: late answers, device conditions, revisions, and conditions that compare by meaning.
     pub const EIGHTH: Version = Version(8);
-    /// Rule version 9: archives, short forms of booleans and dates in conditions, and layouts that never block an edit.
+    /// Rule version 9: archives, winners, merges that keep results true, and short forms in conditions.
     pub const NINTH: Version = Version(9);
     /// The newest rule version that this build supports.
     pub const NEWEST: Version = Version::NINTH;
@@ -568,6 +568,19 @@ impl Version {
     /// Ended campaigns do not count against the limits on conditions and lists.
     pub(crate) fn exempts_ended_campaigns(self) -> bool {
         self >= Version::ARCHIVES
+    }
+
+    /// The first version that decodes winners, conversion times and crossed users, and that lists assignments.
+    pub(crate) const WINNERS: Version = Version::NINTH;
+
+    /// A merged user counts under the earlier assignment, and a conversion keeps its time.
+    pub(crate) fn counts_first_assignment(self) -> bool {
+        self >= Version::WINNERS
+    }
+
+    /// A goal takes events that arrive late, for some time after its last user has matured.
+    pub(crate) fn takes_late_goal_events(self) -> bool {
+        self >= Version::NINTH
     }
 }
 

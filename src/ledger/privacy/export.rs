@@ -44,8 +44,18 @@ pub struct UserState {
     pub triggers: Vec<(EngagementId, u32)>,
     #[serde(default)]
     pub campaigns: Vec<CampaignExport>,
+    /// The time of each conversion that has one, by campaign.
+    #[serde(default)]
+    pub conversions: Vec<(EngagementId, LedgerTime)>,
 }
-impl_extensible!(UserState, released: 0, first: u64, as_released: |_| false, until 11: |state| state.campaigns.is_empty());
+impl_extensible!(
+    UserState,
+    released: 0,
+    first: u64,
+    as_released: |_| false,
+    until 11: |state| state.campaigns.is_empty(),
+    until 12: |state| state.conversions.is_empty()
+);
 
 /// A user's assignment and remembered result in one campaign.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,7 +77,7 @@ impl CampaignExport {
             id: id.clone(),
             variant: assignment.and_then(|assignment| campaigns.variant_id(id, assignment.arm)),
             assigned_at: assignment.map(|assignment| assignment.at),
-            is_converted: assignment.is_some_and(|assignment| assignment.is_converted),
+            is_converted: assignment.is_some_and(|assignment| assignment.is_converted()),
             state: result.as_ref().map(|result| result.state),
             settled_at: result.as_ref().map(|result| result.at),
             answers: result.map(|result| result.answers).unwrap_or_default(),
@@ -119,6 +129,11 @@ impl User {
             devices: self.view().devices,
             deliveries: self.all_delivery_views(campaigns, at),
             campaigns: self.participations.iter().filter_map(|own| CampaignExport::of(own, campaigns)).collect(),
+            conversions: self
+                .participations
+                .iter()
+                .filter_map(|own| Some((campaigns.by_number(own.campaign_number)?.id().clone(), own.assignment?.conversion?.at?)))
+                .collect(),
             payloads: contents.filter(|content| content.campaign().is_none()).map(|content| (content.id(), content.payload())).collect(),
             attributes: self.targeting().map(|targeting| targeting.attributes.clone()).unwrap_or_default(),
             triggers: self

@@ -5,7 +5,7 @@
 //! state is not written.
 
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use super::content::RecentContents;
@@ -52,7 +52,7 @@ pub struct View {
     pub(crate) users: Store,
     outcomes: OutcomeLog,
     notes: Notes,
-    campaigns: Campaigns,
+    pub(crate) campaigns: Campaigns,
     history: History,
     cleanup: Option<Cleanup>,
     erased_sign_outs: ErasedSignOuts,
@@ -139,6 +139,7 @@ impl View {
                 layouts_count: self.history.layouts.len() as u64,
                 experiment_count: self.campaigns.experiments.len() as u64,
                 skipped_campaigns: self.campaigns.skipped.clone(),
+                crossed: self.campaigns.crossed.clone(),
             }));
         }
         let head = std::iter::once(head);
@@ -192,6 +193,8 @@ struct HeadExtension {
     experiment_count: u64,
     #[serde(default)]
     skipped_campaigns: BTreeSet<u64>,
+    #[serde(default)]
+    crossed: BTreeMap<u64, i64>,
 }
 impl_extensible!(
     HeadExtension,
@@ -199,9 +202,15 @@ impl_extensible!(
     first: u64,
     as_released: |_| false,
     until 4: |head| head.history_since == LedgerTime(0) && head.cleanup.is_none()
-        && [head.revision_count, head.layouts_count, head.experiment_count] == [0; 3] && head.skipped_campaigns.is_empty(),
-    until 9: |head| head.skipped_campaigns.is_empty()
+        && [head.revision_count, head.layouts_count, head.experiment_count] == [0; 3] && head.fits_9_fields(),
+    until 9: HeadExtension::fits_9_fields
 );
+
+impl HeadExtension {
+    fn fits_9_fields(&self) -> bool {
+        self.skipped_campaigns.is_empty() && self.crossed.is_empty()
+    }
+}
 
 /// Encodes a user with its ID, in the format of the given rule version.
 fn user_entry(known: &KnownUser<'_>, version: Version) -> Vec<u8> {
@@ -474,6 +483,7 @@ impl Restore {
                 layouts_count: self.layouts_left,
                 experiment_count: self.experiments_left,
                 skipped_campaigns: self.ledger.campaigns.skipped,
+                crossed: self.ledger.campaigns.crossed,
             } = extension;
         }
         self.has_head = true;

@@ -48,6 +48,8 @@ pub enum TargetingQuery {
     },
     /// The edition and totals of each campaign.
     Copies(CatalogScope),
+    /// The number of merged users who had two variants of the campaign with this number.
+    Crossed(u64),
 }
 
 /// The result of a [`TargetingQuery`].
@@ -85,6 +87,7 @@ pub enum TargetingReply {
     },
     Definitions(DefinitionPage),
     Copies(Vec<CampaignCopy>),
+    Crossed(i64),
 }
 
 impl TargetingQuery {
@@ -99,6 +102,7 @@ impl TargetingQuery {
             | TargetingQuery::Experiment(_)
             | TargetingQuery::Definitions { .. }
             | TargetingQuery::Copies(_)
+            | TargetingQuery::Crossed(_)
             | TargetingQuery::History(_)
             | TargetingQuery::Sample(_) => None,
         }
@@ -114,6 +118,7 @@ impl TargetingQuery {
             TargetingQuery::Picker(_) => Version::PICKER,
             TargetingQuery::Experiment(_) => Version::EXPERIMENTS,
             TargetingQuery::Definitions { .. } | TargetingQuery::Copies(_) => Version::ARCHIVES,
+            TargetingQuery::Crossed(_) => Version::WINNERS,
             _ => Version::TARGETING,
         }
     }
@@ -130,8 +135,8 @@ impl Ledger {
                 let fold = |digest: u64, trigger: Cow<'_, Trigger>| {
                     xxh3_64_with_seed(&trigger.fingerprint().to_le_bytes(), digest ^ comparison as u64)
                 };
-                let triggers = || self.campaigns.triggers(at).map(Cow::into_owned).collect();
-                match (self.campaigns.triggers(at).fold(0, fold), comparison) {
+                let triggers = || self.campaigns.triggers(at, self.settings.version).map(Cow::into_owned).collect();
+                match (self.campaigns.triggers(at, self.settings.version).fold(0, fold), comparison) {
                     (digest, _) if digest == *known => TargetingReply::SameTriggers,
                     (digest, Comparison::BySpelling) => TargetingReply::Triggers { digest, triggers: triggers() },
                     (digest, Comparison::ByMeaning) => TargetingReply::TriggersByMeaning { digest, triggers: triggers() },
@@ -147,6 +152,7 @@ impl Ledger {
             TargetingQuery::Experiment(number) => TargetingReply::Experiment(self.campaigns.arm_counts(*number, at)),
             TargetingQuery::Definitions { scope, after } => TargetingReply::Definitions(self.campaign_definitions(*scope, after.as_ref())),
             TargetingQuery::Copies(scope) => TargetingReply::Copies(self.campaign_copies(*scope)),
+            TargetingQuery::Crossed(number) => TargetingReply::Crossed(self.campaigns.crossed.get(number).copied().unwrap_or(0)),
             TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
             TargetingQuery::History(query) => TargetingReply::History(self.query_history(query, at)),
             TargetingQuery::Sample(query) => TargetingReply::Sample(self.population(at).sample(query)),

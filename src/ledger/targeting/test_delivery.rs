@@ -29,7 +29,7 @@ impl User {
     pub(crate) fn start_test(&mut self, context: &mut Context<'_>, id: &EngagementId, variant: Option<&VariantId>) -> TestReply {
         let Some(campaign) = context.campaigns.get(id).filter(|campaign| !campaign.is_deleted()) else { return TestReply::Unknown };
         let Engagement { ref payload, steps, settle_on, targets, priority, .. } = campaign.spec().engagement;
-        let arm = campaign.spec().options.variants.iter().position(|own| Some(&own.id) == variant && !own.is_control).map(Arm::at);
+        let arm = variant.and_then(|variant| campaign.deliverable_arm(variant));
         if variant.is_some() && arm.is_none() {
             return TestReply::Unknown;
         }

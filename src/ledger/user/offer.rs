@@ -64,6 +64,7 @@ impl User {
     }
 
     fn offer(&mut self, context: &mut Context<'_>, index: usize, candidate: &Candidate) {
+        self.switch_to_winner(context, index);
         let values = self.personal_values(context.campaigns, self.replay.get(index));
         let delivery = self.replay.get_mut(index);
         if delivery.state == State::Queued {

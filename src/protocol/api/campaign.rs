@@ -13,7 +13,7 @@ use super::{experiment, targeting};
 use crate::ledger::campaign::options::CampaignOptions;
 use crate::ledger::campaign::{Audience, CampaignSpec, Change, Reached};
 use crate::ledger::model::engagement::Scope;
-use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::model::ids::{EngagementId, UserId, VariantId};
 use crate::ledger::model::time::LedgerTime;
 use crate::protocol::kinds::Fault;
 
@@ -238,7 +238,7 @@ fn quotas(quotas: &RawValue) -> Result<Vec<(Reached, u64)>, BodyError> {
 /// # Errors
 /// [`BodyError`], which names the field.
 pub fn patch(body: &[u8]) -> Result<Change, BodyError> {
-    let fields = Fields::read(body, &["paused", "ended", "archived"])?;
+    let fields = Fields::read(body, &["paused", "ended", "archived", "winner"])?;
     match fields.given().collect::<Vec<_>>()[..] {
         [] => Err(BodyError::bad("paused", "is required; hint: to end or archive the campaign, send `ended` or `archived` instead")),
         ["paused"] => Ok(Change::Pause(fields.flag("paused")?)),
@@ -248,6 +248,11 @@ pub fn patch(body: &[u8]) -> Result<Change, BodyError> {
         }
         ["archived"] if fields.flag("archived")? => Ok(Change::Archive { if_unchanged: None }),
         ["archived"] => Err(BodyError::bad("archived", "must be true, because archiving is permanent")),
+        ["winner"] => {
+            let id = fields.raw("winner").and_then(text_of).and_then(|text| VariantId::parse(&text).ok());
+            id.map(Change::Winner).ok_or_else(|| BodyError::bad("winner", "must be the ID of a variant"))
+        }
+        ref given if given.contains(&"winner") => Err(BodyError::bad("winner", "cannot be combined with another change")),
         ref given if given.contains(&"archived") => Err(BodyError::bad("archived", "cannot be combined with `paused` or `ended`")),
         _ => Err(BodyError::bad("ended", "cannot be combined with `paused`; hint: send only one of them")),
     }

@@ -8,6 +8,7 @@
 
 mod answers;
 mod catalog;
+mod experiments;
 mod feed_answers;
 mod follow_ups;
 mod history;
@@ -36,7 +37,6 @@ use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::Owners;
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::Command;
-use crate::ledger::campaign::experiment::ArmCounts;
 use crate::ledger::campaign::registry::{CampaignFilter, CampaignView, KNOWN_MAX, TARGETING_MAX_BYTES};
 use crate::ledger::campaign::revisions::Edit;
 use crate::ledger::campaign::totals::Totals;
@@ -45,7 +45,6 @@ use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::{ListReply, Reply};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::responses::layouts::{LAYOUT_CHANGES_MAX, LAYOUTS_MAX};
-use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::telemetry::names;
 use crate::util::clock;
 
@@ -92,6 +91,8 @@ pub enum CampaignError {
     TooManyLayouts,
     #[error("the audience of an unfinished campaign tests this campaign's history, which archiving removes")]
     InUse,
+    #[error("`winner` must be the ID of a variant of a launched campaign, and not the control; hint: if the control won, end the campaign")]
+    InvalidWinner,
     #[error(transparent)]
     Call(#[from] CallError),
     #[error(transparent)]
@@ -108,6 +109,7 @@ pub fn field_of(fixed: Fixed) -> &'static str {
         Fixed::Draft => "draft",
         Fixed::Variants => "variants",
         Fixed::Goal => "goal",
+        Fixed::Winner => "winner",
     }
 }
 
@@ -115,6 +117,7 @@ fn restriction_of(fixed: Fixed) -> &'static str {
     match fixed {
         Fixed::Variants => "cannot change in IDs, order, weights or control after the campaign's first assignment or offer",
         Fixed::Goal => "cannot change after the campaign's first assignment",
+        Fixed::Winner => "cannot change once it is set",
         _ => "cannot change after the campaign's first offer or assignment",
     }
 }
@@ -225,6 +228,7 @@ impl Campaigns {
             CampaignReply::PreconditionFailed => CampaignError::PreconditionFailed,
             CampaignReply::TooManyLayouts => CampaignError::TooManyLayouts,
             CampaignReply::InUse => CampaignError::InUse,
+            CampaignReply::InvalidWinner => CampaignError::InvalidWinner,
             // A concurrent request took the free slot.
             CampaignReply::TooManyStored => CallError::Overloaded.into(),
         })
@@ -234,10 +238,6 @@ impl Campaigns {
     async fn can_replace(&self, id: &EngagementId, fixed: Fixed) -> Result<bool, CampaignError> {
         let CampaignView { campaign, totals } = self.get(id).await?;
         Ok(!self.has_assignments(&campaign).await? && (fixed == Fixed::Goal || totals.offered == 0))
-    }
-
-    async fn has_assignments(&self, campaign: &Campaign) -> Result<bool, ReadError> {
-        Ok(campaign.is_experiment() && self.arms(campaign).await?.iter().any(|arm| arm.assigned > 0))
     }
 
     async fn replicate(&self, campaign: &Arc<Campaign>) -> Result<(), CallError> {
@@ -259,17 +259,6 @@ impl Campaigns {
         let shards = self.shards().map(|shard| self.parts.read.campaigns(shard, &which));
         let views = try_join_all(shards).await?.into_iter().flatten().filter(|view| view.campaign.number == campaign.number);
         Ok(views.fold(Totals::default(), |totals, view| totals.plus(&view.totals)))
-    }
-
-    /// Sums an experiment's counters across all shards. There is one arm per variant, or one if there are no variants.
-    pub(crate) async fn arms(&self, campaign: &Campaign) -> Result<Vec<ArmCounts>, ReadError> {
-        let query = TargetingQuery::Experiment(campaign.number);
-        let mut sums = vec![ArmCounts::default(); campaign.spec().options.variants.len().max(1)];
-        for reply in try_join_all(self.shards().map(|shard| self.parts.read.targeting(shard, &query))).await? {
-            let TargetingReply::Experiment(arms) = reply else { return Err(ReadError) };
-            sums.iter_mut().zip(&arms).for_each(|(sum, arm)| *sum = sum.plus(arm));
-        }
-        Ok(sums)
     }
 
     /// Returns a campaign with its payload.

@@ -16,6 +16,7 @@ use crate::ledger::campaign::registry::CampaignView;
 use crate::ledger::campaign::{Campaign, CampaignState, Change};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::time::Millis;
+use crate::ledger::model::version::Version;
 use crate::util::rng::rng;
 
 /// The audit log's name for the author of an automatic archiving.
@@ -44,7 +45,7 @@ impl Campaigns {
         let is_due = |campaign: &Campaign| {
             campaign.keeps_user_state()
                 && campaign.ended_at(at).is_some_and(|ended_at| ended_at.plus(delay) <= at)
-                && campaign.active_goal(at).is_none()
+                && campaign.active_goal(at, Version::NEWEST).is_none()
                 && !views.iter().any(|other| other.campaign.depends_on(campaign.id(), at))
         };
         for campaign in views.iter().map(|view| &view.campaign).filter(|campaign| is_due(campaign)) {

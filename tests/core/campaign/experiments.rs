@@ -1,5 +1,6 @@
 //! Variants, control groups, goals and personalisation.
 
+use engage::ledger::campaign::assignment_list::AssignmentRow;
 use engage::ledger::campaign::experiment::{ArmCounts, Goal, Variant};
 use engage::ledger::campaign::explain::Cause;
 use engage::ledger::campaign::options::CampaignOptions;
@@ -10,8 +11,10 @@ use engage::ledger::model::command::Ack;
 use engage::ledger::model::effect::Action;
 use engage::ledger::model::engagement::Payload;
 use engage::ledger::model::ids::VariantId;
+use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::{TestReply, TrackReply};
 use engage::ledger::model::time::{LedgerTime, Millis};
+use engage::ledger::model::version::Version;
 use engage::ledger::responses::ResponseChange;
 use engage::ledger::responses::filter::ResponseFilter;
 use engage::ledger::responses::summary::{BY_VARIANT, Counter, SummarySpec};
@@ -127,7 +130,7 @@ fn user_converts_once_within_the_window() {
         spec.options.variants.clear();
         let (mut harness, plain) = (assigned("ann", spec), assigned("ann", nps()));
         assert!(harness.ledger.counts().ledger_bytes - plain.ledger.counts().ledger_bytes <= 32);
-        let (start, is_paused) = (harness.now, stop != Change::End);
+        let start = harness.now;
         harness.user = user("bob");
         harness.attach("laptop");
         harness.advance(HOUR / 2);
@@ -145,26 +148,133 @@ fn user_converts_once_within_the_window() {
         assert_eq!(sums(&harness), [2, 0, 1, 2, 1]);
         send(&mut harness, Track { occurred_at: Some(LedgerTime(start + HOUR)), ..event(5) });
         harness.advance(HOUR);
-        assert_eq!((sums(&harness), has_triggers(&harness)), ([2, 0, 2, 2, 2], is_paused));
+        assert_eq!(sums(&harness), [2, 0, 2, 2, 2]);
+    }
+}
+
+/// Returns an experiment that assigns every user to this arm.
+fn only(arm: usize) -> CampaignSpec {
+    experiment([0, 1, 2].map(|index| u32::from(index == arm)))
+}
+
+/// Returns the shards of `anon` and of `ann`, who is assigned `delay_ms` later. Each has its own weights.
+fn two_shards(version: Version, (source_arm, target_arm): (usize, usize), delay_ms: u64) -> (Harness, Harness) {
+    let shard = |name: &str, arm: usize, delay_ms: u64| {
+        let mut harness = Harness::with_version(version, Settings::default());
+        (harness.user, harness.now) = (user(name), harness.now + delay_ms);
+        put(&mut harness, only(arm));
+        harness.attach("phone");
+        harness.skip_checks();
+        harness
+    };
+    (shard("anon", source_arm, 0), shard("ann", target_arm, delay_ms))
+}
+
+fn both_counts(source: &Harness, target: &Harness) -> Vec<ArmCounts> {
+    counts(source).iter().zip(&counts(target)).map(|(one, other)| one.plus(other)).collect()
+}
+
+fn rows(harness: &Harness) -> Vec<AssignmentRow> {
+    harness.ledger.view().assignments(1, None).expect("the campaign keeps its assignments").rows
+}
+
+fn variant(name: &str) -> VariantId {
+    VariantId::parse(name).unwrap()
+}
+
+/// Returns the variant of the user's open delivery.
+fn open_variant(harness: &Harness) -> Option<VariantId> {
+    harness.ledger.deliveries(&harness.user, 0, 9).into_iter().find(|delivery| delivery.open.is_some())?.variant
+}
+
+#[test]
+fn merged_user_counts_under_the_first_variant_and_sees_the_surviving_one() {
+    for (arms, seen) in [((2, 1), "b"), ((0, 1), "b"), ((0, 2), "a"), ((1, 1), "b")] {
+        let (mut source, mut target) = two_shards(Version::NEWEST, arms, 1);
+        send(&mut target, event(1));
+        merge_between(&mut target, &mut source);
+        restart(&mut target);
+        let mut expected = [ArmCounts::default(); 3];
+        expected[arms.0] = ArmCounts { assigned: 1, converted: 1, ..expected[0] };
+        assert_eq!(both_counts(&source, &target), expected, "{arms:?}");
+        let crossed = target.ledger.query_targeting(&TargetingQuery::Crossed(1), LedgerTime(0));
+        assert_eq!(crossed, TargetingReply::Crossed((arms.0 != arms.1).into()));
+        assert_eq!(open_variant(&target), Some(variant(seen)));
+        target.apply(Command::Reset { user: user("ann"), id: id() });
+        assert_eq!(open_variant(&target), Some(variant(seen)), "the next delivery has the same variant");
+        assert_eq!(rows(&target)[0].variant, Some(variant(ARMS[arms.0])));
+    }
+}
+
+#[test]
+fn merged_conversion_counts_within_the_first_assignment() {
+    for (version, delay_ms, is_counted) in
+        [(Version::NEWEST, HOUR, true), (Version::NEWEST, HOUR + 1, false), (Version::EIGHTH, 9 * HOUR, true)]
+    {
+        let (mut source, mut target) = two_shards(version, (0, 0), delay_ms);
+        send(&mut target, event(1));
+        target.apply(Command::Upgrade { settings: Settings { version: Version::NEWEST, ..Settings::default() } });
+        merge_between(&mut target, &mut source);
+        let converted_at = (is_counted && version == Version::NEWEST).then_some(LedgerTime(target.now));
+        assert_eq!((rows(&target)[0].is_converted, rows(&target)[0].converted_at), (is_counted, converted_at), "{version:?} {delay_ms}");
+        assert_eq!(both_counts(&source, &target)[0].converted, i64::from(is_counted));
+    }
+}
+
+#[test]
+fn goal_takes_late_events_for_30_days() {
+    for (delay_ms, converted) in [(HOUR + 30 * 24 * HOUR, 1), (HOUR + 30 * 24 * HOUR + 1, 0)] {
+        let mut harness = assigned("ann", only(0));
+        let occurred_at = Some(LedgerTime(harness.now + 1));
+        change(&mut harness, Change::End);
+        harness.close("phone");
+        harness.advance(delay_ms);
+        assert_eq!(has_triggers(&harness), converted == 1);
+        send(&mut harness, Track { occurred_at, ..event(1) });
+        assert_eq!(sums(&harness), [1, 0, converted, 1, converted]);
+    }
+}
+
+#[test]
+fn winner_freezes_the_results_and_reaches_everyone_who_has_not_seen_a_variant() {
+    for (arm, is_seen, expected) in [(2, false, "b"), (0, false, "b"), (0, true, "a")] {
+        let mut harness = assigned("ann", only(arm));
+        if is_seen {
+            harness.ack("phone", "nps", 1);
+        }
+        harness.close("phone");
+        let before = counts(&harness);
+        assert_eq!(change(&mut harness, Change::Winner(variant("none"))), Reply::Campaign(CampaignReply::InvalidWinner));
+        change(&mut harness, Change::Winner(variant("b")));
+        assert_eq!(change(&mut harness, Change::Winner(variant("a"))), Reply::Campaign(CampaignReply::Fixed(Fixed::Winner)));
+        restart(&mut harness);
+        harness.attach("phone");
+        assert_eq!(open_variant(&harness), Some(variant(expected)));
+        harness.ack("phone", "nps", 3);
+        put(&mut harness, CampaignSpec { again: true, ..only(arm) });
+        assert_eq!(open_variant(&harness), Some(variant(expected)), "in the next round");
+        send(&mut harness, event(1));
+        harness.user = user("bob");
+        harness.attach("laptop");
+        assert_eq!(open_variant(&harness), Some(variant("b")));
+        harness.advance(2 * HOUR);
+        assert_eq!(counts(&harness), before);
     }
 }
 
 #[test]
 fn merge_keeps_one_assignment() {
-    // Each ledger has its own weights, which force the arms. The source converts, and acks this step.
+    // Under rule version 8. The source converts, and acks this step.
     for (source_arm, step, target_arm, kept_arm) in [(0, 0, 1, 1), (0, 1, 1, 0), (0, 3, 1, 0), (2, 0, 1, 1), (0, 0, 2, 0)] {
-        let only = |arm| experiment([0, 1, 2].map(|index| u32::from(index == arm)));
-        let (mut source, mut target) = (assigned("anon", only(source_arm)), assigned("ann", only(target_arm)));
+        let (mut source, mut target) = two_shards(Version::EIGHTH, (source_arm, target_arm), 0);
         send(&mut source, event(1));
         if step > 0 {
             source.ack("phone", "nps", step);
         }
-        source.skip_checks();
-        target.skip_checks();
         merge_between(&mut target, &mut source);
         let mut expected = [ArmCounts::default(); 3];
         expected[kept_arm] = ArmCounts { assigned: 1, shown: (step > 0).into(), converted: (kept_arm == source_arm).into(), ..expected[0] };
-        assert_eq!(Vec::from_iter(counts(&source).iter().zip(&counts(&target)).map(|(one, other)| one.plus(other))), expected);
+        assert_eq!(both_counts(&source, &target), expected);
     }
     let mut harness = assigned("anon", experiment([0, 0, 1]));
     harness.advance(2 * HOUR);
@@ -249,11 +359,13 @@ proptest! {
             let mut expected = [(0, 0); 3];
             for state in USERS.iter().filter_map(|name| harness.ledger.user_state(&user(name))) {
                 let Some(own) = state.campaigns.first() else { continue };
-                prop_assert!(state.deliveries.iter().all(|delivery| delivery.open.is_none() || delivery.variant == own.variant));
+                let has_own_variant = state.deliveries.iter().all(|delivery| delivery.open.is_none() || delivery.variant == own.variant);
+                prop_assert!(has_own_variant || harness.ledger.query_targeting(&TargetingQuery::Crossed(1), LedgerTime(0)) != TargetingReply::Crossed(0));
                 let arm = &mut expected[ARMS.iter().position(|name| VariantId::parse(name).ok() == own.variant).unwrap()];
                 *arm = (arm.0 + 1, arm.1 + i64::from(own.is_converted));
             }
             prop_assert_eq!(Vec::from_iter(counts(&harness).iter().map(|arm| (arm.assigned, arm.converted))), expected);
+            prop_assert_eq!(rows(&harness).len() as i64, sums(&harness)[0]);
             prop_assert!(counts(&harness).iter().all(|arm| [arm.shown, arm.matured].iter().all(|count| (0..=arm.assigned).contains(count))));
         }
     }

@@ -189,3 +189,37 @@ async fn follow_up_is_offered_explained_and_estimated_with_warnings() {
     assert!(estimate["users"] == 1 || estimate["exact"] == false, "{estimate}");
     assert_eq!(estimate["warnings"].to_string(), warnings().await);
 }
+
+#[tokio::test]
+async fn assignments_add_up_until_a_winner_is_shipped() {
+    let campaign = Campaign::new(common());
+    let mut settings = second_variant(json!({"id": "none", "weight": 1, "control": true}));
+    settings["goal"] = json!({"event": campaign.id});
+    campaign.put(settings).await.ok(201);
+    let (api, mut visits) = (&campaign.api, Vec::new());
+    while !visits.iter().any(|(_, _, offer): &(String, Device, Value)| offer.is_null()) {
+        visits.push(visit(&campaign).await);
+    }
+    let (control, device, _) = visits.last_mut().unwrap();
+    api.post(&format!("/v1/users/{control}/events"), &json!({"event": campaign.id})).await.ok(200);
+    let (path, before) = (campaign.path("/assignments"), arms(&campaign).await);
+    let lines = api.get(&path).await.lines();
+    for arm in &before {
+        assert_eq!(arm["assigned"], lines.iter().filter(|line| line["variant"] == arm["id"]).count());
+    }
+    let line = lines.iter().find(|line| line["user"] == *control).unwrap();
+    let csv = api.send(api.request(Method::GET, &path).header("accept", "text/csv")).await.text;
+    assert!(csv.starts_with("user,variant,assigned_at,shown,converted,converted_at\r\n"), "{csv}");
+    assert!(csv.contains(&format!("{control},none,{},false,true,{}", line["assigned_at"], line["converted_at"])), "{csv}");
+
+    let rejected = api.send(api.request(Method::PATCH, &campaign.path("")).json(&json!({"winner": "none"}))).await;
+    assert_eq!(rejected.problem(400, "bad_request")["field"], "winner");
+    campaign.patch(json!({"winner": "a"})).await;
+    assert_eq!(device.expect("offer").await["variant"], "a");
+    assert_eq!(visit(&campaign).await.2["variant"], "a");
+    let results = api.get(&campaign.path("/experiment")).await.ok(200);
+    assert_eq!((&results["winner"], &results["variants"], &results["crossed"]), (&json!("a"), &json!(before), &json!(0)));
+    assert!(results["decided_at"].is_u64());
+    campaign.patch(json!({"archived": true})).await;
+    api.get(&path).await.problem(410, "archived");
+}

@@ -49,6 +49,9 @@ pub struct CampaignBody {
     pub variants: Vec<VariantBody>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub goal: Option<GoalBody>,
+    /// The variant that was chosen to end the experiment.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub winner: Option<String>,
     /// The questions whose answers follow-ups can test.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub remember: Vec<String>,
@@ -276,6 +279,7 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         record: record.clone(),
         variants: variants.iter().map(VariantBody::from).collect(),
         goal: goal.as_ref().map(GoalBody::from),
+        winner: campaign.winner.as_ref().map(|winner| winner.variant.to_string()),
         remember: remember.clone(),
         personalize: personalize.clone(),
         draft: *is_draft,

@@ -222,6 +222,7 @@ mod tests {
             is_paused: false,
             ended: None,
             created_at: LedgerTime(0),
+            winner: None,
         };
         json!(CampaignBody::new(CampaignView { campaign: Arc::new(campaign), totals: Totals::default() }, &Storage::default()))
     }

@@ -1,10 +1,14 @@
 //! `GET /v1/campaigns/{id}/experiment`: the conversions of each variant, compared with the baseline.
 
+use std::sync::Arc;
+
 use actix_web::http::header::CACHE_CONTROL;
 use actix_web::{HttpRequest, HttpResponse, web};
+use futures_util::future::try_join;
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::experiment::ArmCounts;
 use crate::ledger::campaign::options::CampaignOptions;
 use crate::protocol::code::Code;
@@ -18,7 +22,7 @@ use crate::http::spec::openapi::{enums, schemas};
 use crate::http::state::Api;
 
 /// The ID of the only arm of a campaign that has a goal and no variants.
-const ONLY_ARM: &str = "all";
+pub(super) const ONLY_ARM: &str = "all";
 
 /// The results of a campaign with variants or a goal.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -28,6 +32,12 @@ pub struct ExperimentBody {
     pub baseline: String,
     /// Whether the assignments differ from the weights by more than chance explains (chi-squared, p < 0.001).
     pub sample_ratio_mismatch: bool,
+    /// Merged users whose IDs had different variants. Each counts under the earlier one.
+    pub crossed: u64,
+    /// The variant that was chosen to end the experiment. The results no longer change.
+    pub winner: Option<String>,
+    /// When the winner was set.
+    pub decided_at: Option<u64>,
     /// In the campaign's order, including the baseline. A campaign without variants has the one entry `all`.
     pub variants: Vec<VariantResult>,
 }
@@ -66,16 +76,23 @@ pub struct VariantResult {
     ),
 )]
 pub async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
-    let campaign = campaigns.settings(&input::campaign(&request)?).await.map_err(|error| to_problem(&api, error))?;
+    let campaign = find(&api, &campaigns, &request).await?;
+    let (arms, crossed) = try_join(campaigns.arms(&campaign), campaigns.crossed(&campaign)).await?;
+    Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(ExperimentBody::new(&campaign, &arms, crossed.unwrap_or(0))))
+}
+
+/// Returns the campaign in the path, which must have an experiment.
+pub(super) async fn find(api: &Api, campaigns: &Campaigns, request: &HttpRequest) -> Result<Arc<Campaign>, Problem> {
+    let campaign = campaigns.settings(&input::campaign(request)?).await.map_err(|error| to_problem(api, error))?;
     if !campaign.is_experiment() {
         return Err(Problem::new(Code::NotFound, "the campaign has no experiment; hint: give it a `goal` or `variants`"));
     }
-    let arms = campaigns.arms(&campaign).await?;
-    Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(ExperimentBody::new(&campaign.spec().options, &arms)))
+    Ok(campaign)
 }
 
 impl ExperimentBody {
-    fn new(CampaignOptions { variants, goal, .. }: &CampaignOptions, arms: &[ArmCounts]) -> ExperimentBody {
+    fn new(campaign: &Campaign, arms: &[ArmCounts], crossed: i64) -> ExperimentBody {
+        let CampaignOptions { variants, goal, .. } = &campaign.spec().options;
         // The shards are read at different times, so a sum can be negative during a merge.
         let count = |sum: i64| u64::try_from(sum).unwrap_or(0);
         let matured = |arm: &ArmCounts| Arm { converted: count(arm.matured_converted), users: count(arm.matured) };
@@ -94,6 +111,9 @@ impl ExperimentBody {
         ExperimentBody {
             baseline: id(baseline),
             sample_ratio_mismatch: statistics::has_sample_ratio_mismatch(&sizes),
+            crossed: count(crossed),
+            winner: campaign.winner.as_ref().map(|winner| winner.variant.to_string()),
+            decided_at: campaign.winner.as_ref().map(|winner| winner.at.0),
             variants: arms.iter().enumerate().map(result).collect(),
         }
     }

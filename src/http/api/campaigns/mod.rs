@@ -7,6 +7,7 @@ pub(crate) mod answers;
 pub(crate) mod responses;
 pub(crate) mod summary;
 pub(crate) mod experiment;
+pub(crate) mod assignments;
 mod bodies;
 mod columns;
 
@@ -74,6 +75,7 @@ pub(crate) fn to_problem(api: &Api, error: CampaignError) -> Problem {
         CampaignError::TooManyValues => return Problem::new(Code::BadRequest, error.to_string()).field("by"),
         CampaignError::TooManyGroups => return Problem::new(Code::BadRequest, error.to_string()).field("interval"),
         CampaignError::Fixed(fixed) => return Problem::new(Code::DifferentEngagement, error.to_string()).field(field_of(fixed)),
+        CampaignError::InvalidWinner => return Problem::new(Code::BadRequest, error.to_string()).field("winner"),
         CampaignError::TooLarge => Code::TooLarge,
         CampaignError::Late => return Problem::new(Code::BadRequest, error.to_string()).field("ends_at"),
         CampaignError::Call(error) => return api.unavailable(error),
@@ -99,7 +101,7 @@ async fn read(api: &Api, request: &HttpRequest, payload: web::Payload, size: Siz
     body::read_json(request, payload, body::BodyLimits { max_bytes, timeout: bounds.body_timeout }).await
 }
 
-/// Pause, resume, end or archive a campaign
+/// Pause, resume, end or archive a campaign, or set its winner
 ///
 /// Ending a campaign withdraws its open deliveries and keeps its results. Archiving also frees its memory, so it takes no
 /// more late answers or conversions, and follow-ups cannot test it. Both are permanent and idempotent.
@@ -110,7 +112,7 @@ async fn read(api: &Api, request: &HttpRequest, payload: web::Payload, size: Siz
     responses(
         (status = 200, description = "All shards have applied the change. A paused or ended campaign is not offered to any user.", body = CampaignBody),
         (status = 404, description = "`not_found`: the campaign does not exist."),
-        (status = 409, description = "`campaign_ended`: the campaign has ended. `in_use`: it cannot be archived, because the audience of an unfinished campaign names it."),
+        (status = 409, description = "`campaign_ended`: the campaign has ended. `in_use`: it cannot be archived, because the audience of an unfinished campaign names it. `different_engagement`: it has another winner."),
     ),
 )]
 pub async fn patch(
@@ -126,6 +128,7 @@ pub async fn patch(
         Change::Pause(true) => "campaign.pause",
         Change::Pause(false) => "campaign.resume",
         Change::Archive { .. } => "campaign.archive",
+        Change::Winner(_) => "campaign.winner",
         _ => "campaign.end",
     };
     audit::set_action(&request, action);

@@ -59,6 +59,7 @@ use crate::http::{problem, sso};
         campaigns::responses::list,
         campaigns::summary::summary,
         campaigns::experiment::get,
+        campaigns::assignments::list,
         users::sign_out,
         merge::merge,
         targeting::attributes,

@@ -153,6 +153,9 @@ pub struct CampaignPause {
     ended: Option<bool>,
     /// Must be `true`. Ends the campaign permanently, keeps its results, and frees what the ledger holds for each user.
     archived: Option<bool>,
+    /// The ID of a variant. Freezes the experiment's results permanently, and gives that variant to every user who has not
+    /// seen the campaign.
+    winner: Option<String>,
 }
 
 /// Users to add to a campaign.
