@@ -25,13 +25,16 @@ pub struct Track {
     /// Makes retries safe: the same name and ID count once within 24 hours.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
+    /// The time since the event happened, if it is sent late. Servers before 0.4.0 reject it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub age_ms: Option<u64>,
 }
 
 impl Track {
     /// Creates an event without properties or an ID.
     #[must_use]
     pub fn new(event: &str) -> Track {
-        Track { event: event.to_owned(), properties: None, id: None }
+        Track { event: event.to_owned(), properties: None, id: None, age_ms: None }
     }
 }
 

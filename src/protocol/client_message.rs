@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use std::borrow::Cow;
 
+use super::api::targeting;
 use super::code::Code;
 use super::hello::{self, Hello, HelloAck};
 use super::json;
@@ -127,6 +128,8 @@ pub(super) struct MessageFields<'a> {
     event: Option<&'a RawValue>,
     #[serde(borrow)]
     properties: Option<&'a RawValue>,
+    #[serde(borrow)]
+    age_ms: Option<&'a RawValue>,
 }
 
 /// The text is not JSON at all.
@@ -236,7 +239,8 @@ impl MessageFields<'_> {
             return Err(Rejection::new(Code::TooLarge, format!("properties must not exceed {DATA_MAX_BYTES} bytes")));
         }
         let properties = serde_json::from_str(properties).map_err(|_| bad("properties must be an object with at most 127 levels"))?;
-        Ok(Event { name, id, properties: Attributes::from_properties(&properties) })
+        let age = targeting::age(self.age_ms).ok_or_else(|| Rejection::new(Code::BadMessage, format!("age_ms {}", targeting::AGE_RULE)))?;
+        Ok(Event { name, id, properties: Attributes::from_properties(&properties), age })
     }
 
     fn data(&self) -> Result<Option<Payload>, Rejection> {

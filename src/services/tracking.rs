@@ -20,7 +20,7 @@ use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::model::reply::TrackReply;
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::targeting::condition::Comparison;
 use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ledger::targeting::trigger::{Evaluation, Event, Track, Trigger};
@@ -162,13 +162,13 @@ impl Events {
     /// # Errors
     /// [`EventError`]. Retrying is safe if the event has an ID.
     pub async fn track(&self, user: &UserId, event: &Event, issued_at: u64) -> Result<(), EventError> {
-        let cache = self.cache.load_full();
+        let (track, cache) = (new_track(event, issued_at), self.cache.load_full());
         let is_recent = cache.checked_at.is_some_and(|at| clock::monotonic() < at + CACHE_LIFETIME);
         let evaluations = match is_recent.then(|| cache.triggers.evaluate(event)).flatten() {
             Some(evaluations) => Some(evaluations),
             None => self.triggers().await?.evaluate(event),
         };
-        self.commit(user, new_track(event, issued_at), evaluations, |triggers| triggers.evaluate(event)).await
+        self.commit(user, track, evaluations, |triggers| triggers.evaluate(event)).await
     }
 
     /// Like [`Events::track`], for an event of a batch. `matches` is its result from `triggers`. `header` needs no
@@ -219,5 +219,6 @@ impl Events {
 /// Returns the committed form of an event, without evaluations.
 fn new_track(event: &Event, issued_at: u64) -> Track {
     let key = event.key().unwrap_or_else(|| rng().random());
-    Track { event: event.name.clone(), key, evaluations: Vec::new(), issued_at, is_anonymous: false, occurred_at: None }
+    let occurred_at = (event.age > Millis(0)).then(|| LedgerTime(clock::cluster_ms()).before(event.age));
+    Track { event: event.name.clone(), key, evaluations: Vec::new(), issued_at, is_anonymous: false, occurred_at }
 }

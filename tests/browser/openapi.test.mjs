@@ -57,6 +57,7 @@ const GOOD = {
   "GET /v1/campaigns/{id}/responses": {},
   "GET /v1/campaigns/{id}/summary": {},
   "GET /v1/campaigns/{id}/experiment": {},
+  "GET /v1/campaigns/{id}/assignments": {},
   "GET /v1/outcomes": {},
   "GET /v1/outcomes/readers": {},
   "POST /v1/outcomes/readers/{name}": { body: { cursor: "0-1.AQ" } },
@@ -261,7 +262,7 @@ test("what is told of campaigns is as described", async () => {
   await ask(name, { id: "nps", body: { users: [] }, headers: csv }, 415);
   await ask("GET /v1/campaigns", {}, 200);
   await ask("GET /v1/campaigns", { query: "?archived=maybe" }, 400);
-  for (const route of ["GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/campaigns/{id}/answers", "GET /v1/campaigns/{id}/responses", "GET /v1/campaigns/{id}/summary", "GET /v1/campaigns/{id}/experiment"]) {
+  for (const route of ["GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/campaigns/{id}/answers", "GET /v1/campaigns/{id}/responses", "GET /v1/campaigns/{id}/summary", "GET /v1/campaigns/{id}/experiment", "GET /v1/campaigns/{id}/assignments"]) {
     await ask(route, { id: "nps" }, 200);
     await ask(route, { id: "nobody" }, 404);
     await ask(route, { id: "%00" }, 400);
@@ -279,6 +280,8 @@ test("what is told of campaigns is as described", async () => {
   await ask(pause, { id: "nps", body: { paused: true }, headers: csv }, 415);
   await ask(pause, { id: "nps", body: { ended: true } }, 200);
   await ask(launch, { id: "nps" }, 409);
+  await ask(pause, { id: "nps", body: { archived: true } }, 200);
+  await ask("GET /v1/campaigns/{id}/assignments", { id: "nps" }, 410);
   await ask("DELETE /v1/campaigns/{id}", { id: "nps" }, 200);
   await ask("DELETE /v1/campaigns/{id}", { id: "nobody" }, 404);
   await ask("DELETE /v1/campaigns/{id}", { id: "%00" }, 400);
@@ -437,7 +440,7 @@ test("single sign-on routes match their descriptions", async (t) => {
 test("without a key, and with one of another role, every route refuses as described", async () => {
   for (const [route, good] of Object.entries(GOOD)) {
     await ask(route, { ...good, key: null }, 401);
-    const isForReaders = ["GET /v1/users", "GET /v1/attributes", "GET /v1/connections"].includes(route) || route.includes("outcomes") || /\/(answers|responses|summary|experiment)$/.test(route);
+    const isForReaders = ["GET /v1/users", "GET /v1/attributes", "GET /v1/connections"].includes(route) || route.includes("outcomes") || /\/(answers|responses|summary|experiment|assignments)$/.test(route);
     const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/campaigns", "GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/key"].includes(route);
     if (!isForBoth && route !== "POST /v1/audiences/estimate") await ask(route, { ...good, key: isForReaders ? PUBLISH_KEY : READ_KEY }, 403);
   }

@@ -13,8 +13,8 @@ const TIMEOUT_MS = 10_000;
 
 /** Sends as many acks, dismissals and events as fit in one request. */
 export function sendByBeacon(environment: Found, url: string, identity: object, words: readonly Word[], events: readonly QueuedEvent[]): void {
-  const { sendBeacon, fetch } = environment;
-  const all = [...words.map(messageOf), ...events.slice(0, BATCH_MAX).map(trackMessageOf)].slice(0, KEYS_MAX);
+  const { sendBeacon, fetch, now } = environment;
+  const all = [...words.map(messageOf), ...events.slice(0, BATCH_MAX).map((event) => trackMessageOf(event, now()))].slice(0, KEYS_MAX);
   const messages = fitting(all, sizeOf(JSON.stringify(identity)), (message) => message);
   const address = addressOf(url, "http", "messages");
   const body = JSON.stringify({ ...identity, messages });

@@ -49,7 +49,16 @@ export interface EventQueue {
   cancel(): void;
 }
 
-export const trackMessageOf = ({ event, properties, id }: QueuedEvent): ClientMessage => ({ type: "track", event, properties, id });
+/** A younger event counts at its arrival, so that it cannot seem older than an offer that preceded it. */
+const AGE_MIN_MS = 1000;
+
+export const trackMessageOf = ({ event, properties, id, at }: QueuedEvent, now: number): ClientMessage => ({
+  type: "track",
+  event,
+  properties,
+  id,
+  age_ms: now - at < AGE_MIN_MS ? undefined : now - at,
+});
 
 /** `onResult` is called once for each event that leaves the queue, and `onDue` when a wait has ended. */
 export function createEventQueue(
@@ -107,11 +116,11 @@ export function createEventQueue(
       // Only one batch is in flight, because the stream transport sends one request at a time and acks wait behind it.
       if (timer || !entries.length || entries.some(({ sent }) => sent === connection)) return [];
       const candidates = entries.slice(0, Math.max(0, Math.min(capacity, BATCH_MAX)));
-      const batch = fitting(candidates, usedBytes, ({ queued }) => trackMessageOf(queued));
+      const batch = fitting(candidates, usedBytes, ({ queued }) => trackMessageOf(queued, now()));
       if (!batch.length) pause(PACE_MS);
       return batch.map((entry) => {
         entry.sent = connection;
-        return { ...trackMessageOf(entry.queued), ref: entry.ref };
+        return { ...trackMessageOf(entry.queued, now()), ref: entry.ref };
       });
     },
     unanswered() {

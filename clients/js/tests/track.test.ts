@@ -48,6 +48,22 @@ for (const transport of ["websocket", "stream"] as const) {
       assert.deepEqual([world.heard("track").length, names()], [2, ["checkout"]]);
     });
 
+    test("an event that waited for the network has its age", async () => {
+      const { engage } = await world.connect({ transport }).open();
+      await engage.track("online");
+      world.server.stop();
+      await world.clock.settle();
+      const start = world.clock.now;
+      const tracked = outcome(engage.track("offline"));
+      await world.clock.pass(10_000);
+      world.server.start();
+      await world.until(() => tracked.isSettled);
+      const ages = world.heard("track").map((message) => message.age_ms);
+      const age = Number(ages.at(-1));
+      assert.equal(ages[0], undefined);
+      assert.ok(age >= 10_000 && age <= world.clock.now - start, `${ages}`);
+    });
+
     test("works in a client without an offer listener, also after it was idle", async () => {
       const { engage } = world.connect({ transport }, false);
       for (const name of ["first", "second"]) {

@@ -43,6 +43,8 @@ pub struct Event {
     /// Makes it safe to send the event again.
     pub id: Option<EventId>,
     pub properties: Attributes,
+    /// How long before its arrival the event happened.
+    pub age: Millis,
 }
 
 impl Event {
@@ -89,7 +91,7 @@ pub struct Track {
     /// Whether the user is the `anonymousId` of an analytics SDK.
     #[serde(default)]
     pub is_anonymous: bool,
-    /// The event's time, if an analytics SDK reported it. `None` means the time of the command.
+    /// The event's time, if its sender reported it. `None` means the time of the command.
     #[serde(default)]
     pub occurred_at: Option<LedgerTime>,
 }

@@ -20,7 +20,7 @@ use super::fields::new_id;
 use super::message_time::SenderClock;
 use super::targeting::PROPERTIES_MAX_BYTES;
 use crate::ledger::model::ids::{EventId, EventName, UserId};
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::targeting::attributes::{AttributePatch, Attributes};
 use crate::ledger::targeting::trigger::Event;
 
@@ -369,7 +369,7 @@ impl Message<'_> {
         }
         let id = id_text("messageId", self.message_id)?.map(|text| event_id(&text));
         let properties = Attributes::from_properties(&read_map("properties", self.properties)?);
-        let event = Event { name, id, properties };
+        let event = Event { name, id, properties, age: Millis(0) };
         let matches = (filter.matches)(&event);
         let properties = self.properties.filter(|_| !matches.is_empty()).map(RawValue::to_owned);
         let event = BatchEvent { header: Event { properties: Attributes::default(), ..event }, matches, properties };

@@ -171,12 +171,21 @@ impl From<AttributesError> for BodyError {
     }
 }
 
+/// The requirement for an event's `age_ms`.
+pub(crate) const AGE_RULE: &str = "must be the number of milliseconds since the event happened, at least 0";
+
+/// Parses an event's optional `age_ms`. Timers may give it a fraction.
+pub(crate) fn age(age_ms: Option<&RawValue>) -> Option<Millis> {
+    let age_ms: f64 = age_ms.map_or(Some(0.0), |raw| serde_json::from_str(raw.get()).ok())?;
+    (age_ms >= 0.0).then_some(Millis(age_ms as u64))
+}
+
 /// Parses an event from a publisher.
 ///
 /// # Errors
 /// [`BodyError`], which names the field.
 pub fn event(body: &[u8]) -> Result<Event, BodyError> {
-    let fields = Fields::read(body, &["event", "properties", "id"])?;
+    let fields = Fields::read(body, &["event", "properties", "id", "age_ms"])?;
     let properties = match fields.value("properties").map(RawValue::get) {
         None => Map::new(),
         Some(text) if text.len() > PROPERTIES_MAX_BYTES => {
@@ -193,5 +202,6 @@ pub fn event(body: &[u8]) -> Result<Event, BodyError> {
         name: fields.id("event", EventName::parse)?,
         id: fields.value("id").map(|_| fields.id("id", EventId::parse)).transpose()?,
         properties: Attributes::from_properties(&properties),
+        age: age(fields.value("age_ms")).ok_or_else(|| BodyError::bad("age_ms", AGE_RULE))?,
     })
 }

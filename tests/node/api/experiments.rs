@@ -223,3 +223,20 @@ async fn assignments_add_up_until_a_winner_is_shipped() {
     campaign.patch(json!({"archived": true})).await;
     api.get(&path).await.problem(410, "archived");
 }
+
+#[tokio::test]
+async fn goal_event_counts_at_its_own_time() {
+    let campaign = Campaign::new(common());
+    campaign.put(json!({"goal": {"event": campaign.id}})).await.ok(201);
+    let (user, mut device, _) = visit(&campaign).await;
+    let path = format!("/v1/users/{user}/events");
+    let event = |age_ms: Value| json!({"event": campaign.id, "age_ms": age_ms});
+    assert_eq!(campaign.api.post(&path, &event(json!(-1))).await.problem(400, "bad_request")["field"], "age_ms");
+    campaign.api.post(&path, &event(json!(3_600_000))).await.ok(200);
+    device.request(json!({"type": "track", "event": campaign.id, "age_ms": 3_600_000.5}), "tracked").await;
+    assert_eq!(arms(&campaign).await[0]["converted"], 0, "both events precede the assignment");
+    let now = device.server_time().await;
+    device.wait_for_server_time(now + 100).await;
+    campaign.api.post(&path, &event(json!(50))).await.ok(200);
+    assert_eq!(arms(&campaign).await[0]["converted"], 1);
+}

@@ -150,6 +150,7 @@ fn track() -> Value {
         "event": about(enums::id(), "The event's name."),
         "properties": {"type": ["object", "null"], "description": "Values for a trigger's `match`, up to 4 KiB."},
         "id": optional(about(enums::id(), "An event sent again with the same name and ID within 24 hours counts once.")),
+        "age_ms": {"type": ["number", "null"], "minimum": 0, "description": "The time since the event happened. Triggers and goals use that time."},
         "ref": optional(number_of_client()),
     });
     message("track", &["event"], fields)

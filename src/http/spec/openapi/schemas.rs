@@ -104,6 +104,9 @@ pub struct UserEvent {
     /// Makes it safe to send the event again within 24 hours.
     #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     id: Option<String>,
+    /// The time since the event happened. Triggers and goals use that time.
+    #[schema(minimum = 0)]
+    age_ms: Option<f64>,
 }
 
 /// The users to count, as in a campaign.
