@@ -85,6 +85,10 @@ impl Download {
         self.print(self.target.api(Permission::Read)?.campaign_answers(&self.id, self.media_type()).await?).await
     }
 
+    pub(super) async fn assignments(&self) -> anyhow::Result<()> {
+        self.print(self.target.api(Permission::Read)?.campaign_assignments(&self.id, self.media_type()).await?).await
+    }
+
     fn media_type(&self) -> &'static str {
         if self.csv { "text/csv" } else { "application/x-ndjson" }
     }

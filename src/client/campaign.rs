@@ -79,6 +79,9 @@ pub struct CampaignStatus {
     pub deleted_at: Option<u64>,
     /// When the campaign was archived. Its state is then `ended`, and its results are final.
     pub archived_at: Option<u64>,
+    /// The variant that was chosen to end the experiment.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub winner: Option<String>,
     pub name: Option<String>,
     /// Whether the campaign is a draft, which is offered to no one.
     pub draft: bool,
@@ -169,6 +172,7 @@ fn parse_status(json: &str) -> serde_json::Result<CampaignStatus> {
     let blocked_by = take(&mut fields, "blocked_by")?;
     let deleted_at = take(&mut fields, "deleted_at")?;
     let archived_at = take(&mut fields, "archived_at")?;
+    let winner = take(&mut fields, "winner")?;
     let kind = take(&mut fields, "kind")?;
     fields.retain(|name, _| !READ_ONLY_FIELDS.contains(&name.as_str()));
     let settings = fields.clone();
@@ -179,6 +183,7 @@ fn parse_status(json: &str) -> serde_json::Result<CampaignStatus> {
         blocked_by,
         deleted_at,
         archived_at,
+        winner,
         name: take(&mut fields, "name")?,
         draft: take(&mut fields, "draft")?,
         kind,

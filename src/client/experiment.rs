@@ -1,12 +1,14 @@
 //! Endpoints and types for a campaign's variants and goal.
 
 use reqwest::Method;
+use reqwest::header::ACCEPT;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use super::campaign::path;
-use super::{Api, ApiError, CampaignTest};
+use super::pieces::{DOWNLOAD_TIMEOUT, Pieces};
+use super::{Api, ApiError, CampaignStatus, CampaignTest};
 
 /// One version of a campaign, or its control group.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -46,6 +48,12 @@ pub struct Experiment {
     pub baseline: String,
     /// Whether the assignments differ from the weights by more than chance explains.
     pub sample_ratio_mismatch: bool,
+    /// Merged users whose IDs had different variants. Each counts under the earlier one.
+    #[serde(default)]
+    pub crossed: u64,
+    /// The variant that was chosen to end the experiment. The results no longer change.
+    pub winner: Option<String>,
+    pub decided_at: Option<u64>,
     pub variants: Vec<VariantResult>,
 }
 
@@ -75,6 +83,25 @@ impl Api {
     /// Returns [`ApiError`]. Codes include `not_found`, also for a campaign with neither variants nor a goal.
     pub async fn campaign_experiment(&self, id: &str) -> Result<Experiment, ApiError> {
         self.json(self.request(Method::GET, &format!("{}/experiment", path(id)))).await
+    }
+
+    /// Freezes an experiment's results permanently, and gives a variant to every user who has not seen the campaign.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `bad_request` for an unknown variant or the control, and
+    /// `different_engagement` if the campaign has another winner.
+    pub async fn set_winner(&self, id: &str, variant: &str) -> Result<CampaignStatus, ApiError> {
+        self.patch_campaign_with_status(id, &json!({"winner": variant})).await
+    }
+
+    /// Streams each user's variant and conversion: `GET /v1/campaigns/{id}/assignments`.
+    ///
+    /// `form` is the media type: `application/x-ndjson` or `text/csv`.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found` and `archived`.
+    pub async fn campaign_assignments(&self, id: &str, form: &str) -> Result<Pieces, ApiError> {
+        self.pieces(self.request(Method::GET, &format!("{}/assignments", path(id))).header(ACCEPT, form).timeout(DOWNLOAD_TIMEOUT)).await
     }
 
     /// Like [`Api::test_campaign`], with the payload of one variant.

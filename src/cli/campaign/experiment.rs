@@ -1,4 +1,4 @@
-//! `engage campaign experiment`, and the options of `engage campaign put` that set up an experiment.
+//! `engage campaign experiment` and `winner`, and the options of `engage campaign put` that set up an experiment.
 
 use clap::Args;
 use serde::Serialize;
@@ -6,7 +6,7 @@ use serde_json::{Map, Value, json};
 
 use super::CampaignArgs;
 use crate::cli::target::Permission;
-use crate::cli::{input, output, value_parsers};
+use crate::cli::{confirmation, escape, input, output, value_parsers};
 use crate::client::VariantResult;
 use crate::config::Span;
 
@@ -24,6 +24,30 @@ pub(super) struct ExperimentOptions {
     /// Time after a user's assignment in which the goal event counts [default: 3d]
     #[arg(long, value_name = "DURATION", requires = "goal", value_parser = input::span())]
     goal_within: Option<Span>,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Winner {
+    #[command(flatten)]
+    campaign: CampaignArgs,
+    /// ID of the variant; it cannot be the control
+    #[arg(allow_hyphen_values = true, value_parser = value_parsers::text)]
+    variant: String,
+    /// Do not ask for confirmation
+    #[arg(long, short)]
+    yes: bool,
+}
+
+impl Winner {
+    pub(super) async fn run(&self) -> anyhow::Result<()> {
+        let api = self.campaign.api()?;
+        if !self.yes && confirmation::is_interactive() {
+            let (id, variant) = (escape::line(&self.campaign.id), escape::line(&self.variant));
+            output::note(format_args!("This permanently ends the experiment of campaign {id}, with {variant} as the winner."));
+            confirmation::ask()?;
+        }
+        self.campaign.options.show(&api.set_winner(&self.campaign.id, &self.variant).await?)
+    }
 }
 
 /// The experiment fields of the PUT request.
@@ -55,7 +79,13 @@ impl CampaignArgs {
         }
         let headings = ["VARIANT", "ASSIGNED", "SHOWN", "CONVERTED", "MATURED", "RATE", "DIFFERENCE", "INTERVAL", "VERDICT"];
         output::escaped_table(headings, experiment.variants.iter().map(|variant| row(variant, &experiment.baseline)))?;
-        if experiment.variants.iter().any(|variant| variant.id != experiment.baseline && variant.interval.is_none()) {
+        if experiment.crossed > 0 {
+            let users = output::count(experiment.crossed, "merged user");
+            output::note(format_args!("{users} had two variants; each counts under the first"));
+        }
+        if let Some((winner, at)) = experiment.winner.as_ref().zip(experiment.decided_at) {
+            output::note(format_args!("the results are final; the winner is {}, since {}", escape::line(winner), output::time(at)));
+        } else if experiment.variants.iter().any(|variant| variant.id != experiment.baseline && variant.interval.is_none()) {
             output::note(format_args!("a verdict needs a goal, and in both groups 10 matured users who converted and 10 who did not"));
         }
         Ok(())

@@ -21,6 +21,7 @@ use serde_json::value::RawValue;
 use self::add::Add;
 use self::display::{rows, sentences, storage_warning};
 use self::ending::{Archive, End};
+use self::experiment::Winner;
 use self::history::Definition;
 use self::put::Put;
 use self::sync::{Diff, Directory};
@@ -78,6 +79,10 @@ enum CampaignVerb {
     Summary(Summarize),
     /// Show each variant's conversions, and whether it is better or worse than the baseline
     Experiment(CampaignArgs),
+    /// Print each user's variant and conversion, one per line
+    Assignments(Download),
+    /// Freeze an experiment's results permanently, and give a variant to every user who has not seen the campaign
+    Winner(Winner),
 }
 
 #[derive(Debug, Args)]
@@ -140,6 +145,8 @@ impl Campaigns {
             CampaignVerb::Responses(responses) => responses.run().await,
             CampaignVerb::Summary(summary) => summary.run().await,
             CampaignVerb::Experiment(one) => one.experiment().await,
+            CampaignVerb::Assignments(download) => download.assignments().await,
+            CampaignVerb::Winner(winner) => winner.run().await,
         }
     }
 }
