@@ -1,6 +1,7 @@
 // Variants, goals, follow-up rules and personalisation in the console.
 
 import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
 import { after, before, test } from "node:test";
 import { openBrowser } from "./lib/browser.mjs";
 import {
@@ -147,6 +148,18 @@ test("a running experiment reports its verdict, and keeps its weights", async (t
   await button(page, "Publish changes").click();
   await link(page, "History").click();
   await expectText(page.getByRole("main"), change);
+
+  await visit(page, "/campaigns/trial");
+  const download = page.waitForEvent("download");
+  await button(page, "Export assignments").click();
+  assert.match(await readFile(await (await download).path(), "utf8"), new RegExp(`^${users.get("control")},none,`, "m"));
+  await button(page, "Ship winner").click();
+  await field(page.getByRole("dialog"), "Winner").selectOption("b");
+  await expectText(page.getByRole("dialog"), /do not show that this variant converts better/);
+  await checkPage(page, "experiment-winner");
+  await button(page, "Ship variant b").click();
+  await expectText(region(page, "Experiment"), /Variant b was shipped as the winner.*results are final/);
+  assert.equal(await button(page, "Ship winner").count(), 0);
   await node.api.call("DELETE", "/v1/campaigns/trial");
 });
 

@@ -1,5 +1,8 @@
 import { formatBytes } from "./format";
 
+/** Returns an ID as part of a file name. */
+export const safeName = (id: string): string => id.replace(/[^\p{L}\p{N}._-]+/gu, "-").slice(0, 80);
+
 /** Saves a file in the browser's downloads. */
 export function saveFile(name: string, content: Blob): void {
   const link = document.createElement("a");

@@ -1,10 +1,11 @@
 import "./experiments.css";
 import type { ReactNode } from "react";
 import type { Campaign } from "@/api/types";
-import { formatNumber, humanize, plural } from "@/lib/format";
+import { formatDateTime, formatNumber, humanize, plural } from "@/lib/format";
 import { Badge, Notice } from "@/ui/Notice";
 import { Card, Loaded } from "@/ui/Page";
 import { type Column, numberColumn, Table } from "@/ui/Table";
+import { AssignmentsButton, ShipWinnerButton } from "./ExperimentActions";
 import { type Experiment, hasExperiment, useExperiment, type VariantResult } from "./queries";
 import { describeGoal, describeWithin, formatShare } from "./variants";
 import { describeMissing, describeVerdict, formatPoints, formatRange } from "./verdict";
@@ -22,13 +23,9 @@ export function ExperimentCard({ campaign }: { campaign: Campaign }): ReactNode 
   );
 }
 
-function Report({
-  campaign: { goal, variants },
-  experiment,
-}: {
-  campaign: Campaign;
-  experiment: Experiment;
-}): ReactNode {
+function Report({ campaign, experiment }: { campaign: Campaign; experiment: Experiment }): ReactNode {
+  const { goal, variants } = campaign;
+  const isFinal = Boolean(experiment.winner || campaign.archived_at);
   const control = variants?.find((variant) => variant.control);
   const rows = experiment.variants.map((row) => ({
     ...row,
@@ -61,21 +58,36 @@ function Report({
           comparison may be biased. Find the cause before you act on it.
         </Notice>
       )}
-      {baseline && (
-        <div>
-          <p className="experiment-verdict">{describeVerdict(baseline, rows)}</p>
-          {describeMissing(rows).map((sentence) => (
-            <p key={sentence}>{sentence}</p>
-          ))}
-        </div>
+      {experiment.winner && (
+        <Notice>
+          Variant {experiment.winner} was shipped as the winner on {formatDateTime(experiment.decided_at ?? 0)}. These
+          results are final.
+        </Notice>
       )}
+      <div className="heading">
+        {baseline && (
+          <div>
+            <p className="experiment-verdict">{describeVerdict(baseline, rows)}</p>
+            {!isFinal && describeMissing(rows).map((sentence) => <p key={sentence}>{sentence}</p>)}
+          </div>
+        )}
+        <ShipWinnerButton campaign={campaign} experiment={experiment} />
+      </div>
       <Table label="Conversions" columns={columns} rows={rows} rowKey={(_, index) => index} />
       {goal && (
         <p className="muted small">
           Users count once they have had {describeWithin(goal)} to convert, whether or not they saw the campaign.{" "}
-          {waiting > 0 && `${plural(waiting, "user does", "users do")} not count yet. `}Filters do not apply here.
+          {waiting > 0 && `${plural(waiting, "user does", "users do")} not count${isFinal ? "" : " yet"}. `}Filters do
+          not apply here.
         </p>
       )}
+      {experiment.crossed > 0 && (
+        <p className="muted small">
+          {plural(experiment.crossed, "user")} had different variants before and after signing in. Each counts under the
+          first one.
+        </p>
+      )}
+      {!campaign.archived_at && !campaign.deleted_at && <AssignmentsButton campaign={campaign} />}
     </>
   );
 }

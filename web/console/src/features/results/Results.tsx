@@ -4,6 +4,7 @@ import { useSearchParams } from "react-router";
 import type { Campaign } from "@/api/types";
 import { Preview } from "@/features/content/Preview";
 import { ExperimentCard } from "@/features/experiments/ExperimentCard";
+import { safeName } from "@/lib/files";
 import { ErrorNotice, Notice } from "@/ui/Notice";
 import { Comparison } from "./Comparison";
 import { ExportButton } from "./ExportButton";
@@ -32,8 +33,6 @@ export function Results({ campaign }: { campaign: Campaign }): ReactNode {
     </div>
   );
 }
-
-const safeName = (id: string): string => id.replace(/[^\p{L}\p{N}._-]+/gu, "-").slice(0, 80);
 
 function responsesFileName(id: string, { days: { from, to }, conditions }: Filters): string {
   const parts = [safeName(id), from && `from-${from}`, to && `to-${to}`, conditions.length > 0 && "filtered"];

@@ -1,0 +1,87 @@
+import { useMutation } from "@tanstack/react-query";
+import { Download, Trophy } from "lucide-react";
+import { type ReactNode, useState } from "react";
+import { refreshCampaigns } from "@/api/campaigns";
+import { useCaller } from "@/api/caller";
+import { api, bodyOf } from "@/api/client";
+import type { Campaign } from "@/api/types";
+import { isEditable } from "@/features/history/stored";
+import { safeName, saveFile } from "@/lib/files";
+import { Button } from "@/ui/Button";
+import { Dialog } from "@/ui/Dialog";
+import { Select } from "@/ui/Field";
+import { ErrorNotice, Notice } from "@/ui/Notice";
+import type { Experiment, VariantResult } from "./queries";
+
+interface Props {
+  campaign: Campaign;
+  experiment: Experiment;
+}
+
+/** Returns the variants that can win, best first. */
+function candidatesOf({ campaign, experiment }: Props): VariantResult[] {
+  const canWin = ({ id }: VariantResult): boolean =>
+    campaign.variants?.some((variant) => variant.id === id && !variant.control) ?? false;
+  return experiment.variants.filter(canWin).sort((one, other) => (other.difference ?? 0) - (one.difference ?? 0));
+}
+
+export function ShipWinnerButton(props: Props): ReactNode {
+  const [isOpen, setIsOpen] = useState(false);
+  const { campaign, experiment } = props;
+  const canShip = useCaller().canEdit && isEditable(campaign) && !campaign.draft && !experiment.winner;
+  if (!canShip || candidatesOf(props).length === 0) return null;
+  return (
+    <>
+      <Button onClick={() => setIsOpen(true)}>
+        <Trophy /> Ship winner
+      </Button>
+      {isOpen && <WinnerDialog {...props} onClose={() => setIsOpen(false)} />}
+    </>
+  );
+}
+
+function WinnerDialog({ onClose, ...props }: Props & { onClose: () => void }): ReactNode {
+  const { campaign, experiment } = props;
+  const candidates = candidatesOf(props);
+  const [winner, setWinner] = useState(candidates[0]?.id ?? "");
+  const ship = useMutation({
+    mutationFn: () => api.PATCH("/v1/campaigns/{id}", { params: { path: { id: campaign.id } }, body: { winner } }),
+    onSuccess: () => refreshCampaigns().then(onClose),
+  });
+  const others = experiment.variants.filter(({ id }) => id !== winner);
+  const isProven =
+    winner === experiment.baseline
+      ? others.every(({ verdict }) => verdict === "worse")
+      : candidates.some(({ id, verdict }) => id === winner && verdict === "better");
+  const options = candidates.map(({ id }) => [id, id] as const);
+  const action = { label: `Ship variant ${winner}`, run: ship.mutate, isDangerous: true };
+  return (
+    <Dialog title="Ship a winner?" onClose={onClose} mutation={ship} action={action}>
+      <Select label="Winner" value={winner} options={options} onChange={setWinner} />
+      {!isProven && <Notice tone="warning">The results do not show that this variant converts better.</Notice>}
+      <p>
+        Everyone who has not seen the campaign gets this variant, including any control group. The results no longer
+        change. <strong>This is permanent.</strong>
+      </p>
+    </Dialog>
+  );
+}
+
+export function AssignmentsButton({ campaign: { id } }: { campaign: Campaign }): ReactNode {
+  const download = useMutation({
+    mutationFn: async () => {
+      const options = { params: { path: { id } }, headers: { accept: "text/csv" }, parseAs: "blob" } as const;
+      const csv = await bodyOf(api.GET("/v1/campaigns/{id}/assignments", options));
+      // Without a byte order mark, Excel misreads non-ASCII characters.
+      saveFile(`assignments-${safeName(id)}.csv`, new Blob(["\ufeff", csv], { type: "text/csv" }));
+    },
+  });
+  return (
+    <div className="row end">
+      <ErrorNotice error={download.error} />
+      <Button disabled={download.isPending} onClick={() => download.mutate()}>
+        <Download /> Export assignments
+      </Button>
+    </div>
+  );
+}
