@@ -16,7 +16,7 @@ mod launch;
 mod maintenance;
 mod responses;
 mod retention;
-pub(crate) mod statistics;
+pub mod statistics;
 mod storage;
 mod summary;
 

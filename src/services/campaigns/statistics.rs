@@ -19,7 +19,7 @@ const EXPECTED_MIN: f64 = 5.0;
 
 /// The users of one arm.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Arm {
+pub struct Arm {
     pub converted: u64,
     pub users: u64,
 }
@@ -36,7 +36,7 @@ pub enum Verdict {
 
 /// A variant's conversion rate minus the baseline's.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Comparison {
+pub struct Comparison {
     pub difference: Option<f64>,
     pub interval: Option<[f64; 2]>,
     pub verdict: Verdict,
@@ -57,7 +57,8 @@ impl Arm {
 }
 
 /// Compares a variant with the baseline, as one of `comparison_count` comparisons that share the error probability.
-pub(crate) fn compare(baseline: Arm, variant: Arm, comparison_count: usize) -> Comparison {
+#[must_use]
+pub fn compare(baseline: Arm, variant: Arm, comparison_count: usize) -> Comparison {
     let difference = (baseline.users > 0 && variant.users > 0).then(|| variant.rate() - baseline.rate());
     let interval = difference.filter(|_| baseline.has_enough_outcomes() && variant.has_enough_outcomes()).map(|difference| {
         let log_alpha = -2.0 * (ALPHA / comparison_count as f64).ln();

@@ -366,6 +366,8 @@ pub enum Event {
         variant: String,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         window: Option<String>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        assigned_at: Option<u64>,
     },
     Experiment {
         campaign: String,

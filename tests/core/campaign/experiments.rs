@@ -54,7 +54,7 @@ fn assigned(name: &str, spec: CampaignSpec) -> Harness {
     harness
 }
 
-fn counts(harness: &Harness) -> Vec<ArmCounts> {
+pub fn counts(harness: &Harness) -> Vec<ArmCounts> {
     let number = harness.ledger.campaigns(&CampaignFilter::Brief(id()))[0].campaign.number;
     match harness.ledger.query_targeting(&TargetingQuery::Experiment(number), LedgerTime(harness.now)) {
         TargetingReply::Experiment(arms) => arms,

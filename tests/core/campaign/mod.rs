@@ -3,6 +3,7 @@
 pub mod campaigns;
 pub mod experiments;
 mod archives;
+mod false_winners;
 pub mod revisions;
 pub mod responses;
 mod picker;

@@ -42,7 +42,12 @@ pub fn merge(harness: &mut Harness) -> Vec<String> {
 
 /// Like `merge`, with `visitor` as the source ID.
 pub fn merge_from(harness: &mut Harness, visitor: &str) -> Vec<String> {
-    let (ann, anon) = (("ann", visitor), (visitor, "ann"));
+    merge_into(harness, "ann", visitor)
+}
+
+/// Like `merge`, with any two IDs.
+pub fn merge_into(harness: &mut Harness, target: &str, visitor: &str) -> Vec<String> {
+    let (ann, anon) = ((target, visitor), (visitor, target));
     let (MergeReply::Taken(mut taken), mut effects) = step(harness, ann, MergeStep::Begin) else { panic!("the merge did not begin") };
     loop {
         let (reply, step_effects) = step(harness, anon, MergeStep::Give { taken });
@@ -60,7 +65,7 @@ pub fn merge_from(harness: &mut Harness, visitor: &str) -> Vec<String> {
     assert_eq!(step(harness, anon, MergeStep::Given).0, MergeReply::Done);
     assert_eq!(step(harness, ann, MergeStep::End).0, MergeReply::Done);
     assert_eq!(harness.ledger.merges(), []);
-    harness.user = user("ann");
+    harness.user = user(target);
     effects
 }
 

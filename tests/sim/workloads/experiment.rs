@@ -3,7 +3,8 @@
 //! The history gets each participant's variant and goal events, from which the checker derives the counts (G13). It
 //! does not get their deliveries, because the other rules assume that a campaign has no resets or rounds.
 //!
-//! In some runs the participants stop early and the experiment is archived. Nothing may then change its counts.
+//! In some runs the participants stop early, and the experiment is archived, sometimes after a winner. Nothing may then
+//! change its counts.
 
 use std::time::Duration;
 
@@ -18,7 +19,7 @@ use crate::context::{Context, sleep_ms};
 use crate::coverage;
 use crate::network::client_net::{Request, SocketEvent, token};
 use crate::workloads::archives;
-use crate::workloads::caller::{Caller, get, is_retryable, parse_json};
+use crate::workloads::caller::{Caller, get, is_retryable, parse_json, parse_json_lines};
 use crate::workloads::campaigns::campaign_path;
 
 pub const ID: &str = "experiment";
@@ -53,6 +54,9 @@ pub fn start(context: &Context, seed: u64) -> JoinHandle<()> {
             users.extend(task.await.expect("a participant does not panic").into_iter().flatten());
         }
         if context.archives().is_enabled {
+            if publisher.rng.random_bool(0.5) {
+                publisher.ship_winner(&users).await;
+            }
             archives::archive(&context, &mut publisher.caller, ID).await;
             coverage::count("experiment_archived");
             for user in users.iter().take(RETURNING_MAX) {
@@ -155,16 +159,51 @@ impl Worker {
         if self.rng.random_bool(0.2) && !self.attempt_goal(&user, "early").await {
             self.record_goal(&user, "early");
         }
-        let request = match self.is_listed {
-            true => post(format!("{}/users", campaign_path(ID)), json!({"users": [user]})),
-            false => Request { method: "PATCH", path: format!("/v1/users/{user}/attributes"), body: Some(json!({"participates": true})) },
-        };
-        self.send(request, "participant_enrolled").await?;
-        self.observe(&user).await?;
+        self.join_audience(&user).await?;
+        let (variant, window) = self.find_variant(&user).await?;
+        let assigned_at = self.assignments().await?.iter().find(|row| row["user"] == user).map(|row| number(row, "assigned_at"));
+        if assigned_at.is_none() {
+            self.context.report_violation(format!("G13: the assignments export lacks {user}"));
+        }
+        self.context.record(Event::Variant { campaign: ID.to_owned(), user: user.clone(), variant, window, assigned_at });
         if self.rng.random_bool(0.3) {
             self.convert(&user).await?;
         }
         Some(user)
+    }
+
+    async fn join_audience(&mut self, user: &str) -> Option<()> {
+        let request = match self.is_listed {
+            true => post(format!("{}/users", campaign_path(ID)), json!({"users": [user]})),
+            false => Request { method: "PATCH", path: format!("/v1/users/{user}/attributes"), body: Some(json!({"participates": true})) },
+        };
+        self.send(request, "participant_enrolled").await
+    }
+
+    /// Reads the assignments export.
+    async fn assignments(&mut self) -> Option<Vec<Value>> {
+        loop {
+            let response = self.caller.read(&get(&format!("{}/assignments", campaign_path(ID)))).await;
+            if let Some(response) = response.filter(|response| response.status == 200) {
+                return Some(parse_json_lines(&response.body));
+            }
+            self.pause("the export").await?;
+        }
+    }
+
+    /// Sets a winner, which a new user must get. The history omits the user and the goal events, so they must not count.
+    async fn ship_winner(&mut self, participants: &[String]) -> Option<()> {
+        self.send(Request { method: "PATCH", path: campaign_path(ID), body: Some(json!({"winner": "b"})) }, "winner_set").await?;
+        for user in participants.iter().take(RETURNING_MAX) {
+            self.send(goal_event(user, "after-winner", GOAL_FORMAT), "goal_after_winner").await?;
+        }
+        let user = self.new_user();
+        self.join_audience(&user).await?;
+        let (variant, _) = self.find_variant(&user).await?;
+        if variant != "b" {
+            self.context.report_violation(format!("G13: {user} got variant {variant} instead of the winner"));
+        }
+        Some(())
     }
 
     async fn reset(&mut self, user: &str) -> Option<()> {
@@ -209,8 +248,15 @@ impl Worker {
         }
     }
 
-    /// Records the user's variant, from an offer or else from the explanation.
+    /// Records the user's variant.
     async fn observe(&mut self, user: &str) -> Option<()> {
+        let (variant, window) = self.find_variant(user).await?;
+        self.context.record(Event::Variant { campaign: ID.to_owned(), user: user.to_owned(), variant, window, assigned_at: None });
+        Some(())
+    }
+
+    /// Returns the user's variant, from an offer with its window, or else from the explanation.
+    async fn find_variant(&mut self, user: &str) -> Option<(String, Option<String>)> {
         let (variant, window) = loop {
             self.pause(user).await?;
             if let Some(offer) = self.visit(user).await {
@@ -227,8 +273,7 @@ impl Worker {
             }
         };
         coverage::count(if window.is_some() { "variant_offered" } else { "variant_control" });
-        self.context.record(Event::Variant { campaign: ID.to_owned(), user: user.to_owned(), variant, window });
-        Some(())
+        Some((variant, window))
     }
 
     async fn reason(&mut self, user: &str) -> Option<String> {

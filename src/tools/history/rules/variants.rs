@@ -1,7 +1,8 @@
 //! G13: a user has one variant, and an experiment counts each user and each conversion once.
 //!
-//! The rule replays each user's entries in order, so one process must record them. After a merge, the assignment of
-//! either ID may have stayed. The next `variant` entry shows which one did. Archiving makes the counts final.
+//! The rule replays each user's entries in order, so one process must record them. After a merge, the user counts under
+//! the earlier assignment, or under either if their times are unknown. The user sees the variant of the surviving
+//! delivery, which the next `variant` entry shows. Archiving makes the counts final.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::RangeInclusive;
@@ -22,16 +23,17 @@ enum Conversion {
 
 struct Assignment<'a> {
     variant: &'a str,
-    /// The window of the latest delivery.
-    window: Option<&'a str>,
+    at: Option<u64>,
     conversion: Conversion,
 }
 
 /// One user in one campaign.
 #[derive(Default)]
 struct Participant<'a> {
-    /// The user has exactly one of these. Empty until a variant is observed.
+    /// The user counts under exactly one of these. Empty until a variant is observed.
     candidates: Vec<Assignment<'a>>,
+    /// The user sees one of these variants. Each has the window of its latest delivery.
+    delivered: Vec<(&'a str, Option<&'a str>)>,
     /// The effect of each goal event once it is confirmed, by event ID.
     events: HashMap<&'a str, Conversion>,
     /// The number of attempts without a response. They may take effect at any time, even after a merge.
@@ -39,21 +41,21 @@ struct Participant<'a> {
 }
 
 impl<'a> Participant<'a> {
-    /// Narrows down the candidates. If none has this variant, returns the variants that were expected.
-    fn observe(&mut self, variant: &'a str, window: Option<&'a str>) -> Result<(), Vec<&'a str>> {
+    /// Narrows down the variants that the user may see. If this is none of them, returns those that were expected.
+    fn observe(&mut self, variant: &'a str, window: Option<&'a str>, assigned_at: Option<u64>) -> Result<(), Vec<&'a str>> {
         if self.candidates.is_empty() {
             let conversion = if self.events.is_empty() { Conversion::Impossible } else { Conversion::Possible };
-            self.candidates.push(Assignment { variant, window, conversion });
+            self.candidates.push(Assignment { variant, at: assigned_at, conversion });
+            self.delivered.push((variant, window));
         }
-        // A delivery that survives a merge keeps its assignment.
-        if window.is_some() && self.candidates.iter().any(|candidate| candidate.window == window) {
-            self.candidates.retain(|candidate| candidate.window == window);
+        // A delivery that survives a merge keeps its variant.
+        if window.is_some() && self.delivered.iter().any(|(_, known)| *known == window) {
+            self.delivered.retain(|(_, known)| *known == window);
         }
-        if self.candidates.iter().all(|candidate| candidate.variant != variant) {
-            return Err(self.candidates.iter().map(|candidate| candidate.variant).collect());
+        if self.delivered.iter().all(|(known, _)| *known != variant) {
+            return Err(self.delivered.iter().map(|(known, _)| *known).collect());
         }
-        self.candidates.retain(|candidate| candidate.variant == variant);
-        self.candidates.iter_mut().for_each(|candidate| candidate.window = window);
+        self.delivered = vec![(variant, window)];
         Ok(())
     }
 
@@ -75,7 +77,18 @@ impl<'a> Participant<'a> {
     }
 
     fn absorb(&mut self, other: Participant<'a>) {
-        self.candidates.extend(other.candidates);
+        self.delivered.extend(other.delivered);
+        // The source comes first, so it wins a tie.
+        self.candidates.splice(..0, other.candidates);
+        let conversion = self.candidates.iter().map(|candidate| candidate.conversion).max().unwrap_or(Conversion::Impossible);
+        if self.candidates.iter().all(|candidate| candidate.at.is_some()) {
+            self.candidates.sort_by_key(|candidate| candidate.at);
+            self.candidates.truncate(1);
+            self.convert(conversion);
+        } else {
+            // Versions before 0.4.0 export no times, and drop the conversion of the discarded assignment.
+            self.convert(conversion.min(Conversion::Possible));
+        }
         self.events.extend(other.events);
         // A repeated event may be ignored as a duplicate, although it counted for the discarded assignment.
         self.events.values_mut().for_each(|conversion| *conversion = Conversion::Possible);
@@ -133,10 +146,10 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
         match what {
             Event::Track { campaign, .. } if freed.is_archived(campaign, moment) => {}
             Event::Tracked { campaign, .. } if freed.may_be_freed(campaign, moment) => {}
-            Event::Variant { campaign, user, variant, window } => {
+            Event::Variant { campaign, user, variant, window, assigned_at } => {
                 let experiment = experiments.entry(campaign).or_default();
                 experiment.delivered.extend(window.is_some().then_some(variant.as_str()));
-                if let Err(expected) = experiment.users.entry(user).or_default().observe(variant, window.as_deref()) {
+                if let Err(expected) = experiment.users.entry(user).or_default().observe(variant, window.as_deref(), *assigned_at) {
                     let text = format!("{user} has variant {variant} of campaign {campaign}, but was assigned {}", expected.join(" or "));
                     found.push(Violation::new(RULE, *t, text).of(&Key::new(user, campaign, "")));
                 }

@@ -4,7 +4,7 @@ use super::samples::Sample;
 use crate::tools::history::check_history;
 use crate::tools::history::record::{Event, Targets, VariantCounts};
 
-/// Builds a history from steps such as `u has a w1`. The control group is `none`.
+/// Builds a history from steps such as `u has a w1`, or `u has a@7 w1` with the assignment's time. The control group is `none`.
 pub fn history(steps: &str) -> Sample {
     steps.split(", ").fold(Sample::new(Targets::Active), |sample, step| {
         let campaign = || "x".to_owned();
@@ -13,7 +13,8 @@ pub fn history(steps: &str) -> Sample {
         match step.split(' ').collect::<Vec<_>>()[..] {
             [user, "has", variant, ref window @ ..] => {
                 let window = window.first().map(ToString::to_string);
-                sample.then(Event::Variant { campaign: campaign(), user: user.into(), variant: variant.into(), window })
+                let (variant, assigned_at) = variant.split_once('@').map_or((variant, None), |(variant, at)| (variant, at.parse().ok()));
+                sample.then(Event::Variant { campaign: campaign(), user: user.into(), variant: variant.into(), window, assigned_at })
             }
             [user, "attempts", id] => sample.then(track(user, id, true)),
             [user, "sends", id] => sample.then(track(user, id, true)).then(tracked(user, id)),
@@ -44,7 +45,8 @@ fn planted_variant_violations_are_detected() {
         ("control group", "u has none w1, counts none 1 0"),
         ("0 assigned", "u has none, counts a 0 0"),
         ("2 assigned", "u has a w1, u has a w2, counts a 2 0"),
-        ("1 assigned users in variant b", "u has a, v has b, merge v, u has a, counts a 1 0 b 1 0"),
+        ("1 assigned users in variant b", "u has a@1, v has b@2, merge v, u has a, counts a 1 0 b 1 0"),
+        ("1 assigned users in variant a", "v has none@1, u has a@2 w1, merge v, u has a w1, counts a 1 0 none 1 0"),
         ("2 assigned", "u has a, v has a, merge v, counts a 2 0"),
         ("2 assigned", "u has a, erase v, counts a 2 0"),
         ("0 converted", "u has none, u attempts e, u sends e, counts none 1 0"),
@@ -54,7 +56,7 @@ fn planted_variant_violations_are_detected() {
         ("1 converted", "u has a, archived, u sends e, counts a 1 1"),
         ("1 assigned", "u has a, v has a, archived, merge v, counts a 1 0"),
         ("2 converted", "u has a, v has a, u sends e, u sends f, counts a 2 2"),
-        ("1 converted", "u has a w1, v has a w2, v sends e, merge v, u has a w1, counts a 1 1"),
+        ("0 converted", "u has a@1 w1, v has a@2 w2, v sends e, merge v, u has a w1, counts a 1 0"),
     ];
     for (text, steps) in cases {
         let violations = check_history(&history(steps).entries).violations;
@@ -68,6 +70,7 @@ fn valid_experiments_pass() {
         "u has a w1, u sends e, u sends e, u has a w2, u sends f, v has none, counts a 1 1 b 0 0 none 1 0",
         "u has none, u sends e, v has b w1, merge v, u has b w1, counts b 1 0 none 0 0",
         "u has a, v has b, u sends e, archived, v sends f, merge v, counts a 1 1 b 1 0",
+        "u has none@1, v has b@2 w1, v sends e, merge v, u has b w1, counts b 0 0 none 1 1",
         "u has a, erase u, u has b, counts a 0 0 b 1 0",
     ];
     let may_convert = [
