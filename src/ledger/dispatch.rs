@@ -53,7 +53,7 @@ impl Ledger {
             Command::Note { name, seen, text } => Reply::Note(self.notes.write(name, seen, text)),
             Command::ChangeCampaign { id, change } => Reply::Campaign(self.change_campaign(&id, change)),
             Command::CopyCampaign(campaign) => {
-                self.campaigns.upsert(campaign, self.moment());
+                self.copy_campaign(&campaign);
                 Reply::Done
             }
             Command::DropCampaign { id, number } => {

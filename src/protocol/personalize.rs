@@ -1,9 +1,12 @@
 //! Validates a campaign's `personalize` list and its placeholders.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use super::kinds::Fault;
-use crate::ledger::personalize::first_error;
+use crate::ledger::campaign::CampaignSpec;
+use crate::ledger::personalize::{first_error, unlisted};
 use crate::ledger::targeting::attributes;
 
 /// Maximum length of the `personalize` list.
@@ -19,4 +22,23 @@ pub fn is_name(name: &str) -> bool {
 #[must_use]
 pub fn check(payload: &Value, names: &[String]) -> Vec<Fault> {
     first_error(&payload.to_string(), names).map(|(field, error)| Fault { field, must: error.to_string() }).into_iter().collect()
+}
+
+/// Warns once about each name that a placeholder has and `personalize` does not list, up to [`NAMES_MAX`] names.
+#[must_use]
+pub fn warnings(spec: &CampaignSpec) -> Vec<Fault> {
+    let variants = spec.options.variants.iter().enumerate();
+    let variants = variants.filter_map(|(index, variant)| Some((format!("variants[{index}]"), variant.payload.as_ref()?)));
+    let (mut faults, mut reported) = (Vec::new(), BTreeSet::new());
+    for (path, payload) in std::iter::once(("engagement".to_owned(), &spec.engagement.payload)).chain(variants) {
+        for (field, name) in unlisted(&String::from_utf8_lossy(&payload.0), &spec.options.personalize) {
+            if faults.len() < NAMES_MAX && is_name(&name) && reported.insert(name.clone()) {
+                let must = format!(
+                    "has the placeholder `{name}`, which `personalize` does not list, so it is sent with its braces; hint: check the spelling, or list it"
+                );
+                faults.push(Fault { field: format!("{path}.{field}"), must });
+            }
+        }
+    }
+    faults
 }

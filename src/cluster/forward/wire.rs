@@ -232,6 +232,7 @@ mod tests {
             data: None,
             is_anonymous: false,
             variant: None,
+            revision: 0,
         };
         let view = EngagementView { deliveries: Vec::new(), timeline: (0..40_000).map(outcome).collect() };
         let bytes = encode_response(Ok(OwnerResponse::Engagement(Some(view))));

@@ -130,6 +130,7 @@ mod tests {
             data: None,
             is_anonymous: false,
             variant: None,
+            revision: 0,
         }
     }
 

@@ -191,7 +191,7 @@ pub(crate) fn rows(page: &[(Cursor, Outcome)], begin: Begin, columns: Columns) -
 }
 
 fn row(cursor: &Cursor, outcome: &Outcome) -> [Cell; COLUMNS.len()] {
-    let Outcome { at, what, user, device, id, window, step, reason, data, is_anonymous, variant } = outcome;
+    let Outcome { at, what, user, device, id, window, step, reason, data, is_anonymous, variant, revision: _ } = outcome;
     [
         Cell::text(&cursor.to_string()),
         Cell::number(at.0),

@@ -14,11 +14,12 @@ use crate::ledger::targeting::condition::Condition;
 use crate::protocol::api::fields::{BodyError, Fields, new_id};
 use crate::protocol::code::Code;
 use crate::protocol::duration;
-use crate::services::webhooks::{ChatFormat, HookError, HookStatus, Hooks, Rights, WebhookSpec};
+use crate::services::webhooks::{self, ChatFormat, HookError, HookStatus, Hooks, Rights, WebhookSpec};
 
 use super::outcomes::{cursor, unknown_outcome};
 use super::readers::to_problem;
 use crate::http::middleware::auth::Caller;
+use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
 use crate::http::request::{body, input};
 use crate::http::spec::openapi::schemas;
@@ -165,7 +166,7 @@ fn problem(api: &Api, error: HookError) -> Problem {
     }
 }
 
-fn rights(request: &HttpRequest) -> Rights {
+pub(super) fn rights(request: &HttpRequest) -> Rights {
     if request.extensions().get::<Caller>().is_some_and(|caller| caller.role == Role::Admin) { Rights::All } else { Rights::ChatOnly }
 }
 
@@ -222,6 +223,7 @@ pub async fn put(
 ) -> Result<HttpResponse, Problem> {
     let name = input::webhook(&request)?;
     let spec = parse_spec(&read(&api, &request, payload).await?)?;
+    warnings::warn(&request, webhooks::filter_warnings(api.read.as_ref(), &spec).await?);
     let (status, secret) = hooks.put(&name, spec, rights(&request)).await.map_err(|error| problem(&api, error))?;
     Ok(HttpResponse::Ok().json(WebhookBody::new(status, secret)))
 }

@@ -144,8 +144,20 @@ impl FakeRead {
         let shard = usize::from(self.shard_of(&user).0);
         let (device, id) = (DeviceId::parse("d1").ok(), EngagementId::parse(id).unwrap());
         let (what, at) = (OutcomeKind::Offered, LedgerTime(at));
-        let outcome =
-            Outcome { at, what, user, device, id, window: None, step: 0, reason: None, data: None, is_anonymous: false, variant: None };
+        let outcome = Outcome {
+            at,
+            what,
+            user,
+            device,
+            id,
+            window: None,
+            step: 0,
+            reason: None,
+            data: None,
+            is_anonymous: false,
+            variant: None,
+            revision: 0,
+        };
         self.change(|facts| facts.logs[shard].retained.push(outcome));
     }
 

@@ -7,8 +7,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use time::OffsetDateTime;
 
+use super::experiment::Arm;
 use super::participation::Participation;
 use super::registry::Campaigns;
+use super::selection::Subject;
 use super::{Audience, Campaign, CampaignState};
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::EngagementId;
@@ -16,7 +18,9 @@ use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
+use crate::ledger::responses::question_map::{Origin, QuestionMap};
 use crate::ledger::responses::questions::{Question, valid_answers};
+use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::targeting::attributes::Value;
 use crate::ledger::targeting::condition::Inputs;
 use crate::ledger::user::context::Context;
@@ -28,12 +32,17 @@ pub const REMEMBER_MAX: usize = 4;
 
 /// How a delivery ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub(crate) struct CampaignResult {
     pub state: State,
     pub at: LedgerTime,
-    /// Ratings, button positions and choice IDs, by question ID.
+    /// Ratings, button positions and choice IDs, by question ID, as the user sent them.
     pub answers: Vec<(String, Value)>,
+    /// The revision and the arm that the user answered. `None` without answers, or under rule version 8.
+    #[serde(default)]
+    pub seen: Option<(u64, Option<Arm>)>,
 }
+impl_extensible!(CampaignResult, released: 3, first: u32, as_released: |result| result.seen.is_none());
 
 impl CampaignResult {
     /// Returns `None` if the delivery was never offered, was reset, or belongs to an earlier campaign with the same ID.
@@ -41,12 +50,28 @@ impl CampaignResult {
         let is_received =
             record.campaign_delivery.is_none_or(|past| past.campaign_number == campaign.number && (past.was_offered || past.was_seen));
         let is_reset = record.state == State::Withdrawn && record.reason == Some(Reason::Reset);
-        (is_received && !is_reset).then(|| CampaignResult { state: record.state, at: record.times.settled_at, answers: Vec::new() })
+        (is_received && !is_reset).then(|| CampaignResult {
+            state: record.state,
+            at: record.times.settled_at,
+            answers: Vec::new(),
+            seen: None,
+        })
     }
 
     fn has_user_input(&self) -> bool {
         matches!(self.state, State::Completed | State::Dismissed) || !self.answers.is_empty()
     }
+}
+
+/// Returns remembered answers with the keys that summaries and filters use.
+fn with_current_keys(map: &QuestionMap, origin: &Origin, answers: Vec<(String, Value)>) -> Vec<(String, Value)> {
+    if map.has_current_keys(origin) {
+        return answers;
+    }
+    let data = serde_json::Value::Object(answers.into_iter().map(|(id, value)| (id, value.to_json())).collect()).to_string();
+    let current: serde_json::Map<String, serde_json::Value> =
+        serde_json::from_slice(&map.with_current_keys(origin, data.as_bytes())).unwrap_or_default();
+    current.into_iter().filter_map(|(key, json)| Some((key, Value::from_json(&json)?))).collect()
 }
 
 impl Participation {
@@ -80,6 +105,10 @@ impl Campaign {
         self.id() != other && self.state(at) != CampaignState::Ended && self.spec().audience.followed().contains(other)
     }
 
+    fn origin(&self, revision: u64, arm: Option<Arm>) -> Origin {
+        Origin::new(revision, self.variant(arm).map(|variant| variant.id.clone()))
+    }
+
     /// Returns the questions that `remember` names, once for each payload.
     pub(super) fn remembered_questions(&self) -> Vec<Question> {
         let ids = &self.spec().options.remember;
@@ -89,24 +118,33 @@ impl Campaign {
 }
 
 impl User {
-    /// Stores the result of a settled delivery if its campaign remembers answers.
-    pub(crate) fn remember_answers(&mut self, campaigns: &Campaigns, record: &Settled, data: Option<&Payload>) {
+    /// Stores the result of a settled delivery if its campaign remembers answers. `data` answers this revision.
+    pub(crate) fn remember_answers(&mut self, context: &Context<'_>, record: &Settled, data: Option<&Payload>, revision: u64) {
+        let campaigns: &Campaigns = context.campaigns;
         self.reevaluate_follow_ups(campaigns, &record.id);
-        if let Some(stored) = campaigns.by_id.get(&record.id).filter(|stored| !stored.remembered.is_empty()) {
-            self.store_result(campaigns, record, data.map(|data| valid_answers(&stored.remembered, data)).unwrap_or_default());
-        }
+        let Some(stored) = campaigns.by_id.get(&record.id).filter(|stored| !stored.remembered.is_empty()) else { return };
+        let Some(data) = data else { return self.store_result(campaigns, record, Vec::new(), None) };
+        let Some(map) = campaigns.question_map(&record.id, context.settings.version) else {
+            return self.store_result(campaigns, record, valid_answers(&stored.remembered, data), None);
+        };
+        let campaign = &stored.snapshot.campaign;
+        let is_remembered = |question: &&Question| question.can_be_remembered() && campaign.spec().options.remember.contains(&question.id);
+        let questions: Vec<Question> =
+            map.questions_seen(&campaign.origin(revision, record.arm)).iter().filter(is_remembered).cloned().collect();
+        self.store_result(campaigns, record, valid_answers(&questions, data), Some(revision));
     }
 
     /// Stores the results that follow-ups need from the records that expire now.
     pub(crate) fn keep_followed_results(&mut self, context: &Context<'_>) {
         let records = context.campaigns.followed.iter().flat_map(|id| self.settled.of(id));
         let expiring: Vec<Settled> = records.filter(|record| record.times.forget_at(context.settings.window_carry) <= context.at).collect();
-        expiring.iter().for_each(|record| self.store_result(context.campaigns, record, Vec::new()));
+        expiring.iter().for_each(|record| self.store_result(context.campaigns, record, Vec::new(), None));
     }
 
-    fn store_result(&mut self, campaigns: &Campaigns, record: &Settled, answers: Vec<(String, Value)>) {
+    fn store_result(&mut self, campaigns: &Campaigns, record: &Settled, answers: Vec<(String, Value)>, revision: Option<u64>) {
         if let Some(campaign) = campaigns.get(&record.id).filter(|campaign| campaign.keeps_user_state()) {
-            let result = CampaignResult::of(record, campaign).map(|result| CampaignResult { answers, ..result });
+            let seen = revision.filter(|_| !answers.is_empty()).map(|revision| (revision, record.arm));
+            let result = CampaignResult::of(record, campaign).map(|result| CampaignResult { answers, seen, ..result });
             self.participations.update(campaign.number, |own| own.add_result(result));
         }
     }
@@ -134,7 +172,7 @@ impl User {
     }
 
     /// Returns the fields that `$campaign` can test.
-    pub(super) fn history(&self, campaign: &Campaign, at: LedgerTime) -> Inputs {
+    pub(super) fn history(&self, campaign: &Campaign, subject: &Subject<'_>) -> Inputs {
         let mut own = self.participations.get(campaign.number);
         self.settled.of(campaign.id()).for_each(|record| own.add_result(CampaignResult::of(&record, campaign)));
         let open = self.replay.of(campaign.id()).map(|delivery| delivery.state).find(|state| *state > State::Queued);
@@ -146,10 +184,17 @@ impl User {
             ("at", json!(result.as_ref().and_then(|result| timestamp(result.at)))),
             ("variant", json!(campaign.variant(arm).map(|variant| &variant.id))),
         ];
-        let answers = result.into_iter().flat_map(|result| result.answers);
+        let answers = result.filter(|result| !result.answers.is_empty()).into_iter().flat_map(|result| {
+            // An answer from rule version 8 is read against the oldest layout.
+            let (revision, arm) = result.seen.unwrap_or((0, arm));
+            match subject.campaigns.question_map(campaign.id(), subject.version) {
+                Some(map) => with_current_keys(map, &campaign.origin(revision, arm), result.answers),
+                None => result.answers,
+            }
+        });
         let (names, values): (Vec<String>, Vec<Value>) = answers.map(|(id, value)| (format!("{ANSWER_PREFIX}{id}"), value)).unzip();
         let fields = fields.iter().filter_map(|(name, json)| Some((*name, Value::from_json(json)?)));
-        Inputs::of_values(fields.chain(names.iter().map(String::as_str).zip(values)), at)
+        Inputs::of_values(fields.chain(names.iter().map(String::as_str).zip(values)), subject.at)
     }
 }
 

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use super::collection::Collection;
 use super::experiment::{Arm, Counters, Variant};
+use super::revisions::LazyMap;
 use super::selection::Subject;
 use super::totals::Totals;
 use super::{Audience, Campaign, CampaignEnd, CampaignReply, CampaignState, Change, changed};
@@ -19,6 +20,7 @@ use crate::ledger::model::reply::State;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::responses::layouts::Layouts;
 use crate::ledger::responses::questions::Question;
 use crate::ledger::storage::content::Content;
 use crate::ledger::targeting::condition::Condition;
@@ -49,6 +51,8 @@ pub(crate) struct Campaigns {
     pub(super) by_id: BTreeMap<EngagementId, StoredCampaign>,
     meta: CampaignsMeta,
     pub collection: Collection,
+    /// By campaign number. An entry changes only in a command that also changes its campaign.
+    pub layouts: BTreeMap<u64, Arc<Layouts>>,
     /// The counters of experiments, by campaign number.
     pub experiments: BTreeMap<u64, Arc<Counters>>,
     /// The number of merged users who had two variants, by campaign number. Like the counters, it can be negative.
@@ -102,6 +106,8 @@ pub(super) struct StoredCampaign {
     variant_contents: Vec<Option<Content>>,
     /// Derived: [`Campaign::remembered_questions`], which parses the payloads.
     pub remembered: Vec<Question>,
+    /// Derived: [`Campaigns::question_map`].
+    pub question_map: LazyMap,
     /// Derived: [`Campaign::asks_for_responses`], which parses the payload.
     pub asks_for_responses: bool,
     /// Derived: [`Campaign::show_on`], which parses the payload.
@@ -286,6 +292,7 @@ impl Campaigns {
     fn remove(&mut self, id: &EngagementId) {
         if let Some(removed) = self.by_id.remove(id) {
             self.collection.forget(removed.snapshot.campaign.number);
+            self.layouts.remove(&removed.snapshot.campaign.number);
             self.has_withdrawn |= !removed.snapshot.campaign.is_deleted();
             self.experiments.remove(&removed.snapshot.campaign.number);
             self.crossed.remove(&removed.snapshot.campaign.number);
@@ -631,6 +638,7 @@ impl StoredCampaign {
             content,
             variant_contents,
             remembered,
+            question_map: LazyMap::default(),
             asks_for_responses,
             brief_payload,
         }
@@ -672,6 +680,7 @@ impl StoredCampaign {
             totals.steps.resize(usize::from(campaign.spec().engagement.steps), 0);
         }
         self.remembered = campaign.remembered_questions();
+        self.question_map = LazyMap::default();
         *before = campaign;
     }
 

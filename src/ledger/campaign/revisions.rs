@@ -1,10 +1,11 @@
-//! The history of campaigns: recent revisions, and the layouts that responses are read against. Only shard 0 has any.
+//! The history of campaigns: recent revisions, which only shard 0 has, and the layouts that answers are read against.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::sync::Arc;
+use std::collections::VecDeque;
+use std::sync::{Arc, OnceLock};
 
 use serde::{Deserialize, Serialize};
 
+use super::registry::Campaigns;
 use super::{Campaign, CampaignReply, CampaignSpec, Change};
 use crate::ledger::Command;
 use crate::ledger::ledger::Ledger;
@@ -13,6 +14,7 @@ use crate::ledger::model::reply::Reply;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::responses::layouts::Layouts;
+use crate::ledger::responses::question_map::QuestionMap;
 use crate::ledger::storage::extensible::impl_extensible;
 
 /// Maximum number of stored revisions of one campaign.
@@ -90,9 +92,19 @@ pub(crate) struct History {
     revisions: Arc<VecDeque<Arc<Revision>>>,
     /// Derived: the size of `revisions`.
     bytes: usize,
-    /// By campaign number.
-    pub layouts: BTreeMap<u64, Arc<Layouts>>,
 }
+
+/// A campaign's map, which is built on first use. It is derived state, so all values are equal.
+#[derive(Clone, Debug, Default)]
+pub(super) struct LazyMap(Arc<OnceLock<QuestionMap>>);
+
+impl PartialEq for LazyMap {
+    fn eq(&self, _: &LazyMap) -> bool {
+        true
+    }
+}
+
+impl Eq for LazyMap {}
 
 impl Edit {
     /// Returns the change without its author and precondition.
@@ -167,7 +179,6 @@ impl History {
 
     /// Removes the history of a campaign that is no longer stored.
     pub fn remove_campaign(&mut self, campaign: u64) {
-        self.layouts.remove(&campaign);
         self.remove(|revision| revision.campaign == campaign);
     }
 
@@ -175,17 +186,25 @@ impl History {
         self.bytes -= self.revisions().filter(|revision| is_removed(revision)).map(|revision| revision.bytes()).sum::<usize>();
         Arc::make_mut(&mut self.revisions).retain(|revision| !is_removed(revision));
     }
+}
 
-    /// Returns the layouts after a campaign is saved with `spec`. A draft has no responses, so its layouts are left out.
-    fn layouts_after(&self, before: Option<&Campaign>, spec: &CampaignSpec, at: LedgerTime) -> Layouts {
-        let mut layouts = before.and_then(|before| self.layouts.get(&before.number)).map(|stored| (**stored).clone()).unwrap_or_default();
-        if let Some(before) = before.filter(|before| !before.spec().options.is_draft) {
-            layouts.record_current(before);
-        }
-        if !spec.options.is_draft {
-            layouts.record(&spec.engagement.payload, before.map_or(1, |before| before.content_revision_after(spec)), at);
-        }
+impl Campaigns {
+    fn stored_layouts(&self, number: u64) -> Layouts {
+        self.layouts.get(&number).map(|stored| Layouts::clone(stored)).unwrap_or_default()
+    }
+
+    /// Returns the stored layouts with the current ones, which are missing if the campaign was not edited under rule
+    /// version 9.
+    fn layouts_of(&self, campaign: &Campaign) -> Layouts {
+        let mut layouts = self.stored_layouts(campaign.number);
+        layouts.record_spec(campaign.spec(), campaign.content_revision, campaign.created_at);
         layouts
+    }
+
+    /// Returns the map for reading a campaign's remembered answers, if the rules use one.
+    pub(super) fn question_map(&self, id: &EngagementId, version: Version) -> Option<&QuestionMap> {
+        let stored = self.by_id.get(id).filter(|_| version.reads_answers_as_seen())?;
+        Some(stored.question_map.0.get_or_init(|| self.layouts_of(&stored.snapshot.campaign).shared_by_all_shards().pair().0))
     }
 }
 
@@ -208,7 +227,8 @@ impl Ledger {
         if edit.as_ref().is_some_and(|edit| !edit.precondition.holds(before.as_deref())) {
             return CampaignReply::PreconditionFailed;
         }
-        let mut layouts = self.history.layouts_after(before.as_deref(), spec, self.now);
+        let revision = before.as_ref().map_or(1, |before| before.content_revision_after(spec));
+        let mut layouts = self.layouts_after(before.as_deref(), spec, revision);
         if self.settings.version.drops_layouts() {
             layouts.shrink();
         } else if layouts.is_over_limit() {
@@ -219,9 +239,37 @@ impl Ledger {
             before.iter().for_each(|before| self.history.record(Revision::current(before)));
             let (author, edit) = edit.map(|edit| (edit.author, edit.id)).unzip();
             self.history.record(Revision { at: self.now, author, edit, ..Revision::current(campaign) });
-            self.history.layouts.insert(campaign.number, Arc::new(layouts));
+            self.campaigns.layouts.insert(campaign.number, Arc::new(layouts));
         }
         reply
+    }
+
+    /// Stores a campaign that shard 0 has changed, and records its layouts for this shard's follow-ups.
+    pub(crate) fn copy_campaign(&mut self, campaign: &Arc<Campaign>) {
+        let before = self.campaigns.by_number(campaign.number).cloned();
+        self.campaigns.upsert(Arc::clone(campaign), self.moment());
+        let is_edit = before.as_ref().is_some_and(|before| before.revision < campaign.revision);
+        if is_edit && self.settings.version.reads_answers_as_seen() {
+            let mut layouts = self.layouts_after(before.as_deref(), campaign.spec(), campaign.content_revision);
+            layouts.shrink();
+            self.campaigns.layouts.insert(campaign.number, Arc::new(layouts));
+        }
+    }
+
+    /// Returns the layouts after a campaign is saved with `spec`. A draft has no responses, so its layouts are left out.
+    fn layouts_after(&self, before: Option<&Campaign>, spec: &CampaignSpec, content_revision: u64) -> Layouts {
+        let mut layouts = before.map(|before| self.campaigns.stored_layouts(before.number)).unwrap_or_default();
+        let before = before.map(|before| (before.spec(), before.content_revision, before.created_at));
+        for (spec, revision, at) in before.into_iter().chain([(spec, content_revision, self.now)]) {
+            if spec.options.is_draft {
+                continue;
+            }
+            match self.settings.version.reads_answers_as_seen() {
+                true => layouts.record_spec(spec, revision, at),
+                false => layouts.record(&spec.engagement.payload, revision, at),
+            };
+        }
+        layouts
     }
 
     /// Runs a query as of `at`.
@@ -231,7 +279,12 @@ impl Ledger {
                 let earlier = self.history.of(*campaign).filter(|saved| saved.revision < *before);
                 HistoryReply::Revisions(earlier.take(REVISIONS_PER_REPLY).cloned().collect())
             }
-            HistoryQuery::Layouts(campaign) => HistoryReply::Layouts(self.history.layouts.get(campaign).cloned().unwrap_or_default()),
+            HistoryQuery::Layouts(number) => {
+                let campaign = self.campaigns.by_number(*number).filter(|_| self.settings.version.reads_answers_as_seen());
+                let layouts =
+                    campaign.map_or_else(|| self.campaigns.stored_layouts(*number), |campaign| self.campaigns.layouts_of(campaign));
+                HistoryReply::Layouts(Arc::new(layouts))
+            }
             HistoryQuery::DryRun(commands) => {
                 let mut scratch = Ledger { campaigns: self.campaigns.clone(), history: self.history.clone(), ..Ledger::default() };
                 // The real command would upgrade the rules.

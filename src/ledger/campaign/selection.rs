@@ -57,12 +57,12 @@ pub(crate) enum Exclusion {
 pub(crate) struct Subject<'a> {
     id: &'a UserId,
     pub at: LedgerTime,
-    version: Version,
+    pub(super) version: Version,
     pub presence: Presence,
     pub(super) tags: Option<&'a Tags>,
     profile: Option<&'a Profile>,
     user: Option<&'a User>,
-    campaigns: &'a Campaigns,
+    pub(super) campaigns: &'a Campaigns,
     /// Prepared when the first condition needs them.
     inputs: OnceCell<Inputs>,
 }
@@ -99,7 +99,7 @@ impl<'a> Subject<'a> {
         let followed = followed.filter_map(|id| self.campaigns.get(id)).filter(|campaign| campaign.keeps_user_state());
         let comparison = Comparison::of(self.version);
         let histories =
-            followed.filter_map(|campaign| Some((campaign.id().clone(), self.user?.history(campaign, self.at).compared(comparison))));
+            followed.filter_map(|campaign| Some((campaign.id().clone(), self.user?.history(campaign, self).compared(comparison))));
         let attributes = self.profile.and_then(|profile| profile.targeting.as_ref()).map(|targeting| &targeting.attributes);
         Inputs::selected(self.tags.map(Attributes::from_tags).as_ref(), attributes, self.at, is_needed)
             .compared(comparison)

@@ -115,6 +115,9 @@ impl Part {
             Moved::Participation { participation, .. } if participation.assignment.is_some_and(|own| !own.fits_version_8()) => {
                 Version::WINNERS
             }
+            Moved::Participation { participation, .. } if participation.result.as_ref().is_some_and(|result| result.seen.is_some()) => {
+                Version::SEEN_LAYOUTS
+            }
             Moved::Participation { .. } | Moved::Settled(Settled { arm: Some(_), .. }) => Version::EXPERIMENTS,
             Moved::Targeting(targeting) => targeting.version(),
             Moved::Delivery(delivery) if delivery.was_snoozed || delivery.advanced_by != 0 => Version::EXTENDED_MERGE_PARTS,

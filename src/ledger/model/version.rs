@@ -557,6 +557,14 @@ impl Version {
         self >= Version::NINTH
     }
 
+    /// The first version that decodes the layouts of variants, and the revision of an outcome or remembered answer.
+    pub(crate) const SEEN_LAYOUTS: Version = Version::NINTH;
+
+    /// Every shard stores layouts, and follow-ups read an answer against the revision and variant that the user saw.
+    pub(crate) fn reads_answers_as_seen(self) -> bool {
+        self >= Version::SEEN_LAYOUTS
+    }
+
     /// The first version that decodes archived campaigns, and serves the paged catalog.
     pub(crate) const ARCHIVES: Version = Version::NINTH;
 

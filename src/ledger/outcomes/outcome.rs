@@ -30,13 +30,18 @@ pub struct Outcome {
     /// The user's variant, if the campaign has variants.
     #[serde(default)]
     pub variant: Option<VariantId>,
+    /// The revision that `data` answers. 0 without data, and before rule version 9.
+    #[serde(default)]
+    pub revision: u64,
 }
 impl_extensible!(
     Outcome,
     released: 8,
     first: u64,
-    as_released: |outcome| outcome.data.is_none() && !outcome.is_anonymous && outcome.at.0 > 0 && outcome.variant.is_none(),
-    until 10: |outcome| outcome.variant.is_none()
+    as_released: |outcome| outcome.data.is_none() && !outcome.is_anonymous && outcome.at.0 > 0 && outcome.variant.is_none()
+        && outcome.revision == 0,
+    until 10: |outcome| outcome.variant.is_none() && outcome.revision == 0,
+    until 11: |outcome| outcome.revision == 0
 );
 
 /// The type of an outcome.

@@ -25,6 +25,8 @@ const HAS_DATA: u8 = 1 << 6;
 const IS_ANONYMOUS: u8 = 1 << 7;
 /// Set in the `REASON` column if a variant follows the engagement ID in the `IDS` column.
 const HAS_VARIANT: u8 = 1 << 7;
+/// Set in the `REASON` column if a revision follows the step in the `STEPS` column.
+const HAS_REVISION: u8 = 1 << 6;
 
 /// An immutable batch of packed outcomes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -171,7 +173,7 @@ impl<'a> Columns<'a> {
     }
 
     fn put(&mut self, outcome: &'a Outcome) {
-        let Outcome { at, what, user, device, id, window, step, reason, data, is_anonymous, variant } = outcome;
+        let Outcome { at, what, user, device, id, window, step, reason, data, is_anonymous, variant, revision } = outcome;
         let flag = |is_set: bool, flag: u8| if is_set { flag } else { 0 };
         let marks = *what as u8
             | flag(device.is_some(), HAS_DEVICE)
@@ -180,9 +182,12 @@ impl<'a> Columns<'a> {
             | flag(*is_anonymous, IS_ANONYMOUS);
         self.columns[MARKS].push(marks);
         let reason = reason.and_then(|reason| Reason::ALL.iter().position(|known| *known == reason)).map_or(0, |index| index + 1);
-        self.columns[REASON].push(reason as u8 | flag(variant.is_some(), HAS_VARIANT));
+        self.columns[REASON].push(reason as u8 | flag(variant.is_some(), HAS_VARIANT) | flag(*revision > 0, HAS_REVISION));
         put_number(&mut self.columns[TIMES], zigzag(at.0.wrapping_sub(self.at)));
         put_number(&mut self.columns[STEPS], u64::from(*step));
+        if *revision > 0 {
+            put_number(&mut self.columns[STEPS], *revision);
+        }
         let user = self.place(user.as_str());
         put_number(&mut self.columns[USERS], user);
         let user = user as usize;
@@ -269,6 +274,7 @@ impl<'a> ColumnReader<'a> {
         let (marks, reason) = (self.byte(MARKS)?, self.byte(REASON)?);
         self.at = self.at.wrapping_add(unzigzag(self.number(TIMES)?));
         let step = u32::try_from(self.number(STEPS)?).ok()?;
+        let revision = if reason & HAS_REVISION != 0 { self.number(STEPS)? } else { 0 };
         let user = self.number(USERS)?;
         let index = usize::try_from(user).ok()?;
         let mut last = self.last.get(index)?.unwrap_or(Last { window: self.window, device: 0 });
@@ -309,13 +315,14 @@ impl<'a> ColumnReader<'a> {
             id: EngagementId::parse(self.text(self.id.checked_sub(1)?)?).ok()?,
             window,
             step,
-            reason: usize::from(reason & !HAS_VARIANT)
+            reason: usize::from(reason & !(HAS_VARIANT | HAS_REVISION))
                 .checked_sub(1)
                 .map(|index| Reason::ALL.get(index).copied())
                 .map_or(Some(None), |known| known.map(Some))?,
             data,
             is_anonymous: marks & IS_ANONYMOUS != 0,
             variant,
+            revision,
         })
     }
 
@@ -384,6 +391,7 @@ mod tests {
             data: has(6).then(|| Payload(Bytes::from(format!("{{\"q\":{number}}}")))),
             is_anonymous: has(50),
             variant: has(7).then(|| VariantId::parse("b").unwrap()),
+            revision: if has(12) { number } else { 0 },
         }
     }
 
@@ -422,6 +430,7 @@ mod tests {
             data: None,
             is_anonymous: false,
             variant: None,
+            revision: 0,
             ..outcome(number)
         };
         let outcomes: Vec<Outcome> = (0..1024).map(event).collect();

@@ -62,6 +62,17 @@ pub fn first_error(json: &str, names: &[String]) -> Option<(String, PlaceholderE
     })
 }
 
+/// Returns the path and the name of each placeholder in a text or link that `names` does not list.
+#[must_use]
+pub fn unlisted(json: &str, names: &[String]) -> Vec<(String, String)> {
+    let (templates, mut found) = (Templates::scan(json), Vec::new());
+    for template in templates.all.iter().filter(|template| templates.usage(template) != Usage::Setting) {
+        let unlisted = placeholders(&template.text, Usage::Text, |name| !names.iter().any(|listed| listed == name));
+        found.extend(unlisted.iter().map(|placeholder| (template.field(), placeholder.name.to_owned())));
+    }
+    found
+}
+
 /// Turns a personalised offer or update into a plain one.
 #[must_use]
 pub fn resolve(action: Action) -> Action {

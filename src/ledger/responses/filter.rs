@@ -59,7 +59,7 @@ impl<'a> Matcher<'a> {
     pub fn matches(&mut self, record: &ResponseRecord) -> bool {
         let is_answer = |name: &&str| name.starts_with(ANSWER_PREFIX);
         let data = record.data.as_ref().filter(|_| self.names.iter().any(is_answer));
-        let data = data.map(|data| self.map.with_current_keys(record.into(), &data.0));
+        let data = data.map(|data| self.map.with_current_keys(&record.into(), &data.0));
         let answers = data.as_deref().map(json::fields).unwrap_or_default();
         let attributes = record.attributes.as_ref().filter(|_| !self.names.iter().all(is_answer));
         let attributes = attributes.map(|attributes| json::fields(&attributes.0)).unwrap_or_default();

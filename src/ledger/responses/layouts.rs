@@ -1,5 +1,6 @@
 //! The questions, choices, scales and buttons that a campaign has had, which are needed to read its responses.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -7,9 +8,11 @@ use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::questions::{Question, list};
-use crate::ledger::campaign::Campaign;
+use crate::ledger::campaign::{Campaign, CampaignSpec};
 use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::VariantId;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::storage::extensible::impl_extensible;
 
 /// The number of distinct layouts that a campaign can keep, whatever their size.
 pub const LAYOUTS_MAX: usize = 64;
@@ -36,8 +39,9 @@ pub(super) struct Button {
 /// For each question, a hash of its title followed by a hash of each choice's text.
 pub(super) type Wording = Vec<Vec<u32>>;
 
-/// Consecutive revisions with the same layout.
+/// Consecutive revisions with the same layouts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub(super) struct Span {
     pub first_revision: u64,
     pub saved_at: LedgerTime,
@@ -47,6 +51,16 @@ pub(super) struct Span {
     /// that reuses an ID.
     pub first_wording: Wording,
     pub last_wording: Wording,
+    /// The variants that have another layout, each with its index. `None` if the span ended under rule version 8.
+    #[serde(default)]
+    pub variants: Option<Vec<(VariantId, usize)>>,
+}
+impl_extensible!(Span, released: 5, first: u64, as_released: |span| span.variants.is_none());
+
+impl Span {
+    fn layout_indexes(&mut self) -> impl Iterator<Item = &mut usize> {
+        std::iter::once(&mut self.layout).chain(self.variants.iter_mut().flatten().map(|(_, layout)| layout))
+    }
 }
 
 /// The layouts of a campaign's launched revisions.
@@ -71,16 +85,47 @@ impl Layouts {
             }
             _ => {}
         }
-        let index = known.unwrap_or(self.distinct.len());
-        self.distinct.extend(known.is_none().then(|| Arc::new(layout)));
+        let index = self.index_of(layout);
         self.spans.push(Span {
             first_revision: revision,
             saved_at: at,
             layout: index,
             first_wording: wording.clone(),
             last_wording: wording,
+            variants: None,
         });
         true
+    }
+
+    /// Like [`Layouts::record`], and also adds the layouts of the variants. The result needs rule version 9.
+    pub fn record_spec(&mut self, spec: &CampaignSpec, revision: u64, at: LedgerTime) -> bool {
+        let is_new = self.record(&spec.engagement.payload, revision, at);
+        let Some(last) = self.spans.last().filter(|last| last.first_revision <= revision).cloned() else { return is_new };
+        let payloads = spec.options.variants.iter().filter_map(|variant| Some((variant.id.clone(), variant.payload.as_ref()?)));
+        let layouts = payloads.map(|(id, payload)| (id, self.index_of(read(payload).0)));
+        let variants = Some(layouts.filter(|(_, layout)| *layout != last.layout).collect::<Vec<_>>());
+        if last.variants.is_none() {
+            self.spans.pop();
+            self.spans.push(Span { variants, ..last });
+        } else if last.variants != variants {
+            self.spans.push(Span { first_revision: revision, saved_at: at, first_wording: last.last_wording.clone(), variants, ..last });
+            return true;
+        }
+        is_new
+    }
+
+    /// Returns the index of a layout, which is added if it is new.
+    fn index_of(&mut self, layout: Layout) -> usize {
+        self.distinct.iter().position(|known| **known == layout).unwrap_or_else(|| {
+            self.distinct.push(Arc::new(layout));
+            self.distinct.len() - 1
+        })
+    }
+
+    /// Leaves out the spans that ended under rule version 8, which only shard 0 has.
+    pub(crate) fn shared_by_all_shards(mut self) -> Layouts {
+        self.spans.retain(|span| span.variants.is_some());
+        self
     }
 
     /// Adds a campaign's current layout, which is missing if the campaign was saved under older rules.
@@ -99,10 +144,13 @@ impl Layouts {
     pub(crate) fn shrink(&mut self) -> bool {
         let count_before = self.spans.len();
         while self.spans.len() > LAYOUT_CHANGES_MAX + 1 || self.distinct.len() > LAYOUTS_MAX && self.is_too_large() {
-            let dropped = self.spans.remove(self.spans.len() / 2).layout;
-            if self.spans.iter().all(|span| span.layout != dropped) {
-                self.distinct.remove(dropped);
-                self.spans.iter_mut().filter(|span| span.layout > dropped).for_each(|span| span.layout -= 1);
+            let mut span = self.spans.remove(self.spans.len() / 2);
+            let candidates: BTreeSet<usize> = span.layout_indexes().map(|index| *index).collect();
+            for dropped in candidates.into_iter().rev() {
+                if self.spans.iter_mut().flat_map(Span::layout_indexes).all(|index| *index != dropped) {
+                    self.distinct.remove(dropped);
+                    self.spans.iter_mut().flat_map(Span::layout_indexes).filter(|index| **index > dropped).for_each(|index| *index -= 1);
+                }
             }
         }
         self.spans.len() < count_before

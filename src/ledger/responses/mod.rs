@@ -9,7 +9,7 @@
 //! - [`query`] defines the reads of a shard's store.
 //! - [`questions`] reads a payload's questions, and [`layouts`] keeps them across edits.
 //! - [`pairing`] and [`question_map`] relate the answers of all revisions, [`filter`] selects responses, and [`summary`]
-//!   counts them. Commands do not call these four.
+//!   counts them. `rule_checks` compares conditions with the possible answers.
 
 pub(super) mod record;
 pub mod import;
@@ -19,6 +19,7 @@ pub mod layouts;
 pub mod pairing;
 pub mod question_map;
 pub mod filter;
+mod rule_checks;
 pub mod summary;
 mod json;
 

@@ -1,14 +1,15 @@
 //! Follows questions, choices and buttons from one layout to the next, and builds the [`QuestionMap`].
 //!
 //! A question or choice continues the one with its ID in the previous layout. It resumes one that was removed earlier only
-//! if its text is also the same. Anything else is new, and starts without answers.
+//! if its text is also the same. Anything else is new, and starts without answers. A variant's layout is paired with
+//! the campaign's own. Follow-ups depend on these rules, so changing them needs a new rule version.
 
 use std::collections::BTreeSet;
 use std::mem::discriminant;
 use std::sync::Arc;
 
-use super::layouts::{Button, Layout, Layouts};
-use super::question_map::{Label, MappedQuestion, MappedSpan, QuestionMap, Target};
+use super::layouts::{Button, Layout, Layouts, Span};
+use super::question_map::{Label, MappedLayout, MappedQuestion, MappedSpan, QuestionMap, Target};
 use super::questions::{Question, QuestionKind};
 
 /// A change in the newest layout that affects how earlier answers are reported.
@@ -43,6 +44,8 @@ struct Item {
     last_seen: usize,
     /// The last position and form of a button.
     button: Option<(usize, Button)>,
+    /// Whether the campaign's own payload lacked it when it was last seen.
+    is_variant_only: bool,
 }
 
 struct TrackedQuestion {
@@ -62,6 +65,24 @@ struct QuestionInSpan<'a> {
     revision: u64,
 }
 
+/// One variant within one span, with the buttons that its own can continue.
+struct VariantInSpan<'a> {
+    span: &'a Span,
+    /// The span's number.
+    number: usize,
+    /// The buttons of the campaign's own payload.
+    main: Vec<PairedButton<'a>>,
+    /// The variant's buttons in the previous span.
+    previous: Vec<PairedButton<'a>>,
+}
+
+/// A button, with the indexes under which it is counted.
+struct PairedButton<'a> {
+    button: &'a Button,
+    question: usize,
+    label: usize,
+}
+
 #[derive(Default)]
 struct Tracker {
     questions: Vec<TrackedQuestion>,
@@ -71,7 +92,21 @@ struct Tracker {
 
 impl Item {
     fn new(name: String, first_revision: u64) -> Item {
-        Item { name, wording: 0, first_revision, last_seen: 0, button: None }
+        Item { name, wording: 0, first_revision, last_seen: 0, button: None, is_variant_only: false }
+    }
+
+    /// Marks the item as seen in a variant. Returns `false` if an earlier layout of the same span has it.
+    fn see_in_variant(&mut self, number: usize) -> bool {
+        let is_first = self.last_seen < number;
+        if is_first {
+            (self.last_seen, self.is_variant_only) = (number, true);
+        }
+        is_first
+    }
+
+    fn set_button(&mut self, position: usize, button: &Button) {
+        self.name = button.id.iter().chain(&button.texts).next().cloned().unwrap_or_default();
+        self.button = Some((position, button.clone()));
     }
 
     /// Returns the key of a removed item whose name is in use.
@@ -84,7 +119,7 @@ impl Layouts {
     /// Returns the map for reading responses, and the warnings about the newest layout.
     #[must_use]
     pub fn pair(&self) -> (QuestionMap, Vec<LayoutWarning>) {
-        let (mut tracker, mut spans) = (Tracker::default(), Vec::new());
+        let (mut tracker, mut spans) = (Tracker::default(), Vec::<MappedSpan>::new());
         for (span, number) in self.spans.iter().zip(1..) {
             tracker.warnings.clear();
             let layout = &self.distinct[span.layout];
@@ -94,7 +129,15 @@ impl Layouts {
                     QuestionInSpan { field: format!("questions[{index}]"), first_wording, last_wording, revision: span.first_revision };
                 tracker.track(number, (layout, question), &in_span)
             });
-            spans.push(MappedSpan::new(span, targets.collect()));
+            let mut mapped = MappedSpan::new(span, targets.collect());
+            for (id, index) in span.variants.iter().flatten() {
+                let previous = spans.last().map(|previous| self.paired_buttons(previous.layout_of(Some(id)))).unwrap_or_default();
+                let variant = VariantInSpan { span, number, main: self.paired_buttons(&mapped.main), previous };
+                let layout = &self.distinct[*index];
+                let targets = layout.questions.iter().map(|question| tracker.track_in_variant(layout, question, &variant));
+                mapped.variants.push((id.clone(), MappedLayout::new(*index, targets.collect())));
+            }
+            spans.push(mapped);
         }
         let keys = keys(tracker.questions.iter().map(|tracked| &tracked.item), self.spans.len());
         let questions = tracker.questions.into_iter().zip(keys).map(|(tracked, Label { key, is_removed })| MappedQuestion {
@@ -105,6 +148,13 @@ impl Layouts {
         });
         (QuestionMap::new(questions.collect(), self.distinct.iter().map(Arc::clone).collect(), spans), tracker.warnings)
     }
+
+    fn paired_buttons(&self, mapped: &MappedLayout) -> Vec<PairedButton<'_>> {
+        // A message's buttons are its only question.
+        let Some(Target { question, labels }) = mapped.targets.first() else { return Vec::new() };
+        let buttons = self.distinct[mapped.layout].buttons.iter().zip(labels);
+        buttons.map(|(button, label)| PairedButton { button, question: *question, label: *label }).collect()
+    }
 }
 
 impl Tracker {
@@ -112,7 +162,9 @@ impl Tracker {
     fn track(&mut self, span: usize, (layout, question): (&Layout, &Question), in_span: &QuestionInSpan<'_>) -> Target {
         let same_id =
             || self.questions.iter().enumerate().rev().filter(|(_, known)| known.item.name == question.id && known.item.last_seen < span);
-        let is_current = |known: &TrackedQuestion| known.item.last_seen + 1 == span;
+        let is_current = |known: &TrackedQuestion| {
+            known.item.last_seen + 1 == span && (!known.item.is_variant_only || is_compatible(&known.question, question))
+        };
         let current = same_id().find(|(_, known)| is_current(known));
         let restored =
             same_id().find(|(_, known)| is_compatible(&known.question, question) && known.item.wording == in_span.first_wording[0]);
@@ -123,19 +175,88 @@ impl Tracker {
             (None, None) => (None, same_id().next().map(|(_, known)| LayoutChange::ReusedId(known.item.qualified_name()))),
         };
         self.warnings.extend(change.map(|change| LayoutWarning { field: in_span.field.clone(), id: question.id.clone(), change }));
-        let index = index.unwrap_or_else(|| {
-            let item = Item::new(question.id.clone(), in_span.revision);
-            self.questions.push(TrackedQuestion { item, question: question.clone(), version: 0, labels: Vec::new() });
-            self.questions.len() - 1
-        });
+        let index = index.unwrap_or_else(|| self.add(question, in_span.revision));
         let tracked = &mut self.questions[index];
-        (tracked.item.last_seen, tracked.item.wording) = (span, in_span.last_wording[0]);
+        (tracked.item.last_seen, tracked.item.wording, tracked.item.is_variant_only) = (span, in_span.last_wording[0], false);
         (tracked.question, tracked.version) = (question.clone(), tracked.version + 1);
         let labels = match question.is_buttons() {
             true => tracked.track_buttons(&layout.buttons, in_span.revision, &mut self.warnings),
             false => tracked.track_labels(in_span, &mut self.warnings),
         };
+        for label in &labels {
+            tracked.labels[*label].is_variant_only = false;
+        }
         Target { question: index, labels }
+    }
+
+    fn add(&mut self, question: &Question, revision: u64) -> usize {
+        let item = Item::new(question.id.clone(), revision);
+        self.questions.push(TrackedQuestion { item, question: question.clone(), version: 0, labels: Vec::new() });
+        self.questions.len() - 1
+    }
+
+    /// Pairs a variant's question. The campaign's own payload must already be paired.
+    fn track_in_variant(&mut self, layout: &Layout, question: &Question, variant: &VariantInSpan<'_>) -> Target {
+        let revision = variant.span.first_revision;
+        let recent = self.questions.iter().enumerate().filter(|(_, known)| known.item.last_seen + 1 >= variant.number);
+        let fitting = recent.filter(|(_, known)| known.item.name == question.id && is_compatible(&known.question, question));
+        let index = fitting.max_by_key(|(_, known)| known.item.last_seen).map(|(index, _)| index);
+        let index = index.unwrap_or_else(|| self.add(question, revision));
+        let tracked = &mut self.questions[index];
+        if tracked.item.see_in_variant(variant.number) {
+            (tracked.question, tracked.version) = (question.clone(), tracked.version + 1);
+        }
+        let (names, version) = (question.labels(), tracked.version);
+        let paired = match question.is_buttons() {
+            true => variant.pair_buttons(&layout.buttons, index),
+            false => {
+                let recent = |name: &String| tracked.labels.iter().rposition(|known| known.name == *name && known.last_seen + 1 >= version);
+                names.iter().map(recent).collect()
+            }
+        };
+        let mut labels = Vec::new();
+        for (position, (name, label)) in names.into_iter().zip(paired).enumerate() {
+            let label = label.unwrap_or(tracked.labels.len());
+            if label == tracked.labels.len() {
+                tracked.labels.push(Item::new(name, revision));
+            }
+            if tracked.labels[label].see_in_variant(version)
+                && let Some(button) = layout.buttons.get(position)
+            {
+                tracked.labels[label].set_button(position, button);
+            }
+            labels.push(label);
+        }
+        Target { question: index, labels }
+    }
+}
+
+impl VariantInSpan<'_> {
+    /// Pairs buttons one to one by ID, then by text, and then by position, because a variant may reword every button.
+    fn pair_buttons(&self, buttons: &[Button], question: usize) -> Vec<Option<usize>> {
+        let mut paired: Vec<Option<usize>> = vec![None; buttons.len()];
+        let (main, previous) = (&self.main, &self.previous);
+        let passes = [
+            (Pass::Id, main),
+            (Pass::Id, previous),
+            (Pass::Text, main),
+            (Pass::Text, previous),
+            (Pass::Position, previous),
+            (Pass::Position, main),
+        ];
+        for (pass, candidates) in passes {
+            for (position, button) in buttons.iter().enumerate() {
+                let mut free =
+                    candidates.iter().enumerate().filter(|(_, known)| known.question == question && !paired.contains(&Some(known.label)));
+                let found = free.find(|(known_position, known)| match pass {
+                    Pass::Id => button.id.is_some() && button.id == known.button.id,
+                    Pass::Position => *known_position == position,
+                    _ => button.texts.iter().any(|text| known.button.texts.contains(text)),
+                });
+                paired[position] = paired[position].or(found.map(|(_, known)| known.label));
+            }
+        }
+        paired
     }
 }
 
@@ -186,7 +307,7 @@ impl TrackedQuestion {
         let Some((known_position, known_button)) = &known.button else { return false };
         let is_current = known.last_seen + 1 == self.version;
         let has_same_text = button.texts.iter().any(|text| known_button.texts.contains(text));
-        let has_same_position = is_current && *known_position == position;
+        let has_same_position = is_current && !known.is_variant_only && *known_position == position;
         match pass {
             Pass::Id => is_current && known.has_button_id(button),
             Pass::TextAndPosition => has_same_text && has_same_position,
@@ -219,9 +340,8 @@ impl TrackedQuestion {
             if index == self.labels.len() {
                 self.labels.push(Item::new(String::new(), revision));
             }
-            let label = &mut self.labels[index];
-            label.name = button.id.iter().chain(&button.texts).next().cloned().unwrap_or_default();
-            (label.last_seen, label.button) = (self.version, Some((position, button.clone())));
+            self.labels[index].set_button(position, button);
+            self.labels[index].last_seen = self.version;
             indexes.push(index);
         }
         indexes
@@ -245,7 +365,7 @@ impl Item {
 }
 
 /// Returns whether the answers to two questions can be counted together.
-fn is_compatible(one: &Question, other: &Question) -> bool {
+pub(crate) fn is_compatible(one: &Question, other: &Question) -> bool {
     match (&one.kind, &other.kind) {
         _ if one.is_buttons() || other.is_buttons() => one.is_buttons() == other.is_buttons(),
         (QuestionKind::Number { .. }, QuestionKind::Number { .. }) => one.labels() == other.labels(),
@@ -257,12 +377,13 @@ fn is_compatible(one: &Question, other: &Question) -> bool {
 /// Gives each item a unique key. `newest` is the `last_seen` of the items that were not removed.
 fn keys<'a>(items: impl Iterator<Item = &'a Item>, newest: usize) -> Vec<Label> {
     let mut items: Vec<(usize, &Item)> = items.enumerate().collect();
-    let (mut labels, mut used) = (vec![Label::default(); items.len()], BTreeSet::new());
-    items.sort_by_key(|(_, item)| std::cmp::Reverse(item.last_seen));
+    let (mut labels, mut used) = (vec![Label::default(); items.len()], BTreeSet::<String>::new());
+    items.sort_by_key(|(_, item)| (std::cmp::Reverse(item.last_seen), item.is_variant_only));
     for (index, item) in items {
         let is_removed = item.last_seen != newest;
         let mut key = match &item.button {
-            Some((position, _)) if !is_removed => (position + 1).to_string(),
+            // A button that only a variant has keeps its position if that is free.
+            Some((position, _)) if !is_removed && !used.contains(&(position + 1).to_string()) => (position + 1).to_string(),
             // A number would be read as a position.
             Some(_) if item.name.parse::<u8>().is_ok() => item.qualified_name(),
             _ => item.name.clone(),

@@ -1,4 +1,6 @@
-//! Reads each response against the revision that the user answered, in the terms of the campaign's current revision.
+//! Reads answers against the revision and variant that the user saw, in the terms of the campaign's current payload.
+//!
+//! Summaries, exports, filters, follow-ups and chat messages all read answers through the [`QuestionMap`].
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -11,7 +13,9 @@ use super::ResponseRecord;
 use super::json::{self, Text};
 use super::layouts::{Layout, Span};
 use super::questions::{Answer, Question, QuestionKind};
+use crate::ledger::model::ids::VariantId;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::storage::extensible::impl_extensible;
 
 /// All questions that a campaign has had, and where the answers to each revision belong.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,7 +30,8 @@ pub struct QuestionMap {
 /// A question across all revisions whose answers can be counted together.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MappedQuestion {
-    /// The question's ID, followed by `@` and its first revision if a later question has the same ID.
+    /// The question's ID, followed by `@` and its first revision if a later question has the same ID, or if only variants
+    /// have it in this form.
     pub key: String,
     pub is_removed: bool,
     /// Its last form.
@@ -43,12 +48,23 @@ pub struct Label {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub(super) struct MappedSpan {
     first_revision: u64,
     saved_at: LedgerTime,
-    layout: usize,
+    pub main: MappedLayout,
+    /// The variants that have another layout. Shard 0 reports these only under rule version 9, which every owner then
+    /// decodes.
+    #[serde(default)]
+    pub variants: Vec<(VariantId, MappedLayout)>,
+}
+impl_extensible!(MappedSpan, released: 3, first: u64, as_released: |span| span.variants.is_empty());
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct MappedLayout {
+    pub layout: usize,
     /// One for each question of the layout.
-    targets: Vec<Target>,
+    pub targets: Vec<Target>,
     /// Whether every question and label still has the key that its answers use.
     has_current_keys: bool,
 }
@@ -62,12 +78,13 @@ pub(super) struct Target {
     pub labels: Vec<usize>,
 }
 
-/// The revisions that a response may have answered. The default is the oldest revision.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+/// The variant and the revisions that a response may have answered. The default is the oldest revision.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Origin {
     revision: u64,
     /// When the response began, if it has answers from more than one step.
     started_at: Option<LedgerTime>,
+    variant: Option<VariantId>,
 }
 
 /// A question that a user saw, and the answer to it.
@@ -80,25 +97,62 @@ pub(super) struct Answered<'a> {
 
 type Fields<'a> = [(Text<'a>, &'a RawValue)];
 
+impl Origin {
+    /// Describes answers that were all given in one revision.
+    #[must_use]
+    pub fn new(revision: u64, variant: Option<VariantId>) -> Origin {
+        Origin { revision, started_at: None, variant }
+    }
+}
+
 impl From<&ResponseRecord> for Origin {
     fn from(record: &ResponseRecord) -> Origin {
-        Origin { revision: record.revision, started_at: Some(record.started_at).filter(|started_at| *started_at < record.at) }
+        let started_at = Some(record.started_at).filter(|started_at| *started_at < record.at);
+        Origin { revision: record.revision, started_at, variant: record.variant.clone() }
     }
 }
 
 impl MappedSpan {
     pub fn new(span: &Span, targets: Vec<Target>) -> MappedSpan {
-        MappedSpan { first_revision: span.first_revision, saved_at: span.saved_at, layout: span.layout, targets, has_current_keys: false }
+        let main = MappedLayout::new(span.layout, targets);
+        MappedSpan { first_revision: span.first_revision, saved_at: span.saved_at, main, variants: Vec::new() }
     }
+
+    pub fn layout_of(&self, variant: Option<&VariantId>) -> &MappedLayout {
+        self.variants.iter().find(|(id, _)| Some(id) == variant).map_or(&self.main, |(_, layout)| layout)
+    }
+}
+
+impl MappedLayout {
+    pub fn new(layout: usize, targets: Vec<Target>) -> MappedLayout {
+        MappedLayout { layout, targets, has_current_keys: false }
+    }
+}
+
+impl MappedQuestion {
+    /// Returns a rating, choice or button as the answer that selects only it.
+    pub(super) fn answer_with(&self, label: &Label) -> Value {
+        match self.question.kind {
+            QuestionKind::Some(_) => Value::from(vec![label.key.as_str()]),
+            QuestionKind::Number { .. } => number_or_text(&label.key),
+            _ => Value::from(label.key.as_str()),
+        }
+    }
+}
+
+fn number_or_text(key: &str) -> Value {
+    key.parse::<u8>().map_or_else(|_| key.into(), Value::from)
 }
 
 impl QuestionMap {
     pub(super) fn new(questions: Vec<MappedQuestion>, layouts: Vec<Arc<Layout>>, mut spans: Vec<MappedSpan>) -> QuestionMap {
-        for span in &mut spans {
-            span.has_current_keys = layouts[span.layout].questions.iter().zip(&span.targets).all(|(question, target)| {
-                let mapped = &questions[target.question];
-                mapped.key == question.id && target.labels.iter().map(|label| &mapped.labels[*label].key).eq(&question.labels())
-            });
+        for MappedSpan { main, variants, .. } in &mut spans {
+            for own in variants.iter_mut().map(|(_, own)| own).chain([main]) {
+                own.has_current_keys = layouts[own.layout].questions.iter().zip(&own.targets).all(|(question, target)| {
+                    let mapped = &questions[target.question];
+                    mapped.key == question.id && target.labels.iter().map(|label| &mapped.labels[*label].key).eq(&question.labels())
+                });
+            }
         }
         QuestionMap { questions, layouts, spans }
     }
@@ -114,7 +168,8 @@ impl QuestionMap {
         };
         let target = |(index, question): (usize, &Question)| Target { question: index, labels: (0..question.labels().len()).collect() };
         let targets = questions.iter().enumerate().map(target).collect();
-        let span = MappedSpan { first_revision: 0, saved_at: LedgerTime(0), layout: 0, targets, has_current_keys: true };
+        let main = MappedLayout { layout: 0, targets, has_current_keys: true };
+        let span = MappedSpan { first_revision: 1, saved_at: LedgerTime(0), main, variants: Vec::new() };
         let mapped = questions.iter().map(mapped).collect();
         QuestionMap { questions: mapped, layouts: vec![Arc::new(Layout { questions, buttons: Vec::new() })], spans: vec![span] }
     }
@@ -129,35 +184,47 @@ impl QuestionMap {
     #[must_use]
     pub fn bytes(&self) -> usize {
         const QUESTION_BYTES: usize = 1_024;
-        let targets = self.spans.iter().flat_map(|span| &span.targets).map(|target| size_of::<Target>() + size_of_val(&*target.labels));
+        let mapped = self.spans.iter().flat_map(|span| span.variants.iter().map(|(_, own)| own).chain([&span.main]));
+        let targets = mapped.flat_map(|own| &own.targets).map(|target| size_of::<Target>() + size_of_val(&*target.labels));
         QUESTION_BYTES * (self.questions.len() + self.layouts.iter().map(|layout| layout.questions.len()).sum::<usize>())
             + targets.sum::<usize>()
     }
 
-    /// Returns the spans that a response may have answered, with the span of its revision last. A revision from before the
-    /// oldest span is read against that span.
-    fn spans_of(&self, Origin { revision, started_at }: Origin) -> &[MappedSpan] {
-        let end = self.spans.partition_point(|span| span.first_revision <= revision).max(1).min(self.spans.len());
-        let begun = started_at.map_or(end, |started_at| self.spans[..end].partition_point(|span| span.saved_at < started_at));
-        &self.spans[begun.saturating_sub(1)..end]
+    /// Returns the layouts that a user may have answered, with that of the answer's revision first. A revision from before
+    /// the oldest span is read against that span.
+    fn seen<'a>(&'a self, origin: &Origin) -> impl Iterator<Item = &'a MappedLayout> {
+        let end = self.spans.partition_point(|span| span.first_revision <= origin.revision).max(1).min(self.spans.len());
+        let begun = origin.started_at.map_or(end, |started_at| self.spans[..end].partition_point(|span| span.saved_at < started_at));
+        self.spans[begun.saturating_sub(1)..end].iter().rev().map(move |span| span.layout_of(origin.variant.as_ref()))
     }
 
-    fn check<'a>(&'a self, span: &'a MappedSpan, data: &Fields<'_>) -> impl Iterator<Item = Answered<'a>> {
-        self.layouts[span.layout].questions.iter().zip(&span.targets).map(|(question, target)| Answered {
+    /// Returns the questions that a user saw.
+    pub(crate) fn questions_seen(&self, origin: &Origin) -> &[Question] {
+        self.seen(origin).next().map_or(&[][..], |own| self.layouts[own.layout].questions.as_slice())
+    }
+
+    /// Returns the text that a user saw on the button with this position, which starts at 1.
+    pub(crate) fn button_seen(&self, origin: &Origin, position: u64) -> Option<&str> {
+        let buttons = &self.layouts[self.seen(origin).next()?.layout].buttons;
+        buttons.get(usize::try_from(position).ok()?.checked_sub(1)?)?.texts.first().map(String::as_str)
+    }
+
+    fn check<'a>(&'a self, own: &'a MappedLayout, data: &Fields<'_>) -> impl Iterator<Item = Answered<'a>> {
+        self.layouts[own.layout].questions.iter().zip(&own.targets).map(|(question, target)| Answered {
             question,
             target,
             answer: json::field(data, &question.id).map(|answer| question.check(answer)),
         })
     }
 
-    /// Checks the data against the questions of the response's revision, in order.
-    pub(super) fn answers<'a>(&'a self, origin: Origin, data: &Fields<'_>) -> Vec<Answered<'a>> {
-        self.spans_of(origin).last().map_or_else(Vec::new, |span| self.check(span, data).collect())
+    /// Checks the data against the questions that the user saw, in order.
+    pub(super) fn answers<'a>(&'a self, origin: &Origin, data: &Fields<'_>) -> Vec<Answered<'a>> {
+        self.seen(origin).next().map_or_else(Vec::new, |own| self.check(own, data).collect())
     }
 
     /// Adds the answers that were given before an edit and do not fit the revision in which the user continued.
-    pub(super) fn add_earlier_answers<'a>(&'a self, origin: Origin, data: &Fields<'_>, answers: &mut Vec<Answered<'a>>) {
-        let earlier = self.spans_of(origin).iter().rev().skip(1).flat_map(|span| self.check(span, data));
+    pub(super) fn add_earlier_answers<'a>(&'a self, origin: &Origin, data: &Fields<'_>, answers: &mut Vec<Answered<'a>>) {
+        let earlier = self.seen(origin).skip(1).flat_map(|own| self.check(own, data));
         for valid in earlier.filter(|earlier| matches!(earlier.answer, Some(Answer::Valid(_)))) {
             match answers.iter_mut().find(|known| known.question.id == valid.question.id) {
                 Some(known) if known.answer == Some(Answer::Invalid) => *known = valid,
@@ -167,10 +234,15 @@ impl QuestionMap {
         }
     }
 
-    /// Returns a response's data with the keys that the summary uses for questions, choices and buttons.
+    /// Returns whether [`QuestionMap::with_current_keys`] leaves all answers of this origin as they are.
+    pub(crate) fn has_current_keys(&self, origin: &Origin) -> bool {
+        self.seen(origin).all(|own| own.has_current_keys)
+    }
+
+    /// Returns a user's answers with the keys that the summary uses for questions, choices and buttons.
     #[must_use]
-    pub fn with_current_keys<'a>(&self, origin: Origin, data: &'a [u8]) -> Cow<'a, [u8]> {
-        if self.spans_of(origin).iter().all(|span| span.has_current_keys) {
+    pub fn with_current_keys<'a>(&self, origin: &Origin, data: &'a [u8]) -> Cow<'a, [u8]> {
+        if self.has_current_keys(origin) {
             return Cow::Borrowed(data);
         }
         let fields = json::fields(data);
@@ -194,7 +266,7 @@ impl QuestionMap {
         match question.kind {
             QuestionKind::One(_) => keys.next().map(Value::from),
             QuestionKind::Some(_) => Some(keys.collect()),
-            _ if question.is_buttons() => keys.next().map(|key| key.parse::<u8>().map_or_else(|_| key.into(), Value::from)),
+            _ if question.is_buttons() => keys.next().map(number_or_text),
             _ => None,
         }
     }

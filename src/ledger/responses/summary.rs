@@ -199,12 +199,13 @@ impl Tally {
         let is_by_language = spec.by.as_deref() == Some(BY_LANGUAGE);
         let needs_data = is_by_language || !spec.map.questions.is_empty();
         let data = record.data.as_ref().filter(|_| needs_data).map_or_else(Vec::new, |data| json::fields(&data.0));
-        let mut answers = spec.map.answers(Origin::from(record), &data);
+        let origin = Origin::from(record);
+        let mut answers = spec.map.answers(&origin, &data);
         self.count_progress(&answers, record.state);
         if record.data.is_none() {
             return;
         }
-        spec.map.add_earlier_answers(Origin::from(record), &data, &mut answers);
+        spec.map.add_earlier_answers(&origin, &data, &mut answers);
         let period = spec.interval.map(|interval| interval.start_of(record.at));
         let values = match spec.by.as_deref() {
             Some(BY_VARIANT) => vec![record.variant.as_ref().map(ToString::to_string)],

@@ -9,7 +9,7 @@
 //! The marker is unambiguous because the first field of the original form is a non-empty ID or a non-zero number. A new
 //! field must have a default and must come after all existing fields.
 
-use serde::de::value::{BorrowedStrDeserializer, U64Deserializer};
+use serde::de::value::{BorrowedStrDeserializer, U32Deserializer, U64Deserializer};
 use serde::de::{DeserializeSeed, Deserializer, Error as _, SeqAccess, Visitor};
 use serde::ser::{Error as _, Impossible, SerializeStruct, SerializeTuple, Serializer};
 use serde::{Deserialize, Serialize};
@@ -33,7 +33,8 @@ pub(crate) trait Extensible: Sized {
 /// Implements `Serialize` and `Deserialize` with both forms for a struct that has `#[serde(remote = "Self")]`.
 ///
 /// - `released`: the number of fields in the original form.
-/// - `first`: the type to decode the first field as, either `&'de str` or `u64`.
+/// - `first`: the type to decode the first field as, `&'de str`, `u64`, or `u32` for an enum whose first variant
+///   never occurs.
 /// - `as_released`: returns whether the original form can represent the value.
 /// - `until N`: returns whether the first `N` fields can represent the value, so that a version with only those fields
 ///   can read it. List these in ascending order.
@@ -248,6 +249,16 @@ impl<'de> First<'de> for u64 {
 
     fn give<S: DeserializeSeed<'de>, E: serde::de::Error>(self, to: S) -> Result<S::Value, E> {
         to.deserialize(U64Deserializer::new(self))
+    }
+}
+
+impl<'de> First<'de> for u32 {
+    fn is_mark(&self) -> bool {
+        *self == 0
+    }
+
+    fn give<S: DeserializeSeed<'de>, E: serde::de::Error>(self, to: S) -> Result<S::Value, E> {
+        to.deserialize(U32Deserializer::new(self))
     }
 }
 

@@ -136,7 +136,7 @@ impl View {
                 history_since: self.outcomes.history_since,
                 cleanup: self.cleanup.clone(),
                 revision_count: self.history.revisions().len() as u64,
-                layouts_count: self.history.layouts.len() as u64,
+                layouts_count: self.campaigns.layouts.len() as u64,
                 experiment_count: self.campaigns.experiments.len() as u64,
                 skipped_campaigns: self.campaigns.skipped.clone(),
                 crossed: self.campaigns.crossed.clone(),
@@ -150,7 +150,7 @@ impl View {
         let one_by_one: Box<dyn Iterator<Item = Outcome>> =
             if is_released { Box::new(self.outcomes.iter()) } else { Box::new(self.outcomes.open().cloned()) };
         let audit = chunked(self.audit.iter());
-        let history = chunked(self.history.revisions()).chain(chunked(self.history.layouts.iter()));
+        let history = chunked(self.history.revisions()).chain(chunked(self.campaigns.layouts.iter()));
         head.chain(campaigns)
             .chain(sign_outs)
             .chain(audit)
@@ -410,7 +410,7 @@ impl Restore {
             } else if self.layouts_left > 0 {
                 let ((campaign, layouts), left) =
                     postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("cannot decode a layout"))?;
-                self.ledger.history.layouts.insert(campaign, layouts);
+                self.ledger.campaigns.layouts.insert(campaign, layouts);
                 self.layouts_left -= 1;
                 rest = left;
             } else if self.experiments_left > 0 {

@@ -124,8 +124,9 @@ impl User {
         }
         let sent_revision = record.data.map_or(0, |data| data.sent_revision);
         let newest_revision = context.campaigns.get(&record.id).map_or(0, |campaign| campaign.content_revision).max(sent_revision);
-        self.record_late(context, &record, ack, answered_revision(ack, sent_revision, newest_revision));
-        let subject = OutcomeSubject::engagement(record.id.clone(), Some(record.window));
+        let revision = answered_revision(ack, sent_revision, newest_revision);
+        self.record_late(context, &record, ack, revision);
+        let subject = OutcomeSubject { revision, ..OutcomeSubject::engagement(record.id.clone(), Some(record.window)) };
         context.report(
             OutcomeKind::Late,
             OutcomeSubject { device: Some(device.clone()), step: ack.step, data: Some(data.clone()), arm: record.arm, ..subject },
@@ -141,7 +142,7 @@ impl User {
         };
         self.remember(&record, context);
         self.count_shown(context, campaign_delivery.map(|past| past.campaign_number), record.arm);
-        self.remember_answers(context.campaigns, &record, Some(data));
+        self.remember_answers(context, &record, Some(data), revision);
         record
     }
 }

@@ -40,6 +40,8 @@ pub(crate) struct OutcomeSubject {
     pub reason: Option<Reason>,
     /// The user's answers so far.
     pub data: Option<Payload>,
+    /// The revision that `data` answers.
+    pub revision: u64,
     /// A test reports no outcomes.
     pub is_test: bool,
     pub arm: Option<Arm>,
@@ -48,7 +50,7 @@ pub(crate) struct OutcomeSubject {
 impl OutcomeSubject {
     /// Describes an engagement without referring to a particular delivery.
     pub fn engagement(id: EngagementId, window: Option<WindowId>) -> OutcomeSubject {
-        OutcomeSubject { id, window, device: None, step: 0, reason: None, data: None, is_test: false, arm: None }
+        OutcomeSubject { id, window, device: None, step: 0, reason: None, data: None, revision: 0, is_test: false, arm: None }
     }
 
     /// Describes a delivery at its current step, on `device` or else on the delivery's own device.
@@ -60,6 +62,7 @@ impl OutcomeSubject {
             step: u32::from(delivery.step),
             reason: None,
             data: None,
+            revision: delivery.data_revision(),
             is_test: delivery.is_test,
             arm: delivery.arm,
         }
@@ -74,13 +77,14 @@ impl Context<'_> {
 
     /// Appends an outcome to the log.
     pub fn report(&mut self, what: OutcomeKind, about: OutcomeSubject) {
-        let OutcomeSubject { id, window, device, step, reason, data, is_test, arm } = about;
+        let OutcomeSubject { id, window, device, step, reason, data, revision, is_test, arm } = about;
         if is_test {
             return;
         }
         let data = data.filter(|_| self.settings.version.outcomes_carry_data());
+        let revision = if data.is_some() && self.settings.version.reads_answers_as_seen() { revision } else { 0 };
         let (at, user, variant) = (self.at, self.user.clone(), self.campaigns.variant_id(&id, arm));
-        let outcome = Outcome { at, what, user, device, id, window, step, reason, data, is_anonymous: false, variant };
+        let outcome = Outcome { at, what, user, device, id, window, step, reason, data, is_anonymous: false, variant, revision };
         self.outcomes.push(outcome, self.settings, self.campaigns.exist_since());
     }
 

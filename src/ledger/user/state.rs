@@ -366,7 +366,7 @@ impl User {
             return self.remember_test(&delivery, record);
         }
         self.remember(&record, context);
-        self.remember_answers(context.campaigns, &record, delivery.data());
+        self.remember_answers(context, &record, delivery.data(), delivery.data_revision());
     }
 
     /// Stores the record of a settled delivery.

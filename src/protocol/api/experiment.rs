@@ -1,7 +1,6 @@
 //! Parses a campaign's `variants`, `goal`, `remember` and `personalize`, and checks them against its engagement.
 
 use std::collections::BTreeSet;
-use std::mem::discriminant;
 use std::ops::RangeInclusive;
 
 use serde_json::Value;
@@ -15,6 +14,7 @@ use crate::ledger::campaign::follow_up::REMEMBER_MAX;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{EventName, VariantId};
 use crate::ledger::model::time::Millis;
+use crate::ledger::responses::pairing::is_compatible;
 use crate::ledger::responses::questions::Question;
 use crate::protocol::duration::DAY;
 use crate::protocol::kinds::{self, Fault};
@@ -129,19 +129,16 @@ fn check_variant(payload: &Payload, spec: &CampaignSpec, link_schemes: &[String]
     Ok(warnings)
 }
 
-/// Requires a variant to have the campaign's question IDs. Returns a warning if results could misread its answers.
+/// Requires a variant to have the campaign's question IDs. Returns a warning if results report its answers separately.
 fn compare_questions(own: &[Question], shared: &[Question]) -> Result<Option<Fault>, BodyError> {
     let ids = |all: &[Question]| all.iter().filter(|known| !known.is_buttons()).map(|known| known.id.clone()).collect::<BTreeSet<_>>();
     if let Some(id) = ids(own).symmetric_difference(&ids(shared)).next() {
         return Err(BodyError::bad("payload", format!("must have the question IDs of `engagement.payload`, but only one has `{id}`")));
     }
-    let form = |question: &Question| (question.id.clone(), discriminant(&question.kind), BTreeSet::from_iter(question.labels()));
-    let differing = own.iter().enumerate().find(|(index, question)| shared.get(*index).map(form) != Some(form(question)));
-    Ok(differing.map(|(_, Question { id, .. })| Fault {
+    let differing = own.iter().find(|question| shared.iter().any(|other| other.id == question.id && !is_compatible(question, other)));
+    Ok(differing.map(|Question { id, .. }| Fault {
         field: "payload".to_owned(),
-        must: format!(
-            "changes the position or the possible answers of `{id}`; summaries read all variants against `engagement.payload`, and count other answers as invalid"
-        ),
+        must: format!("changes the scale or type of `{id}`, so results, follow-ups and filters have its answers under `{id}@<revision>`"),
     }))
 }
 

@@ -1,61 +1,92 @@
-//! Finds follow-ups, and warns about `$campaign` rules that test something which the other campaign does not record.
+//! Finds follow-ups, and warns about `$campaign` rules that cannot match.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use super::{Campaigns, now};
+use serde_json::json;
+
+use super::{Campaigns, HOME, now};
 use crate::interfaces::ReadError;
-use crate::ledger::campaign::Audience;
 use crate::ledger::campaign::catalog::CatalogScope;
-use crate::ledger::campaign::registry::CampaignView;
+use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
+use crate::ledger::campaign::{Audience, Campaign};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
+use crate::ledger::responses::question_map::QuestionMap;
+use crate::ledger::targeting::attributes::Value;
+use crate::ledger::targeting::condition::Rules;
+
+/// The states that a user's history can have.
+const STATES: [&str; 8] = ["offered", "shown", "in_progress", "completed", "dismissed", "expired", "withdrawn", "dropped"];
 
 impl Campaigns {
     /// Returns the unfinished campaigns whose audience tests the history of this one.
     pub(crate) async fn follow_ups_of(&self, id: &EngagementId) -> Result<Vec<EngagementId>, ReadError> {
+        Ok(self.follow_ups(id).await?.iter().map(|campaign| campaign.id().clone()).collect())
+    }
+
+    /// Like [`Campaigns::follow_ups_of`], with their settings.
+    pub(crate) async fn follow_ups(&self, id: &EngagementId) -> Result<Vec<Arc<Campaign>>, ReadError> {
         let views = self.definitions(CatalogScope::Unarchived).await?;
-        Ok(views.iter().filter(|view| view.campaign.depends_on(id, now())).map(|view| view.campaign.id().clone()).collect())
+        Ok(views.into_iter().map(|view| view.campaign).filter(|campaign| campaign.depends_on(id, now())).collect())
     }
 
     /// Returns the warnings about the `$campaign` rules of an audience.
     pub(crate) async fn follow_up_warnings(&self, audience: &Audience) -> Result<Vec<String>, ReadError> {
         let Audience::Match(condition) = audience else { return Ok(Vec::new()) };
-        let mut followed: BTreeMap<&EngagementId, BTreeSet<&str>> = BTreeMap::new();
-        for (id, fields) in condition.followed() {
-            followed.entry(id).or_default().extend(fields);
-        }
+        let followed: BTreeSet<&EngagementId> = condition.followed_ids().iter().collect();
         let all = if followed.is_empty() { Vec::new() } else { self.all().await? };
         let mut warnings = Vec::new();
-        for (id, fields) in followed {
+        for id in followed {
             match all.iter().find(|view| view.campaign.id() == id && !view.campaign.is_deleted()) {
                 Some(view) if view.campaign.archived_at().is_some() => {
                     warnings.push(format!(
                         "names the archived campaign `{id}`, whose history is gone, so no user counts as having received it"
                     ));
                 }
-                Some(view) => warnings.extend(self.field_warnings(view, &fields).await?),
+                Some(view) => warnings.extend(self.field_warnings(view, &condition.rules(Some(id))).await?),
                 None => warnings.push(format!("names the unknown campaign `{id}`, which no user has received; hint: check the ID")),
             }
         }
         Ok(warnings.into_iter().map(|warning| format!("`audience.match` {warning}")).collect())
     }
 
-    async fn field_warnings(&self, view: &CampaignView, fields: &BTreeSet<&str>) -> Result<Vec<String>, ReadError> {
+    async fn field_warnings(&self, view: &CampaignView, rules: &Rules<'_>) -> Result<Vec<String>, ReadError> {
         let CampaignView { campaign, totals } = view;
-        let (id, options) = (campaign.id(), &campaign.spec().options);
-        let questions: Vec<String> = fields.iter().filter_map(|field| field.strip_prefix(ANSWER_PREFIX)).map(str::to_owned).collect();
+        let (id, options, names) = (campaign.id(), &campaign.spec().options, rules.names());
+        let tests_answers = names.iter().any(|name| name.starts_with(ANSWER_PREFIX));
         let has_settled = totals.offered > totals.open;
-        let revisions = if has_settled && !questions.is_empty() { self.revisions(campaign).await? } else { Vec::new() };
-        let answer_warning = |question: &String| {
-            let rule = format!("tests `{ANSWER_PREFIX}{question}`, which campaign `{id}`");
-            if !options.remember.contains(question) {
-                return Some(format!("{rule} does not remember; hint: add the question to that campaign's `remember`"));
-            }
-            let without = revisions.iter().find(|saved| !saved.spec.options.is_draft && !saved.spec.options.remember.contains(question))?;
-            Some(format!("{rule} remembers only since revision {}; deliveries that settled earlier have no answer", without.revision + 1))
+        let revisions = if has_settled && tests_answers { self.revisions(campaign).await? } else { Vec::new() };
+        let whole = if tests_answers { self.parts.read.campaigns(HOME, &CampaignFilter::Whole(id.clone())).await? } else { Vec::new() };
+        let map = match whole.first() {
+            Some(whole) => self.question_map(&whole.campaign).await?,
+            None => QuestionMap::default(),
         };
-        let lacks_variants = fields.contains("variant") && options.variants.is_empty();
-        let variant_warning = lacks_variants.then(|| format!("tests `variant`, but campaign `{id}` has no variants"));
-        Ok(questions.iter().filter_map(answer_warning).chain(variant_warning).collect())
+        let unmatchable =
+            |name: &str, values: &[Value]| rules.unmatchable(name, values).map(|warning| format!("for campaign `{id}` {warning}"));
+        let warning = |name: &str| match name {
+            "state" => unmatchable(name, &Vec::from_iter(STATES.iter().filter_map(|state| Value::from_json(&json!(state))))),
+            "variant" if options.variants.is_empty() => Some(format!("tests `variant`, but campaign `{id}` has no variants")),
+            "variant" => {
+                unmatchable(name, &Vec::from_iter(options.variants.iter().filter_map(|variant| Value::from_json(&json!(variant.id)))))
+            }
+            _ => {
+                let (key, mapped) = (name.strip_prefix(ANSWER_PREFIX)?, map.tested_by(name));
+                let question = mapped.map_or_else(|| key.to_owned(), |mapped| mapped.question.id.clone());
+                let rule = format!("tests `{name}`, which campaign `{id}`");
+                if !options.remember.contains(&question) {
+                    return Some(format!("{rule} does not remember; hint: add the question to that campaign's `remember`"));
+                }
+                mapped.and_then(|mapped| unmatchable(name, &mapped.possible_answers())).or_else(|| {
+                    let without =
+                        revisions.iter().find(|saved| !saved.spec.options.is_draft && !saved.spec.options.remember.contains(&question))?;
+                    Some(format!(
+                        "{rule} remembers only since revision {}; deliveries that settled earlier have no answer",
+                        without.revision + 1
+                    ))
+                })
+            }
+        };
+        Ok(names.into_iter().filter_map(warning).collect())
     }
 }

@@ -1,8 +1,8 @@
 //! Describes an outcome for a chat message, with the campaign's question titles and choice labels.
 
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
-use crate::ledger::campaign::CampaignSpec;
+use super::answers::AnswerReader;
 use crate::ledger::model::effect::PersonalValues;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::outcomes::outcome::Outcome;
@@ -19,19 +19,23 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    /// Describes an outcome. Answers that `campaign` has no question for are listed under their keys.
-    pub(super) fn new(outcome: &Outcome, state: &str, campaign: Option<&CampaignSpec>) -> Entry {
+    /// Describes an outcome. Answers that its campaign has no current question for are listed under their keys.
+    pub(super) fn new(outcome: &Outcome, state: &str, reader: &AnswerReader) -> Entry {
+        let campaign = reader.spec(outcome);
         let name = campaign.and_then(|campaign| campaign.options.name.as_deref()).unwrap_or(outcome.id.as_str());
         let variant = outcome.variant.as_ref().map(|variant| format!(" (variant {variant})")).unwrap_or_default();
         let user = if outcome.is_anonymous { "erased user" } else { outcome.user.as_str() };
+        // An outcome has no attributes, so texts get their fallbacks.
+        let no_values =
+            PersonalValues(campaign.iter().flat_map(|campaign| &campaign.options.personalize).map(|name| (name.clone(), None)).collect());
+        let fill = |template: &Payload| serde_json::from_slice::<Value>(&personalize::fill(template, &no_values).0).unwrap_or_default();
         let payload = campaign.map(|campaign| {
             let variant = campaign.options.variants.iter().find(|variant| Some(&variant.id) == outcome.variant.as_ref());
-            let template = variant.and_then(|variant| variant.payload.as_ref()).unwrap_or(&campaign.engagement.payload);
-            // An outcome has no attributes, so titles get their fallbacks.
-            personalize::fill(template, &PersonalValues(campaign.options.personalize.iter().map(|name| (name.clone(), None)).collect()))
+            fill(variant.and_then(|variant| variant.payload.as_ref()).unwrap_or(&campaign.engagement.payload))
         });
-        let mut answers = match parse(outcome.data.as_ref()) {
-            Value::Object(data) => label_answers(data, &parse(payload.as_ref())),
+        let button = reader.button(outcome).map(|text| plain(&fill(&Payload(json!({"text": text}).to_string().into()))["text"]));
+        let mut answers = match reader.answers(outcome) {
+            Value::Object(data) => label_answers(data, &payload.unwrap_or_default(), button),
             other => vec![("Answer".to_owned(), plain(&other))],
         };
         answers.retain(|(_, answer)| !answer.is_empty());
@@ -43,12 +47,7 @@ impl Entry {
     }
 }
 
-/// Returns `null` if there is no readable JSON.
-pub(super) fn parse(json: Option<&Payload>) -> Value {
-    json.and_then(|json| serde_json::from_slice(&json.0).ok()).unwrap_or_default()
-}
-
-fn label_answers(mut data: Map<String, Value>, payload: &Value) -> Vec<(String, String)> {
+fn label_answers(mut data: Map<String, Value>, payload: &Value, button: Option<String>) -> Vec<(String, String)> {
     let language = payload["lang"].as_str().unwrap_or("en");
     let translate = |text: &Value| {
         let translation = text.get(language).or_else(|| text.as_object()?.values().next());
@@ -69,8 +68,7 @@ fn label_answers(mut data: Map<String, Value>, payload: &Value) -> Vec<(String, 
             answers.push((translate(&question["title"]).unwrap_or(id), items(&answer).iter().map(label).collect::<Vec<_>>().join(", ")));
         }
     }
-    let button = (1_u64..).zip(items(&payload["buttons"])).find(|(position, _)| data.get("button").is_some_and(|own| own == position));
-    if let Some(text) = button.and_then(|(_, button)| translate(&button["text"])) {
+    if let Some(text) = button {
         data.remove("button");
         answers.push(("Button".to_owned(), text));
     }

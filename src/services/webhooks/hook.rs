@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::answers::AnswerReader;
 use super::chat::{self, ChatFormat};
-use super::entry;
 use crate::config::Secret;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::time::Millis;
@@ -202,18 +202,18 @@ impl Hook {
     }
 
     /// Returns whether to send an outcome that has passed [`Hook::filter`].
-    pub(super) fn selects(&self, outcome: &Outcome) -> bool {
+    pub(super) fn selects(&self, outcome: &Outcome, reader: &AnswerReader) -> bool {
         let is_selected = self.format.is_none() || !self.outcomes.is_empty() || is_finished_response(outcome);
-        is_selected && self.meets_condition(outcome)
+        is_selected && self.meets_condition(outcome, reader)
     }
 
     /// Returns whether to post an outcome if its response stays idle.
-    pub(super) fn selects_unfinished(&self, outcome: &Outcome) -> bool {
-        outcome.what == OutcomeKind::Step && outcome.data.is_some() && !outcome.is_anonymous && self.meets_condition(outcome)
+    pub(super) fn selects_unfinished(&self, outcome: &Outcome, reader: &AnswerReader) -> bool {
+        outcome.what == OutcomeKind::Step && outcome.data.is_some() && !outcome.is_anonymous && self.meets_condition(outcome, reader)
     }
 
-    fn meets_condition(&self, outcome: &Outcome) -> bool {
-        self.condition.as_ref().is_none_or(|condition| outcome.data.is_some() && answers_match(condition, outcome))
+    fn meets_condition(&self, outcome: &Outcome, reader: &AnswerReader) -> bool {
+        self.condition.as_ref().is_none_or(|condition| outcome.data.is_some() && answers_match(condition, outcome, reader))
     }
 }
 
@@ -226,8 +226,8 @@ pub(super) fn is_finished_response(outcome: &Outcome) -> bool {
     }
 }
 
-fn answers_match(condition: &Condition, outcome: &Outcome) -> bool {
-    let data = entry::parse(outcome.data.as_ref());
+fn answers_match(condition: &Condition, outcome: &Outcome, reader: &AnswerReader) -> bool {
+    let data = reader.answers(outcome);
     let value = |name: &str| Value::from_json(data.get(name.strip_prefix(ANSWER_PREFIX)?)?);
     let values = condition.names().into_iter().filter_map(|name| Some((name, value(name)?)));
     condition.matches(&Inputs::of_values(values, outcome.at))

@@ -6,6 +6,7 @@
 //! Start with [`Hooks`], which manages webhooks from any node, then read the delivery loop in `send`.
 
 mod addresses;
+mod answers;
 mod chat;
 mod entry;
 mod gauges;
@@ -26,6 +27,7 @@ use tokio::task::JoinHandle;
 use tracing::{info, warn};
 
 pub use addresses::{Addresses, Lookup, SystemLookup};
+pub(crate) use answers::{filter_warnings, receiving};
 pub use chat::{ChatFormat, Listener};
 pub use hook::{Failure, Hook, Rejections, WebhookSpec};
 pub use post::{HttpPost, Outgoing, Post, Received};

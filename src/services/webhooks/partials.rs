@@ -10,6 +10,7 @@ use std::time::Duration;
 use tracing::warn;
 use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128};
 
+use super::answers::AnswerReader;
 use super::chat::BLOCKS_MAX;
 use super::hook::{Hook, is_finished_response};
 use crate::interfaces::Read;
@@ -126,7 +127,9 @@ impl Partials {
         for (response, cursor) in candidates {
             let sequence = cursor.positions()[usize::from(cursor.shard().0)];
             match self.read.outcomes(cursor.shard(), sequence - 1, 1).await?.ok().and_then(|mut outcomes| outcomes.pop()) {
-                Some((_, outcome)) if ResponseHash::of(&outcome) == response && hook.selects_unfinished(&outcome) => due.push(outcome),
+                Some((_, outcome)) if ResponseHash::of(&outcome) == response && outcome.data.is_some() && !outcome.is_anonymous => {
+                    due.push(outcome)
+                }
                 // The user was erased.
                 Some(_) => self.remove(response),
                 None => {
@@ -143,14 +146,17 @@ impl Partials {
             self.is_behind = false;
             return Ok(());
         }
+        let start = self.feed.cursor();
         let page = self.feed.page(PAGE_SIZE, &self.filter).await?;
+        let reader =
+            AnswerReader::for_filter(self.read.as_ref(), hook, &page.outcomes).await.inspect_err(|_| self.feed.go_back_to(&start))?;
         self.is_behind = page.has_more;
         for (cursor, outcome) in page.outcomes {
             let response = ResponseHash::of(&outcome);
             if outcome.what == OutcomeKind::Step || is_finished_response(&outcome) {
                 self.remove(response);
             }
-            if hook.selects_unfinished(&outcome) {
+            if hook.selects_unfinished(&outcome, &reader) {
                 self.numbers.insert(response, self.next_number);
                 self.waiting.insert(self.next_number, Waiting { response, cursor, at: outcome.at });
                 self.next_number += 1;

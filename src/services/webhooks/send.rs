@@ -4,7 +4,6 @@
 //! deliveries are in order per user, even if two nodes briefly send concurrently. The exception is a chat message
 //! that its service rejects as invalid, which is counted and skipped.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::{Duration, Instant, UNIX_EPOCH};
@@ -14,19 +13,18 @@ use rand::RngExt as _;
 use tracing::{info, warn};
 use xxhash_rust::xxh3::xxh3_128;
 
+use super::answers::AnswerReader;
 use super::chat::{ChatFormat, Message, Rejected};
 use super::entry::Entry;
 use super::pacer::{CHAT_INTERVAL, Pace};
 use super::partials::Partials;
 use super::post::Received;
-use super::{Failure, Hook, Hooks, POLL_INTERVAL, Rejections, UNDECRYPTABLE_SECRET, WEBHOOK_SHARD, reader_of};
-use crate::interfaces::ReadError;
-use crate::ledger::campaign::registry::CampaignFilter;
+use super::{Failure, Hook, Hooks, POLL_INTERVAL, Rejections, UNDECRYPTABLE_SECRET, reader_of};
+use crate::interfaces::{Read, ReadError};
 use crate::ledger::model::ids::NoteName;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::storage::notes::NoteReply;
 use crate::protocol::api::cursor::Cursor;
-use crate::services::outcome_feed::filter::Filter;
 use crate::services::outcome_feed::pages::{Feed, FeedError, Page, READ_DELAY};
 use crate::services::outcome_feed::readers;
 use crate::telemetry::names;
@@ -58,8 +56,7 @@ pub(super) async fn run(hooks: Arc<Hooks>, name: NoteName, revision: u64, hook: 
         }
         tokio::time::sleep(RETRY_PAUSE).await;
     };
-    let filter = hook.filter();
-    let mut sender = Sender { hooks, name, revision, hook, feed, partials, filter, saved_at: clock::monotonic() };
+    let mut sender = Sender { hooks, name, revision, hook, feed, partials, saved_at: clock::monotonic() };
     while sender.send_next().await {}
 }
 
@@ -91,10 +88,11 @@ async fn open(hooks: &Hooks, name: &NoteName, hook: &Hook) -> Result<Feed, FeedE
 }
 
 /// Reads up to one batch of the outcomes that `hook` sends. The feed may advance beyond them.
-async fn read_page(feed: &mut Feed, hook: &Hook, filter: &Filter, partials: Option<&Partials>) -> Result<Page, FeedError> {
-    let batch = usize::from(hook.batch);
-    let page = feed.page(if hook.filters_by_answers() { CANDIDATES_MAX } else { batch }, filter).await?;
-    let is_sent = |outcome: &Outcome| hook.selects(outcome) && !partials.is_some_and(|partials| partials.is_repeat(outcome));
+async fn read_page(read: &dyn Read, feed: &mut Feed, hook: &Hook, partials: Option<&Partials>) -> Result<Page, FeedError> {
+    let (batch, filter, start) = (usize::from(hook.batch), hook.filter(), feed.cursor());
+    let page = feed.page(if hook.filters_by_answers() { CANDIDATES_MAX } else { batch }, &filter).await?;
+    let reader = AnswerReader::for_filter(read, hook, &page.outcomes).await.inspect_err(|_| feed.go_back_to(&start))?;
+    let is_sent = |outcome: &Outcome| hook.selects(outcome, &reader) && !partials.is_some_and(|partials| partials.is_repeat(outcome));
     Ok(Page { outcomes: page.outcomes.into_iter().filter(|(_, outcome)| is_sent(outcome)).take(batch).collect(), ..page })
 }
 
@@ -107,7 +105,6 @@ struct Sender {
     feed: Feed,
     /// `None` unless the webhook posts unfinished responses.
     partials: Option<Partials>,
-    filter: Filter,
     saved_at: Instant,
 }
 
@@ -170,7 +167,7 @@ impl Sender {
     /// Returns the unfinished responses that are due, and the next outcomes. After an error, the feed has not moved.
     async fn read_next(&mut self) -> Result<(Vec<Outcome>, Page), FeedError> {
         let start = self.feed.cursor();
-        let page = read_page(&mut self.feed, &self.hook, &self.filter, self.partials.as_ref()).await?;
+        let page = read_page(self.hooks.parts.read.as_ref(), &mut self.feed, &self.hook, self.partials.as_ref()).await?;
         let Some(partials) = &mut self.partials else { return Ok((Vec::new(), page)) };
         // In a backlog, the older of the two kinds goes first, so that neither starves.
         let until = page.outcomes.first().map(|(_, first)| first.at);
@@ -225,17 +222,14 @@ impl Sender {
         unfinished: &[Outcome],
         page: &[(Cursor, Outcome)],
     ) -> Result<(String, usize), ReadError> {
-        let mut campaigns = BTreeMap::new();
         let mut message = Message::new(format);
         let mut outcomes: Vec<(&Outcome, &str)> = unfinished.iter().map(|outcome| (outcome, "unfinished")).collect();
         outcomes.extend(page.iter().map(|(_, outcome)| (outcome, outcome.what.as_str())));
         outcomes.truncate(usize::from(self.hook.batch));
+        let ids = outcomes.iter().map(|(outcome, _)| outcome.id.clone()).collect();
+        let reader = AnswerReader::load(self.hooks.parts.read.as_ref(), ids).await?;
         for (outcome, state) in outcomes {
-            if !campaigns.contains_key(&outcome.id) {
-                let views = self.hooks.parts.read.campaigns(WEBHOOK_SHARD, &CampaignFilter::Whole(outcome.id.clone())).await?;
-                campaigns.insert(outcome.id.clone(), views);
-            }
-            if !message.push(&Entry::new(outcome, state, campaigns[&outcome.id].first().map(|view| view.campaign.spec()))) {
+            if !message.push(&Entry::new(outcome, state, &reader)) {
                 break;
             }
         }
@@ -251,7 +245,7 @@ impl Sender {
         } else {
             let mut feed = Feed::after(Arc::clone(&self.hooks.parts.read), &batch.start).await?;
             feed.end_at(batch.end.clone());
-            (Vec::new(), read_page(&mut feed, &self.hook, &self.filter, None).await?)
+            (Vec::new(), read_page(self.hooks.parts.read.as_ref(), &mut feed, &self.hook, None).await?)
         };
         Ok(if unfinished.is_empty() && page.outcomes.is_empty() { None } else { Some(self.batch(unfinished, &page.outcomes).await?) })
     }

@@ -1,12 +1,14 @@
 //! Audiences that test a user's history with another campaign.
 
-use engage::ledger::Command;
 use engage::ledger::campaign::sample::{SampleQuery, SampleTopic};
-use engage::ledger::campaign::{Audience, CampaignSpec, Change};
+use engage::ledger::campaign::{Audience, CampaignReply, CampaignSpec, Change};
 use engage::ledger::model::engagement::Payload;
+use engage::ledger::model::limits::Settings;
 use engage::ledger::model::time::{LedgerTime, Millis};
+use engage::ledger::model::version::Version;
 use engage::ledger::targeting::condition::Condition;
 use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use engage::ledger::{Command, Reply};
 use serde_json::{Value, json};
 
 use crate::audience::targeting::{change, restart};
@@ -65,6 +67,30 @@ fn settling_offers_the_follow_up_to_detractors() {
         assert_eq!(answer(&mut harness, &json!({"score": score})) == OFFER, score == 3);
         let reply = harness.ledger.query_targeting(&TargetingQuery::Explain(harness.user.clone()), LedgerTime(harness.now));
         assert!(matches!(&reply, TargetingReply::Explanations(all) if all[0].detail.contains(detail)), "{reply:?}");
+    }
+}
+
+#[test]
+fn remembered_button_follows_its_move_on_a_shard_that_gets_copies() {
+    for version in [Version::EIGHTH, Version::NEWEST] {
+        let (mut home, mut shard) = (Harness::new(), Harness::with_version(version, Settings::default()));
+        let mut save = |shard: &mut Harness, texts: [&str; 2], fingerprint: u64| {
+            let (mut spec, buttons) = (nps(), texts.map(|text| json!({"text": text})));
+            spec.engagement.payload = Payload(json!({"kind": "modal", "buttons": buttons}).to_string().into());
+            (spec.engagement.fingerprint, spec.options.remember) = (fingerprint, vec!["button".to_owned()]);
+            let reply = change(&mut home, Change::Put(Box::new(spec)));
+            let Reply::Campaign(CampaignReply::Created(campaign) | CampaignReply::Changed(campaign)) = reply else { panic!("{reply:?}") };
+            shard.apply(Command::CopyCampaign(campaign));
+        };
+        save(&mut shard, ["Yes", "No"], 1);
+        shard.attach("phone");
+        answer(&mut shard, &json!({"button": 2}));
+        shard.apply(Command::Upgrade { settings: Settings { version: Version::NEWEST, ..Settings::default() } });
+        assert_eq!(estimate(&shard, &json!({"answer.button": 2})), 1);
+        save(&mut shard, ["No", "Yes"], 2);
+        assert_eq!(estimate(&shard, &json!({"answer.button": 1})), 1);
+        restart(&mut shard);
+        assert_eq!([1, 2].map(|button| estimate(&shard, &json!({"answer.button": button}))), [1, 0]);
     }
 }
 

@@ -2,16 +2,18 @@
 
 use std::sync::Arc;
 
+use engage::ledger::campaign::experiment::Variant;
 use engage::ledger::campaign::revisions::{Edit, HistoryQuery, HistoryReply, Precondition, REVISIONS_MAX, Revision};
 use engage::ledger::campaign::{CampaignReply, CampaignSpec, Change};
 use engage::ledger::model::engagement::{Engagement, Payload};
-use engage::ledger::model::ids::EngagementId;
+use engage::ledger::model::ids::{EngagementId, VariantId};
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::{Reply, State};
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
 use engage::ledger::responses::ResponseRecord;
 use engage::ledger::responses::layouts::{LAYOUTS_MAX, Layouts};
+use engage::ledger::responses::question_map::Origin;
 use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use engage::ledger::{Command, Ledger};
 use serde_json::{Value, json};
@@ -168,7 +170,37 @@ fn buttons_are_paired_by_id_then_text_then_position() {
         let (map, record) = (layouts.pair().0, ResponseRecord::new(State::Completed, LedgerTime(0)));
         let key = |button: u8| {
             let data = json!({"button": button}).to_string();
-            serde_json::from_slice::<Value>(&map.with_current_keys((&record).into(), data.as_bytes())).unwrap()["button"].take()
+            serde_json::from_slice::<Value>(&map.with_current_keys(&(&record).into(), data.as_bytes())).unwrap()["button"].take()
+        };
+        assert_eq!(json!([key(1), key(2)]), expected, "{history}");
+    }
+}
+
+#[test]
+fn variant_buttons_are_paired_with_the_campaigns_own() {
+    // Each revision's own buttons and its variant's, and the keys of the variant's first two in the last revision.
+    for (history, expected) in [
+        ("Yes,No/No,Yes", json!([2, 1])),
+        ("a:Yes,b:No/b:Nope,a:Sure", json!([2, 1])),
+        ("a:Yes,b:No/c:Sure,d:Nope", json!([1, 2])),
+        ("Yes/Yes,Later", json!([1, 2])),
+        ("Yes/Later,Yes", json!(["Later", 1])),
+        ("Yes,No/Sure,Nope > Yes,No/Nope,Sure", json!([2, 1])),
+        ("Yes,No/Sure,Nope > No,Yes/Sure,Nope", json!([2, 1])),
+        ("Yes,No/Yes,No > No,Yes/Yes,No", json!([2, 1])),
+        ("Yes/Later,Yes > Yes,Later/Later,Yes", json!([2, 1])),
+    ] {
+        let (mut layouts, id) = (Layouts::default(), VariantId::parse("b").unwrap());
+        for (buttons, revision) in history.split(" > ").zip(1..) {
+            let (own, other) = buttons.split_once('/').unwrap();
+            let mut spec = spec("nps", &modal(own));
+            spec.options.variants = vec![Variant { id: id.clone(), weight: 1, payload: Some(payload(&modal(other))), is_control: false }];
+            layouts.record_spec(&spec, revision, LedgerTime(revision));
+        }
+        let (map, origin) = (layouts.pair().0, Origin::new(2, Some(id)));
+        let key = |button: u8| {
+            let data = json!({"button": button}).to_string();
+            serde_json::from_slice::<Value>(&map.with_current_keys(&origin, data.as_bytes())).unwrap()["button"].take()
         };
         assert_eq!(json!([key(1), key(2)]), expected, "{history}");
     }

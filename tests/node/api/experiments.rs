@@ -240,3 +240,56 @@ async fn goal_event_counts_at_its_own_time() {
     campaign.api.post(&path, &event(json!(50))).await.ok(200);
     assert_eq!(arms(&campaign).await[0]["converted"], 1);
 }
+
+fn banner(title: &str, texts: [&str; 2]) -> Value {
+    json!({"kind": "banner", "title": title, "buttons": texts.map(|text| json!({"text": text}))})
+}
+
+#[tokio::test]
+async fn swapped_buttons_keep_their_answers_and_the_edit_warns() {
+    let settings = |own: [&str; 2], second_title: &str| {
+        let variants =
+            [("a", "Hi"), ("b", second_title)].map(|(id, title)| json!({"id": id, "weight": 1, "payload": banner(title, ["No", "Yes"])}));
+        json!({"engagement": {"payload": banner("Hi", own)}, "remember": ["button"], "variants": variants})
+    };
+    let (tip, follow_up) = (Campaign::start(settings(["Yes", "No"], "Hi")).await, Campaign::new(common()));
+    let rule = json!({"audience": {"match": {"$campaign": {"id": tip.id, "match": {"answer.button": 2}}}}});
+    assert!(follow_up.put(rule).await.ok(201)["warnings"].is_null());
+    let (_, mut device, offer) = visit(&tip).await;
+    device.ack_with_data(&offer, 1, &json!({"button": 1})).await;
+    assert_eq!(device.expect("offer").await["id"], follow_up.id);
+    let counts = async || tip.api.get(&tip.path("/summary")).await.ok(200)["groups"][0]["questions"]["button"]["counts"].take();
+    assert_eq!(counts().await, json!({"2": 1}));
+
+    let mut edited = settings(["No", "Yes"], "Hey");
+    edited["audience"] = json!({"match": {"test": tip.id}});
+    for query in ["?dry_run=true", ""] {
+        let warnings = tip.api.send(tip.api.request(Method::PUT, &tip.path(query)).json(&edited)).await.ok(200)["warnings"].to_string();
+        assert!(warnings.contains(&format!("follow-up `{}`", follow_up.id)) && warnings.contains("payload of `b` during"), "{warnings}");
+    }
+    assert_eq!(counts().await, json!({"1": 1}));
+    tip.patch(json!({"winner": "a"})).await;
+    edited["variants"][0]["payload"]["title"] = json!("Hello");
+    assert!(tip.put(edited).await.ok(200)["warnings"].is_null());
+}
+
+#[tokio::test]
+async fn unmatchable_rules_and_unlisted_placeholders_warn() {
+    let mut settings = second_payload(survey("nps", "nps", "{{name}} {{nmae|you}}"));
+    (settings["remember"], settings["personalize"]) = (json!(["nps"]), json!(["name"]));
+    let (first, follow_up) = (Campaign::new(common()), Campaign::new(common()));
+    let warnings = first.put(settings).await.ok(201)["warnings"].take();
+    let expected = "`variants[1].payload.questions[0].title` has the placeholder `nmae`";
+    assert!(warnings[0].to_string().contains(expected) && warnings[1].is_null(), "{warnings}");
+    for (rule, is_warned) in [
+        (json!({"state": {"$ne": "completed"}, "variant": "b", "answer.nps": {"$gte": 10}}), false),
+        (json!({"state": null, "answer.nps": {"$gt": 6, "$lt": 8}}), false),
+        (json!({"state": {"$ne": "complete"}}), true),
+        (json!({"variant": "c"}), true),
+        (json!({"$or": [{"state": "completed"}, {"answer.nps": 11}]}), true),
+        (json!({"answer.nps": {"$gt": 8, "$lt": 3}}), true),
+    ] {
+        let settings = json!({"draft": true, "audience": {"match": {"$campaign": {"id": first.id, "match": rule}}}});
+        assert_eq!(follow_up.put(settings).await.json()["warnings"].to_string().contains("cannot match"), is_warned, "{rule}");
+    }
+}

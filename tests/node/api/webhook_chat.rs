@@ -8,10 +8,12 @@ use tokio::net::TcpListener;
 
 use crate::nodes::{common, dedicated};
 use crate::support::api::{Api, ApiResponse};
+use crate::support::device::Device;
 use crate::support::node::ADMIN_KEY;
 use crate::support::received::Received;
 use crate::support::runner::run;
 use crate::support::survey::Survey;
+use crate::support::token::token;
 use crate::support::{fresh, wait};
 
 const EDITOR_KEY: &str = "key-of-the-editor-0123456789abcdef012";
@@ -137,6 +139,36 @@ async fn dead_url_keeps_its_responses_for_the_next_one() {
     let channel = Channel::start().await;
     put(&api, &path, &hook(&channel)).await.ok(200);
     assert!(channel.accept().await.to_string().contains(&ann.id));
+    assert_eq!(api.delete(&path).await.status, 204);
+}
+
+#[tokio::test]
+async fn chat_filters_and_names_the_button_that_the_user_saw() {
+    let (api, channel, name, id) = (Api::admin(common()), Channel::start().await, fresh("hook"), fresh("modal"));
+    let (path, user) = (format!("/v1/webhooks/{name}"), fresh("user"));
+    let save = async |texts: [&str; 2]| {
+        let payload = json!({"kind": "modal", "title": "Demo?", "buttons": texts.map(|text| json!({"text": text}))});
+        let body = json!({"engagement": {"payload": payload}, "audience": {"match": {"test": id}}});
+        put(&api, &format!("/v1/campaigns/{id}"), &body).await.json()["warnings"].to_string()
+    };
+    let filter = async |condition: Value| {
+        let hook = json!({"url": channel.url, "format": "slack", "campaigns": [id], "match": condition});
+        put(&api, &path, &hook).await.ok(200)["warnings"].to_string()
+    };
+    save(["Call me", "No thanks"]).await;
+    assert!(filter(json!({"answer.button": 3})).await.contains("cannot match"));
+    assert!(filter(json!({"answer.buton": 2})).await.contains("has the question `buton`"));
+    assert_eq!(filter(json!({"answer.button": 2})).await, "null");
+    let attributes = api.request(Method::PATCH, &format!("/v1/users/{user}/attributes")).json(&json!({"test": id}));
+    api.send(attributes).await.ok(200);
+    let mut device = Device::connect(common(), &user, "phone").await;
+    let offer = device.offers_until_caught_up().await.pop().expect("an offer");
+    assert!(save(["No thanks", "Call me"]).await.contains(&format!("webhook `{name}`")));
+
+    let ack = json!({"type": "ack", "id": id, "window": offer["window"], "step": 1, "revision": offer["revision"], "data": {"button": 1}});
+    Api::with_key(common(), None).post("/v1/messages", &json!({"token": token(&user), "device": "phone", "messages": [ack]})).await.ok(200);
+    let message = channel.accept().await.to_string();
+    assert!(message.contains("Button: Call me"), "{message}");
     assert_eq!(api.delete(&path).await.status, 204);
 }
 

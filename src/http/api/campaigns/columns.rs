@@ -26,10 +26,11 @@ pub(crate) struct QuestionColumns {
 impl QuestionColumns {
     pub(crate) fn new(Payload(payload): &Payload, map: QuestionMap) -> QuestionColumns {
         let mut names = serde_json::from_slice(payload).map_or_else(|_| Vec::new(), |payload| kinds::answer_names(&payload));
-        // Add the columns that edits have removed, including the text of a removed `other` choice.
+        // Add the columns that only variants have or that edits have removed, including the text of a removed `other` choice.
         for question in &map.questions {
             let other = question.labels.iter().any(|label| label.key == "other").then(|| format!("{}.other", question.question.id));
-            let is_former = question.is_removed || question.labels.iter().any(|label| label.key == "other" && label.is_removed);
+            let is_apart = question.is_removed || question.key != question.question.id;
+            let is_former = is_apart || question.labels.iter().any(|label| label.key == "other" && label.is_removed);
             for name in std::iter::once(question.key.clone()).chain(other).filter(|_| is_former) {
                 names.extend((!names.contains(&name)).then_some(name));
             }
@@ -37,7 +38,7 @@ impl QuestionColumns {
         QuestionColumns { names, map }
     }
 
-    fn cells(&self, origin: Origin, data: &[u8]) -> Vec<Cell> {
+    fn cells(&self, origin: &Origin, data: &[u8]) -> Vec<Cell> {
         Cell::fields(&self.map.with_current_keys(origin, data), &self.names)
     }
 }
@@ -76,7 +77,7 @@ impl AnswerColumns {
             AnswerColumns::Fields => row.extend([Cell::json(data), Cell::number(at.0)]),
             AnswerColumns::Questions(questions) => {
                 row.push(Cell::number(at.0));
-                row.extend(questions.cells(*origin, data));
+                row.extend(questions.cells(origin, data));
                 row.push(Cell::json(data));
             }
         }
@@ -126,7 +127,7 @@ impl ResponseColumns {
             Cell::number(at.0),
         ];
         row.extend(self.has_variants.then(|| Cell::text(record.variant.as_ref().map_or("", VariantId::as_str))));
-        row.extend(self.questions.cells(record.into(), data));
+        row.extend(self.questions.cells(&record.into(), data));
         row.extend(Cell::fields(attributes, &self.attributes));
         row.extend([Cell::json(data), Cell::json(attributes)]);
         if self.has_flags {

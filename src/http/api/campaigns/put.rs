@@ -1,25 +1,24 @@
-//! Creates, edits and launches a campaign, and warns about the effects of an edit.
+//! Creates, edits and launches a campaign.
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
 use rand::RngExt as _;
-use serde_json::Value;
 
-use crate::ledger::campaign::registry::{CampaignView, KNOWN_MAX};
+use crate::ledger::campaign::Change;
+use crate::ledger::campaign::registry::KNOWN_MAX;
 use crate::ledger::campaign::revisions::{Edit, Precondition};
-use crate::ledger::campaign::{CampaignSpec, Change};
-use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::EngagementId;
-use crate::ledger::responses::pairing::{LayoutChange, LayoutWarning};
 use crate::protocol::api::campaign;
-use crate::protocol::kinds::{self, Fault};
+use crate::protocol::personalize;
 use crate::services::campaigns::{CampaignError, Campaigns, PutOutcome, Saved};
 use crate::util::rng::rng;
 
 use super::bodies::CampaignBody;
 use super::definition::Definition;
+use super::edit_warnings::Comparison;
 use super::history::{entity_tag, precondition};
 use super::{Size, read, to_problem};
+use crate::http::api::webhooks::rights;
 use crate::http::middleware::auth::Caller;
 use crate::http::middleware::{audit, warnings};
 use crate::http::problem::Problem;
@@ -29,8 +28,6 @@ use crate::http::state::Api;
 
 /// The number of stored campaigns from which a PUT warns about evictions.
 const EVICTION_WARNING_COUNT: usize = 900;
-
-const DROPPED_LAYOUT: &str = "has changed its questions or buttons so often that an earlier version is dropped, and its answers are read against the version before it; hint: continue with another campaign ID";
 
 /// Create or edit a campaign
 ///
@@ -76,11 +73,17 @@ pub async fn put(
         spec = completed;
         warnings::warn_in_header(&request, kept_warning(&kept));
     }
-    let edit_faults = match &before {
-        Some(before) => compare(&campaigns, &request, before, &spec).await.map_err(|error| to_problem(&api, error))?,
-        None => Vec::new(),
-    };
-    faults.extend(edit_faults);
+    faults.extend(personalize::warnings(&spec));
+    match &before {
+        Some(before) if before.campaign.is_deleted() => {
+            warnings::warn_in_header(&request, replacement_warning(campaigns.storage().await?.responses_of(&before.campaign)));
+        }
+        Some(before) => {
+            let comparison = Comparison { campaigns: &campaigns, read: api.read.as_ref(), rights: rights(&request), before, spec: &spec };
+            faults.extend(comparison.warnings().await?);
+        }
+        None => {}
+    }
     let follow_ups = campaigns.follow_up_warnings(&spec.audience).await?;
     warnings::warn(&request, faults.iter().map(ToString::to_string).chain(follow_ups).collect());
     let change = Change::Edit(Box::new(Edit { id: rng().random(), spec, author: author(&request), precondition, is_replacement: false }));
@@ -132,30 +135,6 @@ fn author(request: &HttpRequest) -> String {
     request.extensions().get::<Caller>().map(|caller| caller.name.clone()).unwrap_or_default()
 }
 
-/// Compares a spec with the stored campaign, and returns the warnings about the edit.
-async fn compare(
-    campaigns: &Campaigns,
-    request: &HttpRequest,
-    before: &CampaignView,
-    spec: &CampaignSpec,
-) -> Result<Vec<Fault>, CampaignError> {
-    let campaign = &before.campaign;
-    if campaign.is_deleted() {
-        warnings::warn_in_header(request, replacement_warning(campaigns.storage().await?.responses_of(campaign)));
-        return Ok(Vec::new());
-    }
-    let mut faults = order_warnings(before, spec);
-    if !campaign.spec().options.is_draft {
-        let mut layouts = campaigns.layouts(campaign).await?;
-        if layouts.record(&spec.engagement.payload, campaign.revision + 1, campaign.created_at) {
-            faults.extend(layouts.pair().1.into_iter().map(layout_warning));
-            faults.extend(layouts.shrink().then(|| Fault { field: "payload".to_owned(), must: DROPPED_LAYOUT.to_owned() }));
-        }
-    }
-    let faults = faults.into_iter().map(|fault| Fault { field: format!("engagement.{}", fault.field), ..fault });
-    Ok(faults.collect())
-}
-
 /// Returns the warning for a launch that keeps the fields which it left out.
 fn kept_warning(fields: &[&str]) -> String {
     format!(
@@ -183,35 +162,4 @@ fn replacement_warning(response_count: Option<u64>) -> String {
         None => "its results are".to_owned(),
     };
     format!("this campaign replaces a deleted campaign with the same ID, and {removed} removed")
-}
-
-/// Returns warnings for an edit that reorders questions while users are taking the survey, or that replaces questions
-/// which users have answered.
-fn order_warnings(CampaignView { campaign, totals }: &CampaignView, spec: &CampaignSpec) -> Vec<Fault> {
-    let payload_of = |engagement: &Engagement| serde_json::from_slice::<Value>(&engagement.payload.0).unwrap_or_default();
-    let now = payload_of(&spec.engagement);
-    if now.get("kind").is_none_or(|kind| *kind != "survey") {
-        return Vec::new();
-    }
-    let before = payload_of(&campaign.spec().engagement);
-    let reordered = kinds::reordered(&before, &now).filter(|_| totals.open > 0);
-    let replaced = kinds::replaced(&before, &now).filter(|_| totals.steps.iter().any(|count| *count > 0));
-    reordered.into_iter().chain(replaced).collect()
-}
-
-fn layout_warning(LayoutWarning { field, id, change }: LayoutWarning) -> Fault {
-    let must = match change {
-        LayoutChange::Incompatible(key) => format!(
-            "changes the scale or type of `{id}`, so earlier answers are not counted or averaged with new ones; results report them as `{key}`"
-        ),
-        LayoutChange::ReusedId(key) => format!(
-            "reuses the removed ID `{id}` with another text, so it starts without answers; results report the earlier answers as `{key}`; hint: choose a new ID"
-        ),
-        LayoutChange::Restored => {
-            format!(
-                "reuses the removed ID `{id}` with the same text, so its earlier answers count for it again; hint: if it is new, choose a new ID"
-            )
-        }
-    };
-    Fault { field: format!("payload.{field}"), must }
 }

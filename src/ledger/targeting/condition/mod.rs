@@ -1,5 +1,6 @@
 //! Conditions over attributes, in GrowthBook's format. This file evaluates them, `parse` reads them, `warnings` finds
 //! likely mistakes, and `describe` explains a mismatch. `meaning` compares values, and `spelling` has the older rules.
+//! `rules` tries a condition on the values that a name can have.
 //!
 //! Every replica must get the same result, so a change to these rules needs a new rule version.
 
@@ -8,6 +9,7 @@ mod inputs;
 mod formats;
 mod meaning;
 mod parse;
+mod rules;
 mod spelling;
 mod warnings;
 #[cfg(test)]
@@ -24,6 +26,7 @@ pub use self::inputs::{Comparison, Inputs};
 use self::inputs::{Input, Name, Typing};
 use self::meaning::{Meaning, Operand};
 pub use self::parse::{CONDITION_MAX_BYTES, ConditionError};
+pub(crate) use self::rules::Rules;
 pub use self::warnings::stray_space_warning;
 use super::attributes::{Scalar, Value};
 use super::number::Number;

@@ -1,0 +1,140 @@
+//! Warns about the effects of an edit on a campaign's results, experiment, follow-ups and webhook filters.
+
+use serde_json::Value;
+
+use crate::interfaces::{Read, ReadError};
+use crate::ledger::campaign::registry::CampaignView;
+use crate::ledger::campaign::{Audience, CampaignSpec};
+use crate::ledger::model::engagement::Engagement;
+use crate::ledger::responses::filter::ANSWER_PREFIX;
+use crate::ledger::responses::pairing::{LayoutChange, LayoutWarning};
+use crate::ledger::responses::question_map::QuestionMap;
+use crate::protocol::kinds::{self, Fault};
+use crate::services::campaigns::Campaigns;
+use crate::services::webhooks::{self, Rights};
+
+const DROPPED_LAYOUT: &str = "has changed its questions or buttons so often that an earlier version is dropped, and its answers are read against the version before it; hint: continue with another campaign ID";
+
+/// A stored campaign, and the settings that a PUT gives it.
+pub(super) struct Comparison<'a> {
+    pub campaigns: &'a Campaigns,
+    pub read: &'a dyn Read,
+    /// Decides which webhooks a warning may name.
+    pub rights: Rights,
+    pub before: &'a CampaignView,
+    pub spec: &'a CampaignSpec,
+}
+
+impl Comparison<'_> {
+    pub(super) async fn warnings(&self) -> Result<Vec<Fault>, ReadError> {
+        let campaign = &self.before.campaign;
+        let mut faults = order_warnings(self.before, self.spec);
+        let mut layouts = self.campaigns.layouts(campaign).await?;
+        // An owner under older rules reports no variants.
+        layouts.record_spec(campaign.spec(), campaign.content_revision, campaign.created_at);
+        let old_map = layouts.pair().0;
+        let has_new_layout = layouts.record_spec(self.spec, campaign.revision + 1, campaign.created_at);
+        let (new_map, changes) = layouts.pair();
+        if has_new_layout && !campaign.spec().options.is_draft {
+            faults.extend(changes.into_iter().map(layout_warning));
+            faults.extend(layouts.shrink().then(|| Fault { field: "payload".to_owned(), must: DROPPED_LAYOUT.to_owned() }));
+        }
+        for fault in &mut faults {
+            fault.field.insert_str(0, "engagement.");
+        }
+        faults.extend(experiment_warning(self.before, self.spec));
+        if has_new_layout || campaign.spec().options.remember != self.spec.options.remember {
+            faults.extend(self.follow_up_warnings(&old_map, &new_map).await?);
+        }
+        if has_new_layout {
+            faults.extend(self.filter_warnings(&old_map, &new_map).await?);
+        }
+        Ok(faults)
+    }
+
+    async fn follow_up_warnings(&self, old_map: &QuestionMap, new_map: &QuestionMap) -> Result<Vec<Fault>, ReadError> {
+        let campaign = &self.before.campaign;
+        let mut faults = Vec::new();
+        for follow_up in self.campaigns.follow_ups(campaign.id()).await? {
+            let Audience::Match(condition) = &follow_up.spec().audience else { continue };
+            let (rules, subject) = (condition.rules(Some(campaign.id())), format!("the follow-up `{}`", follow_up.id()));
+            let forgotten = campaign.spec().options.remember.iter().find(|question| {
+                !self.spec.options.remember.contains(question) && rules.names().contains(format!("{ANSWER_PREFIX}{question}").as_str())
+            });
+            faults.extend(match forgotten {
+                Some(question) => {
+                    let must = format!("no longer lists `{question}`, which {subject} tests, so later answers cannot select it");
+                    Some(Fault { field: "remember".to_owned(), must })
+                }
+                None => old_map.first_changed(new_map, &rules).map(|name| selection_warning(&subject, name)),
+            });
+        }
+        Ok(faults)
+    }
+
+    async fn filter_warnings(&self, old_map: &QuestionMap, new_map: &QuestionMap) -> Result<Vec<Fault>, ReadError> {
+        let mut faults = Vec::new();
+        for (name, hook) in webhooks::receiving(self.read, self.before.campaign.id()).await? {
+            let subject = if self.rights.cover(&hook) { format!("the webhook `{name}`") } else { "an admin's webhook".to_owned() };
+            let changed = hook.condition.as_ref().and_then(|condition| old_map.first_changed(new_map, &condition.rules(None)));
+            faults.extend(changed.map(|tested| selection_warning(&subject, tested)));
+        }
+        Ok(faults)
+    }
+}
+
+fn selection_warning(subject: &str, name: &str) -> Fault {
+    let must = format!("changes which answers {subject} selects; hint: update its rule on `{name}` to fit the new payload");
+    Fault { field: "engagement.payload".to_owned(), must }
+}
+
+/// Returns the warning for an edit of what a variant shows, from the first offer until the experiment ends.
+fn experiment_warning(CampaignView { campaign, totals }: &CampaignView, spec: &CampaignSpec) -> Option<Fault> {
+    if totals.offered == 0 || campaign.winner.is_some() || campaign.is_withdrawn() {
+        return None;
+    }
+    let shown = |spec: &CampaignSpec, index: usize| {
+        let variant = spec.options.variants.get(index).filter(|variant| !variant.is_control)?;
+        serde_json::from_slice::<Value>(&variant.payload.as_ref().unwrap_or(&spec.engagement.payload).0).ok()
+    };
+    let edited = spec.options.variants.iter().enumerate().filter(|(index, _)| shown(campaign.spec(), *index) != shown(spec, *index));
+    let ids: Vec<&str> = edited.map(|(_, variant)| variant.id.as_str()).collect();
+    (!ids.is_empty()).then(|| Fault {
+        field: "variants".to_owned(),
+        must: format!(
+            "changes the payload of `{}` during the experiment, so its results mix both versions; hint: to give everyone one variant, set `winner`",
+            ids.join("`, `")
+        ),
+    })
+}
+
+/// Returns warnings for an edit that reorders questions while users are taking the survey, or that replaces questions
+/// which users have answered.
+fn order_warnings(CampaignView { campaign, totals }: &CampaignView, spec: &CampaignSpec) -> Vec<Fault> {
+    let payload_of = |engagement: &Engagement| serde_json::from_slice::<Value>(&engagement.payload.0).unwrap_or_default();
+    let now = payload_of(&spec.engagement);
+    if now.get("kind").is_none_or(|kind| *kind != "survey") {
+        return Vec::new();
+    }
+    let before = payload_of(&campaign.spec().engagement);
+    let reordered = kinds::reordered(&before, &now).filter(|_| totals.open > 0);
+    let replaced = kinds::replaced(&before, &now).filter(|_| totals.steps.iter().any(|count| *count > 0));
+    reordered.into_iter().chain(replaced).collect()
+}
+
+fn layout_warning(LayoutWarning { field, id, change }: LayoutWarning) -> Fault {
+    let must = match change {
+        LayoutChange::Incompatible(key) => format!(
+            "changes the scale or type of `{id}`, so earlier answers are not counted or averaged with new ones; results report them as `{key}`"
+        ),
+        LayoutChange::ReusedId(key) => format!(
+            "reuses the removed ID `{id}` with another text, so it starts without answers; results report the earlier answers as `{key}`; hint: choose a new ID"
+        ),
+        LayoutChange::Restored => {
+            format!(
+                "reuses the removed ID `{id}` with the same text, so its earlier answers count for it again; hint: if it is new, choose a new ID"
+            )
+        }
+    };
+    Fault { field: format!("payload.{field}"), must }
+}
