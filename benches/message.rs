@@ -45,6 +45,7 @@ fn write(criterion: &mut Criterion) {
     let offer = Offer {
         variant: None,
         values: None,
+        ends_in: None,
         id,
         window,
         scope: Scope::User,

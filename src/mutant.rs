@@ -165,6 +165,8 @@ mutants! {
     ConvertsTwice,
     /// The cleanup scan also frees the records of a campaign that was only ended.
     EndedCampaignFreed,
+    /// The cap counts only showings, so that all offers leave before the first ack.
+    CapIgnoresOffers,
 }
 
 /// Environment variable that holds the name of the active mutant, or [`NONE`].

@@ -13,7 +13,7 @@ use super::pieces::{DOWNLOAD_TIMEOUT, Pieces};
 use super::{Api, ApiError, CampaignGoal, CampaignVariant, ManyItem, SaveOptions, address};
 
 /// The fields of a response that a PUT does not set, apart from those that [`parse_status`] reads itself.
-const READ_ONLY_FIELDS: [&str; 8] = ["id", "state", "revision", "ended_by", "created_at", "warnings", "missing", "dry_run"];
+const READ_ONLY_FIELDS: [&str; 9] = ["held_by_cap", "id", "state", "revision", "ended_by", "created_at", "warnings", "missing", "dry_run"];
 /// The settings in [`Campaign`], which never gains a field.
 const CAMPAIGN_SETTINGS: [&str; 5] = ["audience", "engagement", "starts_at", "ends_at", "stop_after"];
 

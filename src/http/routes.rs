@@ -14,8 +14,8 @@ use crate::protocol::code::Code;
 
 use super::admin::{backup, cluster, metrics, replicas, shed};
 use super::api::{
-    audiences, audit as audit_log, batch, bulk, campaigns, connections, key, merge, outcomes, picker, publish, readers, targeting,
-    user_export, user_search, users, webhooks,
+    audiences, audit as audit_log, batch, bulk, campaigns, connections, key, merge, outcomes, picker, publish, readers, settings,
+    targeting, user_export, user_search, users, webhooks,
 };
 use super::middleware::audit::{self, Action, AuditRule, Target};
 use super::middleware::auth::Grant;
@@ -61,7 +61,8 @@ const WRITE_KEY_ROUTE: &str = "/v1/batch";
 const WRITE_KEY_PATHS: [&str; 3] = [WRITE_KEY_ROUTE, "/v1/import", "/v1/import/"];
 
 /// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
-const AUDITED_ROUTES: [(Method, &str, Action, Target); 22] = [
+const AUDITED_ROUTES: [(Method, &str, Action, Target); 23] = [
+    (Method::PUT, "/v1/settings", Action::Always("settings.update"), Target::Path),
     (Method::DELETE, "/v1/users/{user}", Action::Always("user.erase"), Target::User),
     (Method::GET, "/v1/users/{user}/export", Action::Always("user.export"), Target::User),
     (Method::POST, "/v1/users/{user}/picker", Action::Always("picker.start"), Target::User),
@@ -304,6 +305,8 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: "/v1/cluster/nodes/{name}/drain", method: Method::POST, access: ADMINS, handler: || web::post().to(cluster::drain) },
     ApiRoute { path: "/v1/cluster/nodes/{name}/shed", method: Method::POST, access: ADMINS, handler: || web::post().to(shed::shed) },
     ApiRoute { path: "/v1/cluster/nodes/{name}", method: Method::DELETE, access: ADMINS, handler: || web::delete().to(cluster::remove) },
+    ApiRoute { path: "/v1/settings", method: Method::GET, access: EDITORS, handler: || web::get().to(settings::get) },
+    ApiRoute { path: "/v1/settings", method: Method::PUT, access: EDITORS, handler: || web::put().to(settings::put) },
     ApiRoute { path: "/v1/connections", method: Method::GET, access: READERS, handler: || web::get().to(connections::count) },
     ApiRoute { path: "/v1/key", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(key::get) },
     ApiRoute {

@@ -60,6 +60,13 @@ impl Ledger {
                 self.campaigns.drop(&id, number);
                 Reply::Done
             }
+            Command::SaveTeamSettings { settings, expected } => {
+                Reply::TeamSettings(self.campaigns.save_team_settings((*settings).clone(), expected.as_deref(), self.now))
+            }
+            Command::CopyTeamSettings(settings) => {
+                self.campaigns.copy_team_settings(settings);
+                Reply::Done
+            }
             Command::ResponseStore { is_full } => {
                 match is_full {
                     true => self.campaigns.collection.is_full = true,

@@ -17,7 +17,7 @@ impl Ledger {
     pub fn quiet_window(&self, command: &Command, at: LedgerTime) -> Option<Window> {
         let id = command.user().filter(|_| self.settings.version.welcomes_early())?;
         let user = self.users.hot(id)?;
-        let is_idle = user.replay.is_empty()
+        let is_idle = user.has_nothing_to_show(&self.campaigns, at)
             && user.spreads.is_empty()
             && user.due.is_none_or(|due| due > at)
             && user.merged_into().is_none()
@@ -43,7 +43,7 @@ impl Ledger {
         attach.greeting == Greeting::Hello
             && attach.acks.is_empty()
             && attach.open.is_empty()
-            && user.is_none_or(|user| user.replay.is_empty() && user.spreads.is_empty())
+            && user.is_none_or(|user| user.has_nothing_to_show(&self.campaigns, at) && user.spreads.is_empty())
             && !self.has_campaign_for((id, user), attach, at)
     }
 

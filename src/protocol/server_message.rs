@@ -157,6 +157,9 @@ impl ServerMessage<'_> {
             ServerMessage::Withdraw { id, window, reason, at } => {
                 object.key(id, *window);
                 object.word("reason", withdraw_reason(*reason));
+                if *reason == WithdrawReason::QuotaFilled {
+                    object.number("may_finish", true);
+                }
                 object.number("at", at.0);
             }
             ServerMessage::Notice { id, payload, at } => {
@@ -218,6 +221,9 @@ fn write_offer(object: &mut Object<'_>, offer: &Offer) {
     object.number("at", offer.at.0);
     if offer.revision > 0 {
         object.number("revision", offer.revision);
+    }
+    if let Some(ends_in) = offer.ends_in {
+        object.number("ends_in_ms", ends_in.0);
     }
     if let Some(variant) = &offer.variant {
         object.text("variant", variant.as_str());
@@ -295,7 +301,7 @@ fn settle_on(settle_on: SettleOn) -> &'static str {
 
 fn withdraw_reason(reason: WithdrawReason) -> &'static str {
     match reason {
-        WithdrawReason::Moved => "moved",
+        WithdrawReason::Moved | WithdrawReason::QuotaFilled => "moved",
         WithdrawReason::DoneElsewhere => "done_elsewhere",
         WithdrawReason::Withdrawn => "withdrawn",
         WithdrawReason::Expired => "expired",

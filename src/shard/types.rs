@@ -182,6 +182,9 @@ pub fn command_bytes(command: &Command) -> u64 {
         Command::SetAttributes { patch, .. } | Command::Identify { identify: Identify { patch, .. }, .. } => 16 + patch.bytes(),
         Command::Track { track, .. } => 32 + track.event.as_str().len() + size_of_val(&*track.evaluations),
         Command::Audit(entry) => 64 + entry.key.len() + entry.target.len() + entry.request_id.len(),
+        Command::SaveTeamSettings { settings, .. } | Command::CopyTeamSettings(settings) => {
+            256 + settings.theme.as_ref().map_or(0, |theme| theme.0.len())
+        }
         Command::Note { text, .. } => 64 + text.as_ref().map_or(0, |text| text.0.len()),
     };
     (8 + user + rest) as u64

@@ -63,6 +63,8 @@ const ROUTE_ROLES: &[(&str, &str, &[&str])] = &[
     ("get", "/v1/outcomes/readers", &["read"]),
     ("post", "/v1/outcomes/readers/{name}", &["read"]),
     ("delete", "/v1/outcomes/readers/{name}", &["read"]),
+    ("get", "/v1/settings", &["editor"]),
+    ("put", "/v1/settings", &["editor"]),
     ("get", "/v1/webhooks", &["editor"]),
     ("get", "/v1/webhooks/{name}", &["editor"]),
     ("put", "/v1/webhooks/{name}", &["editor"]),

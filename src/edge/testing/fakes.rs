@@ -160,6 +160,7 @@ pub fn offer(name: &str, scope: Scope, payload_bytes: usize) -> Action {
         resume: None,
         variant: None,
         values: None,
+        ends_in: None,
     }))
 }
 

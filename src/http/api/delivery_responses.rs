@@ -87,6 +87,7 @@ impl From<Waits> for WaitsBody {
             Waits::Spacing(at) => ("spacing", Some(at.0)),
             Waits::Group => ("group", None),
             Waits::App => ("app", None),
+            Waits::Cap(until) => ("cap", until.map(|at| at.0)),
         };
         WaitsBody { r#for, until }
     }

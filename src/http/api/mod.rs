@@ -22,5 +22,6 @@ pub(super) mod readers;
 pub(super) mod webhooks;
 pub(super) mod batch;
 pub(super) mod audit;
+pub(super) mod settings;
 pub(super) mod connections;
 pub(super) mod key;

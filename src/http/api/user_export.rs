@@ -222,6 +222,7 @@ impl<'a> UserExport<'a> {
             triggers,
             campaigns,
             conversions,
+            showings,
         } = state;
         let assignment = |export: &CampaignExport| {
             let (campaign, variant) = (export.id.to_string(), export.variant.as_ref().map(ToString::to_string));

@@ -86,7 +86,7 @@ async fn role_permissions_match_documentation() {
         "POST /v1/webhooks/{name}/test",
         "POST /v1/webhooks/{name}/replay",
     ];
-    assert_eq!(may(Role::Editor), [&of_editors[..], &webhooks].concat());
+    assert_eq!(may(Role::Editor), [&of_editors[..], &webhooks, &["GET /v1/settings", "PUT /v1/settings"]].concat());
     let targeting = [
         "GET /v1/users/{user}/attributes",
         "PATCH /v1/users/{user}/attributes",

@@ -1,7 +1,8 @@
 //! A user must stay eligible for a campaign until its delivery is shown.
 //!
 //! Otherwise the offer is withdrawn. The delivery stays open, because a device may have shown it before the withdraw
-//! arrived, and because the user may become eligible again.
+//! arrived, and because the user may become eligible again. The same applies to a user who has not begun to answer when
+//! the campaign's quota is filled.
 
 use super::Campaign;
 use super::selection::Subject;
@@ -12,6 +13,11 @@ use crate::ledger::user::delivery::Delivery;
 use crate::ledger::user::state::User;
 
 impl Delivery {
+    /// Returns the reason for taking the delivery from a device while it stays open.
+    pub(crate) fn release_reason(&self, context: &Context<'_>) -> WithdrawReason {
+        if context.campaigns.is_surplus(self) { WithdrawReason::QuotaFilled } else { WithdrawReason::Moved }
+    }
+
     /// Returns whether this is a campaign delivery that the user has not seen.
     fn depends_on_eligibility(&self) -> bool {
         self.is_of_campaign() && !self.is_seen()
@@ -23,7 +29,7 @@ impl User {
         Subject::of(context.user, self, context.campaigns, (context.at, context.settings.version))
     }
 
-    /// Returns whether a delivery may still be offered. Once the user has seen it, the user may always finish it.
+    /// Returns whether a delivery may still be offered. Once the user has begun it, the user may always finish it.
     pub fn is_still_targeted(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
         is_targeted(&self.subject(context), context, delivery)
     }
@@ -59,8 +65,8 @@ impl User {
             let delivery = self.replay.get_mut(index);
             for holder in delivery.holders().to_vec() {
                 let Some(connection) = self.devices.connection_of(&holder.device) else { continue };
-                let (id, window, at) = (delivery.id(), delivery.window, context.at);
-                context.send(connection, Action::Withdraw { id, window, reason: WithdrawReason::Moved, at });
+                let (id, window, reason, at) = (delivery.id(), delivery.window, delivery.release_reason(context), context.at);
+                context.send(connection, Action::Withdraw { id, window, reason, at });
                 delivery.demote_holder(&holder.device);
             }
         }
@@ -73,6 +79,9 @@ impl User {
 }
 
 fn is_targeted(subject: &Subject<'_>, context: &Context<'_>, delivery: &Delivery) -> bool {
+    if context.campaigns.is_surplus(delivery) {
+        return false;
+    }
     let ignores_edits = !context.settings.version.campaign_edit_affects_unseen() || !delivery.depends_on_eligibility();
     ignores_edits || mutant!(CampaignEditIgnored) || context.campaigns.targets_user(&delivery.content, subject)
 }

@@ -25,16 +25,17 @@ pub(super) struct EncodedCampaign {
 enum Status {
     Unpaused,
     Paused,
-    Decided { is_paused: bool, winner: Winner },
+    Extended { is_paused: bool, winner: Option<Winner>, is_filled: bool },
 }
 
 impl From<Campaign> for EncodedCampaign {
     fn from(campaign: Campaign) -> EncodedCampaign {
-        let Campaign { spec, number, edition, revision, content_revision, round, is_paused, ended, created_at, winner } = campaign;
-        let status = match winner {
-            Some(winner) => Status::Decided { is_paused, winner },
-            None if is_paused => Status::Paused,
-            None => Status::Unpaused,
+        let Campaign { spec, number, edition, revision, content_revision, round, is_paused, ended, created_at, winner, is_filled } =
+            campaign;
+        let status = match is_paused {
+            _ if winner.is_some() || is_filled => Status::Extended { is_paused, winner, is_filled },
+            true => Status::Paused,
+            false => Status::Unpaused,
         };
         EncodedCampaign { spec, number, edition, revision, content_revision, round, status, ended, created_at }
     }
@@ -43,12 +44,12 @@ impl From<Campaign> for EncodedCampaign {
 impl From<EncodedCampaign> for Campaign {
     fn from(encoded: EncodedCampaign) -> Campaign {
         let EncodedCampaign { spec, number, edition, revision, content_revision, round, status, ended, created_at } = encoded;
-        let (is_paused, winner) = match status {
-            Status::Unpaused => (false, None),
-            Status::Paused => (true, None),
-            Status::Decided { is_paused, winner } => (is_paused, Some(winner)),
+        let (is_paused, winner, is_filled) = match status {
+            Status::Unpaused => (false, None, false),
+            Status::Paused => (true, None, false),
+            Status::Extended { is_paused, winner, is_filled } => (is_paused, winner, is_filled),
         };
-        Campaign { spec, number, edition, revision, content_revision, round, is_paused, ended, created_at, winner }
+        Campaign { spec, number, edition, revision, content_revision, round, is_paused, ended, created_at, winner, is_filled }
     }
 }
 

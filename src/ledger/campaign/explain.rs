@@ -40,15 +40,16 @@ pub enum Cause {
     Settled,
     Device,
     Control,
+    Cap,
 }
 
 impl Cause {
     /// All variants.
-    pub const ALL: [Cause; 16] = {
+    pub const ALL: [Cause; 17] = {
         use Cause::*;
         [
             Draft, Scheduled, Paused, Ended, Storage, Audience, Percent, Trigger, Spacing, Group, Page, Offline, Open, Settled, Device,
-            Control,
+            Control, Cap,
         ]
     };
 }
@@ -140,7 +141,11 @@ impl Inquiry<'_> {
     fn open(&self, delivery: &Delivery) -> Finding {
         let (user, at) = (self.user, self.subject.at);
         let holder = delivery.holders().iter().find(|holder| holder.deferral.is_none());
-        match (user.waits(delivery, at), holder) {
+        match (user.waits(&self.ledger.campaigns, delivery, at), holder) {
+            (Some(Waits::Cap(Some(until))), _) => {
+                (Cause::Cap, format!("the user has reached the global cap; it can be shown in {}", self.until(until)).into())
+            }
+            (Some(Waits::Cap(None)), _) => (Cause::Cap, "the user's other offers fill the global cap".into()),
             (Some(Waits::App), _) => (Cause::Page, "the user's device has it, but waits for the right page or for the app".into()),
             (Some(Waits::Group), _) => (Cause::Group, "another engagement of its group is on the user's screen".into()),
             (Some(Waits::Spacing(until)), _) => (

@@ -6,7 +6,7 @@
 //! `selection` decides which users a campaign reaches, and [`explain`] puts that decision into words.
 //! `eligibility` applies it again until a delivery is shown, and [`sample`] counts an audience.
 //! `cleanup` frees the data that a withdrawn campaign leaves behind, and [`revisions`] keeps the history of edits.
-//! [`catalog`] lists the stored campaigns.
+//! [`catalog`] lists the stored campaigns, and [`team`] has the settings that apply to all of them.
 //! [`experiment`] and `assignment` split users into variants, and [`follow_up`] lets an audience test earlier results.
 //! `participation` stores a user's data for both.
 
@@ -28,6 +28,7 @@ pub(super) mod selection;
 pub mod explain;
 pub mod sample;
 pub mod tags;
+pub mod team;
 pub mod totals;
 
 use serde::{Deserialize, Serialize};
@@ -121,6 +122,11 @@ impl Reached {
     /// All variants with their API names.
     pub const ALL: [(&'static str, Reached); 4] =
         [("offered", Reached::Offered), ("shown", Reached::Shown), ("completed", Reached::Completed), ("dismissed", Reached::Dismissed)];
+
+    /// Returns whether the total counts users who are done with the campaign.
+    pub(crate) fn counts_answers(self) -> bool {
+        matches!(self, Reached::Completed | Reached::Dismissed)
+    }
 }
 
 /// A campaign's settings and lifecycle state, identical on all shards.
@@ -158,6 +164,8 @@ pub struct Campaign {
     pub ended: Option<CampaignEnd>,
     pub created_at: LedgerTime,
     pub winner: Option<Winner>,
+    /// Whether a `completed` or `dismissed` quota is reached, so that users who have not begun lose their offers.
+    pub is_filled: bool,
 }
 
 /// Why and when a campaign ended early.
@@ -259,6 +267,7 @@ impl Campaign {
     pub fn version(&self) -> Version {
         self.spec().version().max(match self.ended {
             _ if self.winner.is_some() => Version::WINNERS,
+            _ if self.is_filled => Version::FILLED_QUOTAS,
             None | Some(CampaignEnd::Deleted(_) | CampaignEnd::Reached(_)) => Version::RELEASED,
             Some(CampaignEnd::Stopped(_)) => Version::RESPONSE_STORE,
             Some(CampaignEnd::Archived { .. }) => Version::ARCHIVES,
@@ -327,6 +336,11 @@ pub enum Change {
     },
     /// Freezes the experiment's results, and gives this variant to every user who has not seen the campaign.
     Winner(VariantId),
+    /// A `Reached` for a `completed` or `dismissed` quota. It can follow a `Reached` for another quota.
+    Filled {
+        number: u64,
+        revision: u64,
+    },
 }
 
 /// The result of a [`Change`].
@@ -422,10 +436,14 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
                 ended: None,
                 created_at: at,
                 winner: None,
+                is_filled: false,
             }));
         }
         (None, Change::TakeBack) => return before.map_or(CampaignReply::Unknown, |deleted| CampaignReply::Same(Arc::clone(deleted))),
-        (None, Change::Pause(_) | Change::Reached { .. } | Change::End | Change::Archive { .. } | Change::Winner(_)) => {
+        (
+            None,
+            Change::Pause(_) | Change::Reached { .. } | Change::Filled { .. } | Change::End | Change::Archive { .. } | Change::Winner(_),
+        ) => {
             return if before.is_some() { CampaignReply::Ended } else { CampaignReply::Unknown };
         }
     };
@@ -456,6 +474,7 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
                 round: before.round + u32::from(spec.again),
                 // A changed `stop_after` may not have been reached yet, so the campaign reopens.
                 ended: before.ended.filter(|_| spec.stop_after == before.spec().stop_after),
+                is_filled: before.is_filled && spec.stop_after == before.spec().stop_after,
                 spec: CampaignSpec { engagement, options, ..*spec },
                 ..next
             }
@@ -484,6 +503,12 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
             None => Campaign { winner: Some(Winner { variant, at }), ..next },
         },
         Change::TakeBack => Campaign { ended: Some(CampaignEnd::Deleted(at)), ..next },
+        Change::Filled { number, revision } => {
+            if (number, revision) != (before.number, before.revision) || before.is_filled || before.is_withdrawn() {
+                return CampaignReply::Same(Arc::clone(before));
+            }
+            Campaign { ended: before.ended.or(Some(CampaignEnd::Reached(at))), is_filled: true, ..next }
+        }
         Change::Reached { number, revision } => {
             if (number, revision) != (before.number, before.revision) || before.ended.is_some() {
                 return CampaignReply::Same(Arc::clone(before));

@@ -38,17 +38,23 @@ pub struct CampaignOptions {
     /// The attributes that the payload's placeholders may name.
     #[serde(default)]
     pub personalize: Vec<String>,
+    /// Whether the campaign neither waits for the global cap nor counts towards it.
+    #[serde(default)]
+    pub ignores_cap: bool,
 }
 impl_extensible!(
     CampaignOptions, released: 0, first: u64, as_released: |_| false,
-    until 5: |options| options.version() <= Version::TARGETING
+    until 5: |options| options.version() <= Version::TARGETING,
+    until 9: |options| options.version() <= Version::EXPERIMENTS
 );
 
 impl CampaignOptions {
     /// Returns the lowest rule version that has every field in use. It also decides how many fields are stored.
     fn version(&self) -> Version {
-        let CampaignOptions { name, is_draft, rollout, trigger, record, variants, goal, remember, personalize } = self;
-        if !variants.is_empty() || goal.is_some() || !remember.is_empty() || !personalize.is_empty() {
+        let CampaignOptions { name, is_draft, rollout, trigger, record, variants, goal, remember, personalize, ignores_cap } = self;
+        if *ignores_cap {
+            Version::CAP
+        } else if !variants.is_empty() || goal.is_some() || !remember.is_empty() || !personalize.is_empty() {
             Version::EXPERIMENTS
         } else if name.is_some() || *is_draft || rollout.is_some() || trigger.is_some() || !record.is_empty() {
             Version::TARGETING
@@ -86,7 +92,8 @@ impl CampaignSpec {
     /// Returns the size of the conditions and of the names in the options.
     #[must_use]
     pub fn targeting_bytes(&self) -> usize {
-        let CampaignOptions { name, is_draft: _, rollout: _, trigger: _, record, variants, goal: _, remember, personalize } = &self.options;
+        let CampaignOptions { name, is_draft: _, rollout: _, trigger: _, record, variants, goal: _, remember, personalize, ignores_cap: _ } =
+            &self.options;
         let names = name.iter().chain(record).chain(remember).chain(personalize).map(String::len);
         names.chain(variants.iter().map(|variant| variant.id.as_bytes().len())).sum::<usize>()
             + self.conditions().map(|condition| condition.text().len()).sum::<usize>()

@@ -12,6 +12,7 @@ use super::collection::Collection;
 use super::experiment::{Arm, Counters, Variant};
 use super::revisions::LazyMap;
 use super::selection::Subject;
+use super::team::{Cap, TeamSettings};
 use super::totals::Totals;
 use super::{Audience, Campaign, CampaignEnd, CampaignReply, CampaignState, Change, changed};
 use crate::ledger::model::engagement::{Engagement, Payload};
@@ -53,6 +54,7 @@ pub(crate) struct Campaigns {
     pub collection: Collection,
     /// By campaign number. An entry changes only in a command that also changes its campaign.
     pub layouts: BTreeMap<u64, Arc<Layouts>>,
+    pub team: Arc<TeamSettings>,
     /// The counters of experiments, by campaign number.
     pub experiments: BTreeMap<u64, Arc<Counters>>,
     /// The number of merged users who had two variants, by campaign number. Like the counters, it can be negative.
@@ -62,6 +64,8 @@ pub(crate) struct Campaigns {
     /// Derived: the campaigns that can still reach a user or count an event, in the order of their IDs. Each user's
     /// command examines only these, however many campaigns have ended.
     active: Arc<[Arc<Campaign>]>,
+    /// Derived: whether an active campaign has filled its quota.
+    has_filled: bool,
     /// Derived: the earliest start time that has not been processed.
     next_start: Option<LedgerTime>,
     /// Derived: the ID of each campaign number.
@@ -317,6 +321,7 @@ impl Campaigns {
         self.exist_since = self.iter().filter(|campaign| campaign.archived_at().is_none()).map(|campaign| campaign.created_at).min();
         let has_goal = |campaign: &Campaign| campaign.keeps_user_state() && campaign.spec().options.goal.is_some();
         self.active = self.iter().filter(|campaign| !campaign.is_withdrawn() || has_goal(campaign)).cloned().collect();
+        self.has_filled = self.active.iter().any(|campaign| campaign.is_filled);
         let waiting = self.by_id.values().filter(|stored| !stored.snapshot.has_started);
         self.next_start = waiting.filter_map(|stored| stored.snapshot.campaign.spec().starts_at).min();
         let current = self.iter().filter(|campaign| !campaign.is_withdrawn());
@@ -395,6 +400,28 @@ impl Campaigns {
     /// Returns the scheduled end of a delivery's campaign.
     pub fn ends_at(&self, content: &Content) -> Option<LedgerTime> {
         self.of(content)?.snapshot.campaign.spec().ends_at
+    }
+
+    /// Returns the cap if it applies to a delivery. Delaying only the variants of an experiment with a control group
+    /// would bias its result.
+    pub fn cap_of(&self, content: &Content) -> Option<Cap> {
+        let cap = self.team.cap.filter(|_| content.campaign().is_some())?;
+        let stored = self.of(content)?;
+        let options = &stored.snapshot.campaign.spec().options;
+        let has_control = options.variants.iter().any(|variant| variant.is_control);
+        (!options.ignores_cap && !has_control && !stored.has_kind(&["engage.checklist"])).then_some(cap)
+    }
+
+    /// Returns when a banner, toast or modal leaves the screen because its campaign ends.
+    pub fn message_ends_at(&self, content: &Content, version: Version) -> Option<LedgerTime> {
+        let stored = content.campaign().filter(|_| version.messages_end_with_campaign()).and_then(|_| self.of(content))?;
+        stored.snapshot.campaign.spec().ends_at.filter(|_| stored.has_kind(&["banner", "toast", "modal"]))
+    }
+
+    /// Returns whether a delivery's campaign has all the answers that its quota asks for, and the user has not begun it.
+    pub fn is_surplus(&self, delivery: &Delivery) -> bool {
+        let has_begun = delivery.step > 0 || delivery.data().is_some();
+        self.has_filled && !has_begun && self.of(&delivery.content).is_some_and(|stored| stored.snapshot.campaign.is_filled)
     }
 
     /// Returns whether the delivery's campaign, if any, allows an offer in this state.
@@ -646,6 +673,12 @@ impl StoredCampaign {
 
     pub fn totals(&self) -> &Totals {
         &self.snapshot.totals
+    }
+
+    /// Returns whether the payload's `kind` is one of these.
+    fn has_kind(&self, kinds: &[&str]) -> bool {
+        let kind = self.brief_payload.0.strip_prefix(br#"{"kind":""#).and_then(|rest| rest.strip_suffix(br#""}"#));
+        kinds.iter().any(|known| kind == Some(known.as_bytes()))
     }
 
     fn view(&self) -> CampaignView {

@@ -12,6 +12,7 @@ use super::version::Version;
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::campaign::revisions::Precondition;
 use crate::ledger::campaign::tags::Tags;
+use crate::ledger::campaign::team::TeamSettings;
 use crate::ledger::campaign::{Campaign, Change};
 use crate::ledger::merge::MergeStep;
 use crate::ledger::outcomes::outcome::NoticeOutcome;
@@ -101,6 +102,11 @@ pub enum Command {
     WithdrawPicker { user: UserId },
     /// A `Test` of one variant, which must not be a control.
     TestVariant { user: UserId, campaign: EngagementId, variant: VariantId },
+    /// Changes the team's settings on the shard that decides campaign changes, if they have an `expected` revision.
+    /// Returns [`super::reply::Reply::TeamSettings`].
+    SaveTeamSettings { settings: Arc<TeamSettings>, expected: Option<Vec<u64>> },
+    /// Copies the team's settings to another shard. Returns [`super::reply::Reply::Done`].
+    CopyTeamSettings(Arc<TeamSettings>),
 }
 
 impl Command {
@@ -146,6 +152,8 @@ impl Command {
             | Command::DropCampaign { .. }
             | Command::ResponseStore { .. }
             | Command::Audit(_)
+            | Command::SaveTeamSettings { .. }
+            | Command::CopyTeamSettings(_)
             | Command::Note { .. } => None,
         }
     }
@@ -157,6 +165,9 @@ impl Command {
             _ if self.version() <= version => Some(self),
             Command::ChangeCampaign { id, change: Change::Edit(edit) } if edit.precondition == Precondition::None => {
                 Command::ChangeCampaign { id, change: edit.to_plain() }.for_version(version)
+            }
+            Command::ChangeCampaign { id, change: Change::Filled { number, revision } } => {
+                Command::ChangeCampaign { id, change: Change::Reached { number, revision } }.for_version(version)
             }
             Command::DismissWithData { user, by, key: Key { id, window }, .. } => {
                 Some(Command::Dismiss { user, by: By { issued_at: 0, ..by }, id, window })
@@ -236,6 +247,8 @@ impl Command {
             Command::ChangeCampaign { change: Change::Edit(edit), .. } => edit.spec.version().max(Version::REVISIONS),
             Command::ChangeCampaign { change: Change::Archive { .. }, .. } => Version::ARCHIVES,
             Command::ChangeCampaign { change: Change::Winner(_), .. } => Version::WINNERS,
+            Command::ChangeCampaign { change: Change::Filled { .. }, .. } => Version::FILLED_QUOTAS,
+            Command::SaveTeamSettings { .. } | Command::CopyTeamSettings(_) => Version::CAP,
             Command::CopyCampaign(campaign) => campaign.version(),
             Command::Reader { .. }
             | Command::Note { .. }

@@ -81,6 +81,9 @@ pub struct Offer {
     /// Set if the payload is a template, into which these values must be substituted.
     #[serde(default)]
     pub values: Option<PersonalValues>,
+    /// The time until a banner, toast or modal must leave the screen, even if it has settled.
+    #[serde(default)]
+    pub ends_in: Option<Millis>,
 }
 impl_extensible!(
     Offer,
@@ -88,19 +91,20 @@ impl_extensible!(
     first: &'de str,
     as_released: |offer| offer.revision == 0 && offer.resume.is_none() && offer.fits_14_fields(),
     until 13: |offer| offer.resume.is_none() && offer.fits_14_fields(),
-    until 14: Offer::fits_14_fields
+    until 14: Offer::fits_14_fields,
+    until 16: |offer| offer.ends_in.is_none()
 );
 
 impl Offer {
     fn fits_14_fields(&self) -> bool {
-        self.variant.is_none() && self.values.is_none()
+        self.variant.is_none() && self.values.is_none() && self.ends_in.is_none()
     }
 }
 
 /// When a device may show a delivery that it has deferred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Resume {
-    /// At any time, because the delivery has no group.
+    /// At any time, because the delivery has no group and no cap applies.
     Immediately,
     /// After an [`Action::Grant`].
     AfterGrant,
@@ -118,6 +122,8 @@ pub enum WithdrawReason {
     Withdrawn,
     /// It expired or was dropped.
     Expired,
+    /// Like `Moved`, but a user who has begun to answer may finish.
+    QuotaFilled,
 }
 
 /// Why the ledger closes a connection.

@@ -9,6 +9,7 @@ use super::ids::{EngagementId, UserId, WindowId};
 use super::time::LedgerTime;
 use super::window::Window;
 use crate::ledger::campaign::CampaignReply;
+use crate::ledger::campaign::team::TeamSettings;
 use crate::ledger::merge::Part;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::storage::extensible::impl_extensible;
@@ -50,6 +51,8 @@ pub enum Reply {
     Test(TestReply),
     /// `None` if the user has no picker.
     Picker(Option<PickerView>),
+    /// The stored settings, or `None` if they did not have the expected revision.
+    TeamSettings(Option<Arc<TeamSettings>>),
 }
 
 /// The result of changing a user's attributes.

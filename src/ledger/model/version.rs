@@ -33,7 +33,7 @@ impl Version {
     pub const SEVENTH: Version = Version(7);
     /// Rule version 8: late answers, device conditions, revisions, and conditions that compare by meaning.
     pub const EIGHTH: Version = Version(8);
-    /// Rule version 9: archives, winners, merges that keep results true, and short forms in conditions.
+    /// Rule version 9: archives, winners, merges and edits that keep results true, and the global cap.
     pub const NINTH: Version = Version(9);
     /// The newest rule version that this build supports.
     pub const NEWEST: Version = Version::NINTH;
@@ -584,6 +584,17 @@ impl Version {
     /// A merged user counts under the earlier assignment, and a conversion keeps its time.
     pub(crate) fn counts_first_assignment(self) -> bool {
         self >= Version::WINNERS
+    }
+
+    /// The first version that decodes the team's settings, `ignore_cap` and the showings that the cap counts.
+    pub(crate) const CAP: Version = Version::NINTH;
+
+    /// The first version that decodes a filled quota and the withdrawals that follow it.
+    pub(crate) const FILLED_QUOTAS: Version = Version::NINTH;
+
+    /// A banner, toast or modal leaves the screen at its campaign's end, and an offer has that time.
+    pub(crate) fn messages_end_with_campaign(self) -> bool {
+        self >= Version::NINTH
     }
 
     /// A goal takes events that arrive late, for some time after its last user has matured.

@@ -122,6 +122,8 @@ pub enum Waits {
     Group,
     /// Every holder has deferred it: it waits for its page or for the app.
     App,
+    /// The global cap is reached, until this time if it is known.
+    Cap(Option<LedgerTime>),
 }
 
 /// Details of an unsettled delivery.

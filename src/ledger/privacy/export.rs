@@ -47,14 +47,17 @@ pub struct UserState {
     /// The time of each conversion that has one, by campaign.
     #[serde(default)]
     pub conversions: Vec<(EngagementId, LedgerTime)>,
+    /// The showings that the global cap counts.
+    #[serde(default)]
+    pub showings: Vec<LedgerTime>,
 }
 impl_extensible!(
     UserState,
     released: 0,
     first: u64,
     as_released: |_| false,
-    until 11: |state| state.campaigns.is_empty(),
-    until 12: |state| state.conversions.is_empty()
+    until 11: |state| state.campaigns.is_empty() && state.showings.is_empty(),
+    until 12: |state| state.conversions.is_empty() && state.showings.is_empty()
 );
 
 /// A user's assignment and remembered result in one campaign.
@@ -134,6 +137,7 @@ impl User {
                 .iter()
                 .filter_map(|own| Some((campaigns.by_number(own.campaign_number)?.id().clone(), own.assignment?.conversion?.at?)))
                 .collect(),
+            showings: self.targeting().and_then(|targeting| Some(targeting.showings.as_ref()?.times.clone())).unwrap_or_default(),
             payloads: contents.filter(|content| content.campaign().is_none()).map(|content| (content.id(), content.payload())).collect(),
             attributes: self.targeting().map(|targeting| targeting.attributes.clone()).unwrap_or_default(),
             triggers: self

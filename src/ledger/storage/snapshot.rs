@@ -7,6 +7,7 @@
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::Arc;
 
 use super::content::RecentContents;
 use super::extensible::impl_extensible;
@@ -18,6 +19,7 @@ use crate::ledger::campaign::collection::Collection;
 use crate::ledger::campaign::participation::Participations;
 use crate::ledger::campaign::registry::{CampaignSnapshot, Campaigns, CampaignsMeta};
 use crate::ledger::campaign::revisions::History;
+use crate::ledger::campaign::team::TeamSettings;
 use crate::ledger::ledger::{Ledger, UserTotals};
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{NoteName, UserId, WindowId};
@@ -140,6 +142,7 @@ impl View {
                 experiment_count: self.campaigns.experiments.len() as u64,
                 skipped_campaigns: self.campaigns.skipped.clone(),
                 crossed: self.campaigns.crossed.clone(),
+                team: Arc::clone(&self.campaigns.team),
             }));
         }
         let head = std::iter::once(head);
@@ -195,6 +198,8 @@ struct HeadExtension {
     skipped_campaigns: BTreeSet<u64>,
     #[serde(default)]
     crossed: BTreeMap<u64, i64>,
+    #[serde(default)]
+    team: Arc<TeamSettings>,
 }
 impl_extensible!(
     HeadExtension,
@@ -208,7 +213,7 @@ impl_extensible!(
 
 impl HeadExtension {
     fn fits_9_fields(&self) -> bool {
-        self.skipped_campaigns.is_empty() && self.crossed.is_empty()
+        self.skipped_campaigns.is_empty() && self.crossed.is_empty() && self.team.revision == 0
     }
 }
 
@@ -484,6 +489,7 @@ impl Restore {
                 experiment_count: self.experiments_left,
                 skipped_campaigns: self.ledger.campaigns.skipped,
                 crossed: self.ledger.campaigns.crossed,
+                team: self.ledger.campaigns.team,
             } = extension;
         }
         self.has_head = true;

@@ -30,6 +30,7 @@ use super::model::reply::AttributesReply;
 use super::model::time::{LedgerTime, Millis};
 use super::model::version::Version;
 use super::storage::extensible::impl_extensible;
+use super::user::cap::Showings;
 use super::user::context::Context;
 use super::user::settled::Settled;
 use super::user::state::User;
@@ -42,6 +43,7 @@ const ANONYMOUS_RETENTION: Millis = Millis(30 * 24 * 3_600_000);
 const REMOVALS_RETENTION: Millis = Millis(30 * 24 * 3_600_000);
 /// The size of a [`Targeting`]. It is a constant because replicas of different releases must count the same bytes.
 const TARGETING_BYTES: usize = 96;
+const SHOWINGS_BYTES: usize = 32;
 /// The size of a test's record under rule version 7. It is a constant for the same reason.
 const TEST_RECORD_BYTES: usize = 120;
 
@@ -65,8 +67,18 @@ pub(crate) struct Targeting {
     /// The newest settled picker. Invariant: its record is in `tests`.
     #[serde(default)]
     picker: Option<Box<PickerView>>,
+    /// Set only while a cap counts them.
+    #[serde(default)]
+    pub showings: Option<Box<Showings>>,
 }
-impl_extensible!(Targeting, released: 0, first: u64, as_released: |_| false, until 5: |targeting| targeting.version() == Version::TARGETING);
+impl_extensible!(
+    Targeting,
+    released: 0,
+    first: u64,
+    as_released: |_| false,
+    until 5: |targeting| targeting.version() == Version::TARGETING,
+    until 8: |targeting| targeting.showings.is_none()
+);
 
 impl Targeting {
     fn retention(&self) -> Millis {
@@ -75,7 +87,9 @@ impl Targeting {
 
     /// Returns the lowest rule version that can decode this state.
     pub fn version(&self) -> Version {
-        if self.picker.is_some() {
+        if self.showings.is_some() {
+            Version::CAP
+        } else if self.picker.is_some() {
             Version::PICKER
         } else if self.is_anonymous || !self.write_times.is_empty() {
             Version::TIMED_WRITES
@@ -93,14 +107,16 @@ impl Targeting {
     }
 
     pub fn is_empty(&self) -> bool {
-        self.attributes_due().is_none() && self.progress.is_empty() && self.counted.is_empty() && self.tests.is_empty()
+        let has_lists = !self.progress.is_empty() || !self.counted.is_empty() || !self.tests.is_empty();
+        self.attributes_due().is_none() && !has_lists && self.showings.is_none()
     }
 
     /// Returns the approximate memory use.
     pub fn bytes(&self) -> u64 {
         let lists = size_of_val(&*self.progress) + self.tests.len() * TEST_RECORD_BYTES + self.counted.bytes();
         let picked = self.picker.as_ref().and_then(|picker| picker.data.as_ref()).map_or(0, |data| data.0.len());
-        (TARGETING_BYTES + lists + picked + self.attributes.bytes() + self.write_times.bytes()) as u64
+        let shown = self.showings.as_ref().map_or(0, |showings| SHOWINGS_BYTES + size_of_val(&*showings.times));
+        (TARGETING_BYTES + lists + shown + picked + self.attributes.bytes() + self.write_times.bytes()) as u64
     }
 
     /// Removes expired entries. `User::pass_triggers` handles the timers of triggers.
@@ -109,6 +125,7 @@ impl Targeting {
             (self.attributes, self.write_times) = Default::default();
         }
         self.counted.pass_time(at);
+        self.showings.take_if(|showings| showings.expires_at <= at);
         self.tests = self.tests.iter().filter(|record| record.times.settled_at.plus(TEST_LIFETIME) > at).cloned().collect();
         self.prune_picker();
     }
@@ -117,7 +134,8 @@ impl Targeting {
     pub fn next_due(&self) -> Option<LedgerTime> {
         let tests = self.tests.first().map(|record| record.times.settled_at.plus(TEST_LIFETIME));
         let progress = self.progress.iter().map(|progress| progress.due(self.retention()));
-        progress.chain(self.attributes_due()).chain(tests).chain(self.counted.next_due()).min()
+        let showings = self.showings.as_ref().map(|showings| showings.expires_at);
+        progress.chain(self.attributes_due()).chain(showings).chain(tests).chain(self.counted.next_due()).min()
     }
 
     /// Adds the state of a merged ID. This user's attributes take precedence.
@@ -132,6 +150,9 @@ impl Targeting {
         }
         self.updated_at = updated_at;
         self.counted.absorb(other.counted);
+        if let Some(showings) = other.showings {
+            self.showings.get_or_insert_default().absorb(*showings);
+        }
         for progress in other.progress {
             match self.progress.iter_mut().find(|own| own.campaign_number == progress.campaign_number) {
                 Some(own) => own.absorb(progress),

@@ -2,6 +2,7 @@
 //! shard's owner serves.
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -16,6 +17,7 @@ use crate::ledger::campaign::experiment::ArmCounts;
 use crate::ledger::campaign::explain::Explanation;
 use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply};
 use crate::ledger::campaign::sample::{Sample, SampleQuery};
+use crate::ledger::campaign::team::TeamSettings;
 use crate::ledger::capacity::Capacity;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::ids::{EngagementId, UserId};
@@ -50,6 +52,9 @@ pub enum TargetingQuery {
     Copies(CatalogScope),
     /// The number of merged users who had two variants of the campaign with this number.
     Crossed(u64),
+    TeamSettings,
+    /// An estimate of the connected users whom the cap keeps from seeing this campaign.
+    HeldByCap(EngagementId),
 }
 
 /// The result of a [`TargetingQuery`].
@@ -88,6 +93,8 @@ pub enum TargetingReply {
     Definitions(DefinitionPage),
     Copies(Vec<CampaignCopy>),
     Crossed(i64),
+    TeamSettings(Arc<TeamSettings>),
+    HeldByCap(u64),
 }
 
 impl TargetingQuery {
@@ -103,6 +110,8 @@ impl TargetingQuery {
             | TargetingQuery::Definitions { .. }
             | TargetingQuery::Copies(_)
             | TargetingQuery::Crossed(_)
+            | TargetingQuery::TeamSettings
+            | TargetingQuery::HeldByCap(_)
             | TargetingQuery::History(_)
             | TargetingQuery::Sample(_) => None,
         }
@@ -119,6 +128,7 @@ impl TargetingQuery {
             TargetingQuery::Experiment(_) => Version::EXPERIMENTS,
             TargetingQuery::Definitions { .. } | TargetingQuery::Copies(_) => Version::ARCHIVES,
             TargetingQuery::Crossed(_) => Version::WINNERS,
+            TargetingQuery::TeamSettings | TargetingQuery::HeldByCap(_) => Version::CAP,
             _ => Version::TARGETING,
         }
     }
@@ -153,6 +163,8 @@ impl Ledger {
             TargetingQuery::Definitions { scope, after } => TargetingReply::Definitions(self.campaign_definitions(*scope, after.as_ref())),
             TargetingQuery::Copies(scope) => TargetingReply::Copies(self.campaign_copies(*scope)),
             TargetingQuery::Crossed(number) => TargetingReply::Crossed(self.campaigns.crossed.get(number).copied().unwrap_or(0)),
+            TargetingQuery::TeamSettings => TargetingReply::TeamSettings(Arc::clone(&self.campaigns.team)),
+            TargetingQuery::HeldByCap(campaign) => TargetingReply::HeldByCap(self.held_by_cap(campaign, at)),
             TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
             TargetingQuery::History(query) => TargetingReply::History(self.query_history(query, at)),
             TargetingQuery::Sample(query) => TargetingReply::Sample(self.population(at).sample(query)),

@@ -1,7 +1,7 @@
 //! Deferred deliveries: a device holds the delivery but does not show it, for example until the user reaches its page.
 //!
 //! A deferred holder does not block the delivery's group. In return, it shows the delivery only after a grant, which
-//! follows the same group, spacing and campaign rules as an offer.
+//! follows the same group, spacing, cap and campaign rules as an offer.
 
 use super::context::Context;
 use super::delivery::{Deferral, Delivery};
@@ -51,10 +51,11 @@ impl User {
         ready.filter(|_| self.may_resume(context, delivery))
     }
 
-    /// Returns whether the delivery's group and campaign allow a grant. A user who has seen the delivery may finish it
-    /// even if its campaign is paused or no longer targets the user.
+    /// Returns whether the delivery's group, the cap and the campaign allow a grant. A user who has seen the delivery may
+    /// finish it even if its campaign is paused or no longer targets the user.
     fn may_resume(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
         let may_start = || context.campaigns.may_offer(&delivery.content, delivery.state) && self.is_still_targeted(context, delivery);
-        self.group_wait(delivery, context.at).is_none() && (delivery.is_seen() || may_start())
+        let waits = self.group_wait(delivery, context.at).is_some() || self.cap_wait(context.campaigns, delivery, context.at).is_some();
+        !waits && (delivery.is_seen() || may_start())
     }
 }

@@ -400,7 +400,8 @@ impl Delivery {
     /// Builds the message for the offer with this number.
     pub fn offer_message(&self, offer: u32, values: Option<PersonalValues>, context: &Context<'_>) -> Offer {
         let at = context.at;
-        let resume = if self.content.group_bytes().is_some() { Resume::AfterGrant } else { Resume::Immediately };
+        let needs_grant = self.content.group_bytes().is_some() || context.campaigns.cap_of(&self.content).is_some();
+        let resume = if needs_grant { Resume::AfterGrant } else { Resume::Immediately };
         Offer {
             id: self.id(),
             window: self.window,
@@ -418,6 +419,7 @@ impl Delivery {
             resume: context.settings.version.defers_deliveries().then_some(resume),
             variant: self.arm.and_then(|_| context.campaigns.variant_id(&self.id(), self.arm)),
             values,
+            ends_in: context.campaigns.message_ends_at(&self.content, context.settings.version).map(|ends_at| ends_at.since(at)),
         }
     }
 

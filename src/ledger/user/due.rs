@@ -25,7 +25,11 @@ impl User {
             self.drop_device(device);
         }
         let is_exempt = |delivery: &Delivery| mutant!(HeldNeverExpires) && !delivery.holders().is_empty();
-        while let Some(index) = self.replay.position(|delivery| self.ends_at(delivery, context.settings) <= at && !is_exempt(delivery)) {
+        let has_ended = |user: &User, context: &Context<'_>, delivery: &Delivery| {
+            let message_ends_at = || context.campaigns.message_ends_at(&delivery.content, context.settings.version);
+            user.ends_at(delivery, context.settings) <= at || delivery.is_overdue(at) && message_ends_at().is_some_and(|end| end <= at)
+        };
+        while let Some(index) = self.replay.position(|delivery| has_ended(self, context, delivery) && !is_exempt(delivery)) {
             let reason = self.expiry_reason(context, self.replay.get(index));
             self.settle(context, index, Ending::because(State::Expired, reason));
         }

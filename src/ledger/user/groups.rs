@@ -39,10 +39,11 @@ impl User {
         Some(shown_at.plus(spacing))
     }
 
-    /// Records that the user saw a delivery for the first time, which starts the spacing interval of its group
-    /// and resets its trigger.
+    /// Records that the user saw a delivery for the first time, which starts the spacing interval of its group,
+    /// counts towards the cap and resets its trigger.
     pub fn record_shown(&mut self, context: &Context<'_>, content: &Content, published_at: LedgerTime) {
         self.finish_trigger(content.campaign());
+        self.count_towards_cap(context, content);
         let Some(group) = content.group() else { return };
         let (profile, id) = (self.profile.get_or_insert_default(), content.id());
         // Each device may have its own delivery. The interval starts when the first of them is shown.

@@ -26,6 +26,7 @@ pub(super) mod due;
 pub(super) mod offer;
 pub(super) mod groups;
 pub(super) mod defer;
+pub(super) mod cap;
 mod missing;
 pub(super) mod revise;
 pub(super) mod screen;

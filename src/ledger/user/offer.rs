@@ -24,6 +24,21 @@ impl User {
     /// devices.
     pub fn fill(&mut self, context: &mut Context<'_>) {
         while self.fill_once(context) {}
+        if self.replay.copies_count() > 0 {
+            self.schedule_campaign_timers(context);
+        }
+    }
+
+    /// Makes the user due when the cap lets a delivery through, or when a message that a device holds ends.
+    fn schedule_campaign_timers(&mut self, context: &Context<'_>) {
+        let due = |delivery: &Delivery| {
+            let capped_until = self.cap_wait(context.campaigns, delivery, context.at).and_then(|wait| wait.until);
+            let ends_at = || context.campaigns.message_ends_at(&delivery.content, context.settings.version);
+            capped_until.or_else(|| delivery.is_seen().then(ends_at).flatten())
+        };
+        if let Some(at) = self.replay.iter().filter_map(due).filter(|at| *at > context.at).min() {
+            self.evaluate_campaigns_at(at);
+        }
     }
 
     /// Returns whether a campaign that a follow-up tests changed its state, so that another pass is needed.
@@ -104,7 +119,8 @@ impl User {
         let may_start = self.is_off_other_screens(delivery)
             && context.campaigns.may_offer(&delivery.content, delivery.state)
             && self.is_still_targeted(context, delivery)
-            && self.group_wait(delivery, context.at).is_none();
+            && self.group_wait(delivery, context.at).is_none()
+            && self.cap_wait(context.campaigns, delivery, context.at).is_none();
         may_start.then_some(found)
     }
 

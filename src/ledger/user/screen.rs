@@ -95,9 +95,10 @@ impl User {
             return send_progress_if_behind(context, attach, delivery, shown_step);
         }
         if !self.may_hold(context, attach, delivery) {
+            let reason = delivery.release_reason(context);
             // This withdraw may be lost too, so the device counts as a former holder until it reattaches.
             self.replay.get_mut(index).demote_holder(device);
-            return withdraw(context, attach.connection, key, WithdrawReason::Moved);
+            return withdraw(context, attach.connection, key, reason);
         }
         let is_moved = delivery.is_single_holder() && !delivery.holders().is_empty();
         if is_moved {
@@ -121,6 +122,9 @@ impl User {
     /// Returns whether the device may become the holder of a delivery that it shows but does not hold.
     fn may_hold(&self, context: &Context<'_>, attach: &Attach, delivery: &Delivery) -> bool {
         if delivery.is_waiting(context.at) || delivery.is_overdue(context.at) || self.is_group_on_screen(delivery) {
+            return false;
+        }
+        if self.cap_wait(context.campaigns, delivery, context.at).is_some() {
             return false;
         }
         let filter = DeviceFilter::of(&delivery.content, context);

@@ -54,7 +54,7 @@ impl User {
         let settled = self.settled.iter().filter(|record| of_settled(record)).map(|record| settled_view(record, campaigns));
         let open = self.replay.iter().filter(|delivery| !delivery.is_test && of_open(&delivery.content));
         let open = open.map(|delivery| DeliveryView {
-            waits: self.waits(delivery, at),
+            waits: self.waits(campaigns, delivery, at),
             variant: campaigns.variant_id(&delivery.id(), delivery.arm),
             ..open_view(delivery, at)
         });
@@ -69,7 +69,7 @@ impl User {
 
 impl User {
     /// Returns why a delivery is held back.
-    pub fn waits(&self, delivery: &Delivery, at: LedgerTime) -> Option<Waits> {
+    pub fn waits(&self, campaigns: &Campaigns, delivery: &Delivery, at: LedgerTime) -> Option<Waits> {
         if !delivery.needs_turn() {
             return (!delivery.may_be_on_screen()).then_some(Waits::App);
         }
@@ -77,10 +77,11 @@ impl User {
         if delivery.is_waiting(at) {
             return Some(if delivery.offers == 0 { Waits::NotBefore(until) } else { Waits::Snooze(until) });
         }
-        self.group_wait(delivery, at).map(|wait| match wait {
+        let cap = self.cap_wait(campaigns, delivery, at).map(|wait| Waits::Cap(wait.until));
+        cap.or(self.group_wait(delivery, at).map(|wait| match wait {
             GroupWait::OnScreen => Waits::Group,
             GroupWait::Spacing(until) => Waits::Spacing(until),
-        })
+        }))
     }
 }
 

@@ -34,6 +34,7 @@ pub const FIELDS: &[&str] = &[
     "goal",
     "remember",
     "personalize",
+    "ignore_cap",
 ];
 /// The fields of a campaign's engagement. `scope` and `mode` accept only their defaults.
 pub const ENGAGEMENT_FIELDS: &[&str] = &[
@@ -135,6 +136,7 @@ fn options(fields: &Fields<'_>) -> Result<CampaignOptions, BodyError> {
         goal: fields.value("goal").map(experiment::goal).transpose().map_err(|error| error.under("goal"))?,
         remember: experiment::remembered(fields)?,
         personalize: experiment::personalized(fields)?,
+        ignores_cap: fields.flag("ignore_cap")?,
     })
 }
 
@@ -149,13 +151,14 @@ pub(crate) fn complete_launch(body: &[u8], spec: &CampaignSpec, draft: &Campaign
     let engagement_fields = Fields::read(fields.raw("engagement")?.get().as_bytes(), ENGAGEMENT_FIELDS).ok()?;
     let mut spec = spec.clone();
     // The pattern names every option, so that a new one is not forgotten here.
-    let CampaignOptions { name: _, is_draft: _, rollout: _, trigger: _, record: _, variants, goal, remember, personalize } =
+    let CampaignOptions { name: _, is_draft: _, rollout: _, trigger: _, record: _, variants, goal, remember, personalize, ignores_cap } =
         &mut spec.options;
     let kept = [
         keep(&fields, "variants", variants, &draft.options.variants),
         keep(&fields, "goal", goal, &draft.options.goal),
         keep(&fields, "remember", remember, &draft.options.remember),
         keep(&fields, "personalize", personalize, &draft.options.personalize),
+        keep(&fields, "ignore_cap", ignores_cap, &draft.options.ignores_cap),
         keep(&engagement_fields, "show_on", &mut spec.engagement.show_on, &draft.engagement.show_on),
     ];
     spec.engagement.fingerprint = fingerprint(&spec.engagement, &serde_json::from_slice(&spec.engagement.payload.0).ok()?);

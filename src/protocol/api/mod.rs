@@ -10,6 +10,7 @@ pub mod publish;
 pub mod bulk;
 pub mod campaign;
 pub mod targeting;
+pub(crate) mod settings;
 mod experiment;
 pub(crate) mod estimate;
 pub mod cursor;

@@ -3,15 +3,17 @@
 
 use serde_json::Value;
 
+use super::Fault;
 use super::object::{Faults, HREF_RULE, Length, PayloadObject};
 use crate::protocol::links;
 
 const RADIUS_MAX_PX: u64 = 48;
 const FONT_MAX: usize = 200;
+const THEME_FIELDS: &[&str] = &["accent", "background", "text", "radius", "font", "logo"];
 
 /// Validates a payload's `theme` and `format`, and the links in its formatted text.
 pub(super) fn check(payload: &PayloadObject<'_>, link_schemes: &[String], faults: &mut Faults) {
-    if let Some(theme) = payload.object("theme", &["accent", "background", "text", "radius", "font", "logo"], faults) {
+    if let Some(theme) = payload.object("theme", THEME_FIELDS, faults) {
         check_theme(&theme, faults);
     }
     if payload.word("format", &["markdown"], faults).is_none() {
@@ -36,6 +38,15 @@ pub(super) fn check_image(parent: &PayloadObject<'_>, faults: &mut Faults) {
     if image.get("alt").and_then(Value::as_str) != Some("") {
         image.texts("alt", Length::Title, faults);
     }
+}
+
+/// Validates a theme that is not part of a payload.
+pub(crate) fn theme_faults(theme: &Value) -> Vec<Fault> {
+    let mut faults = Faults::default();
+    if let Some(theme) = PayloadObject::read(theme, "theme", THEME_FIELDS, &mut faults) {
+        check_theme(&theme, &mut faults);
+    }
+    faults.into()
 }
 
 fn check_theme(theme: &PayloadObject<'_>, faults: &mut Faults) {

@@ -18,6 +18,7 @@ mod tests;
 use serde_json::Value;
 
 use crate::ledger::model::engagement::SettleOn;
+pub(crate) use appearance::theme_faults;
 use object::{Faults, PayloadObject};
 pub use pages::unmatchable;
 

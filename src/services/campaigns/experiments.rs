@@ -52,7 +52,7 @@ impl Campaigns {
         }))
     }
 
-    async fn ask_all(&self, query: TargetingQuery) -> Result<Vec<TargetingReply>, ReadError> {
+    pub(super) async fn ask_all(&self, query: TargetingQuery) -> Result<Vec<TargetingReply>, ReadError> {
         try_join_all(self.shards().map(|shard| self.parts.read.targeting(shard, &query))).await
     }
 }

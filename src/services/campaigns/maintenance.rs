@@ -34,6 +34,7 @@ impl Campaigns {
     /// Runs background work while this node owns shard 0. Never returns.
     pub async fn run_maintenance(self: Arc<Self>) {
         let (mut agreed, mut level, mut was_used) = (None, Level::default(), true);
+        let mut team_revision = None;
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
             if self.owns_home() {
@@ -48,6 +49,9 @@ impl Campaigns {
                 }
                 was_used = !copies.is_empty() || agreed.as_ref().is_none_or(|(editions, _): &(Editions, _)| !editions.is_empty());
                 self.reconcile(home, editions(&copies), &mut agreed).await;
+                if self.team_settings().await.is_ok_and(|settings| Some(settings.revision) != team_revision) {
+                    team_revision = self.reconcile_team_settings().await.ok();
+                }
             } else {
                 (agreed, level, was_used) = (None, Level::default(), true);
                 gauge!(names::RESPONSES_BYTES).set(0.0);
@@ -65,8 +69,12 @@ impl Campaigns {
         let checked_at = clock::monotonic();
         let is_agreed =
             agreed.as_ref().is_some_and(|(known, at)| *known == current && checked_at.saturating_duration_since(*at) < COMPARE_INTERVAL);
-        let has_quota =
-            |view: &CampaignView| view.campaign.state(now()) != CampaignState::Ended && !view.campaign.spec().stop_after.is_empty();
+        let has_quota = |CampaignView { campaign, .. }: &CampaignView| {
+            let quotas = &campaign.spec().stop_after;
+            // After another quota, the users who have an offer can still fill one for answers.
+            let is_fillable = !campaign.is_withdrawn() && !campaign.is_filled && quotas.iter().any(|(what, _)| what.counts_answers());
+            campaign.state(now()) != CampaignState::Ended && !quotas.is_empty() || campaign.ended.is_some() && is_fillable
+        };
         if is_agreed && !home.iter().any(has_quota) {
             return;
         }
@@ -105,14 +113,17 @@ impl Campaigns {
     }
 
     async fn end_reached_campaigns(&self, all: &[CampaignView]) {
-        for CampaignView { campaign, totals } in all.iter().filter(|view| view.campaign.ended.is_none()) {
-            let is_reached =
-                campaign.spec().stop_after.iter().any(|(what, count)| totals.reached(*what) >= i64::try_from(*count).unwrap_or(i64::MAX));
-            if is_reached {
-                let change = Change::Reached { number: campaign.number, revision: campaign.revision };
-                if let Err(error) = self.change(campaign.id(), change).await {
-                    warn!(campaign = campaign.id().as_str(), %error, "failed to end campaign that reached stop_after; retrying");
-                }
+        for CampaignView { campaign, totals } in all.iter().filter(|view| !view.campaign.is_withdrawn() && !view.campaign.is_filled) {
+            let quotas = campaign.spec().stop_after.iter();
+            let mut reached = quotas.filter(|(what, count)| totals.reached(*what) >= i64::try_from(*count).unwrap_or(i64::MAX));
+            let (number, revision) = (campaign.number, campaign.revision);
+            let change = match reached.clone().any(|(what, _)| what.counts_answers()) {
+                true if campaign.ended.is_none() || totals.open > 0 => Change::Filled { number, revision },
+                false if campaign.ended.is_none() && reached.next().is_some() => Change::Reached { number, revision },
+                _ => continue,
+            };
+            if let Err(error) = self.change(campaign.id(), change).await {
+                warn!(campaign = campaign.id().as_str(), %error, "failed to end campaign that reached stop_after; retrying");
             }
         }
     }

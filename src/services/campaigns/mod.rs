@@ -19,6 +19,7 @@ mod retention;
 pub mod statistics;
 mod storage;
 mod summary;
+mod team;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

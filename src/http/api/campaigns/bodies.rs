@@ -58,6 +58,9 @@ pub struct CampaignBody {
     /// The attributes that replace placeholders in the payload.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub personalize: Vec<String>,
+    /// Present if the campaign neither waits for the global cap nor counts towards it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ignore_cap: Option<bool>,
     pub draft: bool,
     /// The engagement delivered to each user. Omitted in lists.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -77,6 +80,10 @@ pub struct CampaignBody {
     /// Why the campaign is not offered to more users: `storage` if the response store is full, or `ledger` if a shard's
     /// ledger has no capacity for its deliveries or its trigger's events. Otherwise `null`.
     pub blocked_by: Option<&'static str>,
+    /// An estimate of the connected users whom the global cap keeps from seeing the campaign now. Present only in the
+    /// response to a GET of this campaign, and only if there are any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub held_by_cap: Option<u64>,
     /// Number of stored responses. `null` until an upgrade from a version without the response store has finished.
     pub responses: Option<u64>,
     pub totals: TotalsBody,
@@ -266,7 +273,7 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         _ if storage.blocks(&campaign) => Some("storage"),
         _ => storage.ledger.blocks(&campaign).then_some("ledger"),
     };
-    let CampaignOptions { name, is_draft, rollout, trigger, record, variants, goal, remember, personalize } = &spec.options;
+    let CampaignOptions { name, is_draft, rollout, trigger, record, variants, goal, remember, personalize, ignores_cap } = &spec.options;
     CampaignBody {
         id: campaign.id().to_string(),
         name: name.clone(),
@@ -282,6 +289,7 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         winner: campaign.winner.as_ref().map(|winner| winner.variant.to_string()),
         remember: remember.clone(),
         personalize: personalize.clone(),
+        ignore_cap: ignores_cap.then_some(true),
         draft: *is_draft,
         engagement: (detail == Detail::Whole).then(|| CampaignEngagement::of(&spec.engagement)),
         starts_at: spec.starts_at.map(|at| at.0),
@@ -292,6 +300,7 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         deleted_at: if let Some(CampaignEnd::Deleted(at)) = campaign.ended { Some(at.0) } else { None },
         archived_at: campaign.archived_at().map(|at| at.0),
         blocked_by,
+        held_by_cap: None,
         responses: storage.responses_of(&campaign),
         totals: totals.into(),
         dry_run: None,

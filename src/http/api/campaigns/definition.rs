@@ -68,6 +68,9 @@ pub struct Definition {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Option<Vec<String>>, max_items = 16)]
     personalize: Vec<String>,
+    /// Whether the campaign neither waits for the global cap nor counts towards it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ignore_cap: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     goal: Option<GoalBody>,
     // Raw values keep the payload's text.
@@ -88,7 +91,8 @@ impl From<&CampaignSpec> for Definition {
             "steps": steps, "settle_on": settle_on, "targets": Targets::Active, "window": FOREVER, "priority": 0, "max_offers": 0,
         });
         engagement.retain(|name, value| name == "payload" || value.get() != Value::to_string(&defaults[name]));
-        let CampaignOptions { name, is_draft, rollout, trigger, record, variants, goal, remember, personalize } = &spec.options;
+        let CampaignOptions { name, is_draft, rollout, trigger, record, variants, goal, remember, personalize, ignores_cap } =
+            &spec.options;
         Definition {
             name: name.clone(),
             draft: is_draft.then_some(true),
@@ -104,6 +108,7 @@ impl From<&CampaignSpec> for Definition {
             goal: goal.as_ref().map(GoalBody::from),
             remember: remember.clone(),
             personalize: personalize.clone(),
+            ignore_cap: ignores_cap.then_some(true),
             engagement,
         }
     }
@@ -197,6 +202,7 @@ mod tests {
             json!({"goal": {"event": "paid", "match": {"plan": "pro"}, "within": "2h"}}),
             json!({"remember": ["score"]}),
             json!({"personalize": ["company"]}),
+            json!({"ignore_cap": true}),
         ];
         let payload = json!({"kind": "survey", "questions": [{"id": "score", "type": "rating", "score": "nps", "title": "How was it?"}]});
         let complete = |mut body: Value| {
@@ -223,6 +229,7 @@ mod tests {
             ended: None,
             created_at: LedgerTime(0),
             winner: None,
+            is_filled: false,
         };
         json!(CampaignBody::new(CampaignView { campaign: Arc::new(campaign), totals: Totals::default() }, &Storage::default()))
     }

@@ -47,7 +47,7 @@ pub(super) fn entity_tag(campaign: &Campaign) -> (HeaderName, String) {
 }
 
 /// Reads `If-Match` and `If-None-Match`. A tag that this server did not issue matches nothing.
-pub(super) fn precondition(request: &HttpRequest) -> Result<Precondition, Problem> {
+pub(in crate::http::api) fn precondition(request: &HttpRequest) -> Result<Precondition, Problem> {
     let items = |name: HeaderName| -> Vec<String> {
         let values = request.headers().get_all(name).map(|value| String::from_utf8_lossy(value.as_bytes()));
         values.flat_map(|value| value.split(',').map(|item| item.trim().to_owned()).collect::<Vec<_>>()).collect()

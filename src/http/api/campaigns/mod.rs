@@ -171,7 +171,8 @@ pub async fn delete(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reques
 )]
 pub async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let view = campaigns.get(&input::campaign(&request)?).await.map_err(|error| to_problem(&api, error))?;
-    respond(&campaigns, view).await
+    let (held_count, storage) = try_join(campaigns.held_by_cap(&view), campaigns.storage()).await?;
+    Ok(HttpResponse::Ok().json(CampaignBody { held_by_cap: (held_count > 0).then_some(held_count), ..CampaignBody::new(view, &storage) }))
 }
 
 /// List campaigns

@@ -80,7 +80,10 @@ pub fn from_server() -> Vec<(&'static str, Value)> {
             message(
                 "withdraw",
                 &["id", "window", "reason", "at"],
-                json!({"id": id(), "window": window_id(), "reason": reference("WithdrawReason"), "at": time()}),
+                json!({"id": id(), "window": window_id(), "reason": reference("WithdrawReason"), "at": time(), "may_finish": {
+                    "const": true,
+                    "description": "The campaign's quota is reached. A user who has begun to answer may finish, and the acks count.",
+                }}),
             ),
         ),
         ("Grant", message("grant", &["id", "window", "request"], json!({"id": id(), "window": window_id(), "request": request()}))),
@@ -209,6 +212,7 @@ fn offer() -> Value {
         "at": time(),
         "revision": revision(),
         "resume": reference("Resume"),
+        "ends_in_ms": {"type": "integer", "minimum": 0, "description": "Time until a banner, toast or modal must leave the screen, even if it has settled."},
         "variant": {"type": "string", "description": "ID of the user's variant. Absent unless the campaign has variants."},
     });
     message(

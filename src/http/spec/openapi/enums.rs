@@ -68,7 +68,7 @@ pub fn of_api() -> Vec<(&'static str, Object)> {
         ),
         ("ItemStatus", one_of("A `PublishStatus`, or `error` (see `code`).", &of_item)),
         ("Outcome", one_of("The type of an outcome.", &OutcomeKind::ALL)),
-        ("WaitsFor", one_of("Why a delivery is held back.", &["not_before", "snooze", "spacing", "group", "app"])),
+        ("WaitsFor", one_of("Why a delivery is held back.", &["not_before", "snooze", "spacing", "group", "app", "cap"])),
         (
             "CampaignState",
             one_of(

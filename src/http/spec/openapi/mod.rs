@@ -20,8 +20,8 @@ use utoipa::{Modify, OpenApi};
 use super::asyncapi;
 use crate::http::admin::{backup, cluster, metrics, replicas, shed};
 use crate::http::api::{
-    audiences, audit, batch, bulk, campaigns, connections, delivery_responses, key, merge, outcomes, picker, publish, readers, targeting,
-    user_export, user_search, users, webhooks,
+    audiences, audit, batch, bulk, campaigns, connections, delivery_responses, key, merge, outcomes, picker, publish, readers, settings,
+    targeting, user_export, user_search, users, webhooks,
 };
 use crate::http::{problem, sso};
 
@@ -76,6 +76,8 @@ use crate::http::{problem, sso};
         batch::send,
         key::get,
         audit::list,
+        settings::get,
+        settings::put,
         sso::routes::status,
         sso::routes::start,
         sso::routes::callback,
@@ -138,7 +140,8 @@ const OPTIONAL_BODY_OPERATION: &str = "signOut";
 
 /// Common error statuses that an operation never returns, because it has no input, needs no quorum, allows every role,
 /// or reports errors per item.
-const NEVER: [(&str, &[&str]); 20] = [
+const NEVER: [(&str, &[&str]); 21] = [
+    ("getSettings", &["400"]),
     ("cluster", &["400", "503"]),
     ("figures", &["400", "503"]),
     ("replicas", &["400", "503"]),

@@ -1,0 +1,38 @@
+//! Parses the team's settings.
+
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+use super::fields::{BodyError, Fields};
+use crate::ledger::campaign::team::{CAP_MAX, Cap, TeamSettings};
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::time::Millis;
+use crate::protocol::kinds::theme_faults;
+
+const PER_MIN: Millis = Millis(1_000);
+const PER_MAX: Millis = Millis(365 * 86_400_000);
+
+/// Parses the body of a PUT. A missing or null setting is off.
+pub(crate) fn read(body: &[u8]) -> Result<TeamSettings, BodyError> {
+    let fields = Fields::read(body, &["theme", "cap"])?;
+    let cap = fields.value("cap").map(cap).transpose().map_err(|error| error.under("cap"))?;
+    Ok(TeamSettings { revision: 0, theme: fields.value("theme").map(theme).transpose()?, cap })
+}
+
+fn theme(theme: &RawValue) -> Result<Payload, BodyError> {
+    let theme: Value = serde_json::from_str(theme.get()).map_err(|_| BodyError::bad("theme", "must be an object"))?;
+    match theme_faults(&theme).into_iter().next() {
+        Some(fault) => Err(BodyError::bad(fault.field, fault.must)),
+        None => Ok(Payload(theme.to_string().into())),
+    }
+}
+
+fn cap(cap: &RawValue) -> Result<Cap, BodyError> {
+    let fields = Fields::read(cap.get().as_bytes(), &["max", "per"])?;
+    let max = fields.integer("max", 1..=i64::from(CAP_MAX))?.and_then(|max| u8::try_from(max).ok());
+    let per = fields.duration("per", PER_MIN..=PER_MAX)?;
+    Ok(Cap {
+        max: max.ok_or_else(|| BodyError::bad("max", "is required"))?,
+        per: per.ok_or_else(|| BodyError::bad("per", "is required; hint: \"1d\""))?,
+    })
+}
