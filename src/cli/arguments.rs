@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};
 
-use super::api::{audience, audit, connect, publish, token, user, webhook};
+use super::api::{audience, audit, connect, publish, settings, token, user, webhook};
 use super::backups::{backup, restore};
 use super::cluster::{drain, rebalance, remove, status};
 use super::server::{check, join, serve};
@@ -57,6 +57,10 @@ enum Verb {
     Audience(audience::Audiences),
     /// Manage webhooks, including Slack and Teams notifications
     Webhook(webhook::Webhooks),
+    /// Show or change the global cap and the team's theme
+    Settings(settings::Settings),
+    /// Manage single sign-on sessions
+    Sso(settings::Sso),
     /// Show the audit log of administrative actions, newest first
     Audit(audit::Audit),
     /// Connect as a device and print server messages
@@ -111,6 +115,8 @@ pub fn run() -> ExitCode {
         Verb::User(users) => in_runtime(users.run()),
         Verb::Audience(audiences) => in_runtime(audiences.run()),
         Verb::Webhook(webhooks) => in_runtime(webhooks.run()),
+        Verb::Settings(settings) => in_runtime(settings.run()),
+        Verb::Sso(sso) => in_runtime(sso.run()),
         Verb::Audit(audit) => in_runtime(audit.run()),
         Verb::Connect(connect) => in_runtime(connect.run()),
         Verb::Demo(demo) => in_runtime(demo.run()),

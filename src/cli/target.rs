@@ -78,6 +78,7 @@ pub(super) enum Permission {
     Publish,
     Read,
     ManageCampaigns,
+    Edit,
     /// Every role may view campaigns and attributes.
     AnyRole,
     Admin,
@@ -90,6 +91,7 @@ impl Permission {
             Permission::Publish => &[Role::Publish, Role::Admin],
             Permission::Read => &[Role::Read, Role::Editor, Role::Admin],
             Permission::ManageCampaigns => &[Role::Editor, Role::Publish, Role::Admin],
+            Permission::Edit => &[Role::Editor, Role::Admin],
             Permission::AnyRole => &[Role::Read, Role::Editor, Role::Publish, Role::Admin],
             Permission::Admin => &[Role::Admin],
         }

@@ -13,7 +13,7 @@ use super::pieces::{DOWNLOAD_TIMEOUT, Pieces};
 use super::{Api, ApiError, CampaignGoal, CampaignVariant, ManyItem, SaveOptions, address};
 
 /// The fields of a response that a PUT does not set, apart from those that [`parse_status`] reads itself.
-const READ_ONLY_FIELDS: [&str; 9] = ["held_by_cap", "id", "state", "revision", "ended_by", "created_at", "warnings", "missing", "dry_run"];
+const READ_ONLY_FIELDS: [&str; 8] = ["id", "state", "revision", "ended_by", "created_at", "warnings", "missing", "dry_run"];
 /// The settings in [`Campaign`], which never gains a field.
 const CAMPAIGN_SETTINGS: [&str; 5] = ["audience", "engagement", "starts_at", "ends_at", "stop_after"];
 
@@ -75,6 +75,9 @@ pub struct CampaignStatus {
     pub responses: Option<u64>,
     /// `storage` if the campaign is not offered to more users because the response store is full.
     pub blocked_by: Option<String>,
+    /// An estimate of the connected users whom the global cap keeps from seeing the campaign now, if there are any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub held_by_cap: Option<u64>,
     /// When the campaign was deleted. Its results stay readable for `outcomes.keep`.
     pub deleted_at: Option<u64>,
     /// When the campaign was archived. Its state is then `ended`, and its results are final.
@@ -170,6 +173,7 @@ fn parse_status(json: &str) -> serde_json::Result<CampaignStatus> {
     let RestOfTotals { missing } = take(&mut fields, "totals")?;
     let responses = take(&mut fields, "responses")?;
     let blocked_by = take(&mut fields, "blocked_by")?;
+    let held_by_cap = take(&mut fields, "held_by_cap")?;
     let deleted_at = take(&mut fields, "deleted_at")?;
     let archived_at = take(&mut fields, "archived_at")?;
     let winner = take(&mut fields, "winner")?;
@@ -181,6 +185,7 @@ fn parse_status(json: &str) -> serde_json::Result<CampaignStatus> {
         campaign: serde_json::from_str(json)?,
         responses,
         blocked_by,
+        held_by_cap,
         deleted_at,
         archived_at,
         winner,

@@ -49,6 +49,7 @@ pub mod backoff;
 pub mod claims;
 pub mod credential;
 mod address;
+mod settings;
 
 pub use address::AddressError;
 pub use answer::{
@@ -76,5 +77,6 @@ pub use results::{
     QuestionProgress, QuestionSummary, ResponseExport, ResponseSearch, ResponsesQuery, Summary, SummaryGroup, SummaryQuery, TimeRange,
 };
 pub use revisions::{CampaignDefinition, CampaignRevision, PutCondition, SaveOptions};
+pub use settings::{Cap, TeamSettings};
 pub use stream::EventStream;
 pub use targeting::{CampaignExplanation, Track, Tracked, UserAttributes};

@@ -23,6 +23,8 @@ pub struct Oidc {
     pub client_secret: Option<Secret>,
     pub client_secret_file: Option<PathBuf>,
     pub scopes: Vec<String>,
+    pub groups_claim: String,
+    pub hosted_domain: Option<String>,
     pub session: Span,
     pub roles: OidcRoles,
 }
@@ -35,13 +37,15 @@ impl Default for Oidc {
             client_secret: None,
             client_secret_file: None,
             scopes: Vec::new(),
+            groups_claim: "groups".to_owned(),
+            hosted_domain: None,
             session: Span::from_secs(8 * 3_600),
             roles: OidcRoles::default(),
         }
     }
 }
 
-/// `[auth.oidc.roles]`. A member with an `@` is an email address, and any other member is a group.
+/// `[auth.oidc.roles]`. A member is a group or an email address.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct OidcRoles {
@@ -53,6 +57,11 @@ pub struct OidcRoles {
 impl OidcRoles {
     pub(crate) fn highest_first(&self) -> [(Role, &Vec<String>); 3] {
         [(Role::Admin, &self.admin), (Role::Editor, &self.editor), (Role::Read, &self.read)]
+    }
+
+    /// Returns the group that a member names, or `None` for an email address. A group with an `@` needs a prefix.
+    pub(crate) fn group_of(member: &str) -> Option<&str> {
+        if member.contains('@') { member.strip_prefix("group:") } else { Some(member) }
     }
 }
 
@@ -79,6 +88,12 @@ impl Oidc {
         }
         if self.client_secret.as_ref().is_some_and(is_placeholder) {
             report("client_secret", "is an example from the documentation; hint: use the secret from your identity provider");
+        }
+        if self.groups_claim.trim().is_empty() {
+            report("groups_claim", "is empty; hint: use a claim's name or a dotted path, such as realm_access.roles");
+        }
+        if self.hosted_domain.as_ref().is_some_and(|domain| domain.is_empty() || domain.contains(['@', '/', ':', ' ', '*', ','])) {
+            report("hosted_domain", "is not a domain; hint: use the Google Workspace domain, such as example.com");
         }
         let is_member = |member: &str| (1..=MEMBER_MAX_BYTES).contains(&member.len()) && !member.trim_start_matches('*').starts_with('@');
         for (role, members) in self.roles.highest_first() {

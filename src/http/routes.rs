@@ -61,7 +61,8 @@ const WRITE_KEY_ROUTE: &str = "/v1/batch";
 const WRITE_KEY_PATHS: [&str; 3] = [WRITE_KEY_ROUTE, "/v1/import", "/v1/import/"];
 
 /// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
-const AUDITED_ROUTES: [(Method, &str, Action, Target); 23] = [
+const AUDITED_ROUTES: [(Method, &str, Action, Target); 24] = [
+    (Method::POST, "/v1/sso/sign-out", Action::Always("sso.sign_out"), Target::SetByHandler),
     (Method::PUT, "/v1/settings", Action::Always("settings.update"), Target::Path),
     (Method::DELETE, "/v1/users/{user}", Action::Always("user.erase"), Target::User),
     (Method::GET, "/v1/users/{user}/export", Action::Always("user.export"), Target::User),
@@ -307,6 +308,7 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: "/v1/cluster/nodes/{name}", method: Method::DELETE, access: ADMINS, handler: || web::delete().to(cluster::remove) },
     ApiRoute { path: "/v1/settings", method: Method::GET, access: EDITORS, handler: || web::get().to(settings::get) },
     ApiRoute { path: "/v1/settings", method: Method::PUT, access: EDITORS, handler: || web::put().to(settings::put) },
+    ApiRoute { path: "/v1/sso/sign-out", method: Method::POST, access: ADMINS, handler: || web::post().to(sso::sign_outs::sign_out) },
     ApiRoute { path: "/v1/connections", method: Method::GET, access: READERS, handler: || web::get().to(connections::count) },
     ApiRoute { path: "/v1/key", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(key::get) },
     ApiRoute {
@@ -371,7 +373,10 @@ async fn check_request(entry: &ApiRoute, request: &mut ServiceRequest) -> Result
         let sso = api.sso.as_ref().filter(|_| sso::is_from_console(headers));
         let caller = match (caller_by_body, sso) {
             (Some(caller), _) => caller,
-            (None, Some(sso)) => sso.caller(headers)?,
+            (None, Some(sso)) => {
+                sso.sign_outs.ensure_loaded(api.read.as_ref()).await?;
+                sso.caller(headers)?
+            }
             (None, None) if entry.path == WRITE_KEY_ROUTE => api.keys.caller_by_write_key(headers)?,
             (None, None) => api.keys.caller(headers)?,
         };

@@ -47,7 +47,7 @@ impl Ledger {
     /// newest rules, or the save of a campaign, which must mean what this release documents.
     pub(crate) fn needs_newest_rules(&self, command: &Command) -> bool {
         match command {
-            Command::Forget { .. } | Command::ChangeCampaign { change: Change::Edit(_) | Change::Filled { .. }, .. } => true,
+            Command::Forget { .. } | Command::ChangeCampaign { change: Change::Edit(_), .. } => true,
             Command::CopyCampaign(campaign) => {
                 self.campaigns.by_number(campaign.number).is_none_or(|known| known.revision < campaign.revision)
             }

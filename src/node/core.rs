@@ -92,7 +92,7 @@ pub struct NodeCore {
     /// The webhook delivery task.
     webhook_task: JoinHandle<()>,
     /// The background tasks for campaigns, merges, health and the rejection of this process.
-    background_tasks: [JoinHandle<()>; 5],
+    background_tasks: [JoinHandle<()>; 6],
     rejection: watch::Receiver<Option<IdentityRejection>>,
     registry: Arc<Registry>,
     pub(super) runtime: Handle,
@@ -150,6 +150,7 @@ impl NodeCore {
         let data_dir = config.node.written_dir().map(Path::to_owned);
         let monitor = HealthMonitor::new(config, &clustered, shards.clone(), Arc::clone(&campaigns));
         let (recorded, rejection) = watch::channel(None);
+        let (sso, read) = (api.sso.clone(), Arc::clone(&api.read));
         NodeCore {
             webhook_task: runtime.spawn(Arc::clone(&hooks).run_maintenance()),
             background_tasks: [
@@ -157,6 +158,11 @@ impl NodeCore {
                 runtime.spawn(Arc::clone(&campaigns).run_archiving(config.campaigns.archive_after.duration().into())),
                 runtime.spawn(Arc::clone(&merges).run_maintenance()),
                 runtime.spawn(monitor.run()),
+                runtime.spawn(async move {
+                    if let Some(sso) = sso {
+                        sso.sign_outs.poll(read.as_ref()).await;
+                    }
+                }),
                 runtime.spawn(RejectionFile::of(config, shards.identity()).record(clustered.links.unheard(), recorded)),
             ],
             rejection,

@@ -28,6 +28,7 @@
 //! | [`withdrawn`] | `G10` |
 //! | [`responses`] | `G11`, `G12` |
 //! | [`variants`](rules::variants) | `G13` |
+//! | [`cap`](rules::cap) | `G14` |
 //! | [`phantom`] | `phantom` |
 //! | [`live`] | `twice`, `in flight` |
 //! | [`offer_count`] | `max offers` |
@@ -120,6 +121,7 @@ const RULES_OF_IDS: &[fn(&Facts<'_>) -> Vec<Violation>] = &[
     rules::hooked::violations,
     rules::triggers::violations,
     rules::variants::violations,
+    rules::cap::violations,
 ];
 
 /// Checks a history against all rules.

@@ -40,6 +40,9 @@ const GOOD = {
   "POST /v1/batch": { body: { batch: [{ type: "track", userId: "ann", event: "checkout" }] } },
   "GET /v1/key": {},
   "GET /v1/audit": {},
+  "GET /v1/settings": {},
+  "PUT /v1/settings": { body: {} },
+  "POST /v1/sso/sign-out": { body: { name: "maria@example.com" } },
   "POST /v1/campaigns/{id}/test": { body: { user: "ann" } },
   "POST /v1/users/{user}/picker": {},
   "GET /v1/users/{user}/picker": {},
@@ -435,6 +438,15 @@ test("single sign-on routes match their descriptions", async (t) => {
   await askOf(own, "POST /sso", login, 200);
   provider.close();
   await askOf(own, "POST /sso", login, 503);
+});
+
+test("the team's routes match their descriptions", async () => {
+  await ask("PUT /v1/settings", { body: { theme: { accent: "#0a7d55" } } }, 200);
+  await ask("GET /v1/settings", {}, 200);
+  await ask("PUT /v1/settings", { body: { cap: { max: 0 } } }, 400);
+  await ask("PUT /v1/settings", { body: {}, headers: { "if-match": '"0-0"' } }, 412);
+  await ask("POST /v1/sso/sign-out", { body: { name: " " } }, 400);
+  for (let index = 0; index <= 256; index++) await ask("POST /v1/sso/sign-out", { body: { name: `sso:${index}` } }, index < 256 ? 200 : 409);
 });
 
 test("without a key, and with one of another role, every route refuses as described", async () => {

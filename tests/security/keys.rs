@@ -72,6 +72,7 @@ const ROUTE_ROLES: &[(&str, &str, &[&str])] = &[
     ("post", "/v1/webhooks/{name}/test", &["editor"]),
     ("post", "/v1/webhooks/{name}/replay", &["editor"]),
     ("post", "/v1/webhooks/{name}/rotate", &[]),
+    ("post", "/v1/sso/sign-out", &[]),
     ("get", "/v1/cluster", &[]),
     ("get", "/v1/cluster/backup", &[]),
     ("get", "/v1/cluster/figures", &[]),

@@ -27,6 +27,8 @@ use crate::population::Population;
 const TIGHT_EVERY_MS: u64 = 300;
 /// Selects the seeds with an experiment, and avoids the regression seeds that found their bug without one.
 const EXPERIMENT_REMAINDERS: [u64; 7] = [5, 6, 13, 20, 27, 28, 29];
+/// Likewise for the seeds with a global cap.
+const CAP_REMAINDERS: [u64; 10] = [0, 3, 4, 5, 9, 16, 19, 20, 29, 33];
 
 /// The inputs of a run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -40,6 +42,8 @@ pub struct Plan {
     pub has_experiment: bool,
     /// Whether the workloads archive their campaigns.
     pub has_archiving: bool,
+    /// Whether a global cap holds campaigns back.
+    pub has_cap: bool,
     /// The length of the safety phase, in which faults are injected. Afterwards all faults are healed, and every
     /// accepted delivery must settle.
     pub safety_ms: u64,
@@ -67,7 +71,9 @@ impl Plan {
         // A full response store stops offers, which reveal the variants.
         let has_experiment = EXPERIMENT_REMAINDERS.contains(&(seed % 31)) && responses.store_bytes.is_none();
         let has_archiving = stream(seed, "archiving").random_bool(0.5);
-        let plan = Plan { seed, cluster, population, responses, trigger, has_experiment, has_archiving, safety_ms, faults };
+        // Campaigns for everyone would reach the experiment's participants too.
+        let has_cap = CAP_REMAINDERS.contains(&(seed % 37)) && !has_experiment;
+        let plan = Plan { seed, cluster, population, responses, trigger, has_experiment, has_archiving, has_cap, safety_ms, faults };
         if let Err(error) = rules::check(&plan) {
             panic!("the plan of seed {seed} breaks a rule: {error}");
         }

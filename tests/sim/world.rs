@@ -34,6 +34,7 @@ use crate::plan::Plan;
 use crate::runner::child;
 use crate::workloads::backups;
 use crate::workloads::campaigns;
+use crate::workloads::cap;
 use crate::workloads::experiment;
 use crate::workloads::publisher;
 use crate::workloads::sign_ins;
@@ -269,6 +270,7 @@ async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan) {
         workloads.push(backups::start(&context, &plan));
     }
     workloads.extend(trigger.map(|trigger| triggers::start(&context, trigger, seed ^ 0x7472_6967)));
+    workloads.extend(plan.has_cap.then(|| cap::start(&context, seed ^ 0x6361_7073)));
     while !signals.is_healed.get() {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }

@@ -4,6 +4,7 @@ pub(super) mod publish;
 pub(super) mod user;
 pub(super) mod audience;
 pub(super) mod audit;
+pub(super) mod settings;
 pub(super) mod webhook;
 pub(super) mod token;
 pub(super) mod connect;

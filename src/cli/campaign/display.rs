@@ -110,6 +110,9 @@ pub(super) fn sentences(status: &CampaignStatus) -> String {
     lines.extend((!missing.is_empty()).then(|| format!("missing targets {}", missing.join("/"))));
     lines.extend(status.responses.map(|count| format!("responses {count}")));
     lines.extend(status.blocked_by.as_ref().map(|cause| format!("blocked by {cause}: not offered to more users")));
+    lines.extend(
+        status.held_by_cap.map(|count| format!("the global cap holds it back for about {}", output::count(count, "connected user"))),
+    );
     lines.extend(status.winner.as_ref().map(|winner| format!("winner {winner}")));
     lines.extend(status.archived_at.map(|at| format!("archived at {}", output::time(at))));
     lines.extend(status.deleted_at.map(|at| format!("deleted at {}", output::time(at))));

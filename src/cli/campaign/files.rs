@@ -19,15 +19,25 @@ pub(super) struct CampaignFile {
     pub definition: Box<RawValue>,
 }
 
-/// Reads all JSON files of a directory, sorted by campaign ID. Hidden files and subdirectories are ignored.
-pub(super) fn read_all(dir: &Path) -> anyhow::Result<Vec<CampaignFile>> {
-    let mut files: BTreeMap<String, CampaignFile> = BTreeMap::new();
+/// Lists the JSON files of a directory. Hidden files and subdirectories are ignored.
+pub(super) fn paths(dir: &Path) -> anyhow::Result<Vec<PathBuf>> {
+    let mut paths = Vec::new();
     for entry in std::fs::read_dir(dir).with_context(|| format!("cannot read the directory {}", dir.display()))? {
         let path = entry?.path();
-        let stem = path.file_stem().unwrap_or_default().as_encoded_bytes();
-        if stem.starts_with(b".") || path.is_dir() || path.extension().is_none_or(|extension| !extension.eq_ignore_ascii_case(EXTENSION)) {
-            continue;
+        let is_hidden = path.file_stem().unwrap_or_default().as_encoded_bytes().starts_with(b".");
+        if !is_hidden && !path.is_dir() && path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case(EXTENSION)) {
+            paths.push(path);
         }
+    }
+    paths.sort();
+    Ok(paths)
+}
+
+/// Reads the JSON files of a directory, sorted by campaign ID.
+pub(super) fn read_all(dir: &Path) -> anyhow::Result<Vec<CampaignFile>> {
+    let mut files: BTreeMap<String, CampaignFile> = BTreeMap::new();
+    for path in paths(dir)? {
+        let stem = path.file_stem().unwrap_or_default().as_encoded_bytes();
         let id = str::from_utf8(stem).ok().and_then(|stem| percent_decode_str(stem).decode_utf8().ok());
         let id = id.with_context(|| format!("the name of {} is not UTF-8", path.display()))?.into_owned();
         let file = CampaignFile { id: id.clone(), definition: read_definition(&path)?, path };

@@ -24,7 +24,7 @@ pub(super) struct Put {
     #[arg(long, value_name = "FILE", conflicts_with_all = [
         "payload", "everyone", "listed", "tag", "steps", "window", "priority", "group", "spacing", "show_on", "starts_at", "ends_at", "stop_after", "again",
         "name", "draft", "condition", "percent", "trigger", "trigger_match", "trigger_count", "trigger_delay", "trigger_expires", "record",
-        "control", "goal", "goal_match", "goal_within", "remember", "personalize",
+        "control", "goal", "goal_match", "goal_within", "remember", "personalize", "ignore_cap",
     ])]
     file: Option<PathBuf>,
     /// Content to show, as any JSON value
@@ -49,6 +49,9 @@ pub(super) struct Put {
     /// User attribute that replaces its placeholders in the payload; can be repeated or comma-separated
     #[arg(long, value_name = "ATTRIBUTE", value_delimiter = ',', value_parser = value_parsers::text)]
     personalize: Vec<String>,
+    /// Neither wait for the global cap nor count towards it
+    #[arg(long)]
+    ignore_cap: bool,
     /// Number of steps [default: derived from a survey or tour payload, otherwise 1]
     #[arg(long, value_parser = input::whole::<u8>(1..=100))]
     steps: Option<u8>,
@@ -104,6 +107,8 @@ struct CampaignBody<'a> {
     name: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     draft: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ignore_cap: Option<bool>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     record: Vec<String>,
     #[serde(flatten)]
@@ -164,6 +169,7 @@ impl Put {
             experiment: self.experiment.body(),
             remember: self.remember.clone(),
             personalize: self.personalize.clone(),
+            ignore_cap: self.ignore_cap.then_some(true),
             starts_at: self.starts_at,
             ends_at: self.ends_at,
             stop_after: self.stop_after.map(|count| json!({ "completed": count })),

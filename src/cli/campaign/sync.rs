@@ -9,10 +9,10 @@ use serde_json::json;
 
 use super::OutputOptions;
 use super::changes::{FieldChange, changes};
-use super::files::{CampaignFile, file_name, indented, read_all};
+use super::files::{CampaignFile, file_name, indented, paths, read_all};
 use crate::cli::target::Permission;
 use crate::cli::{escape, output};
-use crate::client::{Api, ApiError, CampaignStatus, PutCondition, SaveOptions};
+use crate::client::{Api, ApiError, Campaign, CampaignStatus, PutCondition, SaveOptions};
 
 #[derive(Debug, Args)]
 pub(super) struct Directory {
@@ -66,6 +66,12 @@ impl Directory {
             std::fs::write(&path, indented(&definition) + "\n").with_context(|| format!("cannot write {}", path.display()))?;
             exported.push([id.clone(), path.display().to_string()]);
         }
+        let is_left_over = |path: &String| !exported.iter().any(|[_, written]| written == path);
+        let left_over = paths(&self.dir)?.into_iter().map(|path| path.display().to_string()).filter(is_left_over);
+        let hint = "`apply` would start it on another cluster; hint: remove the file";
+        output::warnings(
+            &left_over.map(|path| format!("{path}: its campaign has ended or does not exist, but {hint}")).collect::<Vec<_>>(),
+        );
         if !ended.is_empty() {
             let count = output::count(ended.len() as u64, "ended or deleted campaign");
             output::note(format_args!("left out {count}; hint: `engage campaign definition ID` prints an ended one"));
@@ -122,6 +128,11 @@ impl Diff {
 /// Tries every file with a dry run. Fails if the server rejects any of them.
 async fn plan(api: &Api, files: &[CampaignFile]) -> anyhow::Result<Vec<Step>> {
     let (mut steps, mut errors) = (Vec::new(), Vec::new());
+    let has_no_file = |campaign: &Campaign| campaign.state != "ended" && !files.iter().any(|file| file.id == campaign.id);
+    let warning = |Campaign { id, state, .. }: Campaign| {
+        format!("{id}: the campaign has no file, and stays as it is ({state}); hint: export it, or end it")
+    };
+    output::warnings(&api.campaigns().await?.into_iter().filter(has_no_file).map(warning).collect::<Vec<_>>());
     for file in files {
         match Step::of(api, file).await {
             Ok(step) => steps.push(step),

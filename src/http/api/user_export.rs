@@ -66,6 +66,8 @@ pub struct UserExport<'a> {
     pub listed_in: Vec<EngagementId>,
     /// The engagements of each group that the user saw last.
     pub shown: Vec<ShownInGroup>,
+    /// The times of the showings that the global cap counts.
+    pub cap_showings: Vec<u64>,
     pub devices: Vec<DeviceBody>,
     pub deliveries: Vec<ExportedDelivery>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -253,6 +255,7 @@ impl<'a> UserExport<'a> {
                 .into_iter()
                 .map(|(group, id, at)| ShownInGroup { group: group.to_string(), id: id.to_string(), at: at.0 })
                 .collect(),
+            cap_showings: showings.iter().map(|at| at.0).collect(),
             devices: devices.into_iter().map(|device| device_body(api, device)).collect(),
             deliveries: deliveries.iter().map(delivery).collect(),
             responses: Vec::new(),

@@ -56,6 +56,8 @@ pub(crate) enum Target {
     User,
     /// The `shard` query parameter.
     Shard,
+    /// The value that the handler passed to [`set_target`].
+    SetByHandler,
 }
 
 /// The action chosen by the handler, stored in the request extensions.
@@ -64,6 +66,13 @@ struct HandlerAction(&'static str);
 /// Replaces the default action of an audited route.
 pub(crate) fn set_action(request: &HttpRequest, action: &'static str) {
     request.extensions_mut().insert(HandlerAction(action));
+}
+
+struct HandlerTarget(String);
+
+/// Sets the target of a route whose path does not name it.
+pub(crate) fn set_target(request: &HttpRequest, target: &str) {
+    request.extensions_mut().insert(HandlerTarget(truncate(target, TARGET_MAX_BYTES)));
 }
 
 /// Middleware that records a request if its response is a 2xx. `pattern` is the path in the route table.
@@ -111,6 +120,7 @@ fn build_entry(request: &HttpRequest, pattern: &str, rule: AuditRule) -> Option<
     let decoded = percent::decoded(encoded).map_or_else(|| encoded.to_owned(), |bytes| String::from_utf8_lossy(&bytes).into_owned());
     let target = match rule.target {
         Target::Path => truncate(&decoded, TARGET_MAX_BYTES),
+        Target::SetByHandler => request.extensions().get::<HandlerTarget>().map(|target| target.0.clone()).unwrap_or_default(),
         Target::User => {
             let is_from_caller = request.headers().get(request_id::HEADER).is_some_and(|sent| sent.as_bytes() == request_id.as_bytes());
             if is_from_caller && (mentions(&request_id, encoded) || mentions(&request_id, &decoded)) {

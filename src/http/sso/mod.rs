@@ -1,12 +1,13 @@
 //! Single sign-on for the console, with OpenID Connect. See `docs/operating/single-sign-on.md`.
 //!
 //! A node stores nothing about a login or a session. Both are signed cookies, so any node can serve any step. Start
-//! with [`routes`].
+//! with [`routes`]. [`sign_outs`] lists the sessions that an admin has ended.
 
 mod cookies;
 mod person;
 mod provider;
 pub(crate) mod routes;
+pub(crate) mod sign_outs;
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -17,6 +18,7 @@ use arc_swap::ArcSwap;
 use self::cookies::Signer;
 use self::person::Person;
 use self::provider::Provider;
+use self::sign_outs::SignOuts;
 use super::middleware::auth::{Caller, unauthorized};
 use super::middleware::limits::Gate;
 use super::problem::Problem;
@@ -35,6 +37,7 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) struct Sso {
     provider: Provider,
     signer: ArcSwap<Signer>,
+    pub(crate) sign_outs: SignOuts,
     roles: OidcRoles,
     session_length: Duration,
     logins: Gate,
@@ -50,6 +53,7 @@ impl Sso {
         Some(Sso {
             signer: ArcSwap::from_pointee(Signer::new(&secrets, &provider.client_secret.load_full())),
             provider,
+            sign_outs: SignOuts::default(),
             roles: config.auth.oidc.roles.clone(),
             session_length: config.auth.oidc.session.duration(),
             logins: Gate::new("logins", CONCURRENT_LOGINS_MAX),
@@ -72,7 +76,8 @@ impl Sso {
         if !is_from_console(headers) {
             return None;
         }
-        let person: Person = self.signer.load().read(cookies::SESSION, headers)?;
+        let person: Person =
+            self.signer.load().read(cookies::SESSION, headers).filter(|person: &Person| !person.is_signed_out(&self.sign_outs))?;
         // All sessions share one publish rate limit, far from the indexes of the keys.
         Some(Caller { role: person.role(&self.roles)?, name: person.name, key_index: usize::MAX })
     }

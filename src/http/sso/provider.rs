@@ -25,6 +25,7 @@ use crate::util::clock;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const RESPONSE_MAX_BYTES: usize = 1 << 20;
+const GOOGLE: &str = "https://accounts.google.com";
 const REQUIRED_SCOPES: [&str; 2] = ["openid", "email"];
 
 type Tokens = StandardTokenResponse<IdTokenField, BasicTokenType>;
@@ -55,6 +56,8 @@ pub(super) enum ProviderError {
     Claim(&'static str),
     #[error("userinfo and the ID token have different subjects")]
     Subject,
+    #[error("the account does not belong to the domain in auth.oidc.hosted_domain")]
+    Domain,
 }
 
 /// The provider's discovery document.
@@ -65,6 +68,16 @@ struct Metadata {
     token_endpoint: TokenUrl,
     jwks_uri: Url,
     userinfo_endpoint: Option<Url>,
+    #[serde(default)]
+    prompt_values_supported: Vec<String>,
+}
+
+/// Which account a login uses.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum AccountChoice {
+    /// The one that is logged in at the provider, if any.
+    Current,
+    Other,
 }
 
 /// A login in progress.
@@ -83,6 +96,8 @@ pub(super) struct Provider {
     client_id: String,
     pub(super) client_secret: ArcSwap<Secret>,
     scopes: Vec<Scope>,
+    groups_claim: String,
+    hosted_domain: Option<String>,
     leeway: Duration,
 }
 
@@ -94,17 +109,19 @@ impl Provider {
             client_id: auth.oidc.client_id.clone()?,
             client_secret: ArcSwap::from_pointee(auth.oidc.client_secret.clone()?),
             scopes: REQUIRED_SCOPES.into_iter().chain(more_scopes).map(|scope| Scope::new(scope.to_owned())).collect(),
+            groups_claim: auth.oidc.groups_claim.clone(),
+            hosted_domain: auth.oidc.hosted_domain.clone(),
             leeway: auth.leeway.duration(),
             http: http_client(),
         })
     }
 
     /// Starts a login, and returns it with the URL of the provider's login page.
-    pub(super) async fn start(&self, redirect_uri: Url) -> Result<(Login, Url), ProviderError> {
+    pub(super) async fn start(&self, redirect_uri: Url, choice: AccountChoice) -> Result<(Login, Url), ProviderError> {
         let metadata = self.discover().await?;
         let (challenge, verifier) = PkceCodeChallenge::new_random_sha256();
         let nonce = CsrfToken::new_random().into_secret();
-        let (url, state) = self
+        let (mut url, state) = self
             .oauth_client(&redirect_uri)
             .set_auth_uri(metadata.authorization_endpoint)
             .authorize_url(CsrfToken::new_random)
@@ -112,11 +129,18 @@ impl Provider {
             .add_extra_param("nonce", nonce.clone())
             .set_pkce_challenge(challenge)
             .url();
+        if choice == AccountChoice::Other {
+            // Some providers reject `select_account`. Google supports it without saying so, and has no `login`.
+            let can_select = self.issuer == GOOGLE || metadata.prompt_values_supported.iter().any(|prompt| prompt == "select_account");
+            url.query_pairs_mut().append_pair("prompt", if can_select { "select_account" } else { "login" });
+        }
+        url.query_pairs_mut().extend_pairs(self.hosted_domain.iter().map(|domain| ("hd", domain)));
         Ok((Login { state, redirect_uri, nonce, verifier }, url))
     }
 
-    /// Exchanges the code from the callback for the account that logged in.
-    pub(super) async fn finish(&self, login: Login, code: &str) -> Result<Account, ProviderError> {
+    /// Exchanges the code from the callback for the account that logged in. If the userinfo request fails, the account
+    /// has only the ID token's claims, and the error is returned with it.
+    pub(super) async fn finish(&self, login: Login, code: &str) -> Result<(Account, Option<ProviderError>), ProviderError> {
         let metadata = self.discover().await?;
         let client = self.oauth_client(&login.redirect_uri).set_token_uri(metadata.token_endpoint);
         let send = |request: HttpRequest| self.send(Request::try_from(request));
@@ -127,15 +151,20 @@ impl Provider {
         let keys = Verifier::from_jwks(&jwks.to_string()).map_err(signature_error)?;
         let claims = keys.verify_signature(tokens.extra_fields().id_token.expose(), clock::cluster_ms()).map_err(signature_error)?;
         self.check_claims(&claims, &metadata.issuer, &login.nonce)?;
-        let mut account = Account::from_claims(&claims).ok_or(ProviderError::Claim("sub"))?;
+        if self.hosted_domain.as_ref().is_some_and(|domain| !claims["hd"].as_str().is_some_and(|own| own.eq_ignore_ascii_case(domain))) {
+            return Err(ProviderError::Domain);
+        }
+        let mut account = Account::from_claims(&claims, &self.groups_claim).ok_or(ProviderError::Claim("sub"))?;
 
         if let Some(url) = metadata.userinfo_endpoint.filter(|_| account.verified_email.is_none() || account.groups.is_none()) {
-            let claims: Value = self.read_json(self.http.get(url).bearer_auth(tokens.access_token().secret())).await?;
-            let more = Account::from_claims(&claims).filter(|more| more.subject == account.subject).ok_or(ProviderError::Subject)?;
-            account.verified_email = account.verified_email.or(more.verified_email);
-            account.groups = account.groups.or(more.groups);
+            let claims: Value = match self.read_json(self.http.get(url).bearer_auth(tokens.access_token().secret())).await {
+                Ok(claims) => claims,
+                Err(error) => return Ok((account, Some(error))),
+            };
+            let more = Account::from_claims(&claims, &self.groups_claim).filter(|more| more.subject == account.subject);
+            account.complete(more.ok_or(ProviderError::Subject)?);
         }
-        Ok(account)
+        Ok((account, None))
     }
 
     /// Applies OpenID Connect Core 1.0, section 3.1.3.7.

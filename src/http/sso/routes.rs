@@ -17,12 +17,12 @@ use tracing::{info, warn};
 use utoipa::ToSchema;
 
 use super::person::Person;
-use super::provider::{Login, ProviderError};
+use super::provider::{AccountChoice, Login, ProviderError};
 use super::{Sso, cookies, is_from_console};
 use crate::config::is_secure_url;
 use crate::edge::rate::Verdict;
 use crate::http::problem::{self, Problem};
-use crate::http::request::input::Query;
+use crate::http::request::input::{self, Query};
 use crate::http::request::sanitize::Sanitized;
 use crate::http::state::Api;
 use crate::protocol::code::Code;
@@ -71,7 +71,10 @@ pub struct SsoLogin {
 /// Start a single sign-on login
 #[utoipa::path(
     post, path = "/sso", tag = "sso", operation_id = "ssoStart",
-    params(("redirect_uri" = String, Query, description = "The URL at which the browser reaches `/sso-callback`.")),
+    params(
+        ("redirect_uri" = String, Query, description = "The URL at which the browser reaches `/sso-callback`."),
+        ("other_account" = Option<bool>, Query, description = "Asks the provider to let the person choose another account."),
+    ),
     responses(
         (status = 200, description = "The login cookie is set.", body = SsoLogin),
         (status = 400, description = "`bad_request`: single sign-on is not configured, or `redirect_uri` is not valid."),
@@ -83,12 +86,17 @@ pub async fn start(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResp
     require_console(&request)?;
     let sso = api.sso.as_ref().ok_or_else(|| Problem::new(Code::BadRequest, "single sign-on is not configured; hint: set auth.oidc"))?;
     let is_callback = |url: &Url| is_secure_url(url) && url.path().ends_with(CALLBACK_PATH) && url.as_str().len() <= REDIRECT_URI_MAX_BYTES;
-    let query = Query::read(&request, &["redirect_uri"])?;
+    let query = Query::read(&request, &["redirect_uri", "other_account"])?;
+    let choice = match query.text("other_account") {
+        None | Some("false") => AccountChoice::Current,
+        Some("true") => AccountChoice::Other,
+        Some(_) => return Err(input::bad("other_account", "must be true or false")),
+    };
     let redirect_uri = query.text("redirect_uri").and_then(|text| Url::parse(text).ok()).filter(is_callback).ok_or_else(|| {
         Problem::new(Code::BadRequest, "the redirect URI is not valid; hint: open the console over HTTPS").field("redirect_uri")
     })?;
     let _permit = sso.logins.enter().map_err(|problem| Problem::new(Code::Unavailable, problem.detail()))?;
-    let (login, url) = sso.provider.start(redirect_uri).await.map_err(|error| {
+    let (login, url) = sso.provider.start(redirect_uri, choice).await.map_err(|error| {
         report(sso, &error.into());
         Problem::new(Code::Unavailable, "the identity provider is not available; hint: the node's log has the cause")
     })?;
@@ -132,11 +140,20 @@ async fn create_session(sso: &Sso, request: &HttpRequest) -> Result<String, Logi
     };
     let _permit = sso.logins.enter().map_err(|_| LoginError::Busy)?;
     let redirect_uri = login.redirect_uri.clone();
-    let account = sso.provider.finish(login, code).await?;
+    let (account, userinfo_error) = sso.provider.finish(login, code).await?;
     let person = Person::new(&account, &sso.roles);
     let Some(role) = person.role(&sso.roles) else {
-        return Err(LoginError::NoRole { name: person.name, groups: account.groups.unwrap_or_default().join(", ") });
+        return Err(match (account.groups, userinfo_error) {
+            (None, _) if account.has_too_many_groups => LoginError::TooManyGroups(person.name),
+            (_, Some(error)) => LoginError::Userinfo(person.name, error),
+            (groups, None) => LoginError::NoRole { name: person.name, groups: groups.unwrap_or_default().join(", ") },
+        });
     };
+    if let Some(error) = userinfo_error {
+        warn!(name = person.name, error = error.to_string(), "userinfo failed, so only the ID token decides the role");
+    } else if account.groups.is_none() && account.has_too_many_groups {
+        warn!(name = person.name, "the person has too many groups for the ID token, so only the address decides the role");
+    }
     info!(name = person.name, subject = account.subject, role = role.as_str(), "single sign-on succeeded");
     Ok(sso.signer.load().write(cookies::SESSION, &person, sso.session_length, &redirect_uri))
 }
@@ -171,6 +188,10 @@ enum LoginError {
     Busy,
     #[error("{name} with the groups [{groups:.1000}] has no role; hint: list a group or a verified email address in auth.oidc.roles")]
     NoRole { name: String, groups: String },
+    #[error("{0} has too many groups, so the provider sent none; hint: make it send only the groups that are assigned to the application")]
+    TooManyGroups(String),
+    #[error("the ID token gives {0} no role, and {1}")]
+    Userinfo(String, ProviderError),
     #[error(transparent)]
     Provider(#[from] ProviderError),
 }
@@ -181,8 +202,9 @@ impl LoginError {
         match self {
             LoginError::State => "expired",
             LoginError::Denied(_) => "denied",
-            LoginError::NoRole { .. } => "no_role",
-            LoginError::Busy | LoginError::Provider(_) => "failed",
+            LoginError::NoRole { .. } | LoginError::Provider(ProviderError::Domain) => "no_role",
+            LoginError::TooManyGroups(_) => "too_many_groups",
+            LoginError::Busy | LoginError::Userinfo(..) | LoginError::Provider(_) => "failed",
         }
     }
 }

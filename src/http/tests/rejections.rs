@@ -134,6 +134,7 @@ async fn role_permissions_match_documentation() {
             "POST /v1/cluster/nodes/{name}/drain",
             "POST /v1/cluster/nodes/{name}/shed",
             "DELETE /v1/cluster/nodes/{name}",
+            "POST /v1/sso/sign-out",
             "GET /v1/audit",
         ]
     );

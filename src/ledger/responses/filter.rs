@@ -78,7 +78,7 @@ impl<'a> Matcher<'a> {
             return *is_match;
         }
         let values = self.names.iter().filter_map(|name| Some((*name, parse(field(name)?)?)));
-        let is_match = self.filter.condition.matches(&Inputs::of_values(values, self.filter.now));
+        let is_match = self.filter.condition.matches(&Inputs::of_response(values, self.filter.now));
         if is_short && self.results.len() < CACHED_MAX {
             self.results.insert(self.key.clone(), is_match);
         }

@@ -230,7 +230,7 @@ fn answers_match(condition: &Condition, outcome: &Outcome, reader: &AnswerReader
     let data = reader.answers(outcome);
     let value = |name: &str| Value::from_json(data.get(name.strip_prefix(ANSWER_PREFIX)?)?);
     let values = condition.names().into_iter().filter_map(|name| Some((name, value(name)?)));
-    condition.matches(&Inputs::of_values(values, outcome.at))
+    condition.matches(&Inputs::of_response(values, outcome.at))
 }
 
 #[cfg(test)]

@@ -20,6 +20,7 @@ use super::in_flight::{InFlight, OwnResult, Waiter};
 use super::queue::{Queue, Queued};
 use crate::interfaces::peers::Peers;
 use crate::interfaces::{EffectSink, ProposeError};
+use crate::ledger::campaign::Change;
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::ShardId;
@@ -488,6 +489,8 @@ impl Proposer {
             Command::Ack { ack, .. } => !ack.is_dismiss || ack.data.is_none() || version >= Version::EXTENDED_COMMANDS,
             // Analytics SDKs send their times unasked, so their ordinary traffic must not prevent a rollback.
             Command::Identify { .. } | Command::Track { .. } => version >= Version::TARGETING,
+            // The campaign still ends, and it is filled after the upgrade.
+            Command::ChangeCampaign { change: Change::Filled { .. }, .. } => true,
             command => matches!(command, Command::Dismiss { .. } | Command::Defer { .. } | Command::Audit(_)),
         };
         let is_needed = |command: &Command| command.version() > version && !is_optional(command);

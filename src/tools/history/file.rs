@@ -160,6 +160,7 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::DeleteCampaign { .. }
         | Event::Archive { .. }
         | Event::Archived { .. }
+        | Event::Cap { .. }
         | Event::Counted { .. }
         | Event::Merge { .. }
         | Event::Hooked { .. }

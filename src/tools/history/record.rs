@@ -381,6 +381,12 @@ pub enum Event {
     Archived {
         id: String,
     },
+    /// The global cap is set, and applies to these campaigns from their start.
+    Cap {
+        max: usize,
+        per_ms: u64,
+        campaigns: Vec<String>,
+    },
 }
 
 impl Event {
@@ -430,6 +436,7 @@ impl Event {
             Event::Experiment { .. } => "experiment",
             Event::Archive { .. } => "archive",
             Event::Archived { .. } => "archived",
+            Event::Cap { .. } => "cap",
         }
     }
 

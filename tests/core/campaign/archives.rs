@@ -25,13 +25,13 @@ use crate::harness::*;
 const ARCHIVE: Change = Change::Archive { if_unchanged: None };
 const MINUTE: u64 = 60_000;
 
-fn named(name: &str, audience: Audience) -> CampaignSpec {
+pub fn named(name: &str, audience: Audience) -> CampaignSpec {
     let mut spec = CampaignSpec { audience, ..nps() };
     spec.engagement.id = engagement(name).id;
     spec
 }
 
-fn save(harness: &mut Harness, spec: CampaignSpec) -> CampaignReply {
+pub fn save(harness: &mut Harness, spec: CampaignSpec) -> CampaignReply {
     change(harness, &spec.engagement.id.to_string(), Change::Put(Box::new(spec)))
 }
 

@@ -3,6 +3,8 @@
 pub mod campaigns;
 pub mod experiments;
 mod archives;
+mod cap;
+mod quotas;
 mod false_winners;
 pub mod revisions;
 pub mod responses;

@@ -21,6 +21,7 @@ mod revisions;
 mod rust_client;
 mod roles;
 mod self_signed;
+mod settings;
 mod span_export;
 mod summary;
 mod targeting;

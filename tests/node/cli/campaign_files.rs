@@ -74,9 +74,14 @@ fn apply_never_deletes_resumes_or_repeats() {
 
     let applied = try_campaign(&node, &["apply", dir]);
     assert_eq!(applied.stdout, "deleted: skipped\nended: skipped\npaused: updated\n  engagement.payload: 1 -> 2\nrepeated: unchanged\n");
-    assert_eq!((applied.code, applied.stderr.matches("warning: ").count()), (0, 3), "{}", applied.stderr);
+    assert_eq!((applied.code, applied.stderr.matches("warning: ").count()), (0, 4), "{}", applied.stderr);
+    assert!(applied.stderr.contains("unlisted: the campaign has no file"));
     let states = ["deleted", "ended", "paused", "repeated", "unlisted"].map(|id| status(&node, id)["state"].take());
     assert_eq!(states, ["ended", "ended", "paused", "running", "running"]);
+
+    let exported = try_campaign(&node, &["export", dir]).stderr;
+    let is_named = ["deleted", "ended", "paused"].map(|id| exported.contains(&format!("{id}.json: its campaign has ended")));
+    assert_eq!(is_named, [true, true, false], "{exported}");
 }
 
 #[test]

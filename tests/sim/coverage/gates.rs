@@ -81,6 +81,8 @@ pub const PATHS: &[(&str, u64)] = &[
     ("archived_user_merged", 5),
     ("archived_backup_taken", 1),
     ("experiment_archived", 1),
+    // About one seed in five has a global cap.
+    ("campaign_capped", 10),
     // Events count once. About four seeds in ten have a trigger, and each of those reaches all three paths.
     ("trigger_reached", 1),
     ("trigger_one_short", 1),

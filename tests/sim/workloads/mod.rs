@@ -2,6 +2,7 @@
 
 pub mod publisher;
 pub mod campaigns;
+pub mod cap;
 pub mod sign_ins;
 pub mod survey;
 pub mod triggers;

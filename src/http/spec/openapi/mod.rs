@@ -82,6 +82,7 @@ use crate::http::{problem, sso};
         sso::routes::start,
         sso::routes::callback,
         sso::routes::log_out,
+        sso::sign_outs::sign_out,
         readers::list,
         readers::note,
         readers::end,

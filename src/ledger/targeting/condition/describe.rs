@@ -78,7 +78,7 @@ impl Test {
                 scalars => format!("one of {}", quote(&Value::List(scalars.into()))),
             },
             Test::Compare(relation, operand) => format!("{} {}", relation.phrase(), one(&operand.scalar)),
-            Test::HasText(position, text) => format!("text that {} {}", position.phrase(), one(&Scalar::Text(text.as_ref().into()))),
+            Test::HasText(position, text, _) => format!("text that {} {}", position.phrase(), one(&Scalar::Text(text.as_ref().into()))),
             Test::Version { relation, operand, .. } => format!("{} version {}", relation.phrase(), shorten(operand)),
             Test::OlderThan(span) => format!("a date more than {} ago", duration::format(*span)),
             Test::NewerThan(span) => format!("a date less than {} ago", duration::format(*span)),

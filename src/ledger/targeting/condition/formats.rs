@@ -1,4 +1,4 @@
-//! Reads versions and dates. No library does this, because its next release could make replicas disagree.
+//! Reads versions and dates, and folds letter case. No library does this, because its next release could make replicas disagree.
 
 use std::ops::RangeInclusive;
 
@@ -149,4 +149,20 @@ fn days_since_epoch(year: i64, month: i64) -> i64 {
     let (year, month) = if month < 3 { (year - 1, month + 9) } else { (year, month - 3) };
     let leap_days = year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400);
     365 * year + leap_days + (153 * month + 2) / 5 - 719_468
+}
+
+/// Returns a form of the text that is the same in any letter case.
+pub(super) fn fold_case(text: &str) -> String {
+    if text.is_ascii() {
+        return text.to_ascii_lowercase();
+    }
+    // The round trip unites the forms that share a capital, such as `ß` and `ss`, or `ς` and `σ`.
+    let lowercase = text.chars().flat_map(char::to_lowercase).flat_map(char::to_uppercase).flat_map(char::to_lowercase);
+    // The Turkish `İ` leaves a combining dot, and Greek in capitals is written without accents.
+    let unaccented =
+        |letter: char| "άέήίόύώ".chars().zip("αεηιουω".chars()).find(|(accented, _)| *accented == letter).map_or(letter, |pair| pair.1);
+    lowercase
+        .filter(|letter| *letter != '\u{307}')
+        .map(|letter| if ('ά'..='ώ').contains(&letter) { unaccented(letter) } else { letter })
+        .collect()
 }

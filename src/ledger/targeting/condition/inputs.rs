@@ -67,6 +67,8 @@ pub struct Inputs {
     histories: BTreeMap<EngagementId, Inputs>,
     pub(super) now: LedgerTime,
     pub(super) comparison: Comparison,
+    /// Whether text operators ignore letter case beyond ASCII.
+    pub(super) folds_case: bool,
 }
 
 /// One named value.
@@ -109,11 +111,17 @@ impl Inputs {
         Inputs::sorted(values.map(|(name, value)| Input::new(name, value, Typing::Typed)).collect(), now)
     }
 
+    /// Takes the values of a response, in which text operators ignore letter case in every script. No command may use
+    /// this, because the result depends on the build's version of Unicode.
+    pub(crate) fn of_response<'a>(values: impl Iterator<Item = (&'a str, Value)>, now: LedgerTime) -> Inputs {
+        Inputs { folds_case: true, ..Inputs::of_values(values, now) }
+    }
+
     fn sorted(mut by_hash: Vec<Input>, now: LedgerTime) -> Inputs {
         // The sort is stable, so the tag comes first and is kept.
         by_hash.sort_by_key(|input| input.hash);
         by_hash.dedup_by_key(|input| input.hash);
-        Inputs { by_hash, histories: BTreeMap::new(), now, comparison: Comparison::default() }
+        Inputs { by_hash, histories: BTreeMap::new(), now, comparison: Comparison::default(), folds_case: false }
     }
 
     /// Selects the rules. Call it before the first evaluation, because parsed values are cached.
@@ -177,6 +185,11 @@ impl Input {
             Value::One(value) => std::slice::from_ref(self.meaning.get_or_init(|| Meaning::of(value))),
             Value::List(items) => self.list_meanings.get_or_init(|| items.iter().map(Meaning::of).collect()),
         }
+    }
+
+    /// Replaces [`Input::lowercase`] for the values of a response, and shares its cache.
+    pub fn folded(&self) -> &[String] {
+        self.lowercase.get_or_init(|| self.value.items().iter().map(|item| formats::fold_case(&as_text(item))).collect())
     }
 
     /// Returns each element of a list, or the single value, as text in ASCII lower case.

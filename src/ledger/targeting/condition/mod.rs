@@ -87,8 +87,9 @@ enum Test {
         key: Box<str>,
         spelling_key: Box<str>,
     },
-    /// The attribute, or any element of it, has this text. Invariant: the text is in ASCII lower case.
-    HasText(Position, Box<str>),
+    /// The attribute, or any element of it, has this text. The first form is in ASCII lower case, and the second is
+    /// folded in every script.
+    HasText(Position, Box<str>, Box<str>),
     OlderThan(Millis),
     NewerThan(Millis),
 }
@@ -256,7 +257,8 @@ impl Test {
                 value.items().iter().any(|item| contains(listed, item))
                     || !meanings.is_empty() && input.meanings().iter().any(|meaning| meaning.is_among(meanings))
             }
-            (Test::HasText(position, operand), _) => input.lowercase().iter().any(|text| position.has(text, operand)),
+            (Test::HasText(position, _, folded), _) if inputs.folds_case => input.folded().iter().any(|text| position.has(text, folded)),
+            (Test::HasText(position, operand, _), _) => input.lowercase().iter().any(|text| position.has(text, operand)),
             (_, Value::List(_)) | (Test::ResemblesList(_), _) => false,
             (Test::Equals(operand), Value::One(value)) => is_strictly_among(value, input.typing, std::slice::from_ref(operand)),
             (Test::Compare(relation, operand), _) => {

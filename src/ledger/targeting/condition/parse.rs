@@ -220,7 +220,7 @@ fn operator(name: &str, key: &str, operand: &Json) -> Parsed<Node> {
         None => Err(invalid(r#"must be a version string, such as "2.10.0""#)),
     };
     let has_text = |position| match operand.as_str() {
-        Some(text) => Ok(node(Test::HasText(position, text.to_ascii_lowercase().into()))),
+        Some(text) => Ok(node(Test::HasText(position, text.to_ascii_lowercase().into(), formats::fold_case(text).into()))),
         None => Err(invalid("must be a string")),
     };
     let span = || {

@@ -31,6 +31,17 @@ fn growthbook_cases_pass_if_present() {
 }
 
 #[test]
+fn only_responses_ignore_letter_case_beyond_ascii() {
+    for (text, search) in [("ÜBERSICHT", "übersicht"), ("Straße", "STRASSE"), ("ΛΑΘΟΣ!", "λάθος"), ("İYİ", "iyi"), ("Медленно", "мед")]
+    {
+        let condition = Condition::parse(&json!({"why": {"$contains": search}}).to_string()).unwrap();
+        let values = || std::iter::once(("why", Value::One(Scalar::Text(text.into()))));
+        assert!(condition.matches(&Inputs::of_response(values(), NOW)), "{text}");
+        assert!(!condition.matches(&Inputs::of_values(values(), NOW)), "{text}");
+    }
+}
+
+#[test]
 fn operators_test_stored_attributes() {
     let user = json!({"seats": 12, "code": "7", "beta": true, "roles": ["ops", "dev"], "app": "2.10.0", "home": {"city": "Oslo"},
         "joined": "2026-12-01", "seen": "2027-01-14T23:30:00-01:00", "build": "1.0.100000"});

@@ -26,5 +26,6 @@ pub mod campaigns;
 pub mod responses;
 pub mod triggers;
 pub mod variants;
+pub mod cap;
 pub(super) mod erased;
 mod freed;

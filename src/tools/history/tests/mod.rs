@@ -1,5 +1,6 @@
 //! Tests of the checker on synthetic histories.
 
+mod cap;
 mod documented;
 mod large;
 mod unusual;

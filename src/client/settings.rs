@@ -1,0 +1,61 @@
+//! The team's settings, and the sessions of its members.
+
+use reqwest::header::{ETAG, IF_MATCH};
+use reqwest::{Method, RequestBuilder};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::{Api, ApiError};
+
+/// The defaults and limits that apply to all campaigns.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct TeamSettings {
+    /// The console's starting point for new campaigns.
+    pub theme: Option<Value>,
+    pub cap: Option<Cap>,
+    /// Identifies the stored settings that these are based on.
+    #[serde(skip)]
+    pub etag: Option<String>,
+}
+
+/// A user is shown at most `max` new campaigns in any period of `per`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cap {
+    pub max: u8,
+    /// A duration, such as `1d`.
+    pub per: String,
+}
+
+impl Api {
+    /// Returns the team's settings: `GET /v1/settings`.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`] if the request fails.
+    pub async fn settings(&self) -> Result<TeamSettings, ApiError> {
+        self.tagged_settings(self.request(Method::GET, "/v1/settings")).await
+    }
+
+    /// Replaces the team's settings: `PUT /v1/settings`.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. The code is `precondition_failed` if the stored settings no longer have `settings.etag`.
+    pub async fn put_settings(&self, settings: &TeamSettings) -> Result<TeamSettings, ApiError> {
+        let request = self.request(Method::PUT, "/v1/settings").json(settings);
+        self.tagged_settings(settings.etag.iter().fold(request, |request, etag| request.header(IF_MATCH, etag))).await
+    }
+
+    /// Ends a person's single sign-on sessions: `POST /v1/sso/sign-out`.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`] if the request fails.
+    pub async fn end_sso_sessions(&self, name: &str) -> Result<(), ApiError> {
+        self.send(self.request(Method::POST, "/v1/sso/sign-out").json(&json!({"name": name}))).await.map(drop)
+    }
+
+    async fn tagged_settings(&self, request: RequestBuilder) -> Result<TeamSettings, ApiError> {
+        let response = self.send(request).await?;
+        let etag = response.headers().get(ETAG).and_then(|etag| etag.to_str().ok()).map(str::to_owned);
+        Ok(TeamSettings { etag, ..self.parsed(response).await? })
+    }
+}

@@ -1,0 +1,133 @@
+//! The people whose sessions an admin has ended. The list is a note in shard 0, and each node polls it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use actix_web::{HttpRequest, HttpResponse, web};
+use arc_swap::ArcSwapOption;
+use serde::Serialize;
+use tracing::debug;
+use utoipa::ToSchema;
+
+use crate::http::middleware::audit;
+use crate::http::problem::Problem;
+use crate::http::request::body;
+use crate::http::state::{Api, CallError};
+use crate::interfaces::{Read, ReadError};
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::{NoteName, ShardId};
+use crate::ledger::storage::notes::NoteReply;
+use crate::ledger::{Command, Reply};
+use crate::protocol::api::fields::{BodyError, Fields};
+use crate::protocol::code::Code;
+use crate::util::clock;
+
+const SHARD: ShardId = ShardId(0);
+const NOTE: &str = "sso/sign-outs";
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The longest session that can be configured.
+const RETENTION_MS: u64 = 30 * 86_400_000;
+const PEOPLE_MAX: usize = 256;
+const NAME_MAX_BYTES: usize = 254;
+const ATTEMPTS_MAX: usize = 8;
+
+/// The time of each sign-out, by name in lower case.
+type Times = BTreeMap<String, u64>;
+
+/// This node's copy of the list. It is `None` until the first read.
+#[derive(Default)]
+pub(crate) struct SignOuts(ArcSwapOption<Times>);
+
+impl SignOuts {
+    /// Reads the list unless the node has a copy. No session is accepted without one.
+    pub(crate) async fn ensure_loaded(&self, read: &dyn Read) -> Result<(), ReadError> {
+        if self.0.load().is_none() { self.refresh(read).await } else { Ok(()) }
+    }
+
+    /// Keeps the copy current. Never returns.
+    pub(crate) async fn poll(&self, read: &dyn Read) {
+        loop {
+            if self.refresh(read).await.is_err() {
+                debug!("cannot read the ended sessions; using the last copy");
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Returns whether a session that began at `started_at_ms` was ended under this name.
+    pub(super) fn has_ended(&self, name: &str, started_at_ms: u64) -> bool {
+        self.0.load().as_ref().and_then(|times| times.get(&name.to_lowercase()).copied()).is_some_and(|at| started_at_ms <= at)
+    }
+
+    async fn refresh(&self, read: &dyn Read) -> Result<(), ReadError> {
+        self.0.store(Some(Arc::new(stored(read).await?.1)));
+        Ok(())
+    }
+}
+
+/// Returns the note's revision and content.
+async fn stored(read: &dyn Read) -> Result<(u64, Times), ReadError> {
+    let notes = read.feed_state(SHARD).await?.notes;
+    let Some((_, note)) = notes.into_iter().find(|(name, _)| name.as_str() == NOTE) else { return Ok(Default::default()) };
+    Ok((note.revision, serde_json::from_slice(&note.text.0).map_err(|_| ReadError)?))
+}
+
+/// The person whose sessions end.
+#[derive(Serialize, ToSchema)]
+pub struct SsoSignOut {
+    /// The person's email address, or their name in the audit log. Letter case is ignored.
+    #[schema(min_length = 1, max_length = 254)]
+    name: String,
+}
+
+/// End a person's console sessions
+///
+/// The person can log in again while the identity provider and `auth.oidc.roles` allow it.
+#[utoipa::path(
+    post, path = "/v1/sso/sign-out", tag = "access", operation_id = "ssoSignOut",
+    request_body(content = SsoSignOut, example = json!({"name": "maria@example.com"})),
+    responses(
+        (status = 200, description = "The sessions have ended.", body = SsoSignOut),
+        (status = 409, description = "`too_many`: 256 people were signed out in the last 30 days, or there are 64 webhooks."),
+    ),
+)]
+pub async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+    let limits = body::BodyLimits { max_bytes: api.limits.bounds.body_max_bytes, timeout: api.limits.bounds.body_timeout };
+    let body = body::read_json(&request, payload, limits).await?;
+    let name = Fields::read(&body, &["name"])?.text("name")?.unwrap_or_default().trim().to_owned();
+    if !(1..=NAME_MAX_BYTES).contains(&name.len()) || name.contains(char::is_control) {
+        return Err(BodyError::bad("name", "must be an email address, or a name from the audit log").into());
+    }
+    // An older node would ignore the list. This command changes nothing, but fails until all nodes are upgraded.
+    api.users.call_shard(SHARD, Command::CopyTeamSettings(Arc::default())).await.map_err(|error| api.unavailable(error))?;
+    record(&api, &name).await?;
+    audit::set_target(&request, &name);
+    if let Some(sso) = &api.sso {
+        sso.sign_outs.refresh(api.read.as_ref()).await?;
+        // The other nodes read the list meanwhile.
+        tokio::time::sleep(2 * POLL_INTERVAL).await;
+    }
+    Ok(HttpResponse::Ok().json(SsoSignOut { name }))
+}
+
+async fn record(api: &Api, name: &str) -> Result<(), Problem> {
+    let full = || Problem::new(Code::TooMany, "no more sign-outs can be stored; hint: replace the client secret to end all sessions");
+    for _ in 0..ATTEMPTS_MAX {
+        let (seen, mut times) = stored(api.read.as_ref()).await?;
+        let now_ms = clock::cluster_ms();
+        times.retain(|_, at| *at + RETENTION_MS > now_ms);
+        times.insert(name.to_lowercase(), now_ms);
+        if times.len() > PEOPLE_MAX {
+            return Err(full());
+        }
+        let text = Some(Payload(serde_json::json!(times).to_string().into()));
+        let command = Command::Note { name: NoteName::parse(NOTE).expect("the name is valid"), seen, text };
+        match api.users.call_shard(SHARD, command).await.map_err(|error| api.unavailable(error))?.reply {
+            Reply::Note(NoteReply::Written(_)) => return Ok(()),
+            Reply::Note(NoteReply::Full) => return Err(full()),
+            _ => {}
+        }
+    }
+    Err(api.unavailable(CallError::Overloaded))
+}

@@ -1,0 +1,70 @@
+//! The team's settings, and the global cap on a running node.
+
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use crate::nodes::dedicated;
+use crate::support::api::{Api, ApiResponse};
+use crate::support::device::Device;
+use crate::support::node::ADMIN_KEY;
+use crate::support::runner::run;
+use crate::support::wait;
+
+async fn put(api: &Api, etag: &str, body: Value) -> ApiResponse {
+    api.send(api.request(Method::PUT, "/v1/settings").header("if-match", etag).json(&body)).await
+}
+
+#[tokio::test]
+async fn settings_are_validated_and_keep_a_colleagues_change() {
+    let node = dedicated(&[]);
+    let api = Api::admin(&node);
+    let first = api.get("/v1/settings").await;
+    assert_eq!(first.ok(200), json!({"theme": null, "cap": null}));
+    for (body, field) in [
+        (json!({"cap": {"max": 21, "per": "1d"}}), "cap.max"),
+        (json!({"cap": {"max": 2}}), "cap.per"),
+        (json!({"theme": {"accent": "green"}}), "theme.accent"),
+    ] {
+        assert_eq!(put(&api, "*", body).await.problem(400, "bad_request")["field"], field);
+    }
+    let settings = json!({"theme": {"accent": "#0a7d55"}, "cap": {"max": 2, "per": "1d"}});
+    assert_eq!(put(&api, first.header("etag"), settings.clone()).await.ok(200), settings);
+    put(&api, first.header("etag"), json!({})).await.problem(412, "precondition_failed");
+
+    run(&["settings", "--no-cap", "--url", &node.url()], &[("ENGAGE_API_KEY", ADMIN_KEY)]).succeeds();
+    assert_eq!(api.get("/v1/settings").await.ok(200), json!({"theme": settings["theme"], "cap": null}));
+}
+
+#[tokio::test]
+async fn cap_holds_back_the_lower_priority_and_explains_it() {
+    let node = dedicated(&[]);
+    let api = Api::admin(&node);
+    put(&api, "*", json!({"cap": {"max": 1, "per": "1d"}})).await.ok(200);
+    for (id, priority, ignores_cap) in [("low", 0, false), ("high", 1, false), ("outage", 2, true)] {
+        let body = json!({"audience": "everyone", "ignore_cap": ignores_cap, "engagement": {"payload": 1, "priority": priority}});
+        api.send(api.request(Method::PUT, &format!("/v1/campaigns/{id}")).json(&body)).await.ok(201);
+    }
+    let mut device = Device::connect(&node, "ann", "phone").await;
+    let offers = device.offers_until_caught_up().await;
+    let resumes: Vec<Value> = offers.iter().map(|offer| json!([offer["id"], offer["resume"]])).collect();
+    assert_eq!(json!(resumes), json!([["outage", "immediately"], ["high", "after_grant"]]));
+    device.ack(&offers[1], 0).await;
+    let explained = api.get("/v1/users/ann/campaigns").await.ok(200);
+    assert!(explained["campaigns"].as_array().unwrap().iter().any(|one| one["id"] == "low" && one["reason"] == "cap"), "{explained}");
+    wait::until("the campaign is held", || async { (api.get("/v1/campaigns/low").await.ok(200)["held_by_cap"] == 1).then_some(()) }).await;
+
+    put(&api, "*", json!({})).await.ok(200);
+    assert_eq!(device.expect("offer").await["id"], "low");
+}
+
+#[tokio::test]
+async fn filled_quota_withdraws_the_other_offers() {
+    let node = dedicated(&[]);
+    let (api, body) = (Api::admin(&node), json!({"audience": "everyone", "stop_after": {"completed": 1}, "engagement": {"payload": 1}}));
+    api.send(api.request(Method::PUT, "/v1/campaigns/ask").json(&body)).await.ok(201);
+    let (mut ann, mut bob) = (Device::connect(&node, "ann", "phone").await, Device::connect(&node, "bob", "phone").await);
+    let (first, second) = (ann.offers_until_caught_up().await.remove(0), bob.offers_until_caught_up().await.remove(0));
+    ann.ack(&first, 1).await;
+    assert_eq!(bob.expect("withdraw").await["may_finish"], true);
+    assert_eq!(bob.ack(&second, 1).await["state"], "completed");
+}
