@@ -446,6 +446,10 @@ test("the team's routes match their descriptions", async () => {
   await ask("PUT /v1/settings", { body: { cap: { max: 0 } } }, 400);
   await ask("PUT /v1/settings", { body: {}, headers: { "if-match": '"0-0"' } }, 412);
   await ask("POST /v1/sso/sign-out", { body: { name: " " } }, 400);
+  for (const route of ["PUT /v1/settings", "POST /v1/sso/sign-out"]) {
+    await ask(route, { body: { name: "x".repeat(300_000) } }, 413);
+    await ask(route, { body: {}, headers: { "content-type": "text/csv" } }, 415);
+  }
   for (let index = 0; index <= 256; index++) await ask("POST /v1/sso/sign-out", { body: { name: `sso:${index}` } }, index < 256 ? 200 : 409);
 });
 
