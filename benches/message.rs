@@ -46,6 +46,7 @@ fn write(criterion: &mut Criterion) {
         variant: None,
         values: None,
         ends_in: None,
+        is_test: false,
         id,
         window,
         scope: Scope::User,

@@ -6,6 +6,7 @@
 
 pub mod backup;
 pub mod calls;
+pub mod events;
 pub mod metrics;
 pub mod health;
 pub mod joining;

@@ -33,6 +33,7 @@ mod health;
 mod zone_risk;
 pub mod metrics;
 pub mod shed;
+pub(crate) mod event_names;
 #[cfg(test)]
 mod testing;
 #[cfg(test)]

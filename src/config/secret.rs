@@ -151,7 +151,7 @@ impl ApiKey {
     }
 
     /// Returns the key's SHA-256 hash, computing it if necessary. `None` if a configured hash is malformed.
-    pub(super) fn own_digest(&self) -> Option<[u8; 32]> {
+    pub(crate) fn own_digest(&self) -> Option<[u8; 32]> {
         if self.is_hashed() { self.digest() } else { Some(Sha256::digest(self.key.expose()).into()) }
     }
 }

@@ -14,7 +14,7 @@ use crate::protocol::code::Code;
 
 use super::admin::{backup, cluster, metrics, replicas, shed};
 use super::api::{
-    audiences, audit as audit_log, batch, bulk, campaigns, connections, key, merge, outcomes, picker, publish, readers, settings,
+    audiences, audit as audit_log, batch, bulk, campaigns, connections, events, key, merge, outcomes, picker, publish, readers, settings,
     targeting, user_export, user_search, users, webhooks,
 };
 use super::middleware::audit::{self, Action, AuditRule, Target};
@@ -309,6 +309,8 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: "/v1/settings", method: Method::GET, access: EDITORS, handler: || web::get().to(settings::get) },
     ApiRoute { path: "/v1/settings", method: Method::PUT, access: EDITORS, handler: || web::put().to(settings::put) },
     ApiRoute { path: "/v1/sso/sign-out", method: Method::POST, access: ADMINS, handler: || web::post().to(sso::sign_outs::sign_out) },
+    ApiRoute { path: "/v1/audiences/users", method: Method::POST, access: READERS, handler: || web::post().to(audiences::users) },
+    ApiRoute { path: "/v1/events", method: Method::GET, access: READERS, handler: || web::get().to(events::list) },
     ApiRoute { path: "/v1/connections", method: Method::GET, access: READERS, handler: || web::get().to(connections::count) },
     ApiRoute { path: "/v1/key", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(key::get) },
     ApiRoute {
@@ -370,21 +372,18 @@ async fn check_request(entry: &ApiRoute, request: &mut ServiceRequest) -> Result
     let mut grant = None;
     if let Access::Roles(roles) = entry.access {
         let headers = request.headers();
-        let sso = api.sso.as_ref().filter(|_| sso::is_from_console(headers));
-        let caller = match (caller_by_body, sso) {
-            (Some(caller), _) => caller,
-            (None, Some(sso)) => {
-                sso.sign_outs.ensure_loaded(api.read.as_ref()).await?;
-                sso.caller(headers)?
-            }
-            (None, None) if entry.path == WRITE_KEY_ROUTE => api.keys.caller_by_write_key(headers)?,
-            (None, None) => api.keys.caller(headers)?,
+        let has_session = sso::is_from_console(headers);
+        let caller = match caller_by_body {
+            Some(caller) => caller,
+            None if has_session => Box::pin(sso::caller(&api, headers)).await?,
+            None if entry.path == WRITE_KEY_ROUTE => api.keys.caller_by_write_key(headers)?,
+            None => api.keys.caller(headers)?,
         };
         caller.require(roles)?;
         request.extensions_mut().insert(caller);
-        grant = (entry.method == Method::GET).then(|| match sso {
-            Some(sso) => Grant::Session(Arc::clone(sso), headers.clone()),
-            None => api.keys.grant(headers, roles),
+        grant = (entry.method == Method::GET).then(|| match has_session {
+            true => Grant::Session(Arc::clone(&api), headers.clone(), roles),
+            false => api.keys.grant(headers, roles),
         });
     }
     if entry.always_writes() {

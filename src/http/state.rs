@@ -23,6 +23,7 @@ use super::middleware::limits::{Bounds, Limits};
 use super::middleware::write_key::WriteKeyReader;
 use super::problem::Problem;
 use super::sso::Sso;
+use super::sso::key_sessions::KeySessions;
 
 /// Longest chain of merged IDs to follow.
 const IDS_MAX: usize = 16;
@@ -55,6 +56,7 @@ pub struct Api {
     pub keys: ApiKeys,
     /// `None` unless `auth.oidc` is configured.
     pub(crate) sso: Option<Arc<Sso>>,
+    pub(crate) key_sessions: Option<KeySessions>,
     pub limits: Limits,
     request_timeout: Duration,
     pub(super) window_length: Millis,
@@ -76,6 +78,7 @@ impl Api {
             owners: parts.owners,
             keys: parts.keys,
             sso: None,
+            key_sessions: None,
             limits,
             request_timeout: parts.request_timeout,
             window_length: parts.window_length,

@@ -58,10 +58,12 @@ pub enum Service {
     Shed = 13,
     /// The problems that a node reports about itself. Older nodes ignore it.
     Problems = 14,
+    /// Requests for the names of a node's recent events. Older nodes do not respond.
+    Events = 15,
 }
 
 impl Service {
-    pub const ALL: [Service; 14] = [
+    pub const ALL: [Service; 15] = [
         Service::Raft,
         Service::Shard,
         Service::Session,
@@ -76,6 +78,7 @@ impl Service {
         Service::Backup,
         Service::Shed,
         Service::Problems,
+        Service::Events,
     ];
 }
 

@@ -21,6 +21,7 @@ use super::rejection_file::RejectionFile;
 use super::reload::Reloadable;
 use super::{NodeError, effect_relay, wiring};
 use crate::cluster::directory::Directory;
+use crate::cluster::event_names::EventNameCollector;
 use crate::cluster::known_disks::KnownDisks;
 use crate::cluster::links::LinkSecret;
 use crate::cluster::meta::group::Meta;
@@ -36,11 +37,14 @@ use crate::http::admin::health::Health;
 use crate::http::clients::edge;
 use crate::http::clients::edge::ClientEdge;
 use crate::http::sso::Sso;
+use crate::http::sso::key_sessions::KeySessions;
 use crate::http::state::Api;
 use crate::http::{console, routes, views};
 use crate::interfaces::calls::Users;
+use crate::interfaces::events::ClusterEvents;
 use crate::interfaces::network::{IdentityRejection, Network};
 use crate::interfaces::peers::NodeId;
+use crate::interfaces::peers::Service;
 use crate::ledger::model::ids::EdgeId;
 use crate::owner::limits::Limits;
 use crate::owner::registry::ActorThread;
@@ -93,6 +97,7 @@ pub struct NodeCore {
     webhook_task: JoinHandle<()>,
     /// The background tasks for campaigns, merges, health and the rejection of this process.
     background_tasks: [JoinHandle<()>; 6],
+    event_names: Arc<dyn ClusterEvents>,
     rejection: watch::Receiver<Option<IdentityRejection>>,
     registry: Arc<Registry>,
     pub(super) runtime: Handle,
@@ -137,6 +142,11 @@ impl NodeCore {
         let ClusterParts { shards, registry, sessions, connections, runtime, .. } = components;
         let mut api = Api::new(wiring::api(config, &clustered));
         api.sso = Sso::new(config).map(Arc::new);
+        api.key_sessions = KeySessions::new(config, &shards.identity().cluster_id, clustered.links.clone());
+        let events = Arc::clone(&api.events);
+        let own = Box::new(move || events.recent.list());
+        let event_names = Arc::new(EventNameCollector { directory: Arc::clone(&clustered.directory), peers: clustered.links.clone(), own });
+        clustered.links.serve(Service::Events, event_names.clone());
         let edge = Arc::new(Edge { sessions, connections, keys, limits, events: Arc::clone(&api.events) });
         let clients = ClientEdge::new(Arc::clone(&edge), clustered.router.clone(), config.http.allowed_origins.clone());
         let cluster =
@@ -166,6 +176,7 @@ impl NodeCore {
                 runtime.spawn(RejectionFile::of(config, shards.identity()).record(clustered.links.unheard(), recorded)),
             ],
             rejection,
+            event_names,
             campaigns: web::Data::from(campaigns),
             merges: web::Data::from(merges),
             hooks: web::Data::from(hooks),
@@ -186,6 +197,7 @@ impl NodeCore {
         let (api, cluster, health, clients) = (self.api.clone(), self.cluster.clone(), self.health.clone(), self.clients.clone());
         let (hooks, campaigns, merges) = (self.hooks.clone(), self.campaigns.clone(), self.merges.clone());
         let shed = web::Data::from(Arc::clone(&self.clustered.shed));
+        let event_names = web::Data::from(Arc::clone(&self.event_names));
         let registry = Arc::clone(&self.registry);
         move |app| {
             if let Some(arbiter) = Arbiter::try_current() {
@@ -193,6 +205,7 @@ impl NodeCore {
             }
             app.app_data(api.clone()).app_data(cluster.clone()).app_data(health.clone()).app_data(clients.clone());
             app.app_data(hooks.clone()).app_data(campaigns.clone()).app_data(merges.clone()).app_data(shed.clone());
+            app.app_data(event_names.clone());
             // Routes are tried in order. The clients' are the most frequent, and need no pattern matching.
             app.configure(edge::routes)
                 .configure(routes::routes)
@@ -236,12 +249,13 @@ impl NodeCore {
     /// Returns the reloader for `cluster.secret_file`. The secret authenticates links and encrypts webhook secrets in
     /// the ledger.
     pub(super) fn secret_reloader(&self, config: &Config, links: LinkSecret) -> Option<Reloadable> {
-        let (cluster, hooks) = (config.cluster.clone(), self.hooks.clone());
+        let (cluster, hooks, api) = (config.cluster.clone(), self.hooks.clone(), self.api.clone());
         let files = vec![cluster.secret_file.clone()?];
         let read = move || {
             let secrets = cluster.good_secrets()?;
             links.replace(secrets.iter().map(|secret| secret.expose().as_bytes().to_vec()));
             hooks.take_cluster_secrets(&secrets);
+            api.key_sessions.iter().for_each(|sessions| sessions.replace_secrets(&secrets));
             Ok(())
         };
         Some(Reloadable { what: "cluster secret", files, read: Box::new(read) })

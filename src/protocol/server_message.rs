@@ -222,6 +222,9 @@ fn write_offer(object: &mut Object<'_>, offer: &Offer) {
     if offer.revision > 0 {
         object.number("revision", offer.revision);
     }
+    if offer.is_test {
+        object.number("test", true);
+    }
     if let Some(ends_in) = offer.ends_in {
         object.number("ends_in_ms", ends_in.0);
     }

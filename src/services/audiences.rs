@@ -9,8 +9,8 @@ use serde_json::Value;
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::campaign::Audience;
 use crate::ledger::campaign::options::ROLLOUT_ALL;
-use crate::ledger::campaign::sample::{Sample, SampleQuery, SampleTopic};
-use crate::ledger::model::ids::ShardId;
+use crate::ledger::campaign::sample::{MemberQuery, Sample, SampleQuery, SampleTopic, TESTED_MAX};
+use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ledger::targeting::usage::{AttributeUsage, ValueType};
 use crate::util::blocking;
@@ -19,6 +19,10 @@ use crate::util::blocking;
 const ESTIMATE_SAMPLE_SIZE: u64 = 28_000;
 /// Smaller, because the shards return the values themselves.
 const ATTRIBUTES_SAMPLE_SIZE: u64 = 12_000;
+/// A search stops after testing this many users.
+const SEARCH_BUDGET: usize = 5 * TESTED_MAX;
+/// A read of an almost empty shard is charged as this many users.
+const READ_COST: usize = 500;
 /// A value that fewer users share could identify one of them.
 const SHARED_BY_MIN: u64 = 5;
 
@@ -77,6 +81,31 @@ pub(crate) async fn estimate(read: &dyn Read, audience: &Audience, rollout: Opti
         known: known_users(&samples),
         warnings: warnings(audience, &samples),
     })
+}
+
+/// Where a search continues: in this shard, after this user.
+pub(crate) type SearchPosition = (ShardId, Option<UserId>);
+
+/// Finds up to `limit` users in an audience. Also returns where to continue, unless all users are tested.
+pub(crate) async fn members(
+    read: &dyn Read,
+    audience: &Audience,
+    (mut shard, mut after): SearchPosition,
+    limit: usize,
+) -> Result<(Vec<UserId>, Option<SearchPosition>), SampleError> {
+    let (mut users, mut spent) = (Vec::new(), 0);
+    while shard.0 < read.shard_count() {
+        if users.len() >= limit || spent >= SEARCH_BUDGET {
+            return Ok((users, Some((shard, after))));
+        }
+        let query = TargetingQuery::Members(MemberQuery { audience: audience.clone(), after, limit: limit - users.len() });
+        let TargetingReply::Members(page) = read.targeting(shard, &query).await? else { return Err(SampleError::Unsupported) };
+        users.extend(page.users);
+        spent += page.tested_count.max(READ_COST);
+        after = page.next;
+        shard.0 += u16::from(after.is_none());
+    }
+    Ok((users, None))
 }
 
 /// Lists the attributes and token tags of the sampled users.

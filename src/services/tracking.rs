@@ -6,6 +6,8 @@
 //!   never missed. Concurrent events share one check.
 //! - A matching event needs no check, because the user's shard rejects it if the cache lacked a trigger.
 
+mod recent;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -16,6 +18,7 @@ use metrics::counter;
 use rand::RngExt as _;
 use tokio::sync::Semaphore;
 
+use self::recent::RecentNames;
 use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::model::ids::{ShardId, UserId};
@@ -105,6 +108,7 @@ struct Cache {
 
 /// Tests events against triggers and commits those that match.
 pub struct Events {
+    pub(crate) recent: RecentNames,
     users: Arc<dyn Users>,
     read: Arc<dyn Read>,
     timeout: Duration,
@@ -119,7 +123,15 @@ impl Events {
     /// Creates the service. `timeout` limits the wait for a check, and the retries of one event.
     #[must_use]
     pub fn new(users: Arc<dyn Users>, read: Arc<dyn Read>, timeout: Duration) -> Arc<Events> {
-        Arc::new(Events { users, read, timeout, cache: ArcSwap::default(), check_count: AtomicU64::new(0), checking: Semaphore::new(1) })
+        Arc::new(Events {
+            recent: RecentNames::new(),
+            users,
+            read,
+            timeout,
+            cache: ArcSwap::default(),
+            check_count: AtomicU64::new(0),
+            checking: Semaphore::new(1),
+        })
     }
 
     /// Returns the triggers, including those of every campaign that was launched before the call.
@@ -162,6 +174,7 @@ impl Events {
     /// # Errors
     /// [`EventError`]. Retrying is safe if the event has an ID.
     pub async fn track(&self, user: &UserId, event: &Event, issued_at: u64) -> Result<(), EventError> {
+        self.recent.record(event.name.as_str());
         let (track, cache) = (new_track(event, issued_at), self.cache.load_full());
         let is_recent = cache.checked_at.is_some_and(|at| clock::monotonic() < at + CACHE_LIFETIME);
         let evaluations = match is_recent.then(|| cache.triggers.evaluate(event)).flatten() {

@@ -40,6 +40,8 @@ const GOOD = {
   "POST /v1/batch": { body: { batch: [{ type: "track", userId: "ann", event: "checkout" }] } },
   "GET /v1/key": {},
   "GET /v1/audit": {},
+  "GET /v1/events": {},
+  "POST /v1/audiences/users": { body: { audience: "everyone" } },
   "GET /v1/settings": {},
   "PUT /v1/settings": { body: {} },
   "POST /v1/sso/sign-out": { body: { name: "maria@example.com" } },
@@ -443,10 +445,17 @@ test("single sign-on routes match their descriptions", async (t) => {
 test("the team's routes match their descriptions", async () => {
   await ask("PUT /v1/settings", { body: { theme: { accent: "#0a7d55" } } }, 200);
   await ask("GET /v1/settings", {}, 200);
+  await ask("GET /v1/events", {}, 200);
+  await ask("POST /v1/audiences/users", { body: { audience: "everyone" } }, 200);
+  await ask("POST /v1/audiences/users", { body: { audience: "everyone", after: "x" } }, 400);
+  await ask("POST /session", { query: `?console_url=${node.url}` }, 204);
+  await ask("POST /session", { query: "?console_url=http://engage.invalid" }, 400);
+  await ask("POST /session", { key: null }, 401);
+  await ask("POST /session", { headers: { "sec-fetch-site": "cross-site" } }, 403);
   await ask("PUT /v1/settings", { body: { cap: { max: 0 } } }, 400);
   await ask("PUT /v1/settings", { body: {}, headers: { "if-match": '"0-0"' } }, 412);
   await ask("POST /v1/sso/sign-out", { body: { name: " " } }, 400);
-  for (const route of ["PUT /v1/settings", "POST /v1/sso/sign-out"]) {
+  for (const route of ["PUT /v1/settings", "POST /v1/sso/sign-out", "POST /v1/audiences/users"]) {
     await ask(route, { body: { name: "x".repeat(300_000) } }, 413);
     await ask(route, { body: {}, headers: { "content-type": "text/csv" } }, 415);
   }
@@ -456,7 +465,7 @@ test("the team's routes match their descriptions", async () => {
 test("without a key, and with one of another role, every route refuses as described", async () => {
   for (const [route, good] of Object.entries(GOOD)) {
     await ask(route, { ...good, key: null }, 401);
-    const isForReaders = ["GET /v1/users", "GET /v1/attributes", "GET /v1/connections"].includes(route) || route.includes("outcomes") || /\/(answers|responses|summary|experiment|assignments)$/.test(route);
+    const isForReaders = ["GET /v1/events", "POST /v1/audiences/users", "GET /v1/users", "GET /v1/attributes", "GET /v1/connections"].includes(route) || route.includes("outcomes") || /\/(answers|responses|summary|experiment|assignments)$/.test(route);
     const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/campaigns", "GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/key"].includes(route);
     if (!isForBoth && route !== "POST /v1/audiences/estimate") await ask(route, { ...good, key: isForReaders ? PUBLISH_KEY : READ_KEY }, 403);
   }

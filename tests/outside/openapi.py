@@ -31,6 +31,7 @@ NEVER = {
     "POST /v1/cluster/nodes/{name}/drain",
     "GET /v1/connect",
     # These need a browser and an identity provider. tests/browser/console-sso.test.mjs covers them.
+    "POST /session",
     "POST /sso",
     "DELETE /sso",
     "GET /sso-callback",

@@ -161,6 +161,7 @@ pub fn offer(name: &str, scope: Scope, payload_bytes: usize) -> Action {
         variant: None,
         values: None,
         ends_in: None,
+        is_test: false,
     }))
 }
 

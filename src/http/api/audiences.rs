@@ -1,8 +1,10 @@
-//! Routes that help to write an audience: its estimated size, and the attributes in use.
+//! Routes that help to write an audience: its estimated size, its users, and the attributes in use.
 
 use std::collections::BTreeSet;
 
 use actix_web::{HttpRequest, HttpResponse, web};
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::Serialize;
 use serde_json::Value;
 use utoipa::ToSchema;
@@ -12,9 +14,11 @@ use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
 use crate::http::spec::openapi::{enums, schemas};
 use crate::http::state::{Api, CallError};
+use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::targeting::usage::ValueType;
-use crate::protocol::api::estimate::{self, EstimateRequest};
-use crate::services::audiences::{self, AttributeList, Estimate, ListedAttribute, SampleError};
+use crate::protocol::api::estimate::{self, EstimateRequest, UsersRequest};
+use crate::protocol::api::fields::BodyError;
+use crate::services::audiences::{self, AttributeList, Estimate, ListedAttribute, SampleError, SearchPosition};
 use crate::services::campaigns::Campaigns;
 
 /// The size of an audience.
@@ -72,6 +76,39 @@ pub async fn estimate(
     let follow_ups = campaigns.follow_up_warnings(&audience).await?;
     warnings::warn(&request, faults.iter().map(ToString::to_string).chain(follow_ups).chain(findings).collect());
     Ok(HttpResponse::Ok().json(AudienceEstimate { users: user_count, known: known.count, exact: known.is_exact, warnings: Vec::new() }))
+}
+
+/// Some of the users in an audience.
+#[derive(Serialize, ToSchema)]
+pub struct AudienceUsers {
+    #[schema(value_type = Vec<String>)]
+    pub users: Vec<UserId>,
+    /// The `after` of the next page, or `null` once all users are tested.
+    pub next: Option<String>,
+}
+
+/// List the users in an audience
+///
+/// One call tests at most 60,000 known users, so a page may be empty although more users match. Nothing is changed.
+#[utoipa::path(
+    post, path = "/v1/audiences/users", tag = "users", operation_id = "listAudienceUsers",
+    request_body(content = schemas::AudienceUsersRequest, example = json!({"audience": {"match": {"email": "ann@example.com"}}})),
+    responses((status = 200, description = "The next users who match, in no particular order.", body = AudienceUsers)),
+)]
+pub async fn users(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+    let UsersRequest { audience, limit, after } = estimate::read_users(&read(&api, &request, payload).await?)?;
+    let start =
+        after.map_or(Some((ShardId(0), None)), |cursor| parse_cursor(&cursor)).filter(|(shard, _)| shard.0 < api.read.shard_count());
+    let start = start.ok_or_else(|| BodyError::bad("after", "is not a cursor; hint: use `next` of the previous page"))?;
+    let (users, next) = audiences::members(api.read.as_ref(), &audience, start, limit).await.map_err(|error| to_problem(&api, error))?;
+    let next = next.map(|(shard, user)| format!("{}.{}", shard.0, URL_SAFE_NO_PAD.encode(user.as_ref().map_or("", UserId::as_str))));
+    Ok(HttpResponse::Ok().json(AudienceUsers { users, next }))
+}
+
+fn parse_cursor(cursor: &str) -> Option<SearchPosition> {
+    let (shard, user) = cursor.split_once('.')?;
+    let user = String::from_utf8(URL_SAFE_NO_PAD.decode(user).ok()?).ok()?;
+    Some((ShardId(shard.parse().ok()?), if user.is_empty() { None } else { Some(UserId::parse(&user).ok()?) }))
 }
 
 /// List the attributes in use

@@ -151,9 +151,14 @@ async fn process(api: &Api, merges: &Merges, request: &HttpRequest, payload: web
     let bound = body::BodyLimits { max_bytes: BODY_MAX_BYTES, timeout: api.limits.bounds.body_timeout };
     let body = body::read_bytes(request, payload, bound).await?;
     let triggers = api.events.triggers().await.map_err(|error| targeting::event_problem(api, error))?;
-    let (named, merges_anonymous) = (Arc::clone(&triggers), api.merges_anonymous);
+    let (named, events, merges_anonymous) = (Arc::clone(&triggers), Arc::clone(&api.events), api.merges_anonymous);
     let parse = move || {
-        let filter = EventFilter { is_named: &|event| named.names(event), matches: &|event| named.matches(event) };
+        // The parser passes each event's name here, and keeps only the events that a campaign names.
+        let is_named = |event: &str| {
+            events.recent.record(event);
+            named.names(event)
+        };
+        let filter = EventFilter { is_named: &is_named, matches: &|event| named.matches(event) };
         let batch = Batch::parse(&encoding.decode(body)?, &BatchContext { filter, received_at, merges_anonymous });
         batch.map_err(|error| Problem::new(Code::BadRequest, error.to_string()))
     };

@@ -10,6 +10,7 @@ use metrics::counter;
 use sha2::{Digest as _, Sha256};
 use std::future::{Ready, ready};
 use std::sync::Arc;
+use std::time::Duration;
 use subtle::{ConditionallySelectable, ConstantTimeEq};
 use tokio::sync::watch;
 use tracing::info;
@@ -19,7 +20,11 @@ use crate::protocol::code::Code;
 use crate::telemetry::names::REFUSED_CREDENTIALS_TOTAL;
 
 use crate::http::problem::Problem;
-use crate::http::sso::Sso;
+use crate::http::sso;
+use crate::http::state::Api;
+
+/// How often a long read checks its session again.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The configured API keys.
 #[derive(Clone, Debug, Default)]
@@ -85,6 +90,18 @@ impl ApiKeys {
         })
     }
 
+    /// Authenticates the caller, and returns the SHA-256 digest of its key.
+    pub(crate) fn digest_of_caller(&self, headers: &HeaderMap) -> Result<[u8; 32], Problem> {
+        self.caller(headers).map(|_| Sha256::digest(bearer(headers).unwrap_or_default()).into())
+    }
+
+    /// Returns the key whose digest passes a test. Like [`ApiKeys::find`], it prefers the last one.
+    pub(crate) fn find_by_digest(&self, is_match: impl Fn(&[u8; 32]) -> bool) -> Option<Caller> {
+        let keys = self.0.keys.load();
+        let (key_index, key) = keys.iter().enumerate().rfind(|(_, key)| key.own_digest().is_some_and(|digest| is_match(&digest)))?;
+        Some(Caller { name: key.name.clone(), role: key.role, key_index })
+    }
+
     /// Compares against every key in constant time, so that timing does not reveal which key matched.
     fn find(&self, presented: &[u8]) -> Option<Caller> {
         let (keys, digest) = (self.0.keys.load(), <[u8; 32]>::from(Sha256::digest(presented)));
@@ -105,7 +122,7 @@ impl ApiKeys {
 /// The authorization of a request in progress.
 pub(crate) enum Grant {
     Key(KeyGrant),
-    Session(Arc<Sso>, HeaderMap),
+    Session(Arc<Api>, HeaderMap, &'static [Role]),
 }
 
 impl Grant {
@@ -113,7 +130,12 @@ impl Grant {
     pub(crate) async fn revoked(&self) -> Problem {
         match self {
             Grant::Key(key) => key.revoked().await,
-            Grant::Session(sso, headers) => sso.session_ended(headers).await,
+            Grant::Session(api, headers, roles) => loop {
+                tokio::time::sleep(RECHECK_INTERVAL).await;
+                if let Err(problem) = sso::caller(api, headers).await.and_then(|caller| caller.require(roles)) {
+                    return problem;
+                }
+            },
         }
     }
 }

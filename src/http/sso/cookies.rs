@@ -64,6 +64,12 @@ impl Signer {
             .find_map(|text| self.verify(name, text))
     }
 
+    /// Returns a keyed hash of a secret for each signing key, starting with the current one.
+    pub(super) fn fingerprints(&self, digest: &[u8; 32]) -> impl Iterator<Item = String> {
+        let digest = URL_SAFE_NO_PAD.encode(digest);
+        self.keys.iter().map(move |key| URL_SAFE_NO_PAD.encode(hmac_of(key, &["fingerprint\0", &digest]).finalize().into_bytes()))
+    }
+
     fn verify<T: DeserializeOwned>(&self, name: &str, text: &str) -> Option<T> {
         let (payload, tag) = text.split_once('.')?;
         let tag = URL_SAFE_NO_PAD.decode(tag).ok()?;

@@ -16,6 +16,7 @@ use subtle::ConstantTimeEq as _;
 use tracing::{info, warn};
 use utoipa::ToSchema;
 
+use super::key_sessions::{self, KeySessions};
 use super::person::Person;
 use super::provider::{AccountChoice, Login, ProviderError};
 use super::{Sso, cookies, is_from_console};
@@ -39,6 +40,7 @@ pub(crate) fn routes(app: &mut web::ServiceConfig) {
     let no_store = || DefaultHeaders::new().add((CACHE_CONTROL, "no-store"));
     let session = web::resource("/sso").get(status).post(start).delete(log_out);
     app.service(session.default_service(problem::other_methods("GET, POST, DELETE")).wrap(no_store()));
+    app.service(web::resource("/session").post(key_sessions::create).default_service(problem::other_methods("POST")).wrap(no_store()));
     app.service(web::resource(CALLBACK_PATH).get(callback).default_service(problem::other_methods("GET")).wrap(no_store()));
 }
 
@@ -47,7 +49,7 @@ pub(crate) fn routes(app: &mut web::ServiceConfig) {
 pub struct SsoStatus {
     /// Whether `auth.oidc` is configured.
     enabled: bool,
-    /// Whether the request has a valid session.
+    /// Whether the request has a valid session, from single sign-on or for an API key.
     logged_in: bool,
 }
 
@@ -57,7 +59,10 @@ pub struct SsoStatus {
     responses((status = 200, description = "The state for this browser.", body = SsoStatus)),
 )]
 pub async fn status(api: web::Data<Api>, request: HttpRequest) -> HttpResponse {
-    let logged_in = api.sso.as_ref().is_some_and(|sso| sso.find_caller(request.headers()).is_some());
+    let headers = request.headers();
+    let has_key_session = || api.key_sessions.as_ref().is_some_and(|sessions| sessions.find_caller(&api.keys, headers).is_some());
+    let logged_in =
+        is_from_console(headers) && (has_key_session() || api.sso.as_ref().is_some_and(|sso| sso.find_caller(headers).is_some()));
     HttpResponse::Ok().json(SsoStatus { enabled: api.sso.is_some(), logged_in })
 }
 
@@ -158,7 +163,7 @@ async fn create_session(sso: &Sso, request: &HttpRequest) -> Result<String, Logi
     Ok(sso.signer.load().write(cookies::SESSION, &person, sso.session_length, &redirect_uri))
 }
 
-/// Log out of a single sign-on session
+/// Log out of the console
 #[utoipa::path(
     delete, path = "/sso", tag = "sso", operation_id = "ssoLogOut",
     responses(
@@ -166,9 +171,14 @@ async fn create_session(sso: &Sso, request: &HttpRequest) -> Result<String, Logi
         (status = 403, description = "`forbidden`: the request does not come from the console."),
     ),
 )]
-pub async fn log_out(request: HttpRequest) -> Result<HttpResponse, Problem> {
+pub async fn log_out(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     require_console(&request)?;
-    Ok(HttpResponse::NoContent().insert_header((SET_COOKIE, cookies::removal(cookies::SESSION))).finish())
+    let mut response = HttpResponse::NoContent();
+    let removals = api.sso.iter().map(|_| cookies::removal(cookies::SESSION)).chain(api.key_sessions.iter().map(KeySessions::removal));
+    for removal in removals {
+        response.append_header((SET_COOKIE, removal));
+    }
+    Ok(response.finish())
 }
 
 fn require_console(request: &HttpRequest) -> Result<(), Problem> {

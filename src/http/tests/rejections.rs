@@ -120,7 +120,19 @@ async fn role_permissions_match_documentation() {
         "GET /v1/campaigns/{id}/responses",
         "GET /v1/campaigns/{id}/summary",
     ];
-    assert_eq!(may(Role::Read), [&of_readers[..], &campaigns, &history, &results, &outcomes, &["GET /v1/connections"], &key].concat());
+    assert_eq!(
+        may(Role::Read),
+        [
+            &of_readers[..],
+            &campaigns,
+            &history,
+            &results,
+            &outcomes,
+            &["POST /v1/audiences/users", "GET /v1/events", "GET /v1/connections"],
+            &key
+        ]
+        .concat()
+    );
     assert_eq!(
         may(Role::Admin),
         [

@@ -60,6 +60,27 @@ pub struct AudienceCounts {
     pub tag_names: BTreeSet<String>,
 }
 
+/// A request for some of the users in an audience.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MemberQuery {
+    pub audience: Audience,
+    /// Continues after this ID, in the order of the user store.
+    pub after: Option<UserId>,
+    pub limit: usize,
+}
+
+/// The result of a [`MemberQuery`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MemberPage {
+    pub users: Vec<UserId>,
+    pub tested_count: usize,
+    /// The next `after`, unless the shard has no more users.
+    pub next: Option<UserId>,
+}
+
+/// Maximum number of users that one [`MemberQuery`] tests.
+pub const TESTED_MAX: usize = 10_000;
+
 /// A shard's users at one time. It shares its memory with the ledger, and is read without the ledger's lock.
 pub struct Population {
     users: Store,
@@ -99,6 +120,27 @@ impl Population {
                 Sample { attributes: usage.within_limits(), ..sample }
             }
         }
+    }
+
+    /// Finds the next users who are in an audience.
+    #[must_use]
+    pub fn members(&self, MemberQuery { audience, after, limit }: &MemberQuery) -> MemberPage {
+        let (criteria, names, mut page) = (Criteria::of_audience(audience), audience.names(), MemberPage::default());
+        let mut users = self.users.iter_after(after.as_ref()).peekable();
+        while let Some(stored) = users.next() {
+            let user = stored.user(self.carry);
+            let subject =
+                || Subject::of(stored.id(), &user, &self.campaigns, (self.at, Version::NEWEST)).limited_to(&names, audience.followed());
+            if user.merged_into().is_none() && !user.is_forgotten() && subject().is_eligible(criteria) {
+                page.users.push(stored.id().clone());
+            }
+            page.tested_count += 1;
+            if page.users.len() >= *limit || page.tested_count == TESTED_MAX {
+                page.next = users.peek().map(|_| stored.id().clone());
+                break;
+            }
+        }
+        page
     }
 
     /// Visits the known users of the sample, and counts its IDs.

@@ -84,6 +84,8 @@ pub struct Offer {
     /// The time until a banner, toast or modal must leave the screen, even if it has settled.
     #[serde(default)]
     pub ends_in: Option<Millis>,
+    #[serde(default)]
+    pub is_test: bool,
 }
 impl_extensible!(
     Offer,
@@ -92,12 +94,16 @@ impl_extensible!(
     as_released: |offer| offer.revision == 0 && offer.resume.is_none() && offer.fits_14_fields(),
     until 13: |offer| offer.resume.is_none() && offer.fits_14_fields(),
     until 14: Offer::fits_14_fields,
-    until 16: |offer| offer.ends_in.is_none()
+    until 16: Offer::fits_16_fields
 );
 
 impl Offer {
     fn fits_14_fields(&self) -> bool {
-        self.variant.is_none() && self.values.is_none() && self.ends_in.is_none()
+        self.variant.is_none() && self.values.is_none() && self.fits_16_fields()
+    }
+
+    fn fits_16_fields(&self) -> bool {
+        self.ends_in.is_none() && !self.is_test
     }
 }
 

@@ -592,6 +592,24 @@ impl Version {
     /// The first version that decodes a filled quota and the withdrawals that follow it.
     pub(crate) const FILLED_QUOTAS: Version = Version::NINTH;
 
+    /// The first version that decodes a search for the users of an audience.
+    pub(crate) const AUDIENCE_USERS: Version = Version::NINTH;
+
+    /// A node responds to requests for the names of its recent events.
+    pub(crate) fn lists_event_names(self) -> bool {
+        self >= Version::NINTH
+    }
+
+    /// A node accepts the console's session cookie for an API key.
+    pub(crate) fn accepts_key_sessions(self) -> bool {
+        self >= Version::NINTH
+    }
+
+    /// The offer of a test is marked.
+    pub(crate) fn marks_tests(self) -> bool {
+        self >= Version::NINTH
+    }
+
     /// A banner, toast or modal leaves the screen at its campaign's end, and an offer has that time.
     pub(crate) fn messages_end_with_campaign(self) -> bool {
         self >= Version::NINTH

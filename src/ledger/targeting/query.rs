@@ -16,7 +16,7 @@ use crate::ledger::campaign::catalog::{CampaignCopy, CatalogScope, DefinitionPag
 use crate::ledger::campaign::experiment::ArmCounts;
 use crate::ledger::campaign::explain::Explanation;
 use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply};
-use crate::ledger::campaign::sample::{Sample, SampleQuery};
+use crate::ledger::campaign::sample::{MemberPage, MemberQuery, Sample, SampleQuery};
 use crate::ledger::campaign::team::TeamSettings;
 use crate::ledger::capacity::Capacity;
 use crate::ledger::ledger::Ledger;
@@ -55,6 +55,7 @@ pub enum TargetingQuery {
     TeamSettings,
     /// An estimate of the connected users whom the cap keeps from seeing this campaign.
     HeldByCap(EngagementId),
+    Members(MemberQuery),
 }
 
 /// The result of a [`TargetingQuery`].
@@ -95,6 +96,7 @@ pub enum TargetingReply {
     Crossed(i64),
     TeamSettings(Arc<TeamSettings>),
     HeldByCap(u64),
+    Members(MemberPage),
 }
 
 impl TargetingQuery {
@@ -112,6 +114,7 @@ impl TargetingQuery {
             | TargetingQuery::Crossed(_)
             | TargetingQuery::TeamSettings
             | TargetingQuery::HeldByCap(_)
+            | TargetingQuery::Members(_)
             | TargetingQuery::History(_)
             | TargetingQuery::Sample(_) => None,
         }
@@ -129,6 +132,7 @@ impl TargetingQuery {
             TargetingQuery::Definitions { .. } | TargetingQuery::Copies(_) => Version::ARCHIVES,
             TargetingQuery::Crossed(_) => Version::WINNERS,
             TargetingQuery::TeamSettings | TargetingQuery::HeldByCap(_) => Version::CAP,
+            TargetingQuery::Members(_) => Version::AUDIENCE_USERS,
             _ => Version::TARGETING,
         }
     }
@@ -167,6 +171,7 @@ impl Ledger {
             TargetingQuery::HeldByCap(campaign) => TargetingReply::HeldByCap(self.held_by_cap(campaign, at)),
             TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
             TargetingQuery::History(query) => TargetingReply::History(self.query_history(query, at)),
+            TargetingQuery::Members(query) => TargetingReply::Members(self.population(at).members(query)),
             TargetingQuery::Sample(query) => TargetingReply::Sample(self.population(at).sample(query)),
             TargetingQuery::Audit { limit } => TargetingReply::Audit(self.audit.iter().rev().take(*limit).cloned().collect()),
         }

@@ -420,6 +420,7 @@ impl Delivery {
             variant: self.arm.and_then(|_| context.campaigns.variant_id(&self.id(), self.arm)),
             values,
             ends_in: context.campaigns.message_ends_at(&self.content, context.settings.version).map(|ends_at| ends_at.since(at)),
+            is_test: self.is_test && context.settings.version.marks_tests(),
         }
     }
 

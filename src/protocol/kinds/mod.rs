@@ -12,6 +12,7 @@ mod message;
 mod pages;
 mod survey;
 mod tour;
+pub(crate) mod words;
 #[cfg(test)]
 mod tests;
 

@@ -7,6 +7,7 @@ use crate::ledger::model::effect::PersonalValues;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::personalize;
+use crate::protocol::kinds::words::{choice_label, items, plain, translate};
 
 /// Further answers are only counted.
 pub(super) const ANSWERS_MAX: usize = 50;
@@ -48,24 +49,19 @@ impl Entry {
 }
 
 fn label_answers(mut data: Map<String, Value>, payload: &Value, button: Option<String>) -> Vec<(String, String)> {
-    let language = payload["lang"].as_str().unwrap_or("en");
-    let translate = |text: &Value| {
-        let translation = text.get(language).or_else(|| text.as_object()?.values().next());
-        translation.unwrap_or(text).as_str().map(str::to_owned)
-    };
     let mut answers = Vec::new();
     for question in items(&payload["questions"]) {
         let Some((id, answer)) = question["id"].as_str().and_then(|id| data.remove_entry(id)) else { continue };
         let write_in = data.remove(&format!("{id}.other"));
         let label = |value: &Value| match &write_in {
             Some(text) if value == "other" => format!("Other ({})", plain(text)),
-            _ => {
-                let choice = items(&question["choices"]).iter().find(|choice| choice["id"] == *value);
-                choice.and_then(|choice| translate(&choice["text"])).unwrap_or_else(|| plain(value))
-            }
+            _ => choice_label(payload, question, value),
         };
         if question["type"] != "info" {
-            answers.push((translate(&question["title"]).unwrap_or(id), items(&answer).iter().map(label).collect::<Vec<_>>().join(", ")));
+            answers.push((
+                translate(payload, &question["title"]).unwrap_or(id),
+                items(&answer).iter().map(label).collect::<Vec<_>>().join(", "),
+            ));
         }
     }
     if let Some(text) = button {
@@ -75,17 +71,4 @@ fn label_answers(mut data: Map<String, Value>, payload: &Value, button: Option<S
     data.remove("$lang");
     answers.extend(data.into_iter().map(|(key, value)| (key, plain(&value))));
     answers
-}
-
-/// Returns the elements of a list, or the single value.
-fn items(value: &Value) -> &[Value] {
-    value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice)
-}
-
-fn plain(value: &Value) -> String {
-    match value {
-        Value::Null => String::new(),
-        Value::String(text) => text.clone(),
-        other => other.to_string(),
-    }
 }

@@ -12,7 +12,7 @@ use super::shard_group::Group;
 use crate::interfaces::read::{Answer, Lookup, Query, Scope};
 use crate::interfaces::{Read, ReadError, ShardStatus};
 use crate::ledger::Ledger;
-use crate::ledger::campaign::sample::{Sample, SampleQuery};
+use crate::ledger::campaign::sample::Population;
 use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
@@ -92,15 +92,15 @@ impl Shards {
         Ok(group.ledger.read(read))
     }
 
-    /// Samples the shard's users on the blocking pool, without the ledger's lock.
-    async fn sample(&self, shard: ShardId, query: SampleQuery) -> Result<Sample, ReadError> {
+    /// Reads the shard's users on the blocking pool, without the ledger's lock.
+    async fn scan(&self, shard: ShardId, read: impl FnOnce(Population) -> TargetingReply + Send + 'static) -> Result<Answer, ReadError> {
         let group = self.served(shard)?;
         let sampling = async {
             self.apply_quiet_commands(shard).await?;
             confirm_ownership(&group).await?;
             let _turn = self.searches.acquire().await.map_err(|_| ReadError)?;
             let population = group.ledger.read(|ledger| ledger.population(LedgerTime(clock::cluster_ms())));
-            blocking::run(move || population.sample(&query)).await.map_err(|_| ReadError)
+            blocking::run(move || Answer::Targeting(read(population))).await.map_err(|_| ReadError)
         };
         tokio::time::timeout(self.read_timeout, sampling).await.unwrap_or(Err(ReadError))
     }
@@ -144,7 +144,12 @@ impl Read for Shards {
         match query {
             Query::Responses(shard, query) => self.query_store(*shard, query).await.map(Answer::Responses),
             Query::Targeting(shard, TargetingQuery::Sample(query)) => {
-                self.sample(*shard, query.clone()).await.map(TargetingReply::Sample).map(Answer::Targeting)
+                let query = query.clone();
+                self.scan(*shard, move |population| TargetingReply::Sample(population.sample(&query))).await
+            }
+            Query::Targeting(shard, TargetingQuery::Members(query)) => {
+                let query = query.clone();
+                self.scan(*shard, move |population| TargetingReply::Members(population.members(&query))).await
             }
             Query::UsersWith { .. } => {
                 let searching = async {

@@ -25,3 +25,17 @@ async fn edge_node_estimates_before_and_after_a_failover() {
     cluster.member_mut(1).kill();
     check().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn event_names_come_from_all_nodes() {
+    let mut cluster = Cluster::start(Plan::of(3)).await;
+    let batch = json!({"batch": [{"type": "track", "userId": "ann", "event": "Signed Up"}]});
+    send(&cluster.member(1).admin(), Method::POST, "/v1/batch", &batch).await.ok(200);
+    send(&cluster.member(2).admin(), Method::POST, "/v1/users/ann/events", &json!({"event": "checkout"})).await.ok(200);
+    let api = cluster.member(0).admin();
+    let all = api.get("/v1/events").await.ok(200);
+    assert_eq!([&all["events"][0]["name"], &all["events"][1]["name"]], ["Signed Up", "checkout"]);
+    cluster.member_mut(2).kill();
+    let rest = api.get("/v1/events").await.ok(200);
+    assert!(rest["events"][1].is_null() && rest["warnings"].to_string().contains("unreachable"), "{rest}");
+}

@@ -100,3 +100,23 @@ async fn values_are_listed_only_while_five_users_share_them() {
     let after = reader.get("/v1/attributes").await.ok(200);
     assert_eq!((&after["attributes"][1]["values"], &after["known"]), (&json!(["free"]), &json!(14)));
 }
+
+#[tokio::test]
+async fn pages_list_each_matching_user_once() {
+    let node = dedicated(&[("cluster.shards", "4")]);
+    let api = Api::admin(&node);
+    identify(&api, (0..60).map(|number| (format!("user {number}/é"), json!({"seats": number})))).await;
+    api.post("/v1/users/other/merge", &json!({"from": "user 0/é"})).await.ok(200);
+    let (mut found, mut body) = (Vec::new(), json!({"audience": {"match": {"seats": {"$lt": 25}}}, "limit": 4}));
+    while found.is_empty() || !body["after"].is_null() {
+        let mut page = api.post("/v1/audiences/users", &body).await.ok(200);
+        let users = page["users"].as_array().unwrap();
+        assert!(users.len() <= 4 && found.len() < 30);
+        found.extend(users.iter().map(|user| user.as_str().unwrap().to_owned()));
+        body["after"] = page["next"].take();
+    }
+    let mut expected: Vec<String> = (1..25).map(|number| format!("user {number}/é")).chain(["other".to_owned()]).collect();
+    found.sort();
+    expected.sort();
+    assert_eq!(found, expected);
+}

@@ -315,3 +315,17 @@ async fn user_with_only_outcomes_is_exported_and_erased() {
 fn list<'a>(object: &'a Value, field: &str) -> &'a [Value] {
     object[field].as_array().unwrap_or_else(|| panic!("no {field} in {object}"))
 }
+
+#[tokio::test]
+async fn spreadsheet_has_titles_labels_and_a_readable_time() {
+    let (survey, user) = (Survey::start(common().address_of(), &fresh("survey")).await, fresh("user"));
+    let choices = json!([{"id": "a", "text": {"de": "Preis", "en": "Price"}}, {"id": "b", "text": "Speed"}]);
+    let questions = json!([{"id": "why", "type": "some", "title": "=Why?", "choices": choices}]);
+    survey.put_payload(&json!({"kind": "survey", "questions": questions})).await;
+    survey.respond(&survey.user(&user), 1, &json!({"why": ["a", "b"]})).await;
+    let csv = survey.csv("/responses?columns=words").await;
+    let (header, row) = csv.split_once("\r\n").unwrap();
+    assert!(header.starts_with("\u{feff}User,Time (UTC),'=Why?,"), "{header}");
+    let (time, answers) = row.strip_prefix(&format!("{user},")).unwrap().split_once(',').unwrap();
+    assert!(time.len() == "2027-01-15 08:00:00".len() && answers.starts_with("\"Price, Speed\","), "{row}");
+}

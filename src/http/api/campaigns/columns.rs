@@ -20,7 +20,7 @@ const ATTRIBUTE_PREFIX: &str = "attributes.";
 pub(crate) struct QuestionColumns {
     /// The current questions come first.
     pub names: Vec<String>,
-    map: QuestionMap,
+    pub map: QuestionMap,
 }
 
 impl QuestionColumns {

@@ -10,6 +10,7 @@ pub(crate) mod experiment;
 pub(crate) mod assignments;
 mod bodies;
 mod columns;
+mod spreadsheet;
 mod edit_warnings;
 
 use actix_web::{HttpRequest, HttpResponse, web};

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use actix_web::{HttpRequest, HttpResponse, web};
+use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use serde::Serialize;
 use serde::de::IgnoredAny;
@@ -23,6 +24,7 @@ use crate::services::campaigns::{Campaigns, Page, Selection};
 use crate::util::clock;
 
 use super::columns::{QuestionColumns, ResponseColumns};
+use super::spreadsheet::Spreadsheet;
 use super::to_problem;
 use crate::http::api::delivery_responses::raw_json;
 use crate::http::export::{self, Format, json};
@@ -88,6 +90,28 @@ impl From<&Response> for ResponseLine {
     }
 }
 
+/// The layouts of the CSV.
+enum Table {
+    Fields(ResponseColumns),
+    Words(Spreadsheet),
+}
+
+impl Table {
+    fn header(&self) -> Bytes {
+        match self {
+            Table::Fields(columns) => columns.header(),
+            Table::Words(sheet) => sheet.header(),
+        }
+    }
+
+    fn rows(&self, responses: &[Response]) -> Bytes {
+        match self {
+            Table::Fields(columns) => columns.rows(responses),
+            Table::Words(sheet) => sheet.rows(responses),
+        }
+    }
+}
+
 pub(crate) fn empty_object() -> Box<RawValue> {
     RawValue::from_string("{}".to_owned()).expect("an empty object is valid JSON")
 }
@@ -105,7 +129,7 @@ pub(crate) fn empty_object() -> Box<RawValue> {
         ("limit" = Option<u64>, Query, description = "Return only this many of the newest responses, newest first.", minimum = 1, maximum = 1000),
         ("after" = Option<String>, Query, description = "The `Engage-Cursor` of the previous page. Requires `limit`.", max_length = 64),
         ("changed_since" = Option<i64>, Query, description = "Include only responses that changed in any way at this time or later, in milliseconds since the Unix epoch. Removed responses are not reported.", minimum = 0, maximum = 9_007_199_254_740_991_i64),
-        ("columns" = Option<String>, Query, description = "`flags` appends `late` and `duplicate` to the CSV.", pattern = "^flags$"),
+        ("columns" = Option<String>, Query, description = "`flags` appends `late` and `duplicate` to the CSV. `words` returns a CSV for spreadsheets, with titles, labels and readable times.", pattern = "^(flags|words)$"),
     ),
     responses(
         (status = 200, description = "The responses, in the format selected by `Accept`.", content((ResponseLine = "application/x-ndjson"), (schemas::ResponseTable = "text/csv")),
@@ -117,11 +141,10 @@ pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request:
     let permit = api.limits.feeds.enter()?;
     let query = Query::read(&request, &["from", "to", "match", "limit", "after", "changed_since", "columns"])?;
     let changed_since = query.time("changed_since")?;
-    let has_flags = match query.text("columns") {
-        None => false,
-        Some("flags") => true,
-        Some(_) => return Err(input::bad("columns", "must be flags")),
-    };
+    let layout = query.text("columns");
+    if layout.is_some_and(|layout| !["flags", "words"].contains(&layout)) {
+        return Err(input::bad("columns", "must be flags or words"));
+    }
     let (limit, after, format) =
         (query.number("limit", 1..=LIMIT_MAX)?, query.text("after").map(parse_cursor).transpose()?, Format::of(&request));
     if after.is_some() && limit.is_none() {
@@ -131,9 +154,12 @@ pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request:
     let selection = Selection { changed_since, ..all.clone() };
     let columns_for = |attributes: Vec<String>| {
         let questions = QuestionColumns::new(&campaign.spec().engagement.payload, all.map.clone());
+        if layout == Some("words") {
+            return Table::Words(Spreadsheet::new(questions, attributes, campaign.spec()));
+        }
         let mut columns = ResponseColumns::new(questions, attributes, &campaign.spec().options.variants);
-        columns.has_flags = has_flags;
-        columns
+        columns.has_flags = layout == Some("flags");
+        Table::Fields(columns)
     };
     let failed = |error| to_problem(&api, error);
     let mut response = format.response("responses");
@@ -158,7 +184,7 @@ pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request:
         }
     };
     let responses = campaigns.responses(selection).await.map_err(failed)?;
-    let header = columns.as_ref().map(ResponseColumns::header);
+    let header = columns.as_ref().map(Table::header);
     let pages =
         stream::try_unfold(
             responses,

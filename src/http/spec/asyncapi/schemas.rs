@@ -212,6 +212,7 @@ fn offer() -> Value {
         "at": time(),
         "revision": revision(),
         "resume": reference("Resume"),
+        "test": {"const": true, "description": "Present if this is a test of a campaign."},
         "ends_in_ms": {"type": "integer", "minimum": 0, "description": "Time until a banner, toast or modal must leave the screen, even if it has settled."},
         "variant": {"type": "string", "description": "ID of the user's variant. Absent unless the campaign has variants."},
     });

@@ -20,8 +20,8 @@ use utoipa::{Modify, OpenApi};
 use super::asyncapi;
 use crate::http::admin::{backup, cluster, metrics, replicas, shed};
 use crate::http::api::{
-    audiences, audit, batch, bulk, campaigns, connections, delivery_responses, key, merge, outcomes, picker, publish, readers, settings,
-    targeting, user_export, user_search, users, webhooks,
+    audiences, audit, batch, bulk, campaigns, connections, delivery_responses, events, key, merge, outcomes, picker, publish, readers,
+    settings, targeting, user_export, user_search, users, webhooks,
 };
 use crate::http::{problem, sso};
 
@@ -82,6 +82,9 @@ use crate::http::{problem, sso};
         sso::routes::start,
         sso::routes::callback,
         sso::routes::log_out,
+        sso::key_sessions::create,
+        audiences::users,
+        events::list,
         sso::sign_outs::sign_out,
         readers::list,
         readers::note,
@@ -124,7 +127,7 @@ use crate::http::{problem, sso};
         (name = "webhooks", description = "Send outcomes to URLs. Requires role `admin`, or `editor` for Slack and Teams."),
         (name = "cluster", description = "Inspect and manage nodes and shards. Requires role `admin`."),
         (name = "access", description = "Inspect the caller's API key, and read the audit log."),
-        (name = "sso", description = "Single sign-on for the console. Other programs use API keys."),
+        (name = "sso", description = "Sessions for the console. Other programs use API keys."),
         (name = "clients", description = "The client protocol. Requires a user token."),
         (name = "node", description = "Health, metrics and static files. These routes need no authentication and expose no user data."),
     ),
@@ -141,7 +144,8 @@ const OPTIONAL_BODY_OPERATION: &str = "signOut";
 
 /// Common error statuses that an operation never returns, because it has no input, needs no quorum, allows every role,
 /// or reports errors per item.
-const NEVER: [(&str, &[&str]); 21] = [
+const NEVER: [(&str, &[&str]); 22] = [
+    ("listEvents", &["400", "503"]),
     ("getSettings", &["400"]),
     ("cluster", &["400", "503"]),
     ("figures", &["400", "503"]),
@@ -308,7 +312,8 @@ mod tests {
     use crate::protocol::api::publish::{FIELDS, ITEM_FIELDS};
 
     /// Routes outside `ROUTES`: the client protocol, health checks and static files.
-    const OTHERS: [(&str, &str); 14] = [
+    const OTHERS: [(&str, &str); 15] = [
+        ("/session", "post"),
         ("/v1/connect", "get"),
         ("/v1/stream", "post"),
         ("/v1/messages", "post"),

@@ -120,6 +120,19 @@ pub struct EstimateRequest {
     percent: Option<f64>,
 }
 
+/// The users to list, with an audience as in a campaign.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AudienceUsersRequest {
+    #[schema(schema_with = enums::audience)]
+    audience: String,
+    /// Defaults to 20.
+    #[schema(minimum = 1, maximum = 100)]
+    limit: Option<u8>,
+    /// The `next` of the previous page.
+    after: Option<String>,
+}
+
 /// The user who receives a test.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

@@ -1,0 +1,89 @@
+//! Exchanges an API key for a session cookie, so that one login to the console serves all tabs of a browser.
+//!
+//! The cookie has a keyed hash of the API key, from which the key cannot be guessed. Each request looks it up again.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actix_web::http::header::{HeaderMap, SET_COOKIE};
+use actix_web::{HttpRequest, HttpResponse, web};
+use arc_swap::ArcSwap;
+use reqwest::Url;
+use sha2::{Digest as _, Sha256};
+
+use super::cookies::{self, Signer};
+use crate::config::{Config, Secret, is_secure_url};
+use crate::http::middleware::auth::{ApiKeys, Caller};
+use crate::http::problem::Problem;
+use crate::http::request::input::{self, Query};
+use crate::http::state::{Api, CallError};
+use crate::interfaces::peers::Peers;
+use crate::protocol::code::Code;
+
+const SESSION_LENGTH: Duration = Duration::from_secs(8 * 3_600);
+
+/// Creates and verifies the cookies of one cluster.
+pub(crate) struct KeySessions {
+    /// Differs between clusters, because browsers send a host's cookies to all its ports.
+    cookie: String,
+    signer: ArcSwap<Signer>,
+    peers: Arc<dyn Peers>,
+}
+
+impl KeySessions {
+    /// Returns `None` if the node has no cluster secret.
+    pub(crate) fn new(config: &Config, cluster_id: &str, peers: Arc<dyn Peers>) -> Option<KeySessions> {
+        let secrets = super::cluster_secrets(config);
+        let cookie = format!("engage_key_{:.16x}", Sha256::digest(cluster_id));
+        (!secrets.is_empty()).then(|| KeySessions { signer: ArcSwap::from_pointee(signer(&secrets)), cookie, peers })
+    }
+
+    /// Installs reloaded secrets. Sessions that depend on a removed secret end.
+    pub(crate) fn replace_secrets(&self, cluster_secrets: &[Secret]) {
+        self.signer.store(Arc::new(signer(cluster_secrets)));
+    }
+
+    pub(super) fn find_caller(&self, keys: &ApiKeys, headers: &HeaderMap) -> Option<Caller> {
+        let signer = self.signer.load();
+        let fingerprint: String = signer.read(&self.cookie, headers)?;
+        keys.find_by_digest(|digest| signer.fingerprints(digest).any(|known| known == fingerprint))
+    }
+
+    /// Returns the `Set-Cookie` value that ends a session.
+    pub(super) fn removal(&self) -> String {
+        cookies::removal(&self.cookie)
+    }
+}
+
+fn signer(cluster_secrets: &[Secret]) -> Signer {
+    Signer::new(cluster_secrets, &Secret::new("\0api key sessions"))
+}
+
+/// Exchange an API key for a console session
+///
+/// Send the key as a bearer token. `GET /sso` and `DELETE /sso` apply to this session too. During an upgrade, the response
+/// is 503, because an older node would reject the session.
+#[utoipa::path(
+    post, path = "/session", tag = "sso", operation_id = "createSession",
+    params(("console_url" = String, Query, description = "The URL at which the browser reaches the node. It must use HTTPS or loopback.")),
+    responses(
+        (status = 204, description = "The session cookie is set."),
+        (status = 400, description = "`bad_request`: `console_url` is not secure."),
+        (status = 401, description = "`unauthorized`: the API key is missing or unknown."),
+        (status = 403, description = "`forbidden`: the request comes from another origin."),
+    ),
+)]
+pub async fn create(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+    if !super::is_same_origin(request.headers()) {
+        return Err(Problem::new(Code::Forbidden, "only the console may use this route"));
+    }
+    let digest = api.keys.digest_of_caller(request.headers())?;
+    let query = Query::read(&request, &["console_url"])?;
+    let url = query.text("console_url").and_then(|text| Url::parse(text).ok()).filter(is_secure_url);
+    let url = url.ok_or_else(|| input::bad("console_url", "must use HTTPS, or HTTP on loopback"))?;
+    let sessions = api.key_sessions.as_ref().filter(|sessions| sessions.peers.version().accepts_key_sessions());
+    let sessions = sessions.ok_or_else(|| api.unavailable(CallError::TooNew))?;
+    let signer = sessions.signer.load();
+    let cookie = signer.write(&sessions.cookie, &signer.fingerprints(&digest).next(), SESSION_LENGTH, &url);
+    Ok(HttpResponse::NoContent().insert_header((SET_COOKIE, cookie)).finish())
+}
