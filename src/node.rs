@@ -45,7 +45,7 @@ use tracing::{error, info, warn};
 use crate::cluster::links::{JoinerError, LinkTlsError};
 use crate::cluster::membership::wire::JoinError;
 use crate::cluster::meta::command::MetaRejection;
-use crate::config::{Config, secrets};
+use crate::config::{Config, Role, secrets};
 use crate::http::server::tls::TlsError;
 use crate::http::server::{Server, ServerError};
 pub use crate::interfaces::joining::Progress;
@@ -323,6 +323,20 @@ impl Node {
     #[must_use]
     pub fn secrets(&self) -> &secrets::Origin {
         &self.secrets
+    }
+
+    /// Creates a link that logs in to the console once, with the generated admin key. Returns `None` unless the node is
+    /// alone, listens on loopback and uses that key. Blocks briefly.
+    pub(crate) fn create_login_link(&self) -> Option<String> {
+        let is_alone = self.core.shards.meta().members().is_some_and(|members| members.voters.len() + members.learners.len() == 1);
+        if !is_alone || !self.address().ip().is_loopback() || self.secrets == secrets::Origin::Configured {
+            return None;
+        }
+        let generated = secrets::read(&self.config.node.data_dir).ok().flatten()?.auth.api_keys;
+        let key = generated.iter().find(|key| key.role == Role::Admin).filter(|_| generated == self.config.auth.api_keys)?;
+        let secret = self.core.api.login_link.create(key.own_digest()?, clock::cluster_ms());
+        // Browsers send the fragment neither to servers nor in `Referer`.
+        Some(format!("{}/console#login={}", self.url(), secret.expose()))
     }
 
     /// Whether this start created a single-node cluster because the node had no data and no peers to join.

@@ -93,6 +93,10 @@ fn check_strings(config: &Config, problems: &mut Vec<Problem>) {
             format!("= {:?} is not an HTTP URL; hint: use an OTLP/HTTP endpoint, like http://collector:4318", shown_address(url)),
         ));
     }
+    if let Some(url) = config.http.manual_url.as_ref().filter(|url| !is_web_address(url)) {
+        let message = format!("= {:?} is not an HTTP URL; hint: use one like https://docs.example.com/engage/", shown_address(url));
+        problems.push(Problem::of("http.manual_url", message));
+    }
     problems.extend(config.backup.problem());
     if let Err(reason) = crate::telemetry::check_filter(&config.log.level) {
         problems.push(Problem::of(

@@ -185,7 +185,7 @@ fn generate() -> Secrets {
 /// 43 alphanumeric characters hold 256 random bits. They need no shell quoting and never look like an option.
 const SECRET_CHARS: usize = 43;
 
-fn random() -> Secret {
+pub(crate) fn random() -> Secret {
     Secret::new(Alphanumeric.sample_string(&mut rand::rng(), SECRET_CHARS))
 }
 

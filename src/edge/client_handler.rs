@@ -209,7 +209,8 @@ impl ClientHandler {
     fn handle_hello(&mut self, hello: Hello) {
         let origin = HelloOrigin { connection: self.queue().id, bearer: self.bearer.as_ref(), wall_ms: clock::cluster_ms() };
         counter!(names::MESSAGES_RECEIVED_TOTAL, "type" => "hello").increment(1);
-        let admitted = match admission::admit(&self.edge.keys.now(), hello, &origin) {
+        let verifier = self.edge.keys.verifier_for(hello.token.as_ref().map(|token| token.0.as_str()));
+        let admitted = match admission::admit(&verifier, hello, &origin) {
             Ok(admitted) => admitted,
             Err(refusal) => {
                 counter!(names::REFUSED_CREDENTIALS_TOTAL, "kind" => "token").increment(1);

@@ -9,6 +9,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use tokio::sync::{Notify, watch};
 
+use super::sample_tokens::SampleTokens;
 use crate::protocol::token::{Claims, TokenError, Verifier};
 use crate::util::clock;
 
@@ -21,6 +22,7 @@ const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct TokenKeys {
     verifier: ArcSwap<Verifier>,
     refresh: Option<Refresh>,
+    pub(crate) sample: SampleTokens,
 }
 
 /// State for on-demand key refreshes.
@@ -41,7 +43,7 @@ impl TokenKeys {
     /// Uses keys from the configuration.
     #[must_use]
     pub fn new(verifier: Verifier) -> TokenKeys {
-        TokenKeys { verifier: ArcSwap::from_pointee(verifier), refresh: None }
+        TokenKeys { verifier: ArcSwap::from_pointee(verifier), refresh: None, sample: SampleTokens::default() }
     }
 
     /// Uses keys from a URL, starting with those in `verifier`. The fetching task waits on [`TokenKeys::wanted`] and
@@ -67,12 +69,17 @@ impl TokenKeys {
         self.verifier.load_full()
     }
 
+    /// Returns the current verifier, or that of the sample tokens if `token` is one.
+    pub(super) fn verifier_for(&self, token: Option<&str>) -> Arc<Verifier> {
+        token.and_then(|token| self.sample.verifier_for(token)).unwrap_or_else(|| self.now())
+    }
+
     /// See [`Verifier::verify`].
     ///
     /// # Errors
     /// [`TokenError`].
     pub fn verify(&self, token: &str, now_wall_ms: u64) -> Result<Claims, TokenError> {
-        self.verifier.load().verify(token, now_wall_ms)
+        self.verifier_for(Some(token)).verify(token, now_wall_ms)
     }
 
     /// If the token's key is unknown and a refresh may supply it, returns a future to await before verifying the token.

@@ -14,8 +14,8 @@ use crate::protocol::code::Code;
 
 use super::admin::{backup, cluster, metrics, replicas, shed};
 use super::api::{
-    audiences, audit as audit_log, batch, bulk, campaigns, connections, events, key, merge, outcomes, picker, publish, readers, settings,
-    targeting, user_export, user_search, users, webhooks,
+    audiences, audit as audit_log, batch, bulk, campaigns, connections, events, key, merge, outcomes, picker, publish, readers,
+    sample_token, settings, targeting, user_export, user_search, users, webhooks,
 };
 use super::middleware::audit::{self, Action, AuditRule, Target};
 use super::middleware::auth::Grant;
@@ -309,6 +309,7 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: "/v1/settings", method: Method::GET, access: EDITORS, handler: || web::get().to(settings::get) },
     ApiRoute { path: "/v1/settings", method: Method::PUT, access: EDITORS, handler: || web::put().to(settings::put) },
     ApiRoute { path: "/v1/sso/sign-out", method: Method::POST, access: ADMINS, handler: || web::post().to(sso::sign_outs::sign_out) },
+    ApiRoute { path: "/v1/sample-token", method: Method::POST, access: ADMINS, handler: || web::post().to(sample_token::create) },
     ApiRoute { path: "/v1/audiences/users", method: Method::POST, access: READERS, handler: || web::post().to(audiences::users) },
     ApiRoute { path: "/v1/events", method: Method::GET, access: READERS, handler: || web::get().to(events::list) },
     ApiRoute { path: "/v1/connections", method: Method::GET, access: READERS, handler: || web::get().to(connections::count) },

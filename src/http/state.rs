@@ -24,6 +24,7 @@ use super::middleware::write_key::WriteKeyReader;
 use super::problem::Problem;
 use super::sso::Sso;
 use super::sso::key_sessions::KeySessions;
+use super::sso::login_link::LoginLink;
 
 /// Longest chain of merged IDs to follow.
 const IDS_MAX: usize = 16;
@@ -57,6 +58,9 @@ pub struct Api {
     /// `None` unless `auth.oidc` is configured.
     pub(crate) sso: Option<Arc<Sso>>,
     pub(crate) key_sessions: Option<KeySessions>,
+    pub(crate) login_link: LoginLink,
+    /// `http.manual_url`.
+    pub(crate) manual_url: Option<String>,
     pub limits: Limits,
     request_timeout: Duration,
     pub(super) window_length: Millis,
@@ -79,6 +83,8 @@ impl Api {
             keys: parts.keys,
             sso: None,
             key_sessions: None,
+            login_link: LoginLink::default(),
+            manual_url: None,
             limits,
             request_timeout: parts.request_timeout,
             window_length: parts.window_length,

@@ -25,7 +25,7 @@ use crate::cluster::event_names::EventNameCollector;
 use crate::cluster::known_disks::KnownDisks;
 use crate::cluster::links::LinkSecret;
 use crate::cluster::meta::group::Meta;
-use crate::config::{self, Config};
+use crate::config::{self, Config, Secret};
 use crate::edge::Edge;
 use crate::edge::connections::Connections;
 use crate::edge::routes::Routes;
@@ -112,6 +112,7 @@ impl NodeCore {
     pub async fn start(foundation: CoreInputs<'_>, joining: Option<&Joining>) -> Result<NodeCore, NodeError> {
         let CoreInputs { config, run, http, cluster, home, post, runtime, network, tune } = foundation;
         let (keys, secrets) = (wiring::token_keys(config)?, wiring::cluster_secrets(config)?);
+        keys.sample.replace_secrets(secrets.iter().map(Secret::expose));
         let joining_node = JoiningNode { config, run, http, cluster };
         let (identity, others) = resolve_identity(&joining_node, &home, joining).await?;
         if let Some(reason) = RejectionFile::of(config, &identity).read() {
@@ -143,6 +144,7 @@ impl NodeCore {
         let mut api = Api::new(wiring::api(config, &clustered));
         api.sso = Sso::new(config).map(Arc::new);
         api.key_sessions = KeySessions::new(config, &shards.identity().cluster_id, clustered.links.clone());
+        api.manual_url = config.http.manual_url.clone();
         let events = Arc::clone(&api.events);
         let own = Box::new(move || events.recent.list());
         let event_names = Arc::new(EventNameCollector { directory: Arc::clone(&clustered.directory), peers: clustered.links.clone(), own });
@@ -250,11 +252,13 @@ impl NodeCore {
     /// the ledger.
     pub(super) fn secret_reloader(&self, config: &Config, links: LinkSecret) -> Option<Reloadable> {
         let (cluster, hooks, api) = (config.cluster.clone(), self.hooks.clone(), self.api.clone());
+        let edge = Arc::clone(&self.edge);
         let files = vec![cluster.secret_file.clone()?];
         let read = move || {
             let secrets = cluster.good_secrets()?;
             links.replace(secrets.iter().map(|secret| secret.expose().as_bytes().to_vec()));
             hooks.take_cluster_secrets(&secrets);
+            edge.keys.sample.replace_secrets(secrets.iter().map(Secret::expose));
             api.key_sessions.iter().for_each(|sessions| sessions.replace_secrets(&secrets));
             Ok(())
         };

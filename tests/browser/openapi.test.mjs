@@ -39,6 +39,7 @@ const GOOD = {
   "POST /v1/audiences/estimate": { body: { audience: "everyone" } },
   "POST /v1/batch": { body: { batch: [{ type: "track", userId: "ann", event: "checkout" }] } },
   "GET /v1/key": {},
+  "POST /v1/sample-token": {},
   "GET /v1/audit": {},
   "GET /v1/events": {},
   "POST /v1/audiences/users": { body: { audience: "everyone" } },
@@ -446,6 +447,8 @@ test("the team's routes match their descriptions", async () => {
   await ask("PUT /v1/settings", { body: { theme: { accent: "#0a7d55" } } }, 200);
   await ask("GET /v1/settings", {}, 200);
   await ask("GET /v1/events", {}, 200);
+  await ask("POST /v1/sample-token", {}, 200);
+  await ask("POST /v1/sample-token", { query: "?dry_run=true" }, 400);
   await ask("POST /v1/audiences/users", { body: { audience: "everyone" } }, 200);
   await ask("POST /v1/audiences/users", { body: { audience: "everyone", after: "x" } }, 400);
   await ask("POST /session", { query: `?console_url=${node.url}` }, 204);

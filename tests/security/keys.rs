@@ -75,6 +75,7 @@ const ROUTE_ROLES: &[(&str, &str, &[&str])] = &[
     ("post", "/v1/webhooks/{name}/replay", &["editor"]),
     ("post", "/v1/webhooks/{name}/rotate", &[]),
     ("post", "/v1/sso/sign-out", &[]),
+    ("post", "/v1/sample-token", &[]),
     ("get", "/v1/cluster", &[]),
     ("get", "/v1/cluster/backup", &[]),
     ("get", "/v1/cluster/figures", &[]),

@@ -1,6 +1,7 @@
 //! `engage serve`: loads the configuration, starts a node and runs it until a signal arrives.
 
 use std::ffi::OsString;
+use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::bail;
@@ -97,6 +98,12 @@ impl Started {
         }
         if matches!(node.secrets(), Origin::Created(_)) {
             output::note(format_args!("{}", greeting.first_start()));
+        }
+        // Anything but a terminal may be a log, which must not contain the link.
+        if std::io::stderr().is_terminal()
+            && let Some(link) = node.create_login_link()
+        {
+            output::note(format_args!("\nlog in to the console with this link, which works once within 10 minutes:\n\n  {link}\n"));
         }
         let storage = match node.config().node.storage {
             Storage::Disk => format!("its data is stored in {}", node.config().node.data_dir.display()),

@@ -1,11 +1,12 @@
 //! `GET /v1/key`: describes the caller's API key. The console uses it to decide which pages to show.
 
-use actix_web::HttpResponse;
 use actix_web::http::header::CACHE_CONTROL;
+use actix_web::{HttpResponse, web};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::http::middleware::auth::Caller;
+use crate::http::state::Api;
 
 /// The caller's API key.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -15,6 +16,10 @@ pub struct KeyInfo {
     /// `read`, `editor`, `publish` or `admin`.
     #[schema(value_type = String)]
     pub role: &'static str,
+    /// The node's `http.manual_url`, to which the console links. Absent if it is not set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub manual_url: Option<String>,
 }
 
 /// Get the caller's key name and role
@@ -22,6 +27,7 @@ pub struct KeyInfo {
     get, path = "/v1/key", tag = "access", operation_id = "getKey",
     responses((status = 200, description = "The key that authenticated this request.", body = KeyInfo)),
 )]
-pub async fn get(caller: Caller) -> HttpResponse {
-    HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(KeyInfo { name: caller.name, role: caller.role.as_str() })
+pub async fn get(api: web::Data<Api>, caller: Caller) -> HttpResponse {
+    let info = KeyInfo { name: caller.name, role: caller.role.as_str(), manual_url: api.manual_url.clone() };
+    HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(info)
 }

@@ -26,3 +26,4 @@ pub(super) mod settings;
 pub(super) mod events;
 pub(super) mod connections;
 pub(super) mod key;
+pub(super) mod sample_token;

@@ -13,12 +13,13 @@ use sha2::{Digest as _, Sha256};
 
 use super::cookies::{self, Signer};
 use crate::config::{Config, Secret, is_secure_url};
-use crate::http::middleware::auth::{ApiKeys, Caller};
+use crate::http::middleware::auth::{ApiKeys, Caller, bearer};
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
 use crate::http::state::{Api, CallError};
 use crate::interfaces::peers::Peers;
 use crate::protocol::code::Code;
+use crate::util::clock;
 
 const SESSION_LENGTH: Duration = Duration::from_secs(8 * 3_600);
 
@@ -61,15 +62,15 @@ fn signer(cluster_secrets: &[Secret]) -> Signer {
 
 /// Exchange an API key for a console session
 ///
-/// Send the key as a bearer token. `GET /sso` and `DELETE /sso` apply to this session too. During an upgrade, the response
-/// is 503, because an older node would reject the session.
+/// Send the key, or the secret of the node's login link, as a bearer token. `GET /sso` and `DELETE /sso` apply to this
+/// session too. During an upgrade, the response is 503, because an older node would reject the session.
 #[utoipa::path(
     post, path = "/session", tag = "sso", operation_id = "createSession",
     params(("console_url" = String, Query, description = "The URL at which the browser reaches the node. It must use HTTPS or loopback.")),
     responses(
         (status = 204, description = "The session cookie is set."),
         (status = 400, description = "`bad_request`: `console_url` is not secure."),
-        (status = 401, description = "`unauthorized`: the API key is missing or unknown."),
+        (status = 401, description = "`unauthorized`: the API key is missing or unknown, or the login link is used or expired."),
         (status = 403, description = "`forbidden`: the request comes from another origin."),
     ),
 )]
@@ -77,7 +78,10 @@ pub async fn create(api: web::Data<Api>, request: HttpRequest) -> Result<HttpRes
     if !super::is_same_origin(request.headers()) {
         return Err(Problem::new(Code::Forbidden, "only the console may use this route"));
     }
-    let digest = api.keys.digest_of_caller(request.headers())?;
+    let digest = match bearer(request.headers()).and_then(|secret| api.login_link.redeem(secret, clock::cluster_ms())) {
+        Some(digest) => digest,
+        None => api.keys.digest_of_caller(request.headers())?,
+    };
     let query = Query::read(&request, &["console_url"])?;
     let url = query.text("console_url").and_then(|text| Url::parse(text).ok()).filter(is_secure_url);
     let url = url.ok_or_else(|| input::bad("console_url", "must use HTTPS, or HTTP on loopback"))?;

@@ -6,6 +6,7 @@
 
 mod cookies;
 pub(crate) mod key_sessions;
+pub(crate) mod login_link;
 mod person;
 mod provider;
 pub(crate) mod routes;

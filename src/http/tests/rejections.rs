@@ -147,6 +147,7 @@ async fn role_permissions_match_documentation() {
             "POST /v1/cluster/nodes/{name}/shed",
             "DELETE /v1/cluster/nodes/{name}",
             "POST /v1/sso/sign-out",
+            "POST /v1/sample-token",
             "GET /v1/audit",
         ]
     );

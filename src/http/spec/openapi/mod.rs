@@ -21,7 +21,7 @@ use super::asyncapi;
 use crate::http::admin::{backup, cluster, metrics, replicas, shed};
 use crate::http::api::{
     audiences, audit, batch, bulk, campaigns, connections, delivery_responses, events, key, merge, outcomes, picker, publish, readers,
-    settings, targeting, user_export, user_search, users, webhooks,
+    sample_token, settings, targeting, user_export, user_search, users, webhooks,
 };
 use crate::http::{problem, sso};
 
@@ -75,6 +75,7 @@ use crate::http::{problem, sso};
         connections::count,
         batch::send,
         key::get,
+        sample_token::create,
         audit::list,
         settings::get,
         settings::put,
@@ -126,7 +127,7 @@ use crate::http::{problem, sso};
         (name = "campaigns", description = "Deliver one engagement to many users, and edit, track or end it with a single request. Changes require role `publish`, `editor` or `admin`."),
         (name = "webhooks", description = "Send outcomes to URLs. Requires role `admin`, or `editor` for Slack and Teams."),
         (name = "cluster", description = "Inspect and manage nodes and shards. Requires role `admin`."),
-        (name = "access", description = "Inspect the caller's API key, and read the audit log."),
+        (name = "access", description = "Inspect the caller's API key, read the audit log, and create a token for the sample user."),
         (name = "sso", description = "Sessions for the console. Other programs use API keys."),
         (name = "clients", description = "The client protocol. Requires a user token."),
         (name = "node", description = "Health, metrics and static files. These routes need no authentication and expose no user data."),
@@ -144,7 +145,8 @@ const OPTIONAL_BODY_OPERATION: &str = "signOut";
 
 /// Common error statuses that an operation never returns, because it has no input, needs no quorum, allows every role,
 /// or reports errors per item.
-const NEVER: [(&str, &[&str]); 22] = [
+const NEVER: [(&str, &[&str]); 23] = [
+    ("createSampleToken", &["503"]),
     ("listEvents", &["400", "503"]),
     ("getSettings", &["400"]),
     ("cluster", &["400", "503"]),

@@ -1,0 +1,36 @@
+//! `POST /v1/sample-token`: a client token for the console's sample page.
+
+use actix_web::http::header::CACHE_CONTROL;
+use actix_web::{HttpResponse, web};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::edge::sample_tokens::SAMPLE_USER;
+use crate::http::clients::edge::ClientEdge;
+use crate::http::problem::Problem;
+use crate::protocol::code::Code;
+use crate::util::clock;
+
+/// A client token for the sample user.
+#[derive(Serialize, ToSchema)]
+pub struct SampleToken {
+    /// Always `engage-sample-user`.
+    pub user: String,
+    pub token: String,
+    /// When the token expires.
+    pub expires_at: u64,
+}
+
+/// Create a token for the sample user
+///
+/// The console's sample page connects with it. It lasts 10 minutes, and works only for the user `engage-sample-user`.
+/// Requires role `admin`.
+#[utoipa::path(
+    post, path = "/v1/sample-token", tag = "access", operation_id = "createSampleToken",
+    responses((status = 200, description = "A new token.", body = SampleToken)),
+)]
+pub async fn create(clients: web::Data<ClientEdge>) -> Result<HttpResponse, Problem> {
+    let created = clients.edge.keys.sample.create(clock::cluster_ms());
+    let (token, expires_at) = created.ok_or_else(|| Problem::new(Code::Internal, "the node has no cluster secret"))?;
+    Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(SampleToken { user: SAMPLE_USER.to_owned(), token, expires_at }))
+}
