@@ -1,4 +1,4 @@
-"""Three nodes on free ports of loopback, as the tutorial starts them: the first makes the secrets, the others copy them."""
+"""Three nodes on free ports of loopback, as the cluster page starts them: the first makes the secrets, the others copy them."""
 
 import contextlib
 import http.client

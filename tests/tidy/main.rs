@@ -1,5 +1,5 @@
 //! Project conventions that can be checked automatically: function parameters, imports, banned words, log style and
-//! links in the docs. This suite also runs the commands in the tutorial.
+//! links in the docs. This suite also runs the commands in some pages.
 //!
 //! The checks scan plain text. A rule that needs a parser belongs in a linter.
 

@@ -1,4 +1,4 @@
-//! Runs the commands of the tutorial and two guides, and compares their output with the pages.
+//! Runs the commands of the cluster page and two guides, and compares their output with the pages.
 //!
 //! Between `<!-- walk -->` and `<!-- /walk -->`, each code block tagged `console N` runs in terminal N:
 //!
@@ -16,7 +16,7 @@ use crate::ports::reserve_port;
 use crate::source::root;
 use crate::terminal::Terminal;
 
-/// The addresses used in the tutorial and its three node configurations. The test replaces them with free ones.
+/// The addresses used in the pages and the three node configurations. The test replaces them with free ones.
 const ADDRESSES: [&str; 6] = ["127.0.0.1:7400", "127.0.0.1:7401", "127.0.0.1:7410", "127.0.0.1:7411", "127.0.0.1:7420", "127.0.0.1:7421"];
 
 /// A line of a console block.
@@ -28,8 +28,8 @@ enum Line {
 }
 
 #[test]
-fn tutorial_output_matches_the_page() {
-    run_page("docs/guides/tutorial.md");
+fn cluster_output_matches_the_page() {
+    run_page("docs/operating/cluster.md");
 }
 
 #[test]
@@ -51,7 +51,7 @@ fn run_page(path: &str) {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let addresses = Addresses::free();
     let variables = prepare(folder.path(), &addresses);
-    // With `ENGAGE_CONFIG` set, the node adds `--config` to its hints. Readers of the tutorial do not set it.
+    // With `ENGAGE_CONFIG` set, the node adds `--config` to its hints. Readers of the pages do not set it.
     let hidden = format!(" --config {}", variables["ENGAGE_CONFIG"]);
     let mut terminals: BTreeMap<String, Terminal> = BTreeMap::new();
     for (terminal, line) in lines {
@@ -65,7 +65,7 @@ fn run_page(path: &str) {
     terminals.values_mut().for_each(Terminal::end);
 }
 
-/// Maps each address in the tutorial to a free address.
+/// Maps each address in the pages to a free address.
 struct Addresses(Vec<(&'static str, String)>);
 
 impl Addresses {
@@ -74,13 +74,13 @@ impl Addresses {
         Addresses(ADDRESSES.map(|documented| (documented, format!("127.0.0.1:{}", reserve_port()))).into())
     }
 
-    /// Replaces the tutorial's addresses in `text` with the free ones.
+    /// Replaces the documented addresses in `text` with the free ones.
     fn substitute(&self, text: &str) -> String {
         self.0.iter().fold(text.to_owned(), |text, (documented, free)| text.replace(documented, free))
     }
 }
 
-/// Copies the tutorial's configuration files to `folder`. Returns environment variables that put `engage` on the `PATH`
+/// Copies the nodes' configuration files to `folder`. Returns environment variables that put `engage` on the `PATH`
 /// and give free ports to a node that has no configuration of its own.
 fn prepare(folder: &Path, addresses: &Addresses) -> BTreeMap<String, String> {
     let binary = std::env::var_os("ENGAGE_BIN").map_or_else(|| PathBuf::from(env!("CARGO_BIN_EXE_engage")), |path| root().join(path));
