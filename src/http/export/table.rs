@@ -86,6 +86,11 @@ impl Cell {
             Err(_) if json.starts_with('"') => plain(value),
             Err(_) => return Cell::json(json.as_bytes()),
         };
+        Cell::text_or_number(text)
+    }
+
+    /// Encodes text like [`Cell::text`], except that a negative number stays a number.
+    pub(crate) fn text_or_number(text: String) -> Cell {
         if is_negative_number(&text) { Cell(text) } else { Cell::text(&text) }
     }
 }

@@ -77,6 +77,6 @@ impl Spreadsheet {
         let position = answer.as_u64().filter(|_| name == "button").and_then(|position| usize::try_from(position.checked_sub(1)?).ok());
         let button = position.and_then(|index| translate(&self.payload, &self.payload["buttons"][index]["text"]));
         let labels = || items(answer).iter().map(|value| choice_label(&self.payload, self.question(name), value)).collect::<Vec<_>>();
-        Cell::text(&button.unwrap_or_else(|| labels().join(", ")))
+        Cell::text_or_number(button.unwrap_or_else(|| labels().join(", ")))
     }
 }
