@@ -122,6 +122,10 @@ pub async fn callback(api: web::Data<Api>, request: HttpRequest) -> HttpResponse
     let result = match create_session(sso, &request).await {
         Ok(cookie) => {
             response.append_header((SET_COOKIE, cookie)).append_header((SET_COOKIE, cookies::removal(cookies::LOGIN)));
+            // An API key's session takes precedence, so one that is left over could give this person the key's role.
+            if let Some(sessions) = &api.key_sessions {
+                response.append_header((SET_COOKIE, sessions.removal()));
+            }
             "ok"
         }
         Err(error) => {
