@@ -186,7 +186,10 @@ test("unsaved work survives navigation, a reload and an expired key", async (t) 
   await link(page, "Edit").click();
   await page.reload();
   await expectPage(page, "Your unsaved changes were restored");
-  await interceptSave(page, (route) => route.fulfill({ status: 401 }));
+  await interceptSave(page, async (route) => {
+    await page.context().clearCookies();
+    await route.fulfill({ status: 401 });
+  });
   await button(page, "Save draft").click();
   await logIn(page, EDITOR_KEY);
   const [request] = await Promise.all([page.waitForRequest((sent) => sent.method() === "PUT"), saveDraft(page)]);

@@ -9,10 +9,10 @@ import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { openBrowser } from "./lib/browser.mjs";
 import { startCluster } from "./lib/cluster.mjs";
-import { button, checkPage, expectText, field, logIn, openConsole } from "./lib/console.mjs";
+import { button, checkPage, expectText, field, logIn, openConsole, openTab, region } from "./lib/console.mjs";
 import { attemptSignIn, signIn, startNodeWithProvider, startProvider } from "./lib/oidc-provider.mjs";
 import { clear, home } from "./lib/process.mjs";
-import { EDITOR_KEY, token } from "./lib/tokens.mjs";
+import { ADMIN_KEY, EDITOR_KEY, token } from "./lib/tokens.mjs";
 import { DEADLINE_MS, until } from "./lib/wait.mjs";
 
 let browser;
@@ -67,6 +67,12 @@ const callback = (name, value) => (context) => {
 /** Returns an `alter` function that changes fields of a JSON response. */
 const json = (path, fields) => (context) => context.path.endsWith(path) && Object.assign(context.body, fields);
 
+/** Returns an `alter` function that makes userinfo fail, and adds claims to the ID token. */
+const withoutUserinfo = (claims) => (context) => {
+  if (context.path === "/me") context.status = 500;
+  idToken(claims)(context);
+};
+
 test("a session names the person, works in a new tab, and ends with logout", async (t) => {
   const page = await openConsole(t, browser, { url }, { key: null, path: "/users" });
   await button(page, "Log in with single sign-on").waitFor();
@@ -86,20 +92,22 @@ test("a session names the person, works in a new tab, and ends with logout", asy
   );
   assert.equal((await cluster.api.call("GET", "/v1/audit", { headers: headersOf(value) })).status, 403);
 
-  const tab = await page.context().newPage();
-  await tab.goto(`${url}/console`);
+  const tab = await openTab(page, `${url}/console`);
   await expectText(tab.getByRole("banner"), /maria@example.com editor/i);
   await button(tab, "Log out").click();
   await page.getByText("Your login is no longer valid").waitFor();
   assert.equal(await sessionOf(page), undefined);
 
   provider.accounts.guest = { email: "ada@example.com", groups: ["support"] };
-  provider.accounts["ada@example.com"] = provider.accounts.guest;
+  provider.accounts.nameless = { groups: ["support"] };
+  provider.accounts["ada@example.com"] = provider.accounts.nameless;
   for (const [account, expected, alter] of [
     ["ada", /ada@example.com admin/i],
-    ["guest", /sso:guest read/i],
+    ["guest", /sso:[0-9a-f]{10}:ada@example.com read/i],
+    ["nameless", /sso:nameless read/i],
     ["ada@example.com", /sso:[0-9a-f]{32} read/i],
     ["guest", /eli@example.com editor/i, idToken({ email: "eli@example.com", xms_edov: true, groups: ["product"] })],
+    ["maria", /sso:maria read/i, withoutUserinfo({ groups: "support" })],
   ]) {
     provider.alter = alter;
     await signIn(tab, account);
@@ -112,6 +120,7 @@ test("an invalid login creates no session, and the log has the cause", async (t)
   const page = await openConsole(t, browser, { url }, { key: null });
   Object.assign(provider.accounts, {
     unverified: { email: "ada@example.com", email_verified: false },
+    crowded: { email: "bob@example.com", email_verified: true },
     outsider: { email: "eve@example.com", email_verified: true, groups: ["sales", "ada@example.com"] },
   });
   const hmac = (data) => createHmac("sha256", provider.settings["auth.oidc.client_secret"]).update(data).digest();
@@ -131,7 +140,9 @@ test("an invalid login creates no session, and the log has the cause", async (t)
     ["invalid_grant", callback("code", "other")],
     ["state does not match", callback("state", "other"), "The login expired"],
     ["access_denied", null, "was cancelled", ""],
-    ["sso:unverified with the groups []", null, "has no access", "unverified"],
+    ["status 500", withoutUserinfo({ email: "ada@example.com" })],
+    ["has too many groups", idToken({ _claim_names: { groups: "src1" } }), "in too many groups", "crowded"],
+    [":ada@example.com with the groups []", null, "has no access", "unverified"],
     ["eve@example.com with the groups [sales", null, "has no access", "outsider"],
   ]) {
     provider.alter = alter;
@@ -143,6 +154,62 @@ test("an invalid login creates no session, and the log has the cause", async (t)
     );
     assert.equal(await sessionOf(page), undefined, cause);
   }
+
+  // The provider reuses the rejected account, unless the console asks for another.
+  await Promise.all([page.waitForEvent("load"), button(page, "Log in with single sign-on").click()]);
+  await expectText(page.getByRole("alert"), "has no access");
+  await checkPage(page, "sso-failed");
+  await button(page, "Use another account").click();
+  await field(page, "Account").fill("maria");
+  await page.keyboard.press("Enter");
+  await expectText(page.getByRole("banner"), /maria@example.com editor/i);
+});
+
+test("an admin ends a colleague's sessions on every node", async (t) => {
+  const page = await openConsole(t, browser, { url }, { key: null, path: "/settings" });
+  provider.accounts.leaver = { email: "leo@example.com", email_verified: true, groups: ["product"] };
+  await signIn(page, "leaver");
+  await region(page, "Global cap").waitFor();
+  assert.equal(await field(page, "Colleague").count(), 0);
+  const ended = headersOf((await sessionOf(page)).value);
+
+  const admin = await openConsole(t, browser, { url }, { key: null, path: "/settings" });
+  await signIn(admin, "ada");
+  await field(admin, "Colleague").fill("Leo@example.com");
+  await button(admin, "End sessions").click();
+  await expectText(admin.getByRole("main"), "sessions of Leo@example.com have ended");
+  await checkPage(admin, "settings-sign-out");
+  for (const node of cluster.nodes) {
+    await until(`${node.name} rejects the session`, async () => (await callerOf(node, ended)).status === 401);
+    assert.equal((await callerOf(node, headersOf((await sessionOf(admin)).value))).status, 200);
+  }
+  await page.getByText("Your login is no longer valid").waitFor();
+  await signIn(page, "leaver");
+  assert.equal((await callerOf(cluster.nodes[1], ended)).status, 401);
+});
+
+test("single sign-on replaces the session of an API key", async (t) => {
+  const page = await openConsole(t, browser, { url }, { key: null });
+  await button(page, "Log in with single sign-on").click();
+  await field(page, "Account").fill("maria");
+  const tab = await openTab(page, `${url}/console`);
+  await logIn(tab, ADMIN_KEY);
+  await field(page, "Account").press("Enter");
+  await expectText(page.getByRole("banner"), /maria@example.com editor/i);
+});
+
+test("hosted_domain admits only accounts whose ID token names the domain", async (t) => {
+  const { node, provider: own } = await startNodeWithProvider(t, { "auth.oidc.hosted_domain": "example.com" });
+  const page = await openConsole(t, browser, node, { key: null });
+  const withDomain = (hd) => idToken({ hd }, "RS256", (data) => sign("sha256", data, own.privateKey));
+  for (const alter of [null, withDomain("example.com.test"), json("/me", { hd: "example.com" })]) {
+    own.alter = alter;
+    await attemptSignIn(page, "ada");
+    await expectText(page.getByRole("alert"), "has no access");
+    assert.equal(await sessionOf(page), undefined);
+  }
+  own.alter = withDomain("Example.com");
+  await signIn(page, "ada");
 });
 
 test("a login is bound to its browser, and requires secure URLs", async (t) => {

@@ -45,17 +45,6 @@ test("the console works without the functions that the oldest supported browsers
   assert.deepEqual(copies, [[1, 3, 2], [1, 2, 3], [2, 1], [2, 3, 0], [2, 3, 1]]);
 });
 
-test("the key stays in its tab until logout", async (t) => {
-  const page = await openConsole(t, browser, node);
-  await page.reload();
-  await button(page, "Log out").waitFor();
-  assert.ok(!(await page.content()).includes(EDITOR_KEY));
-  assert.deepEqual(await page.context().storageState(), { cookies: [], origins: [] });
-  await button(page, "Log out").click();
-  await field(page, "API key").waitFor();
-  assert.equal(await page.evaluate(() => sessionStorage.length), 0);
-});
-
 test("the first page transfers at most 250 KB, and a reload takes its files from the cache", async (t) => {
   const page = await openConsole(t, browser, node);
   async function transferredBytes() {

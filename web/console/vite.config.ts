@@ -9,7 +9,7 @@ export default defineConfig({
   plugins: [react()],
   base: "./",
   resolve: { alias: { "@": fileURLToPath(new URL("src", import.meta.url)) } },
-  server: { proxy: { "/v1": node, "/sso": node, "/engage-ui.js": node } },
+  server: { proxy: { "/v1": node, "/sso": node, "/session": node, "/engage-ui.js": node } },
   build: {
     target: Object.entries(browsers).map((browser) => browser.join("")),
     outDir: "../generated/console",

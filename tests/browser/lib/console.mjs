@@ -37,6 +37,13 @@ export async function openConsole(t, browser, node, { path = "/campaigns", key =
   return page;
 }
 
+/** Opens another tab of the same browser. */
+export async function openTab(page, url) {
+  const tab = await page.context().newPage();
+  await tab.goto(url);
+  return tab;
+}
+
 export async function logIn(page, key) {
   await page.getByLabel("API key").fill(key);
   await page.keyboard.press("Enter");

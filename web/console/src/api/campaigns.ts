@@ -2,7 +2,7 @@
 
 import { queryOptions, skipToken } from "@tanstack/react-query";
 import { parseExactJson } from "@/lib/json";
-import { api, bodyOf } from "./client";
+import { api, bodyOf, etagOf } from "./client";
 import { queryClient } from "./queryClient";
 import type { Campaign, Definition, Revision } from "./types";
 
@@ -43,9 +43,6 @@ export const revisionsQuery = (id: string) =>
       return (parseExactJson(await bodyOf(call)) as { revisions: Revision[] }).revisions;
     },
   });
-
-/** A proxy that compresses a response marks its ETag as weak. */
-const etagOf = (response: Response): string => response.headers.get("etag")?.replace(/^W\//, "") ?? "";
 
 export async function fetchDefinition(id: string): Promise<StoredDefinition> {
   const result = await api.GET("/v1/campaigns/{id}/definition", { params: { path: { id } }, parseAs: "text" });

@@ -35,3 +35,6 @@ export const api = createClient<paths>({ baseUrl: NODE_URL.href, fetch: send, ca
 export async function bodyOf<T>(call: Promise<{ data?: T }>): Promise<NonNullable<T>> {
   return (await call).data as NonNullable<T>;
 }
+
+/** A proxy that compresses a response marks its ETag as weak. */
+export const etagOf = (response: Response): string => response.headers.get("etag")?.replace(/^W\//, "") ?? "";

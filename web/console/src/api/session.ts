@@ -1,4 +1,4 @@
-// The login of this tab. Session storage keeps an API key through a reload, and hides it from other tabs.
+// The login of this tab: a cookie that all tabs share, or else an API key that this tab's session storage keeps.
 
 import { useSyncExternalStore } from "react";
 import { listStored, readStored, writeStored } from "@/lib/storage";
@@ -9,8 +9,8 @@ const KEY_NAME = `${STORAGE_PREFIX}key`;
 
 interface Session {
   key: string | null;
-  /** Whether the tab uses the single sign-on cookie, which all tabs share. */
-  isSso?: boolean;
+  /** Whether the tab uses a session cookie, from single sign-on or for an API key. */
+  hasCookie?: boolean;
   /** Whether the node rejected the previous login. */
   hasExpired: boolean;
 }
@@ -30,10 +30,10 @@ export function subscribeToSession(listener: () => void): () => void {
 }
 
 export const currentSession = (): Session => session;
-export const isLoggedIn = ({ key, isSso = false }: Session): boolean => key !== null || isSso;
+export const isLoggedIn = ({ key, hasCookie = false }: Session): boolean => key !== null || hasCookie;
 export const useSession = (): Session => useSyncExternalStore(subscribeToSession, () => session);
 export const logIn = (key: string): void => update({ key, hasExpired: false });
-export const logInWithCookie = (): void => update({ key: null, isSso: true, hasExpired: false });
+export const logInWithCookie = (): void => update({ key: null, hasCookie: true, hasExpired: false });
 /** Asks for another login, and keeps unsaved work. */
 export const expireSession = (): void => update({ key: null, hasExpired: true });
 

@@ -11,6 +11,7 @@ const UsersPage = lazy(() => import("@/features/users/UsersPage"));
 const OutcomesPage = lazy(() => import("@/features/outcomes/OutcomesPage"));
 const OperationsPage = lazy(() => import("@/features/operations/OperationsPage"));
 const WebhooksPage = lazy(() => import("@/features/webhooks/WebhooksPage"));
+const SettingsPage = lazy(() => import("@/features/settings/SettingsPage"));
 const AuditPage = lazy(() => import("@/features/audit/AuditPage"));
 
 export function AppRoutes(): ReactNode {
@@ -25,6 +26,7 @@ export function AppRoutes(): ReactNode {
         <Route path="templates" element={<TemplatesPage />} />
         <Route path="new" element={<EditorPage />} />
         <Route path="campaigns/:id/edit" element={<EditorPage />} />
+        <Route path="settings" element={<SettingsPage />} />
       </Route>
       <Route element={isAdmin ? <Outlet /> : <Forbidden required="admin" />}>
         <Route path="overview" element={<OperationsPage tab="overview" />} />

@@ -2,18 +2,16 @@ import { useMutation } from "@tanstack/react-query";
 import { LogOut } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link, NavLink, useLocation } from "react-router";
+import { logOutBrowser } from "@/api/browserSession";
 import { useCaller } from "@/api/caller";
 import { NODE_URL } from "@/api/client";
-import { logOut, useSession } from "@/api/session";
-import { logOutOfSso } from "@/api/sso";
 import { Button, IconButton } from "@/ui/Button";
 import { Badge, Notice } from "@/ui/Notice";
 import icon from "./icon.svg";
 
 export function Header(): ReactNode {
-  const { name, role, isAdmin } = useCaller();
-  const { isSso } = useSession();
-  const ssoLogout = useMutation({ mutationFn: logOutOfSso });
+  const { name, role, isAdmin, canEdit } = useCaller();
+  const logout = useMutation({ mutationFn: logOutBrowser });
   const isOperations = /^\/(overview|nodes|shards)/.test(useLocation().pathname);
   return (
     <header className="app-header">
@@ -39,11 +37,12 @@ export function Header(): ReactNode {
             <NavLink to="/audit">Audit log</NavLink>
           </>
         )}
+        {canEdit && <NavLink to="/settings">Settings</NavLink>}
       </nav>
       <div className="row account">
         <span className="visually-hidden">Logged in as</span> {name} <Badge>{role}</Badge>
-        <IconButton icon={LogOut} label="Log out" onClick={isSso ? () => ssoLogout.mutate() : logOut} />
-        {ssoLogout.isError && <Notice tone="danger">Logging out failed. Try again.</Notice>}
+        <IconButton icon={LogOut} label="Log out" onClick={() => logout.mutate()} />
+        {logout.isError && <Notice tone="danger">Logging out failed. Try again.</Notice>}
       </div>
     </header>
   );

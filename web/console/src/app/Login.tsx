@@ -1,8 +1,10 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { type ReactNode, type SyntheticEvent, useEffect } from "react";
+import { logInBrowser } from "@/api/browserSession";
 import { api, bodyOf, NODE_URL } from "@/api/client";
 import { hasStatus } from "@/api/errors";
-import { logIn, logInWithCookie } from "@/api/session";
+import { logInWithCookie } from "@/api/session";
+import { ssoQuery } from "@/api/sso";
 import { Button } from "@/ui/Button";
 import { Field } from "@/ui/Field";
 import { ErrorNotice, Notice } from "@/ui/Notice";
@@ -12,24 +14,27 @@ import { SsoLogin } from "./SsoLogin";
 
 const INVALID_KEY =
   "Invalid API key. Keys are configured in auth.api_keys. A key that the node generated is in secrets.toml in its data directory.";
+const LOGIN_SCOPE = isSecureContext
+  ? "One login covers all tabs for 8 hours, or until you log out."
+  : "It stays in this tab until you log out or close it.";
 
 async function verifyAndLogIn(key: string): Promise<void> {
   // A header cannot hold other characters.
   if (!/^[ -~]+$/.test(key)) throw new Error(INVALID_KEY);
-  const { role } = await bodyOf(api.GET("/v1/key", { headers: { authorization: `Bearer ${key}` } })).catch(
+  const { name, role } = await bodyOf(api.GET("/v1/key", { headers: { authorization: `Bearer ${key}` } })).catch(
     (error: unknown) => {
       throw hasStatus(error, 401) ? new Error(INVALID_KEY) : error;
     },
   );
   if (role === "publish")
     throw new Error("A publish key cannot use the console. Log in with a read, editor or admin key.");
-  logIn(key);
+  await logInBrowser(key, name);
 }
 
 export function Login({ hasExpired }: { hasExpired: boolean }): ReactNode {
   const login = useMutation({ mutationFn: verifyAndLogIn });
   // This reloads when the tab becomes visible, so it also finds a login from another tab.
-  const sso = useQuery({ queryKey: ["sso"], queryFn: () => bodyOf(api.GET("/sso")) });
+  const sso = useQuery(ssoQuery);
   const { enabled: hasSso, logged_in: hasCookie } = sso.data ?? {};
   useEffect(() => {
     if (hasCookie) logInWithCookie();
@@ -53,10 +58,7 @@ export function Login({ hasExpired }: { hasExpired: boolean }): ReactNode {
         {hasSso && <SsoLogin />}
         {/* Password managers store a key under a user name. */}
         <input hidden readOnly name="username" autoComplete="username" value="engage console" />
-        <Field
-          label="API key"
-          hint="Use a read, editor or admin key. It stays in this tab until you log out or close it."
-        >
+        <Field label="API key" hint={`Use a read, editor or admin key. ${LOGIN_SCOPE}`}>
           {(control) => (
             <input
               name="key"

@@ -10,6 +10,10 @@ const FAILURES = new Map([
   ["expired", "The login expired, or was started in another tab or browser. Try again."],
   ["denied", "The login was cancelled, or the identity provider rejected it."],
   ["no_role", "Your account has no access. Ask an admin to give your group or verified email address a role."],
+  [
+    "too_many_groups",
+    "Your account is in too many groups, so the identity provider sent none of them. Ask an admin to make it send only the groups that are assigned to Engage.",
+  ],
   ["failed", "The login could not be verified. An admin can find the cause in the node's log."],
 ]);
 
@@ -25,9 +29,20 @@ export function SsoLogin(): ReactNode {
     <>
       {failure && start.isIdle && <Notice tone="danger">{failure}</Notice>}
       <ErrorNotice error={start.error} />
-      <Button type="button" variant="primary" autoFocus disabled={start.isPending} onClick={() => start.mutate()}>
+      <Button
+        type="button"
+        variant="primary"
+        autoFocus
+        disabled={start.isPending}
+        onClick={() => start.mutate("current")}
+      >
         Log in with single sign-on
       </Button>
+      {failure && (
+        <Button type="button" disabled={start.isPending} onClick={() => start.mutate("other")}>
+          Use another account
+        </Button>
+      )}
       <p className="muted">Or use an API key.</p>
     </>
   );

@@ -1,6 +1,8 @@
 import type { ReactNode } from "react";
+import { Link } from "react-router";
+import { useCaller } from "@/api/caller";
 import type { Campaign, Schemas } from "@/api/types";
-import { formatBytes, formatDate, formatDateTime, formatPercent, humanize } from "@/lib/format";
+import { formatBytes, formatDate, formatDateTime, formatPercent, humanize, plural } from "@/lib/format";
 import { Badge, Notice, type Tone } from "@/ui/Notice";
 
 type Status = Campaign["state"] | "archived" | "deleted";
@@ -45,7 +47,7 @@ export function StatusBadge({ campaign }: { campaign: Campaign }): ReactNode {
 
 /** Explains why users do not get the campaign. */
 export function StatusNotice({ campaign }: { campaign: Campaign }): ReactNode {
-  const { deleted_at, archived_at, ended_by, blocked_by, state } = campaign;
+  const { deleted_at, archived_at, ended_by, blocked_by, held_by_cap, state } = campaign;
   if (deleted_at) {
     return (
       <Notice tone="warning">
@@ -69,7 +71,24 @@ export function StatusNotice({ campaign }: { campaign: Campaign }): ReactNode {
     const problem = BLOCKED_BY[blocked_by] ?? `is blocked by ${blocked_by}`;
     return <Notice tone="danger">This campaign {problem}. Users who have it open can finish.</Notice>;
   }
+  if (held_by_cap) return <CapNotice count={held_by_cap} />;
   return state === "draft" && <Notice>This campaign is a draft. Users do not get it until it is launched.</Notice>;
+}
+
+function CapNotice({ count }: { count: number }): ReactNode {
+  const { canEdit } = useCaller();
+  return (
+    <Notice tone="warning">
+      The global cap is holding this campaign back for about {plural(count, "connected user")}. They get it when the cap
+      allows another campaign, highest priority first.{" "}
+      {canEdit && (
+        <>
+          If it is urgent, choose “Ignore the global cap” in its Timing step, or{" "}
+          <Link to="/settings">change the cap</Link>.
+        </>
+      )}
+    </Notice>
+  );
 }
 
 export function StorageWarning({ storage }: { storage: Schemas["StorageAnswer"] }): ReactNode {

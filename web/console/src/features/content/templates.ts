@@ -12,6 +12,10 @@ function template(id: string, label: string, description: string, engagement: En
   return { id, label, description, definition: { name: label, audience: "everyone", engagement } };
 }
 
+function ignoringCap({ definition, ...rest }: Template): Template {
+  return { ...rest, definition: { ...definition, ignore_cap: true } };
+}
+
 function view(payload: Payload, options?: Partial<Engagement>): Engagement {
   return { payload: { ...payload, lang: "en" }, ...options };
 }
@@ -75,7 +79,7 @@ export const TEMPLATE_GROUPS = {
   ],
   Messages: [
     template("banner", "Banner", "Announce news across the page.", banner),
-    template("maintenance", "Maintenance notice", "Stays until it is closed or ends.", maintenance),
+    ignoringCap(template("maintenance", "Maintenance notice", "Stays until it is closed or ends.", maintenance)),
     template("toast", "Toast", "Show a short note in a corner, once.", toast),
     template("modal", "Modal", "Ask for a decision. “Later” snoozes for a day.", modal),
   ],

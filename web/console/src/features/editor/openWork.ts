@@ -1,5 +1,6 @@
 import { allCampaignsQuery, revisionsQuery } from "@/api/campaigns";
 import { queryClient } from "@/api/queryClient";
+import { fetchSettings } from "@/api/settings";
 import { asBuiltIn, isKind, type Theme } from "@/features/content/payload";
 import { TEMPLATES } from "@/features/content/templates";
 import { findCampaign, findEditable } from "@/features/history/stored";
@@ -50,7 +51,7 @@ async function openTemplate(key: string, id: string): Promise<Work> {
   if (!template) throw new Error(`The template ${id} does not exist.`);
   const { engagement } = template.definition;
   const view = asBuiltIn(engagement.payload);
-  const theme = view && (await previousTheme());
+  const theme = view && ((await fetchSettings())?.settings.theme ?? (await previousTheme()));
   const payload = theme ? { ...view, theme } : engagement.payload;
   return startWork(key, { name: template.label, ...template.definition, engagement: { ...engagement, payload } });
 }

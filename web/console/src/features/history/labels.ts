@@ -31,6 +31,7 @@ const LABELS = new Map(
     target: "Element",
     match: "Rules",
     percent: "Percentage",
+    ignore_cap: "Ignore the global cap",
   }),
 );
 

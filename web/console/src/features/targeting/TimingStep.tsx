@@ -1,6 +1,6 @@
 import { type ReactNode, useState } from "react";
 import { humanize } from "@/lib/format";
-import { type Problem, Segmented, Select, TextField } from "@/ui/Field";
+import { Checkbox, type Problem, Segmented, Select, TextField } from "@/ui/Field";
 import { Card } from "@/ui/Page";
 import { describeTrigger, QUOTAS } from "./describe";
 import { buildTrigger, REPEAT_PRESETS, type TargetingStepProps } from "./form";
@@ -105,6 +105,12 @@ function FrequencyCard({ form, onChange }: TargetingStepProps): ReactNode {
           {...bind("snooze")}
         />
       </div>
+      <Checkbox
+        label="Ignore the global cap"
+        hint="For urgent notices. The cap in Settings then neither delays this campaign nor counts it."
+        value={form.ignore_cap ?? false}
+        onChange={(isOn) => onChange({ ...form, ignore_cap: isOn || undefined })}
+      />
     </Card>
   );
 }

@@ -17,7 +17,7 @@ const ORDINAL_SUFFIXES: Record<string, string> = { one: "st", two: "nd", few: "r
 
 /** Describes every setting except name, draft and payload, by label. Lists are never shortened. */
 export function describeSettings(definition: Definition, followed: Campaign[] = []): Record<string, string> {
-  const { name, draft, engagement, audience, percent, trigger, ...rest } = definition;
+  const { name, draft, engagement, audience, percent, trigger, ignore_cap, ...rest } = definition;
   const { starts_at, ends_at, stop_after, record, again, variants, goal, remember, personalize, ...unknown } = rest;
   const numbers = new Map(
     questionsOf(engagement.payload).map(({ id, type, title }, index) => [
@@ -40,6 +40,7 @@ export function describeSettings(definition: Definition, followed: Campaign[] = 
     Start: starts_at ? describeTime(starts_at) : "At launch",
     End: ends_at ? describeTime(ends_at) : "No end date",
     Quota: quotas.length > 0 && `Stops once ${formatList(quotas, "or")}`,
+    "Global cap": ignore_cap && "Ignored: the cap neither delays nor counts this campaign",
     "Ask again": again && "Users who completed or dismissed it get it again",
     Variants: variants && describeVariants(variants),
     Goal: goal && describeGoal(goal),

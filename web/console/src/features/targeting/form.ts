@@ -40,6 +40,7 @@ export interface TargetingForm {
   window: { preset: string; custom: string };
   stop_after: Record<string, string>;
   snooze: string;
+  ignore_cap?: boolean;
   priority: string;
   group: string;
   spacing: string;
@@ -103,6 +104,7 @@ export function toTargetingForm(definition: Definition): TargetingForm {
     window: window in REPEAT_PRESETS ? { preset: window, custom: "d" } : { preset: "custom", custom: window },
     stop_after: Object.fromEntries(QUOTAS.map((key) => [key, String(definition.stop_after?.[key] ?? "")])),
     snooze: engagement.snooze ?? "d",
+    ignore_cap: definition.ignore_cap || undefined,
     priority: String(engagement.priority ?? ""),
     group: engagement.group ?? "",
     spacing: engagement.spacing ?? "d",
@@ -135,6 +137,7 @@ export function applyTargeting(form: TargetingForm, base: Definition): { definit
   edit("ends_at", parseLocalTime);
   editEngagement("window", parseWindow);
   editEngagement("snooze", parseDuration);
+  edit("ignore_cap", (isOn) => isOn || undefined);
   edit("stop_after", (quotas) => buildQuotas(quotas, problems));
   editEngagement("priority", (text) => parseInteger(text, -100, 100));
   editEngagement("group", (text) => text.trim() || undefined);
@@ -155,7 +158,7 @@ export function applyTargeting(form: TargetingForm, base: Definition): { definit
 /** Returns the step that has the field at `path`, or null if it is in neither. */
 export function targetingStepOf(path: string): "audience" | "timing" | null {
   if (/^(audience|percent|record|engagement\.show_on)\b/.test(path)) return "audience";
-  if (/^(trigger|starts_at|ends_at|stop_after)\b/.test(path)) return "timing";
+  if (/^(trigger|starts_at|ends_at|stop_after|ignore_cap)\b/.test(path)) return "timing";
   return /^engagement\.(window|snooze|priority|group|spacing|unseen_after)\b/.test(path) ? "timing" : null;
 }
 

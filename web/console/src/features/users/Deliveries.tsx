@@ -18,6 +18,7 @@ const WAITS: Record<Schemas["WaitsFor"], string> = {
   snooze: "Snoozed",
   spacing: "Waiting for its group's spacing",
   group: "Waiting for another delivery of its group",
+  cap: "Held back by the global cap",
   app: "Waiting for its page or for the app",
 };
 

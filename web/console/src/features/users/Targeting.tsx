@@ -20,6 +20,7 @@ const REASONS: Record<Schemas["ExplainReason"], { label: string; tone?: Tone }> 
   trigger: { label: "Waiting for trigger", tone: "warning" },
   spacing: { label: "Waiting for spacing", tone: "warning" },
   group: { label: "Waiting for group", tone: "warning" },
+  cap: { label: "Waiting for global cap", tone: "warning" },
   page: { label: "Waiting for page", tone: "warning" },
   offline: { label: "User offline", tone: "warning" },
   device: { label: "No matching device", tone: "warning" },

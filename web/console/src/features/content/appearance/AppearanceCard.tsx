@@ -4,7 +4,7 @@ import { Checkbox, Field, Select, TextField } from "@/ui/Field";
 import { Card } from "@/ui/Page";
 import { at, type Binding, optionalObject } from "../binding";
 import { StringInput } from "../fields/inputs";
-import type { Payload } from "../payload";
+import type { Payload, Theme } from "../payload";
 import { ImageUrlInput } from "./image";
 import { COLORS, type ColorName, paletteOf, parseColor } from "./theme";
 
@@ -23,10 +23,24 @@ const FONTS = {
 
 export function AppearanceCard(view: Binding<Payload>): ReactNode {
   const theme = optionalObject(at(view, "theme"));
+  return (
+    <Card title="Appearance" actions={<Button onClick={() => theme.set({})}>Reset theme</Button>}>
+      <ThemeFields {...theme} />
+      <Checkbox
+        label="Formatted text"
+        hint="Write **bold**, *italics* or [a link](https://example.com). Start a line with - or 1. for a list. Titles stay plain."
+        value={view.value.format === "markdown"}
+        onChange={(isOn) => at(view, "format").set(isOn ? "markdown" : undefined)}
+      />
+    </Card>
+  );
+}
+
+export function ThemeFields(theme: Binding<Theme>): ReactNode {
   const palette = paletteOf(theme.value);
   const radius = Number.parseInt(String(theme.value.radius ?? 14), 10);
   return (
-    <Card title="Appearance" actions={<Button onClick={() => theme.set({})}>Reset theme</Button>}>
+    <>
       <div className="fields">
         {COLORS.map((name) => (
           <ColorInput key={name} label={COLOR_LABELS[name]} swatch={palette[name]} {...at(theme, name)} />
@@ -46,13 +60,7 @@ export function AppearanceCard(view: Binding<Payload>): ReactNode {
         <FontInput {...at(theme, "font")} />
       </div>
       <ImageUrlInput label="Logo URL" {...at(theme, "logo")} />
-      <Checkbox
-        label="Formatted text"
-        hint="Write **bold**, *italics* or [a link](https://example.com). Start a line with - or 1. for a list. Titles stay plain."
-        value={view.value.format === "markdown"}
-        onChange={(isOn) => at(view, "format").set(isOn ? "markdown" : undefined)}
-      />
-    </Card>
+    </>
   );
 }
 
