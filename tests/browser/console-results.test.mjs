@@ -1,4 +1,4 @@
-// A campaign's Results tab: scores, trend, funnel, filters, responses and export.
+// A campaign's Results and Responses tabs: scores, trend, funnel, filters, responses and downloads.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -6,6 +6,7 @@ import { openBrowser } from "./lib/browser.mjs";
 import {
   button,
   checkPage,
+  definitionOf,
   download,
   expectText,
   field,
@@ -16,10 +17,12 @@ import {
   region,
 } from "./lib/console.mjs";
 import { People } from "./lib/console-people.mjs";
+import { Member } from "./lib/crowd.mjs";
 import { choose, press } from "./lib/keyboard.mjs";
 import { startNode } from "./lib/node.mjs";
-import { startNodeWithNpsQuarter } from "./lib/nps-quarter.mjs";
+import { NPS_ID, startNodeWithNpsQuarter } from "./lib/nps-quarter.mjs";
 import { READ_KEY } from "./lib/tokens.mjs";
+import { until } from "./lib/wait.mjs";
 
 const choices = (...ids) => ids.map((id) => ({ id, text: `In the ${id}` }));
 const EASE = { id: "ease", type: "rating", score: "ces", title: "Was it easy?" };
@@ -55,8 +58,8 @@ const visit = (page, path) => page.goto(`${node.url}/console#/campaigns/${path}`
 const stat = (page, name) => page.getByRole("figure", { name, exact: true });
 const rowOf = (page, user) => page.getByRole("row").filter({ has: link(page, user) });
 
-async function exportRows(page) {
-  const { name, text } = await download(page, () => press(button(page, "Export CSV")));
+async function exportRows(page, label = "Export CSV") {
+  const { name, text } = await download(page, () => press(button(page, label)));
   const [header, ...rows] = text.split("\r\n").slice(0, -1);
   return { name, header, rows: rows.sort() };
 }
@@ -84,10 +87,12 @@ test("job: quarterly NPS by month and plan, with the detractors' comments", asyn
   await choose(field(page, "Split by"), "plan");
   await expectText(stat(page, "NPS"), "+25.5 51 answers");
   await expectText(region(page, "Comparison"), /free 0 .* pro \+40 .* team \+58.3 /);
+  // The 36 users who left without an answer are not among the responses.
   await expectText(
     region(page, "Funnel"),
-    /Responded 51 .* first\? 46 90% 26 not asked · 5 left here .* Completed 46 /,
+    /Of 51 matching responses Responded 51 .*Acme\? 51 100% 2\. .*\? 46 90% 26 not asked · 5 left here .* Completed 46 /,
   );
+  await expectText(stat(page, "Responses"), "Not running in the previous period");
   await expectText(region(page, "Trend"), "free pro team");
   await checkPage(page, "results");
   for (const name of ["Trend", "Funnel"]) {
@@ -106,7 +111,8 @@ test("job: quarterly NPS by month and plan, with the detractors' comments", asyn
     await expectText(row, ` ${free} (n = 8) ${pro} (n = 5) ${team} (n = 4)`);
   }
 
-  await addFilter(page, "How likely are you to recommend Acme?", "Detractors");
+  await press(link(page, "Detractors"));
+  await region(page, "Responses").waitFor();
   await addFilter(page, "What is the main reason for your score?", "Has a comment");
   await page.reload();
   const detractors = quarter.responses.filter(({ data }) => data.nps <= 6 && data.why);
@@ -114,14 +120,33 @@ test("job: quarterly NPS by month and plan, with the detractors' comments", asyn
   for (const { user, data, tags } of detractors) {
     await expectText(rowOf(page, user), new RegExp(` ${data.nps} \\w+ ${data.why} .*plan: ${tags.plan}`));
   }
+  await checkPage(page, "responses");
+  await page.setViewportSize({ width: 390, height: 800 });
+  const card = page.getByRole("listitem").filter({ has: link(page, detractors[0].user) });
+  await expectText(card, new RegExp(`Acme\\? ${detractors[0].data.nps} .*score\\? ${detractors[0].data.why}`));
+  await page.setViewportSize({ width: 1280, height: 800 });
+  await press(link(page, "Results"));
   await expectText(region(page, "Trend"), /Month free pro \w+ \d+ −100/);
-  await expectText(stat(page, "Response rate"), "not filtered");
+  await expectText(stat(page, "Response rate"), "52 of 88 shown · not filtered");
   const { rows } = await exportRows(page);
   assert.deepEqual(
     rows.map((row) => row.split(",")[0]),
     detractors.map(({ user }) => user).sort(),
   );
   await checkPage(page, "results-filtered");
+
+  const third = new Date(quarter.dates[2]);
+  const day = (months, date) => new Date(Date.UTC(third.getUTCFullYear(), third.getUTCMonth() + months, date)).toISOString().slice(0, 10);
+  const results = `${quarter.node.url}/console#/campaigns/${NPS_ID}`;
+  await page.goto(`${results}?from=${day(0, 1)}&to=${day(1, 0)}`);
+  await expectText(stat(page, "NPS"), /\+47.1 17 answers Up 23.6 from \+23.5 in 1 – 3[01] /);
+  await expectText(stat(page, "Responses"), "Unchanged from 17 in");
+  await checkPage(page, "results-change");
+
+  // The campaign is still running three months after its last response.
+  await page.clock.setFixedTime(Date.UTC(now.getUTCFullYear(), now.getUTCMonth() + 3, 15));
+  await page.goto(`${results}?metric=responses&interval=month&view=table`);
+  await expectText(region(page, "Trend"), / 1( \w+ \d+ 0){3} \w+ \d+ is not over yet/);
 });
 
 test("filters select by answer, attribute and language, and survive a refresh", async (t) => {
@@ -129,8 +154,15 @@ test("filters select by answer, attribute and language, and survive a refresh", 
   await expectText(region(page, "1. Was it easy?"), /3 answers CES 5 .* 1 invalid answer/);
   await expectText(region(page, "2. Where?"), "In the web 2 67% In the app 1 33% Other 1 33%");
   await expectText(region(page, "3. Why?"), `2 answers · 1 skipped =1+1 ${MARKUP}`);
+  await expectText(page.getByRole("heading", { level: 2 }), /3\. Why\? Preview/);
+  // A click anywhere on a bar opens its responses.
+  const bar = region(page, "2. Where?").getByRole("listitem").first();
+  await bar.click({ position: { x: 300, y: 26 } });
+  await expectText(region(page, "Responses"), /1–2 of 2.* cy .* ann /);
+  await button(page, "Clear filters").click();
   await expectText(rowOf(page, "odd"), '9999 (invalid) {"toString":1}');
   await expectText(rowOf(page, "bob"), "6 Other: Kiosk =1+1 plan: pro Language: German");
+  await link(page, "Results").click();
   for (const [filter, score] of [
     [["Where?", "In the web"], "4.5 2 answers"],
     [["Where? (Other)", "Contains", "kiosk"], "6 1 answer"],
@@ -176,7 +208,7 @@ test("dates are UTC days, and an invalid link shows no results", async (t) => {
     assert.equal(await page.getByRole("figure").count(), 0);
   }
   await button(page, "Clear filters").click();
-  await rowOf(page, "ann").waitFor();
+  await stat(page, "CES").waitFor();
 });
 
 test("the export suits the locale, and can fail or be cancelled", async (t) => {
@@ -196,6 +228,15 @@ test("the export suits the locale, and can fail or be cancelled", async (t) => {
   assert.match(rows[1], /;'=1\+1;.*;Other: Kiosk$/);
   assert.equal(files.length, 1);
   assert.equal(await page.getByRole("alert").count(), 0);
+
+  const size = { id: "size", type: "text", input: "number", title: "Size" };
+  await putCampaign(node.api, "sheet", survey(VIA, size, WHY));
+  await people.answer("ann", "sheet", 3, { constructor: ["web", "app"], size: 3.5, why: "1.5", $lang: "en" });
+  await visit(page, "sheet/responses");
+  await rowOf(page, "ann").waitFor();
+  const sheet = await exportRows(page, "Download spreadsheet");
+  assert.equal(sheet.header, "\ufeffUser;Time (UTC);Where?;Where? (other);Size;Why?;Language;Status;plan");
+  assert.match(sheet.rows[0], /^ann;\d{4}-\d\d-\d\d [\d:]{8};"In the web, In the app";;"3,5";1.5;en;completed;pro$/);
 });
 
 test("answers keep their meaning after an edit", async (t) => {
@@ -212,6 +253,7 @@ test("answers keep their meaning after an edit", async (t) => {
   await expectText(region(page, "2. Where?"), "In the app (removed) 1 100%");
   await expectText(region(page, "Why? (removed)"), "Quick");
   await addFilter(page, "Was it easy? (revision 1)", "7");
+  await link(page, "Responses").click();
   await expectText(rowOf(page, "ann"), "– In the app – 7 Quick");
 
   const buttons = [{ text: "Try it" }, { text: "Read on" }];
@@ -220,9 +262,77 @@ test("answers keep their meaning after an edit", async (t) => {
   await putCampaign(node.api, "news", { kind: "banner", text: "News", buttons: buttons.toReversed() });
   await visit(page, "news");
   await addFilter(page, "Button clicked", "Try it");
-  await expectText(region(page, "Button clicked"), "Read on 0 0% Try it 1 100%");
+  await expectText(region(page, "Button clicked"), "Read on 0 Try it 1 Clear the filters to see rates");
+  await link(page, "Responses").click();
   await expectText(rowOf(page, "ann"), "Try it");
   assert.match((await exportRows(page)).rows[0], /,Try it$/);
+});
+
+test("a click rate is a share of the users who were shown the variant", async (t) => {
+  const banner = { kind: "banner", text: "Offer", buttons: [{ text: "Try it" }, { text: "Later", does: "dismiss" }] };
+  const variants = [
+    { id: "a", weight: 1 },
+    { id: "b", weight: 1, payload: { ...banner, text: "Last chance" } },
+  ];
+  await putCampaign(node.api, "offer", banner, { variants });
+  const users = Array.from({ length: 24 }, (_, index) => `viewer${index}`);
+  await Promise.all(users.map((user) => people.answer(user, "offer", 0)));
+  const assigned = (await node.api.call("GET", "/v1/campaigns/offer/assignments")).body.trim().split("\n").map(JSON.parse);
+  const [a, b] = ["a", "b"].map((id) => assigned.filter(({ variant, shown }) => shown && variant === id));
+  await people.answer(a[0].user, "offer", 1, { button: 1 });
+  await people.answer(a[1].user, "offer", 1, { button: 1 });
+  await people.answer(b[0].user, "offer", 1, { button: 2 });
+  const page = await open(t, "offer");
+  const rate = (clicks, { length }) => `${Math.round((100 * clicks) / length)}% ${clicks} of ${length}`;
+  const table = `a ${a.length} ${rate(2, a)} ${rate(2, a)} ${rate(0, a)} b ${b.length} ${rate(0, b)} ${rate(0, b)} ${rate(1, b)}`;
+  await expectText(region(page, "Clicks by variant"), table);
+  await expectText(stat(page, "Click rate"), "8% 2 of 24 shown Without “Later”");
+  await expectText(region(page, "Button clicked"), "Try it 2 8% Later 1 4% Shares of 24 shown");
+  await checkPage(page, "results-banner");
+  await addFilter(page, "Button clicked", "Later");
+  await expectText(stat(page, "Clicks"), "0 Of 2 in total");
+  await expectText(region(page, "Clicks by variant"), new RegExp(`Not filtered .*${table}`));
+  const { header, rows } = await exportRows(page, "Download spreadsheet");
+  assert.equal(header, "\ufeffUser,Time (UTC),Button,Status,Variant");
+  assert.match(rows.join(), new RegExp(`^${b[0].user},[\\d :-]{19},Later,completed,b$`));
+});
+
+test("empty results name what is missing", async (t) => {
+  const audience = { match: { plan: "gold" } };
+  await putCampaign(node.api, "empty", { ...survey(EASE), where: "/billing/*" }, { audience, trigger: { event: "Checkout" } });
+  const track = (user, event) => node.api.call("POST", `/v1/users/${user}/events`, { body: { event } });
+  await track("ann", "checkout");
+  const page = await open(t, "empty", { key: READ_KEY });
+  const notices = page.getByRole("status");
+  await expectText(notices, /Nobody is in the audience\. Among \d+ known users, none is selected/);
+  await expectText(notices, /No matching event\. No “Checkout” event has arrived since .* Your app sends “checkout”/);
+  await checkPage(page, "results-empty");
+
+  await track("ann", "Checkout");
+  const member = await Member.join(node, "goldie", { acks: false, tags: { plan: "gold" } });
+  t.after(() => member.close());
+  await page.reload();
+  await expectText(notices, /^(?!.*Nobody).*no user in the audience has triggered the campaign/);
+  await track("goldie", "Checkout");
+  await until("the survey is offered", () => member.offered.includes("empty"));
+  await expectText(notices, "Waiting for a page. It has reached 1 user, but appears only on pages that match /billing/*");
+});
+
+test("the review of a new survey asks which attributes to record", async (t) => {
+  const batch = Array.from({ length: 5 }, (_, index) => ({
+    type: "identify",
+    userId: `staff${index}`,
+    traits: { role: "admin", email: `${index}@example.com` },
+  }));
+  await node.api.call("POST", "/v1/batch", { body: { batch } });
+  await putCampaign(node.api, "splits", survey(EASE), { draft: true, audience: "listed" });
+  const page = await open(t, "splits/edit?step=review");
+  await field(region(page, "Attributes to record"), "role").check();
+  assert.equal(await field(page, "email").count(), 0);
+  await checkPage(page, "review-record");
+  await press(button(page, "Launch"));
+  await expectText(page.getByRole("status"), "Nobody is in the audience. The list is empty.");
+  assert.deepEqual((await definitionOf(node.api, "splits")).record, ["role"]);
 });
 
 test("a tour has named steps, and exports its users", async (t) => {
@@ -247,6 +357,7 @@ test("responses are paged, and a split with too many values is explained", async
   await Promise.all(answers);
   const page = await open(t, "custom?split=org");
   await expectText(region(page, "Trend").getByRole("alert"), "500");
+  await link(page, "Responses").click();
   await expectText(region(page, "Responses"), "1–50 of 51");
   await button(page, "Older").click();
   await expectText(region(page, "Responses"), /51–51 of 51.* vote: first/);

@@ -41,7 +41,7 @@ test("screenshots", async (t) => {
   await putCampaign(node.api, "csat", CSAT, { ...TARGETING, draft: true });
 
   const results = `/campaigns/${NPS_ID}?range=last-quarter&interval=month&split=plan`;
-  await take("results", results, 776, "+100", "Detractors", "newest first");
+  await take("results", results, 776, "+100", "Detractors", "Read all answers");
   await take("editor", "/new?template=nps", 860, "Very likely");
   await take("audience", "/campaigns/csat/edit?step=audience", 890, "known users", "How was checkout?");
   await take("review", "/campaigns/csat/edit?step=review", 920, "Ready to launch?", "known users");

@@ -1,6 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
-import { Link, useParams } from "react-router";
+import { Link, useLocation, useParams } from "react-router";
 import { useCaller } from "@/api/caller";
 import { campaignQuery, campaignsQuery } from "@/api/campaigns";
 import { hasStatus } from "@/api/errors";
@@ -8,6 +8,8 @@ import { REFRESH_MS } from "@/api/queryClient";
 import type { Campaign } from "@/api/types";
 import { kindLabel } from "@/features/content/payload";
 import { History } from "@/features/history/History";
+import { Responses } from "@/features/results/Responses";
+import { hasResponses } from "@/features/results/ResponseView";
 import { Results } from "@/features/results/Results";
 import { CampaignNotifications } from "@/features/webhooks/CampaignNotifications";
 import { formatDate, humanize } from "@/lib/format";
@@ -41,7 +43,10 @@ export default function CampaignPage(): ReactNode {
 
 function CampaignTabs({ campaign }: { campaign: Campaign }): ReactNode {
   const list = useQuery({ ...campaignsQuery, refetchInterval: campaign.blocked_by ? REFRESH_MS : STORAGE_REFRESH_MS });
-  const tabs = campaign.draft ? ["settings", "history"] : ["results", "settings", "history"];
+  const resultTabs = hasResponses(campaign) ? ["results", "responses"] : ["results"];
+  const tabs = [...(campaign.draft ? [] : resultTabs), "settings", "history"];
+  // Results and Responses share their filters.
+  const { search } = useLocation();
   if (useCaller().canEdit) tabs.push("notifications");
   const requested = useParams()["*"];
   const current = tabs.find((tab) => tab === requested) ?? tabs[0];
@@ -62,7 +67,11 @@ function CampaignTabs({ campaign }: { campaign: Campaign }): ReactNode {
         {tabs.map((tab) => (
           <Link
             key={tab}
-            to={campaignPath(campaign.id) + (tab === "results" ? "" : `/${tab}`)}
+            to={
+              campaignPath(campaign.id) +
+              (tab === "results" ? "" : `/${tab}`) +
+              (resultTabs.includes(tab) ? search : "")
+            }
             aria-current={tab === current}
           >
             {humanize(tab)}
@@ -70,6 +79,7 @@ function CampaignTabs({ campaign }: { campaign: Campaign }): ReactNode {
         ))}
       </nav>
       {current === "results" && <Results campaign={campaign} />}
+      {current === "responses" && <Responses campaign={campaign} />}
       {current === "settings" && <CampaignSettings campaign={campaign} />}
       {current === "notifications" && <CampaignNotifications campaign={campaign} />}
       {current === "history" && <History campaign={campaign} />}

@@ -2,10 +2,12 @@ import type { ReactNode } from "react";
 import { useNavigate } from "react-router";
 import { hasStatus } from "@/api/errors";
 import type { Campaign, Definition } from "@/api/types";
+import { asBuiltIn } from "@/features/content/payload";
 import { DefinitionDiff } from "@/features/history/DefinitionDiff";
 import { withDraft } from "@/features/history/stored";
 import { AudienceEstimate } from "@/features/targeting/AudienceEstimate";
 import { describeSettings } from "@/features/targeting/describe";
+import { RecordCard } from "@/features/targeting/RecordCard";
 import { useFollowed } from "@/features/targeting/rules/useFollowed";
 import { formatDateTime, plural } from "@/lib/format";
 import { campaignPath } from "@/lib/paths";
@@ -57,6 +59,9 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
         <Facts items={{ Name: definition.name, ID: id, ...describeSettings(definition, followed) }} />
       </Card>
       <AudienceEstimate definition={definition} />
+      {!launched && asBuiltIn(definition.engagement.payload)?.kind === "survey" && (
+        <RecordCard form={work.form.targeting} onChange={(targeting) => editor.edit({ targeting })} />
+      )}
       <Card
         title={launched ? "Ready to publish?" : "Ready to launch?"}
         description={launched && campaign ? describePublish(campaign) : describeLaunch(definition)}

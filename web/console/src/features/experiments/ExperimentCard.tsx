@@ -2,9 +2,10 @@ import "./experiments.css";
 import type { ReactNode } from "react";
 import type { Campaign } from "@/api/types";
 import { formatDateTime, formatNumber, humanize, plural } from "@/lib/format";
+import { CardTable } from "@/ui/CardTable";
 import { Badge, Notice } from "@/ui/Notice";
 import { Card, Loaded } from "@/ui/Page";
-import { type Column, numberColumn, Table } from "@/ui/Table";
+import { type Column, numberColumn } from "@/ui/Table";
 import { AssignmentsButton, ShipWinnerButton } from "./ExperimentActions";
 import { type Experiment, hasExperiment, useExperiment, type VariantResult } from "./queries";
 import { describeGoal, describeWithin, formatShare } from "./variants";
@@ -73,7 +74,7 @@ function Report({ campaign, experiment }: { campaign: Campaign; experiment: Expe
         )}
         <ShipWinnerButton campaign={campaign} experiment={experiment} />
       </div>
-      <Table label="Conversions" columns={columns} rows={rows} rowKey={(_, index) => index} />
+      <CardTable label="Conversions" columns={columns} rows={rows} rowKey={(_, index) => index} />
       {goal && (
         <p className="muted small">
           Users count once they have had {describeWithin(goal)} to convert, whether or not they saw the campaign.{" "}

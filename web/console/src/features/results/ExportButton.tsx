@@ -15,6 +15,8 @@ interface ExportButtonProps {
   payload?: unknown;
   /** Replaces the payload's questions, to include removed ones. */
   questions?: ResultQuestion[];
+  /** The request asks for `columns=words`. */
+  isInWords?: boolean;
   request: (signal: AbortSignal) => Promise<Response>;
 }
 
@@ -23,6 +25,7 @@ export function ExportButton({
   fileName,
   payload,
   questions = questionsOf(payload),
+  isInWords,
   request,
 }: ExportButtonProps): ReactNode {
   const [bytes, setBytes] = useState(0);
@@ -30,7 +33,8 @@ export function ExportButton({
   useEffect(() => () => abort.current?.abort(), []);
   const { mutate, reset, isPending, error } = useMutation({
     mutationFn: async (signal: AbortSignal) => {
-      const file = await toSpreadsheet(await request(signal), { questions, stops: stopTitlesOf(payload) }, setBytes);
+      const options = { questions, stops: stopTitlesOf(payload), isInWords };
+      const file = await toSpreadsheet(await request(signal), options, setBytes);
       signal.throwIfAborted();
       saveFile(fileName, file);
     },
@@ -44,12 +48,13 @@ export function ExportButton({
     abort.current?.abort();
     reset();
   }
+  const label = isInWords ? "Download spreadsheet" : "Export CSV";
   return (
     <div className="row">
       {error && <Notice tone="danger">The export failed, and no file was saved. {toSentences(error.message)}</Notice>}
       {isPending && <span className="muted">{formatBytes(bytes)} so far…</span>}
       <Button onClick={isPending ? cancel : start}>
-        {isPending ? <X /> : <Download />} {isPending ? "Cancel export" : "Export CSV"}
+        {isPending ? <X /> : <Download />} {isPending ? "Cancel export" : label}
       </Button>
     </div>
   );

@@ -1,7 +1,7 @@
 import type { UseQueryResult } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import type { Campaign } from "@/api/types";
-import { formatNumber } from "@/lib/format";
+import { formatNumber, plural } from "@/lib/format";
 import { Badge } from "@/ui/Notice";
 import { Card, Facts, Loaded } from "@/ui/Page";
 import { type Bar, Bars } from "./Bars";
@@ -30,8 +30,11 @@ export function Funnel({ campaign, questions = [], summary, isFiltered }: Funnel
     Withdrawn: totals.withdrawn,
     Dropped: totals.dropped,
   };
+  const basis = usesSummary
+    ? summary.data && `Of ${plural(summary.data.groups[0]?.responses ?? 0, "matching response")}`
+    : `Of ${formatNumber(totals.offered)} reached${isFiltered ? " · not filtered" : ""}`;
   return (
-    <Card title="Funnel" actions={isFiltered && <Badge>{usesSummary ? "Matching responses" : "Not filtered"}</Badge>}>
+    <Card title="Funnel" actions={basis && <Badge>{basis}</Badge>}>
       {usesSummary ? (
         <Loaded query={summary}>{(data) => renderSteps(responseFunnel(questions, data))}</Loaded>
       ) : (

@@ -2,25 +2,29 @@ import { type ReactNode, useRef, useState } from "react";
 import type { Campaign } from "@/api/types";
 import { formatNumber } from "@/lib/format";
 import { Button } from "@/ui/Button";
+import { CardTable } from "@/ui/CardTable";
 import { Card, Loaded } from "@/ui/Page";
-import { Table } from "@/ui/Table";
-import type { Selection } from "./filters/filter";
+import { EmptyResults } from "./EmptyResults";
 import { PAGE_SIZE, useResponses } from "./queries";
-import type { History } from "./questions/history";
-import type { ResultQuestion } from "./questions/model";
+import { type ResponseData, ResponseView } from "./ResponseView";
 import { responseColumns } from "./responseColumns";
 
-interface ResponsesProps {
-  campaign: Campaign;
-  selection: Selection;
-  questions: ResultQuestion[];
-  history: History;
-  total: number | undefined;
+/** The Responses tab. */
+export function Responses({ campaign }: { campaign: Campaign }): ReactNode {
+  return (
+    <div className="stack results">
+      <EmptyResults campaign={campaign} />
+      <ResponseView campaign={campaign}>
+        {(data) => <ResponseList key={JSON.stringify(data.filters.selection)} {...data} />}
+      </ResponseView>
+    </div>
+  );
 }
 
-export function Responses({ campaign, selection, questions, history, total }: ResponsesProps): ReactNode {
+function ResponseList({ campaign, filters, summary, questions, history }: ResponseData): ReactNode {
+  const total = summary.data?.groups[0]?.responses;
   const [cursors, setCursors] = useState<string[]>([]);
-  const page = useResponses(campaign, selection, cursors.at(-1));
+  const page = useResponses(campaign, filters.selection, cursors.at(-1));
   const top = useRef<HTMLDivElement>(null);
   const { lines = [], next } = page.data ?? {};
   const offset = cursors.length * PAGE_SIZE;
@@ -38,12 +42,12 @@ export function Responses({ campaign, selection, questions, history, total }: Re
       >
         <Loaded query={page}>
           {() => (
-            <Table
+            <CardTable
               label="Responses"
               columns={responseColumns(lines, questions, history)}
               rows={lines}
               rowKey={({ user, window }) => `${window} ${user}`}
-              empty="No responses to show."
+              empty={filters.isActive ? "No responses match the filters." : "No responses yet."}
             />
           )}
         </Loaded>

@@ -1,46 +1,123 @@
 import type { ReactNode } from "react";
+import { Link, useSearchParams } from "react-router";
 import type { Campaign } from "@/api/types";
 import { formatNumber, formatPercent, NONE, plural } from "@/lib/format";
 import { Stat } from "@/ui/Page";
-import { responseRate } from "./headline";
-import type { Rating, ResultQuestion } from "./questions/model";
+import { buttonsOf, countClicks, describeDeclines } from "./clicks";
+import { DAY_MS, dayOf, formatDays } from "./filters/dates";
+import type { Filters } from "./filters/filter";
+import { previousPeriod } from "./filters/previous";
+import { activeTime, formatMetric, type Metric, metricsOf, RESPONSES } from "./metrics";
+import { useSummary } from "./queries";
+import type { Choices, Rating, ResultQuestion } from "./questions/model";
 import { mainRating, scoreFormat } from "./questions/score";
 import { countsOf, type Group } from "./questions/view";
 
 interface ResponseStatsProps {
   campaign: Campaign;
   questions: ResultQuestion[];
+  /** The responses that the filters select. It is missing while they load. */
   group: Group | undefined;
-  isFiltered: boolean;
+  filters: Filters;
 }
 
-export function ResponseStats({ campaign, questions, group, isFiltered }: ResponseStatsProps): ReactNode {
-  const { shown, completed } = campaign.totals;
+export function ResponseStats(props: ResponseStatsProps): ReactNode {
+  const { campaign, questions, group, filters } = props;
   const rating = mainRating(questions);
-  const basis = `Of ${formatNumber(shown)} shown${isFiltered ? " · not filtered" : ""}`;
+  const buttons = buttonsOf(questions);
+  const count = buttons ? clickMetric(buttons) : RESPONSES;
+  const total = useSummary(campaign, {}).data?.groups[0];
+  const rate = { shown: campaign.totals.shown, isFiltered: filters.isActive };
   return (
     <div className="stats">
-      {rating && <ScoreStat rating={rating} group={group} />}
-      <Stat label="Responses" value={formatNumber(group?.responses)}>
-        {isFiltered ? `Of ${formatNumber(campaign.responses)} in total` : "All time"}
+      {rating && <ScoreStat {...props} rating={rating} />}
+      <Stat label={count.label} value={group ? formatMetric(count, group) : NONE}>
+        {filters.isActive ? total && `Of ${formatMetric(count, total)} in total` : "All time"}
+        {filters.days.from || filters.days.to ? <Change {...props} metric={count} /> : <CompareLink {...props} />}
       </Stat>
-      <Stat label="Response rate" value={formatPercent(responseRate(campaign))}>
-        {basis}
-      </Stat>
-      <Stat label="Completion rate" value={formatPercent(completed / shown)}>
-        {basis}
-      </Stat>
+      <RateStat label={buttons ? "Click rate" : "Response rate"} count={total && count.read(total)} {...rate}>
+        {buttons && <p className="user-text">{describeDeclines(buttons)}</p>}
+      </RateStat>
+      {buttons ? (
+        <RateStat label="Dismissal rate" count={campaign.totals.dismissed} {...rate} />
+      ) : (
+        <RateStat label="Completion rate" count={campaign.totals.completed} {...rate} />
+      )}
     </div>
   );
 }
 
-function ScoreStat({ rating, group }: { rating: Rating; group: Group | undefined }): ReactNode {
+function clickMetric(buttons: Choices): Metric {
+  return { id: "clicks", label: "Clicks", read: (group) => countClicks(buttons, group), format: formatNumber };
+}
+
+interface RateStatProps {
+  label: string;
+  count: number | null | undefined;
+  shown: number;
+  isFiltered: boolean;
+  children?: ReactNode;
+}
+
+/** A share of everyone who was shown the campaign. Filters select only responses, so they cannot apply. */
+function RateStat({ label, count, shown, isFiltered, children }: RateStatProps): ReactNode {
+  return (
+    <Stat label={label} value={count == null || shown === 0 ? NONE : formatPercent(Math.min(1, count / shown))}>
+      {formatNumber(count)} of {formatNumber(shown)} shown{isFiltered && " · not filtered"}
+      {children}
+    </Stat>
+  );
+}
+
+function ScoreStat({ rating, ...props }: ResponseStatsProps & { rating: Rating }): ReactNode {
   const { label, hint, format } = scoreFormat(rating);
-  const { score, count } = countsOf(group, rating);
+  const { score, count } = countsOf(props.group, rating);
+  const [metric] = metricsOf(rating);
   return (
     <Stat label={label} value={score == null ? NONE : format(score)}>
-      {group && `${plural(count, "answer")}${rating.score === "nps" ? "" : ` · ${hint}`}`}
+      {props.group && `${plural(count, "answer")}${rating.score === "nps" ? "" : ` · ${hint}`}`}
+      {metric && <Change {...props} metric={metric} />}
     </Stat>
+  );
+}
+
+/** Compares a metric with the previous period, under the same conditions. */
+function Change({ campaign, filters, group, metric }: ResponseStatsProps & { metric: Metric }): ReactNode {
+  const now = Date.now();
+  const period = previousPeriod(filters.selection, now);
+  const start = Date.parse(dayOf(activeTime(campaign, now).from));
+  const from = Math.max(start, period?.from ?? 0);
+  const hadStarted = period !== null && start < period.to;
+  const { data, error } = useSummary(campaign, hadStarted ? { ...filters.selection, from, to: period.to } : null);
+  const current = group ? metric.read(group) : null;
+  if (!period || current === null) return null;
+  if (!hadStarted) return <p>Not running in the previous period</p>;
+  if (!data) return error && <p className="text-danger">Could not load the previous period: {error.message}</p>;
+  const days = formatDays(from, period.to - 1);
+  const previous = metric.read(data.groups[0]);
+  if (previous === null) return <p>No answers in {days}</p>;
+  const difference = formatNumber(Math.abs(current - previous));
+  const change = difference === "0" ? "Unchanged" : `${current > previous ? "Up" : "Down"} ${difference}`;
+  return (
+    <p>
+      <b>{change}</b> from {metric.format(previous)} in {days}
+      {from > period.from && !metric.question && ", a shorter period"}
+    </p>
+  );
+}
+
+/** "All time" has no previous period, so this offers a range that has one. */
+function CompareLink({ campaign }: { campaign: Campaign }): ReactNode {
+  const [params] = useSearchParams();
+  const now = Date.now();
+  const days = [30, 7].find((count) => activeTime(campaign, now).from < now - count * DAY_MS);
+  if (!days || campaign.state === "ended") return null;
+  const next = new URLSearchParams(params);
+  next.set("range", `${days}d`);
+  return (
+    <p>
+      <Link to={`?${next}`}>Compare the last {days} days</Link>
+    </p>
   );
 }
 

@@ -5,7 +5,7 @@ import { Segmented, Select } from "@/ui/Field";
 import { LineChart, SERIES_MAX } from "@/ui/LineChart";
 import { Card, Loaded } from "@/ui/Page";
 import { Table } from "@/ui/Table";
-import { INTERVALS, type Interval, intervalFor } from "./filters/dates";
+import { INTERVALS, type Interval, intervalFor, periodOf } from "./filters/dates";
 import type { Selection } from "./filters/filter";
 import { useUrlState } from "./filters/useUrlState";
 import {
@@ -14,9 +14,11 @@ import {
   type Metric,
   metricsOf,
   RESPONSES,
+  type Span,
   splitLabel,
   type TrendRow,
   trendRows,
+  trendSpan,
   valueLabel,
   valuesBySize,
 } from "./metrics";
@@ -39,7 +41,8 @@ const metricOption = ({ id, label, question }: Metric): [string, string] => [
 
 export function Trend({ campaign, selection, questions, attributes }: TrendProps): ReactNode {
   const [params, update] = useUrlState();
-  const spanMs = Math.min(Date.now(), selection.to ?? Date.now()) - Math.max(campaign.created_at, selection.from ?? 0);
+  const span = trendSpan(campaign, selection, Date.now());
+  const spanMs = Math.min(Date.now(), selection.to ?? Date.now()) - span.from;
   const chosen = params.get("interval");
   const interval = isInterval(chosen) ? chosen : intervalFor(spanMs);
   const by = params.get("split") ?? "";
@@ -62,20 +65,35 @@ export function Trend({ campaign, selection, questions, attributes }: TrendProps
         <Select label="Split by" value={by} options={splits} onChange={(split) => update({ split })} />
       </div>
       <Loaded query={trend}>
-        {({ groups }) => <Plot {...{ groups, interval, by, metric }} asTable={view === "table"} />}
+        {({ groups }) => <Plot {...{ groups, interval, span, by, metric }} asTable={view === "table"} />}
       </Loaded>
     </Card>
   );
 }
 
-function Plot(props: { groups: Group[]; interval: Interval; by: string; metric: Metric; asTable: boolean }): ReactNode {
-  const { groups, interval, by, metric, asTable } = props;
+interface PlotProps {
+  groups: Group[];
+  interval: Interval;
+  span: Span;
+  by: string;
+  metric: Metric;
+  asTable: boolean;
+}
+
+function Plot({ groups, interval, span, by, metric, asTable }: PlotProps): ReactNode {
   if (groups.length === 0) return <p className="empty">No responses to show.</p>;
   const values = valuesBySize(groups);
   // Sorting by name keeps the colours when the sizes change.
   const shown = values.slice(0, SERIES_MAX).sort();
   const series = by ? shown.map((value) => valueLabel(value, by)) : [metric.label];
-  const rows = trendRows(groups, shown, interval);
+  const rows = trendRows(groups, shown, interval, span);
+  const current = rows.find(({ period }) => period === periodOf(Date.now(), interval));
+  const notes = [
+    metric.basis && `Shares of each ${interval}'s ${metric.basis}.`,
+    current && `${current.label} is not over yet.`,
+    values.length > shown.length &&
+      `The trend shows the ${shown.length} largest of ${values.length} groups. The comparison lists all of them.`,
+  ].filter(Boolean);
   const label = `${metric.label} by ${interval}`;
   const axis = INTERVALS[interval];
   const points = rows.map((row) => ({ label: row.label, values: row.groups.map(metric.read) }));
@@ -96,11 +114,7 @@ function Plot(props: { groups: Group[]; interval: Interval; by: string; metric: 
       ) : (
         <LineChart {...{ label, axis, series, points }} format={metric.format} domain={metric.domain} height={210} />
       )}
-      {values.length > shown.length && (
-        <p className="muted small">
-          The trend shows the {shown.length} largest of {values.length} groups. The comparison lists all of them.
-        </p>
-      )}
+      {notes.length > 0 && <p className="muted small">{notes.join(" ")}</p>}
     </>
   );
 }

@@ -5,9 +5,11 @@ import type { Summary } from "./queries";
 import { own, type ResultQuestion, stopTitlesOf } from "./questions/model";
 import { countsOf, sum } from "./questions/view";
 
-/** Counts the responses that got past each question, whether they answered it, skipped it or branched around it. */
-function questionSteps(questions: ResultQuestion[], { groups: [group], progress }: Summary): Bar[] {
-  const steps = questions
+/** How many users answered or skipped a question (`asked`), closed the survey at it, or still have it open. */
+type Step = { title: string; asked: number; left: number; open: number };
+
+function stepsOf(questions: ResultQuestion[], { groups: [group], progress }: Summary): Step[] {
+  return questions
     .filter(({ isRemoved }) => !isRemoved)
     .map(({ title, position }) => {
       // An edit cannot change the number of steps, so a removed question counts for its position.
@@ -17,10 +19,13 @@ function questionSteps(questions: ResultQuestion[], { groups: [group], progress 
       const answers = here.map((question) => countsOf(group, question)).map(({ count, invalid }) => count + invalid);
       return { title, asked: sum(answers) + total("skipped"), left: total("left"), open: total("open") };
     });
+}
+
+/** Counts the responses that got past each question, whether they answered it, skipped it or branched around it. */
+function questionBars(steps: Step[], responses: number): Bar[] {
   return steps.map(({ title, asked, left, open }, index) => {
     // Users who stopped at the first question sent no data, so they are not among the responses.
     const stopped = sum(steps.slice(1, index + 1).map((step) => step.left + step.open));
-    const responses = group?.responses ?? 0;
     const count = Math.min(responses, Math.max(responses - stopped, ...steps.slice(index).map((step) => step.asked)));
     const notes = Object.entries({ "not asked": count - asked, "left here": left, "still open": open });
     const note = notes.flatMap(([text, number]) => (number > 0 ? `${formatNumber(number)} ${text}` : [])).join(" · ");
@@ -28,13 +33,16 @@ function questionSteps(questions: ResultQuestion[], { groups: [group], progress 
   });
 }
 
-/** Returns the funnel of the responses in a survey's summary. */
+const responsesIn = ({ groups }: Summary): number => groups[0]?.responses ?? 0;
+
+/** Returns the funnel of the responses in a survey's summary. It omits the users who stopped before any answer. */
 export function responseFunnel(questions: ResultQuestion[], summary: Summary): Bar[] {
-  const steps = questionSteps(questions, summary);
+  const steps = stepsOf(questions, summary).map((step, index) => (index === 0 ? { ...step, left: 0, open: 0 } : step));
+  const bars = questionBars(steps, responsesIn(summary));
   return [
-    { label: "Responded", count: summary.groups[0]?.responses ?? 0 },
-    ...steps,
-    { label: "Completed", count: steps.at(-1)?.count ?? 0, tone: "good" },
+    { label: "Responded", count: responsesIn(summary) },
+    ...bars,
+    { label: "Completed", count: bars.at(-1)?.count ?? 0, tone: "good" },
   ];
 }
 
@@ -45,7 +53,7 @@ export function deliveryFunnel(
   summary?: Summary,
 ): Bar[] {
   const titles = [...questions.map(({ title }) => title), ...stopTitlesOf(engagement?.payload)];
-  const details = summary ? questionSteps(questions, summary) : [];
+  const details = summary ? questionBars(stepsOf(questions, summary), responsesIn(summary)) : [];
   // A node of the previous release omits this field.
   const { missing = [] } = totals;
   const steps = totals.steps.map((count, index) => ({

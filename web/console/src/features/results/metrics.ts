@@ -1,8 +1,10 @@
 // The numbers that the trend plots and the split compares.
 
+import type { Campaign } from "@/api/types";
 import { languageName } from "@/features/content/payload";
 import { formatNumber, NONE } from "@/lib/format";
-import { formatPeriod, type Interval, periodsBetween } from "./filters/dates";
+import { formatPeriod, type Interval, periodOf, periodsBetween } from "./filters/dates";
+import type { Selection } from "./filters/filter";
 import { LANGUAGE, type ResultQuestion, VARIANT } from "./questions/model";
 import { mainRating } from "./questions/score";
 import { countsOf, type Group, type Measure } from "./questions/view";
@@ -55,12 +57,31 @@ export function valuesBySize(groups: Group[]): Group["value"][] {
   return [...sizes].sort((a, b) => b[1] - a[1]).map(([value]) => value);
 }
 
-export type TrendRow = { label: string; groups: (Group | undefined)[] };
+/** The first and last millisecond of a span. */
+export type Span = { from: number; to: number };
 
-/** Arranges groups in one row per period, with one entry per value. */
-export function trendRows(groups: Group[], values: Group["value"][], interval: Interval): TrendRow[] {
+/** Returns when the campaign could collect responses. If the time of its end is unknown, `to` is its start. */
+export function activeTime({ created_at, starts_at, ends_at, ended_by, state }: Campaign, now: number): Span {
+  const from = Math.max(created_at, starts_at ?? 0);
+  if (state !== "ended") return { from, to: now };
+  return { from, to: ended_by === "ends_at" && ends_at ? ends_at - 1 : from };
+}
+
+/** Returns the part of the date range in which the campaign was active. */
+export function trendSpan(campaign: Campaign, { from = 0, to = Infinity }: Selection, now: number): Span {
+  const active = activeTime(campaign, now);
+  return { from: Math.max(active.from, from), to: Math.min(active.to, to - 1) };
+}
+
+export type TrendRow = { period: string; label: string; groups: (Group | undefined)[] };
+
+/** Arranges groups in one row per period, with one entry per value. The rows cover the groups and all of `span`. */
+export function trendRows(groups: Group[], values: Group["value"][], interval: Interval, span: Span): TrendRow[] {
+  const ends = span.from <= span.to ? [span.from, span.to].map((ms) => periodOf(ms, interval)) : [];
+  const periods = [...ends, ...groups.flatMap(({ period }) => period ?? [])].sort();
   const byKey = new Map(groups.map((group) => [JSON.stringify([group.period, group.value]), group]));
-  return periodsBetween(groups[0]?.period ?? "", groups.at(-1)?.period ?? "", interval).map((period) => ({
+  return periodsBetween(periods[0] ?? "", periods.at(-1) ?? "", interval).map((period) => ({
+    period,
     label: formatPeriod(period, interval),
     groups: values.map((value) => byKey.get(JSON.stringify([period, value]))),
   }));

@@ -95,7 +95,11 @@ export function useHistory({ id, revision, created_at, engagement }: Campaign): 
 }
 
 /** Requests the selected responses as CSV. Without a selection, it requests one row per user with the last step. */
-export async function requestCsv(id: string, selection: Selection | null, signal: AbortSignal): Promise<Response> {
+export async function requestCsv(
+  id: string,
+  selection: (Selection & { columns?: "words" }) | null,
+  signal: AbortSignal,
+): Promise<Response> {
   const options = { headers: { accept: "text/csv" }, parseAs: "stream", signal } as const;
   const call = selection
     ? api.GET("/v1/campaigns/{id}/responses", { params: { path: { id }, query: selection }, ...options })

@@ -39,7 +39,7 @@ export function responseColumns(
       header: "Data",
       cell: (line) => <AnswerList data={otherData(line)} />,
     },
-    {
+    lines.some(({ attributes, data }) => Object.keys(attributes).length > 0 || fieldsOf(data)[LANGUAGE]) && {
       header: "Attributes",
       cell: ({ attributes, data }) => (
         <div className="row small result-attributes">
@@ -50,14 +50,15 @@ export function responseColumns(
   ];
 }
 
-function Respondent({ line: { user, at, state, step, late } }: { line: ResponseLine }): ReactNode {
+function Respondent({ line: { user, at, state, step, late, duplicate } }: { line: ResponseLine }): ReactNode {
   return (
     <>
       <Link className="user-text" to={userPath(user)}>
         {user}
       </Link>
       <div className="muted small nowrap">{formatDateTime(at)}</div>
-      {state !== "completed" && <Badge>{`${humanize(state)} after step ${step}`}</Badge>} {late && <Badge>Late</Badge>}
+      {state !== "completed" && <Badge>{`${humanize(state)} after step ${step}`}</Badge>} {late && <Badge>Late</Badge>}{" "}
+      {duplicate && <Badge>Duplicate, not counted</Badge>}
     </>
   );
 }

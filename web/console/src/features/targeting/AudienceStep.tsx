@@ -1,6 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
-import { api, bodyOf } from "@/api/client";
 import type { Campaign } from "@/api/types";
 import { plural } from "@/lib/format";
 import { isSameJson } from "@/lib/json";
@@ -8,6 +7,7 @@ import { Button } from "@/ui/Button";
 import { Segmented, Select } from "@/ui/Field";
 import { Card } from "@/ui/Page";
 import { AudienceEstimate } from "./AudienceEstimate";
+import { attributesQuery } from "./attributes";
 import { CopyRulesDialog } from "./CopyRulesDialog";
 import { describeAudience } from "./describe";
 import { DEVICE_PRESETS, defaultDevices, findDevicePreset, isTour } from "./devices";
@@ -34,11 +34,7 @@ const DEVICE_PROPERTIES = [
 export function AudienceStep({ campaign, onAddUsers, ...step }: AudienceStepProps): ReactNode {
   const { form, onChange, definition } = step;
   const [isCopying, setIsCopying] = useState(false);
-  const { data, error } = useQuery({
-    queryKey: ["attributes"],
-    queryFn: ({ signal }) => bodyOf(api.GET("/v1/attributes", { signal })),
-    staleTime: 60_000,
-  });
+  const { data, error } = useQuery(attributesQuery);
   const attributes = data?.attributes ?? [];
   const bind = bindFields(form, onChange);
   const setAudience = bind("audience").onChange;
@@ -95,7 +91,7 @@ export function AudienceStep({ campaign, onAddUsers, ...step }: AudienceStepProp
         )}
       </Card>
       <DevicesCard {...step} />
-      <RecordCard {...step} known={attributes.map(({ name }) => name)} />
+      <RecordCard {...step} />
       {isCopying && (
         <CopyRulesDialog
           currentId={campaign?.id}

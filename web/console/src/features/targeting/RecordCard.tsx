@@ -1,13 +1,21 @@
+import { useQuery } from "@tanstack/react-query";
 import { type KeyboardEvent, type ReactNode, useState } from "react";
 import { Button } from "@/ui/Button";
 import { Checkbox, TextField } from "@/ui/Field";
 import { Card } from "@/ui/Page";
+import { attributesQuery } from "./attributes";
 import { RECORD_MAX, recordedNames, ruleAttributes, type TargetingStepProps } from "./form";
 
-export function RecordCard({ form, onChange, known }: TargetingStepProps & { known: string[] }): ReactNode {
+const OFFERED_MAX = 12;
+
+export function RecordCard({ form, onChange }: Omit<TargetingStepProps, "definition">): ReactNode {
   const [typed, setTyped] = useState("");
+  const attributes = useQuery(attributesQuery).data?.attributes ?? [];
+  const known = attributes.map(({ name }) => name);
+  // Only values that several users share make a useful split, unlike an email address.
+  const offered = attributes.flatMap(({ name, values }) => (values.length > 0 ? name : [])).slice(0, OFFERED_MAX);
   const recorded = recordedNames(form);
-  const names = [...new Set([...recorded, ...form.record.excluded, ...ruleAttributes(form)])].sort();
+  const names = [...new Set([...recorded, ...form.record.excluded, ...ruleAttributes(form), ...offered])].sort();
   const isFull = recorded.length >= RECORD_MAX;
   const canAdd = !isFull && typed.trim() !== "";
   function setRecorded(name: string, isRecorded: boolean): void {
@@ -29,7 +37,7 @@ export function RecordCard({ form, onChange, known }: TargetingStepProps & { kno
   return (
     <Card
       title="Attributes to record"
-      description="Saved with each response, so that you can filter and split the results. Token tags are always saved."
+      description="Which attributes do you want to split the results by? They are saved with each response, and cannot be added to earlier ones. Values from the user's login are always saved."
     >
       {names.length > 0 && (
         <div className="row targeting-recorded">

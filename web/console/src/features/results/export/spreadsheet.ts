@@ -8,6 +8,8 @@ interface SheetOptions {
   questions: ResultQuestion[];
   /** The titles of a tour's stops. */
   stops: string[];
+  /** The node's columns are readable already, so none are added. */
+  isInWords?: boolean;
   /** Defaults to the browser's locale. */
   locale?: string;
 }
@@ -82,6 +84,13 @@ function extendRow(
   return cells;
 }
 
+/** Gives decimal commas to the answers of number questions, whose columns are named by their titles. */
+function withDecimalCommas(row: string[], header: string[], { questions }: SheetOptions): string[] {
+  const titles = questions.flatMap((question) => (question.type === "text" && question.isNumber ? question.title : []));
+  const isNumber = (index: number): boolean => index > 0 && titles.some((title) => escapeText(title) === header[index]);
+  return row.map((cell, index) => (DECIMAL.test(cell) && isNumber(index) ? cell.replace(".", ",") : cell));
+}
+
 /** Converts an export while it downloads. Fails if the stream is aborted, so that no partial file is saved. */
 export async function toSpreadsheet(
   response: Response,
@@ -95,6 +104,11 @@ export async function toSpreadsheet(
   let header: string[] | undefined;
   function convert(row: string[]): string[] {
     header ??= row;
+    if (options.isInWords) {
+      return hasDecimalComma
+        ? withDecimalCommas(row, header, options).map((cell) => escapeAfterCommas(cell, false))
+        : row;
+    }
     const cells = row === header ? extendHeader(row, options) : extendRow(row, header, options, hasDecimalComma);
     if (!hasDecimalComma) return cells;
     return cells.map((cell, index) => escapeAfterCommas(cell, JSON_COLUMNS.includes(header?.[index] ?? "")));

@@ -36,8 +36,8 @@ export const PRESETS: { id: string; label: string; days: (now: number) => Days }
   ]),
 ];
 
-/** Returns the node's name for the period that contains the day that starts at `ms`. */
-function periodOf(ms: number, interval: Interval): string {
+/** Returns the node's name for the period that contains `ms`. */
+export function periodOf(ms: number, interval: Interval): string {
   const date = new Date(ms);
   switch (interval) {
     case "day":
@@ -71,6 +71,14 @@ export function formatPeriod(period: string, interval: Interval): string {
   if (interval === "week" || interval === "quarter") return period.split("-").reverse().join(" ");
   const day = dayFormat.format(Date.parse(period));
   return interval === "day" ? day : day.replace("1 ", "");
+}
+
+const shortDayFormat = new Intl.DateTimeFormat("en-GB", { timeZone: "UTC", day: "numeric", month: "short" });
+
+/** `1 Apr – 30 Jun`, with years unless both times are in the current year. */
+export function formatDays(first: number, last: number): string {
+  const isThisYear = new Date(first).getUTCFullYear() === new Date().getUTCFullYear();
+  return (isThisYear ? shortDayFormat : dayFormat).formatRange(first, last);
 }
 
 /** Chooses an interval that gives a readable number of points. */

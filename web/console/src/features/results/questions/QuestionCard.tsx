@@ -6,8 +6,14 @@ import { fieldsOf, own, type ResultQuestion } from "./model";
 import { countsOf } from "./view";
 import { viewOf } from "./viewOf";
 
-export function QuestionCard(props: { question: ResultQuestion; summary: Summary; latest: ResponseLine[] }): ReactNode {
-  const { question, summary, latest } = props;
+interface QuestionCardProps {
+  question: ResultQuestion;
+  summary: Summary;
+  latest: ResponseLine[];
+  shown: number | null;
+}
+
+export function QuestionCard({ question, summary, latest, shown }: QuestionCardProps): ReactNode {
   const counts = countsOf(summary.groups[0], question);
   const skipped = own(summary.progress, question.key)?.skipped;
   const isNumbered = question.type !== "buttons" && !question.isRemoved;
@@ -15,9 +21,12 @@ export function QuestionCard(props: { question: ResultQuestion; summary: Summary
   return (
     <Card
       title={isNumbered ? `${question.position + 1}. ${question.title}` : question.title}
-      description={plural(counts.count, "answer") + (skipped ? ` · ${formatNumber(skipped)} skipped` : "")}
+      description={
+        plural(counts.count, question.type === "buttons" ? "click" : "answer") +
+        (skipped ? ` · ${formatNumber(skipped)} skipped` : "")
+      }
     >
-      {counts.count > 0 && viewOf(question).render(counts, answers)}
+      {counts.count > 0 && viewOf(question).render(counts, { latest: answers, shown })}
       {counts.invalid > 0 && (
         <p className="text-warning small">
           Not counted: {plural(counts.invalid, "invalid answer")}. The export includes answers that do not fit the

@@ -1,19 +1,50 @@
-import { Bars } from "../Bars";
+import { formatNumber } from "@/lib/format";
+import { type Bar, Bars } from "../Bars";
+import type { Condition } from "../filters/filter";
 import type { Choices } from "./model";
-import { countOf, type QuestionView, shareMeasure } from "./view";
+import { type Counts, countOf, type QuestionView, shareMeasure } from "./view";
 
-/** Single choice, multiple choice, and the buttons of a message. */
-export function choicesView({ type, choices }: Choices): QuestionView {
+const conditionsOf = ({ choices }: Choices): Condition[] =>
+  choices.map(({ key, text }) => ({ label: text, operator: "is", value: key }));
+
+function barsOf(question: Choices, counts: Counts): Bar[] {
+  return question.choices.map(({ key, text }) => ({
+    label: text,
+    count: countOf(counts, [key]),
+    filter: [`answer.${question.key}`, "is", key],
+  }));
+}
+
+/** Single choice and multiple choice. */
+export function choicesView(question: Choices): QuestionView {
   return {
-    conditions: choices.map(({ key, text }) => ({ label: text, operator: "is", value: key })),
-    measures: choices.map(({ key, text }) => shareMeasure(text, [key])),
+    conditions: conditionsOf(question),
+    measures: question.choices.map(({ key, text }) => shareMeasure(text, [key])),
     render: (counts) => (
       <>
-        <Bars
-          total={counts.count}
-          bars={choices.map(({ key, text }) => ({ label: text, count: countOf(counts, [key]) }))}
-        />
-        {type === "some" && <p className="muted small">Users can select several choices.</p>}
+        <Bars total={counts.count} bars={barsOf(question, counts)} />
+        {question.type === "some" && <p className="muted small">Users can select several choices.</p>}
+      </>
+    ),
+  };
+}
+
+/** The buttons of a message. A share of the clicks would look like a click rate, so it is never shown. */
+export function buttonsView(question: Choices): QuestionView {
+  return {
+    conditions: conditionsOf(question),
+    measures: question.choices.map(({ key, text }) => ({
+      id: key,
+      label: `Clicks on “${text}”`,
+      read: (counts) => countOf(counts, [key]),
+      format: formatNumber,
+    })),
+    render: (counts, { shown }) => (
+      <>
+        <Bars total={shown} bars={barsOf(question, counts)} />
+        <p className="muted small">
+          {shown === null ? "Clear the filters to see rates." : `Shares of ${formatNumber(shown)} shown.`}
+        </p>
       </>
     ),
   };

@@ -18,6 +18,8 @@ export interface Choice {
   key: string;
   id: string | undefined;
   text: string;
+  /** The button closes the message without completing it. */
+  dismisses?: boolean;
 }
 
 export type Rating = Base & { type: "rating"; score?: Score; scale: [number, number]; ends: [string, string] };
@@ -69,6 +71,7 @@ export function questionsOf(payload: unknown): ResultQuestion[] {
     key: String(index + 1),
     id: item.id,
     text: text(item.text),
+    dismisses: item.does === "dismiss",
   }));
   if (choices.length === 0) return [];
   return [{ id: "button", key: "button", title: "Button clicked", position: 0, type: "buttons", choices }];

@@ -2,8 +2,9 @@ import type { ReactNode } from "react";
 import type { Score } from "@/features/content/payload";
 import { formatNumber } from "@/lib/format";
 import { Badge, type Tone } from "@/ui/Notice";
-import { Bars } from "../Bars";
+import { type Bar, Bars } from "../Bars";
 import type { Condition } from "../filters/filter";
+import { ResponsesLink } from "../filters/ResponsesLink";
 import type { Rating } from "./model";
 import { scoreFormat } from "./score";
 import { type Counts, countOf, type QuestionView, shareMeasure } from "./view";
@@ -56,7 +57,14 @@ export function RatingBadge({ question, rating }: { question: Rating; rating: nu
 function RatingChart({ question, counts }: { question: Rating; counts: Counts }): ReactNode {
   const { label, hint, format } = scoreFormat(question);
   const highest = Math.max(1, ...Object.values(counts.counts));
-  const bars = bandsOf(question).map((band) => ({ ...band, count: countOf(counts, ratingsIn(band.range)) }));
+  const name = `answer.${question.key}`;
+  const bars = bandsOf(question).map(
+    ({ range, ...band }): Bar => ({
+      ...band,
+      count: countOf(counts, ratingsIn(range)),
+      filter: [name, "between", range.join("-")],
+    }),
+  );
   return (
     <>
       <p>
@@ -65,7 +73,13 @@ function RatingChart({ question, counts }: { question: Rating; counts: Counts })
       <dl className="result-histogram" aria-label="Answers by rating">
         {ratingsIn(question.scale).map((rating) => (
           <div key={rating} className={`tone-${toneOf(question, rating)}`}>
-            <dt>{rating}</dt>
+            <dt>
+              {countOf(counts, [rating]) > 0 ? (
+                <ResponsesLink filter={[name, "is", rating]}>{rating}</ResponsesLink>
+              ) : (
+                rating
+              )}
+            </dt>
             <dd className="muted small">
               {formatNumber(countOf(counts, [rating]))}
               <div style={{ height: (100 * countOf(counts, [rating])) / highest }} />

@@ -1,6 +1,6 @@
-import type { ReactNode } from "react";
 import { formatNumber } from "@/lib/format";
 import type { Condition } from "../filters/filter";
+import { ResponsesLink } from "../filters/ResponsesLink";
 import { type FreeText, own } from "./model";
 import type { QuestionView } from "./view";
 
@@ -16,23 +16,21 @@ export function textView({ key, isNumber }: FreeText): QuestionView {
   return {
     conditions: TEXT_CONDITIONS,
     measures: [{ id: "count", label: "Comments", read: ({ count }) => count, format: formatNumber }],
-    render: (_, latest) => {
+    render: (_, { latest }) => {
       const answers = latest.map((data) => own(data, key));
       const valid = answers.filter((answer) => typeof answer === "string" || (isNumber && typeof answer === "number"));
-      return <Quotes texts={[...new Set(valid.map(String))].slice(0, QUOTES_MAX)} />;
+      return (
+        <>
+          {[...new Set(valid.map(String))].slice(0, QUOTES_MAX).map((text) => (
+            <blockquote key={text} className="result-quote user-text">
+              {text}
+            </blockquote>
+          ))}
+          <p>
+            <ResponsesLink filter={[`answer.${key}`, "set", ""]}>Read all answers</ResponsesLink>
+          </p>
+        </>
+      );
     },
   };
-}
-
-function Quotes({ texts }: { texts: string[] }): ReactNode {
-  return (
-    <>
-      {texts.map((text) => (
-        <blockquote key={text} className="result-quote user-text">
-          {text}
-        </blockquote>
-      ))}
-      <p className="muted small">All answers are under Responses. Add a filter to search them.</p>
-    </>
-  );
 }

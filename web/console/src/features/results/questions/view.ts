@@ -16,13 +16,22 @@ export interface Measure {
   read: (counts: Counts) => number | null;
   format: (value: number) => string;
   domain?: [number, number];
+  /** The denominator of a share. */
+  basis?: string;
+}
+
+export interface CardContext {
+  /** The data of the newest responses. */
+  latest: Record<string, unknown>[];
+  /** How often the campaign was shown, or null if a filter applies. */
+  shown: number | null;
 }
 
 export interface QuestionView {
   conditions: Condition[];
   measures: Measure[];
-  /** Renders the body of the question's card. `latest` has the data of the newest responses. */
-  render: (counts: Counts, latest: Record<string, unknown>[]) => ReactNode;
+  /** Renders the body of the question's card. */
+  render: (counts: Counts, context: CardContext) => ReactNode;
 }
 
 export function countsOf(group: Group | undefined, { key }: ResultQuestion): Counts {
@@ -35,5 +44,5 @@ export const countOf = ({ counts }: Counts, keys: string[]): number => sum(keys.
 /** Measures the share of valid answers that are one of `keys`. */
 export function shareMeasure(label: string, keys: string[]): Measure {
   const read = (counts: Counts): number | null => (counts.count > 0 ? countOf(counts, keys) / counts.count : null);
-  return { id: keys.join("-"), label, read, format: formatPercent, domain: [0, 1] };
+  return { id: keys.join("-"), label, read, format: formatPercent, domain: [0, 1], basis: "answers" };
 }

@@ -1,4 +1,4 @@
-import { choicesView } from "./choices";
+import { buttonsView, choicesView } from "./choices";
 import { infoView } from "./info";
 import type { ResultQuestion } from "./model";
 import { ratingView } from "./rating";
@@ -11,11 +11,12 @@ export function viewOf(question: ResultQuestion): QuestionView {
       return ratingView(question);
     case "one":
     case "some":
-    case "buttons":
       return choicesView(question);
+    case "buttons":
+      return buttonsView(question);
     case "text":
       return textView(question);
     case "info":
-      return infoView;
+      return infoView(question);
   }
 }

@@ -1,0 +1,76 @@
+// The parts that the Results and Responses tabs share.
+
+import "./results.css";
+import type { UseQueryResult } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { useSearchParams } from "react-router";
+import type { Campaign } from "@/api/types";
+import { safeName } from "@/lib/files";
+import { ErrorNotice, Notice } from "@/ui/Notice";
+import { ExportButton } from "./ExportButton";
+import { FilterBar } from "./filters/FilterBar";
+import { type Filters, readFilters } from "./filters/filter";
+import { subjectsOf } from "./filters/subjects";
+import { requestCsv, type Summary, useHistory, useSummary } from "./queries";
+import { type History, withRemoved } from "./questions/history";
+import { questionsOf, type ResultQuestion, VARIANT } from "./questions/model";
+
+export interface ResponseData {
+  campaign: Campaign;
+  filters: Filters;
+  summary: UseQueryResult<Summary>;
+  /** Includes the removed questions that have answers. */
+  questions: ResultQuestion[];
+  history: History;
+  attributes: string[];
+}
+
+export function hasResponses({ engagement, responses }: Campaign): boolean {
+  return Boolean(responses) || (questionsOf(engagement?.payload).length > 0 && engagement?.settle_on !== "shown");
+}
+
+function selectionName(id: string, { days: { from, to }, conditions }: Filters): string {
+  const parts = [safeName(id), from && `from-${from}`, to && `to-${to}`, conditions.length > 0 && "filtered"];
+  return parts.filter(Boolean).join("-");
+}
+
+/** Shows the filters and the downloads. Renders `children` only if the filters are valid. */
+export function ResponseView(props: { campaign: Campaign; children: (data: ResponseData) => ReactNode }): ReactNode {
+  const { campaign, children } = props;
+  const [params] = useSearchParams();
+  const filters = readFilters(params, Date.now());
+  const { selection, error } = filters;
+  const summary = useSummary(campaign, error ? null : selection);
+  const { history, error: historyError } = useHistory(campaign);
+  const payload = campaign.engagement?.payload;
+  const questions = withRemoved(questionsOf(payload), summary.data?.groups[0]?.questions ?? {}, history);
+  const variant = campaign.variants?.length ? [VARIANT] : [];
+  const attributes = [...new Set([...variant, ...campaign.record, ...(summary.data?.attributes ?? [])])].sort();
+  const name = selectionName(campaign.id, filters);
+  return (
+    <>
+      <div className="heading">
+        <FilterBar campaign={campaign} filters={filters} subjects={subjectsOf(questions, attributes)} />
+        {!error && (
+          <div className="row">
+            <ExportButton
+              fileName={`${name}.csv`}
+              questions={questions}
+              isInWords
+              request={(signal) => requestCsv(campaign.id, { ...selection, columns: "words" }, signal)}
+            />
+            <ExportButton
+              fileName={`responses-${name}.csv`}
+              payload={payload}
+              questions={questions}
+              request={(signal) => requestCsv(campaign.id, selection, signal)}
+            />
+          </div>
+        )}
+      </div>
+      {error && <Notice tone="danger">{error}</Notice>}
+      <ErrorNotice error={summary.error ?? historyError} />
+      {!error && !summary.isLoadingError && children({ campaign, filters, summary, questions, history, attributes })}
+    </>
+  );
+}

@@ -1,0 +1,75 @@
+// Finds the reasons why a running campaign has not been shown to anyone.
+
+import type { Campaign, Schemas } from "@/api/types";
+import { asBuiltIn } from "@/features/content/payload";
+import { describeTrigger } from "@/features/targeting/describe";
+import { formatDateTime, plural } from "@/lib/format";
+
+type Estimate = Schemas["AudienceEstimate"];
+type Events = Schemas["EventList"];
+
+interface Reason {
+  title: string;
+  text: string;
+  /** Waiting is unlikely to help. */
+  isMistake?: boolean;
+}
+
+function explainAudience({ audience, totals }: Campaign, estimate: Estimate | undefined): Reason | null {
+  const title = "Nobody is in the audience";
+  if (audience === "listed") {
+    return totals.listed > 0 ? null : { title, text: "The list is empty. Add users to it.", isMistake: true };
+  }
+  if (!estimate || estimate.users > 0) return null;
+  if (estimate.known === 0) {
+    const text = "No user has connected yet. The script tag is under Settings, in Details for developers.";
+    return { title, text, isMistake: true };
+  }
+  const known = `${estimate.exact ? "" : "a sample of "}${plural(estimate.known, "known user")}`;
+  const text = `Among ${known}, none is selected. Check the rules and the percentage. New users who match still get it.`;
+  return { title, text, isMistake: true };
+}
+
+const simplify = (name: string): string => name.toLowerCase().replace(/[^\p{L}\p{N}]/gu, "");
+
+function explainTrigger({ trigger, totals }: Campaign, received: Events | undefined): Reason | null {
+  if (!trigger || !received) return null;
+  const title = "No matching event";
+  const event = received.events.find(({ name }) => name === trigger.event);
+  if (!event) {
+    const similar = received.events.find(({ name }) => simplify(name) === simplify(trigger.event));
+    const hint = similar ? `Your app sends “${similar.name}”, and the` : "The";
+    const missing = `No “${trigger.event}” event has arrived since ${formatDateTime(received.since)}.`;
+    return { title, text: `${missing} ${hint} trigger needs the exact name.`, isMistake: true };
+  }
+  if (totals.waiting > 0) return null;
+  const last = `The last “${event.name}” event arrived on ${formatDateTime(event.last_at)}`;
+  const rule = `It is shown ${describeTrigger(trigger)}, counted from the launch.`;
+  return { title, text: `${last}, but no user in the audience has triggered the campaign. ${rule}` };
+}
+
+function explainUnshown({ engagement, totals }: Campaign): Reason {
+  const view = asBuiltIn(engagement?.payload);
+  const stop = view?.kind === "tour" ? view.stops[0] : undefined;
+  const where = stop?.where ?? view?.where;
+  const reached = `It has reached ${plural(totals.offered, "user")}`;
+  // A node of the previous release omits `missing`.
+  if (stop && totals.missing?.[0]) {
+    const text = `${reached}, but their pages lack the element ${stop.target} of the first stop.`;
+    return { title: "Waiting for an element", text, isMistake: true };
+  }
+  if (where) return { title: "Waiting for a page", text: `${reached}, but appears only on pages that match ${where}.` };
+  const cause = view
+    ? "It waits while the tab is hidden, a dialog is open or another campaign is in its position."
+    : "Your app renders this campaign, and must report when it is shown.";
+  return { title: "Not shown yet", text: `${reached}. ${cause}` };
+}
+
+export function explainEmpty(campaign: Campaign, estimate?: Estimate, events?: Events): Reason[] {
+  if (campaign.totals.offered > 0) return [explainUnshown(campaign)];
+  const reasons = [explainAudience(campaign, estimate), explainTrigger(campaign, events)].filter((one) => one !== null);
+  // The page's own notices explain these two.
+  if (reasons.length > 0 || campaign.blocked_by || campaign.held_by_cap) return reasons;
+  const text = "Users in the audience get it when they are in the app on a matching device, and it is their turn.";
+  return [{ title: "Waiting for users", text: `${text} A user's page explains why that user does not have it.` }];
+}
