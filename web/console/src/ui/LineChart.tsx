@@ -88,7 +88,7 @@ export function LineChart({
             stroke={colorOf(index)}
             fill={colorOf(index)}
             strokeWidth={2}
-            dot={{ r: points.length > 40 ? 0.5 : 3 }}
+            dot={{ r: points.length > 40 && points.every((point) => read(point) !== null) ? 0.5 : 3 }}
             isAnimationActive={false}
           />
         ))}
