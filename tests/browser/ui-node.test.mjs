@@ -153,6 +153,44 @@ test("a campaign that waits for its page is shown only while the user is in its 
   await page.getByRole("region", { name: "Upgrade" }).waitFor();
 });
 
+test("a filled quota leaves a survey only to a user who has started, and an end removes a settled banner", async () => {
+  const [typing, idle, quick] = ["typing", "idle", "quick"].map((name) => `${name}-${++users}`);
+  const launch = async (id, payload, listed, fields) => {
+    await node.api.call("PUT", `/v1/campaigns/${id}`, { body: { engagement: { payload }, audience: "listed", ...fields } });
+    await node.api.call("POST", `/v1/campaigns/${id}/users`, { body: { users: listed } });
+  };
+  const questions = ["idea", "why"].map((id) => ({ id, type: "text", title: id }));
+  const answer = async (page, id, text) => {
+    await page.getByRole("textbox", { name: id }).pressSequentially(text);
+    await page.getByRole("button", { name: /Next|Send/ }).click();
+  };
+  await launch("ideas", { kind: "survey", questions }, [typing, idle, quick], { stop_after: { completed: 1 } });
+  await launch("outage", { kind: "banner", title: "Outage" }, [idle], { ends_at: Date.now() + 2 ** 32 });
+  const [typingPage, idlePage, quickPage] = await Promise.all([typing, idle, quick].map((user) => open({ user })));
+  await typingPage.getByRole("textbox").fill("Dark");
+  await idlePage.getByRole("textbox").waitFor();
+  for (const { id } of questions) await answer(quickPage, id, "Speed");
+  await idlePage.getByRole("textbox").waitFor({ state: "detached" });
+  await until("the survey is withdrawn", async () => (await node.api.delivery(typing, "ideas")).holders.length === 0);
+  // Messages arrive in order, so the page has the withdraw once it shows this banner.
+  await node.api.publish(typing, { id: "marker", payload: { kind: "banner", title: "Marker" } });
+  await typingPage.getByRole("region", { name: "Marker" }).waitFor();
+  await answer(typingPage, "idea", " mode");
+  await until("the step is stored", async () => (await node.api.delivery(typing, "ideas")).state === "in_progress");
+  await answer(typingPage, "why", "Eyes");
+  await until("the survey is completed", async () => (await node.api.delivery(typing, "ideas")).state === "completed");
+  assert.deepEqual((await node.api.delivery(typing, "ideas")).data, { idea: "Dark mode", why: "Eyes", $lang: "en" });
+
+  const banner = idlePage.getByRole("region", { name: "Outage" });
+  await banner.waitFor();
+  await idlePage.evaluate(() => {
+    const { now } = Date;
+    Date.now = () => now() + 2 ** 32;
+  });
+  await banner.waitFor({ state: "detached" });
+  for (const id of ["ideas", "outage"]) await node.api.call("DELETE", `/v1/campaigns/${id}`);
+});
+
 test("who signs in later, without a new page, is shown what waits for them", async () => {
   const user = `ann-${++users}`;
   let isSignedIn = false;

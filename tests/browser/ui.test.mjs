@@ -84,7 +84,7 @@ test("one thing stands in each slot, and the next one comes when it is closed", 
     offer({ ...banner, title: "One" }, { id: "one" });
     offer({ ...banner, title: "Two" }, { id: "two" });
     offer({ ...banner, title: "Three", where: "/elsewhere/*" }, { id: "three", priority: 5 });
-    offer({ ...banner, title: "Urgent" }, { id: "urgent", priority: 9 });
+    offer({ ...banner, kind: "toast", slot: "top", title: "Urgent" }, { id: "urgent", priority: 9 });
     offer({ ...banner, kind: "toast", title: "Beside" }, { id: "beside" });
   }, BANNER);
   const titles = () => page.locator("engage-view h2").allTextContents();
@@ -99,6 +99,56 @@ test("one thing stands in each slot, and the next one comes when it is closed", 
   await page.evaluate(() => history.pushState({}, "", "/"));
   await until("it doesn't belong here", async () => (await titles()).join() === "Beside");
   assert.deepEqual((await said(page)).filter(([id]) => id === "three"), [["three", "shown"]]);
+});
+
+test("a test or a more urgent banner hides a view, which returns with its input", async () => {
+  const page = await open({ payload: { kind: "survey", questions: [WHY] } });
+  const shows = (...titles) => until(`${titles} are open`, async () => `${(await page.locator("engage-view h2").allTextContents()).sort()}` === `${titles}`);
+  const add = (id, payload, fields) => page.evaluate((call) => offer(...call), [{ ...payload, title: id }, { id, ...fields }]);
+  const withdraw = (id) => page.evaluate((id) => deliveries[id].withdraw("withdrawn"), id);
+  await page.getByRole("textbox").fill("Half a sent");
+  await add("Sale", BANNER, { settleOn: "shown" });
+  await add("Outage", BANNER, { priority: 9 });
+  await add("Test", { ...TOAST, where: "/tested" }, { test: true, priority: -1 });
+  await shows("Outage", WHY.title);
+  await page.evaluate(() => history.pushState({}, "", "/tested"));
+  await shows("Outage", "Test");
+  await add("Test 2", TOAST, { test: true, priority: -2 });
+  await shows("Outage", "Test 2");
+  for (const id of ["Test", "Test 2", "Outage"]) await withdraw(id);
+  await shows("Sale", WHY.title);
+  assert.equal(await page.getByRole("textbox").inputValue(), "Half a sent");
+
+  await withdraw("it");
+  await add("Modal", MODAL);
+  await shows("Modal", "Sale");
+  await add("Test 3", BANNER, { test: true });
+  await shows("Test 3");
+  assert.deepEqual(await page.evaluate(() => [deliveries.Modal, deliveries.Sale].filter((one) => one.isDeferred)), []);
+  await withdraw("Test 3");
+  await shows("Modal", "Sale");
+  assert.deepEqual((await said(page)).filter(([, word]) => word !== "shown"), []);
+});
+
+test("after a long sleep, a message whose end has passed stays only while the server can withdraw it", async () => {
+  const page = await open({});
+  const shows = (titles) => until(`${titles} are open`, async () => `${await page.locator("engage-view h2").allTextContents()}` === titles);
+  await page.evaluate(() => {
+    const endsAt = Date.now() + 2 ** 32;
+    offer({ kind: "banner", title: "Settled" }, { id: "settled", settleOn: "shown", endsAt });
+    offer({ kind: "toast", title: "Open" }, { id: "open", endsAt });
+  });
+  await shows("Settled,Open");
+  await page.evaluate(() => {
+    const { now } = Date;
+    Date.now = () => now() + 2 ** 32;
+  });
+  await shows("Open");
+  await page.evaluate(() => (client.state = { name: "waiting" }));
+  await shows("");
+  await page.evaluate(() => (client.state = { name: "open" }));
+  await shows("Open");
+  assert.deepEqual((await said(page)).slice(2), [["settled", "close"]]);
 });
 
 test("nothing comes up in a page that nobody sees", async () => {

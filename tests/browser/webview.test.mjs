@@ -133,6 +133,26 @@ test("a survey reports each step, and its thank-you message outlives a withdraw"
   ]);
 });
 
+test("a filled quota closes only an untouched survey, and a settled banner closes at its end", async () => {
+  const host = await load();
+  const filled = { type: "withdraw", ...KEY, reason: "moved", may_finish: true };
+  await host.offer(SURVEY);
+  await host.send(filled);
+  await host.last("closed");
+  await host.offer(SURVEY);
+  await host.page.locator('input[value="7"]').tap();
+  await host.send(filled);
+  await host.tap("Next");
+  assert.equal((await host.last("step")).data.score, 7);
+
+  await host.offer({ kind: "banner", title: "Outage" }, { settle_on: "shown", ends_in_ms: 2 ** 32 });
+  await host.page.evaluate(() => {
+    const { now } = Date;
+    Date.now = () => now() + 2 ** 32;
+  });
+  await host.last("closed");
+});
+
 test("a survey thanks the user only after a host with reports_saved has sent saved", async () => {
   const host = await load();
   await host.offer(SURVEY, { reports_saved: true, step: 2, data: { score: 7 } });

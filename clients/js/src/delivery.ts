@@ -33,6 +33,8 @@ export interface Shown {
   /** Returns whether it leaves the screen by that: a survey does, and a banner of which the app has said that it is over. */
   confirmed(confirmed: Confirmed, data: unknown): boolean;
   withdrawn(reason: WithdrawReason): void;
+  /** The campaign's quota is filled. Returns whether the delivery stays, because the user has started it. */
+  outlastsQuota(): boolean;
   /** The server has granted the request to resume. */
   granted(): void;
 }
@@ -47,6 +49,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
   let last: Confirmed | undefined;
   let isDone = false;
   let isWaiting = false;
+  let isStarted = false;
   let calls = 0;
 
   const take = (next: OfferMessage): void => {
@@ -97,6 +100,9 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
     shown: () => say(0),
     step: (step, data) => (step === steps ? leaving : say)(step, data),
     draft: (data) => say(message.step - 1, data),
+    markStarted() {
+      isStarted = true;
+    },
     complete: (data) => leaving(steps, data),
     dismiss: (data) => leaving(undefined, data),
     claim: () => quiet(say(0).then((confirmed) => ({ ...confirmed, show: !abort.signal.aborted && (confirmed.yours || !confirmed.settled) }))),
@@ -132,6 +138,11 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
       if (confirmed.settled) last = confirmed;
       emit("confirm", confirmed);
       return confirmed.settled && (isDone || settle_on === "completed");
+    },
+    outlastsQuota() {
+      // The device no longer holds it, so a request to resume would get no grant.
+      take({ ...message, resume: undefined });
+      return isStarted || message.step > 1 || message.data !== null;
     },
     withdrawn(reason) {
       abort.abort(reason);

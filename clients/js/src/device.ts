@@ -171,6 +171,8 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     }
     switch (message.type) {
       case "offer": {
+        // The offer may wait for hours before a tab shows it.
+        if (message.ends_in_ms !== undefined) message.endsAt = now() + message.ends_in_ms;
         const tab = screen.hold(message);
         if (tab) tell(tab, message);
         deferrals.repeat(message);

@@ -127,7 +127,7 @@ export const connect: Connect = (options) => {
       const shown: Shown = createDelivery(message, {
         say,
         stands,
-        defer: (missing) => void (screen.get(key) === shown && setDeferred(message, true, missing)),
+        defer: (missing) => void (screen.get(key) === shown && setDeferred(shown.offer() || message, true, missing)),
         resume: () => screen.get(key) === shown && resume(shown.offer() || message),
         left(isForNow) {
           const offer = isForNow && shown.offer();
@@ -168,11 +168,11 @@ export const connect: Connect = (options) => {
     if (!canShow()) for (const offer of queue.values()) if (offer.resume === "after_grant") setDeferred(offer, true);
   };
 
-  const withdraw = (key: string, reason: WithdrawReason): void => {
+  const withdraw = (key: string, reason: WithdrawReason, mayFinish?: boolean): void => {
     const shown = screen.get(key);
     queue.delete(key);
     requests.delete(key);
-    if (!shown) return;
+    if (!shown || (mayFinish && shown.outlastsQuota())) return;
     screen.delete(key);
     shown.withdrawn(reason);
     if (reason === "expired") emit("expire", shown.delivery);
@@ -213,7 +213,7 @@ export const connect: Connect = (options) => {
       case "offer":
         return offered(message);
       case "withdraw":
-        return withdraw(keyOf(message), message.reason);
+        return withdraw(keyOf(message), message.reason, message.may_finish);
       case "progress":
       case "update":
         return change(message);

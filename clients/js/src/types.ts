@@ -197,6 +197,13 @@ export interface Delivery<Payload = unknown, Data = unknown> {
   readonly revision?: number;
   /** The ID of the user's variant, if the campaign has variants. */
   readonly variant?: string;
+  /** True if a colleague sent the delivery as a test. Show it ahead of others. */
+  readonly test?: boolean;
+  /**
+   * When a campaign's banner, toast or modal must leave the screen, in ms since the epoch (local clock). The server
+   * withdraws it then, unless it has settled. Remove a settled one yourself.
+   */
+  readonly endsAt?: number;
   readonly priority: number;
   /** True if the delivery already had progress when it was offered. Continue at `nextStep`. */
   readonly resumed: boolean;
@@ -217,6 +224,11 @@ export interface Delivery<Payload = unknown, Data = unknown> {
   step(step: number, data?: Data): Promise<Confirmed>;
   /** Saves partial input without completing a step, so that the user can continue in another tab or device. */
   draft(data: Data): Promise<Confirmed>;
+  /**
+   * Reports that the user has started to type or select. The delivery then stays on screen if its campaign's quota
+   * fills, as it does after `step` or `draft`. Nothing is sent.
+   */
+  markStarted(): void;
   /** Acks all steps. */
   complete(data?: Data): Promise<Confirmed>;
   /**

@@ -28,6 +28,11 @@ export interface OfferMessage extends Revised {
   readonly expires_in_ms: number;
   readonly at: number;
   readonly variant?: string;
+  readonly test?: boolean;
+  /** The time until a banner, toast or modal must leave the screen. */
+  readonly ends_in_ms?: number;
+  /** Set by the device, not by the server: the local time at which `ends_in_ms` runs out. */
+  endsAt?: number;
   /** When the delivery may be shown after deferring it. Absent if the server does not support deferring. */
   readonly resume?: "immediately" | "after_grant";
   /** Set by the device, not by the server: another tab has deferred the delivery. */
@@ -119,6 +124,8 @@ export interface UpdateMessage extends Revised {
 export interface WithdrawMessage extends Key {
   readonly type: "withdraw";
   readonly reason: WithdrawReason;
+  /** The campaign's quota is filled, but a user who has started to answer may finish. */
+  readonly may_finish?: boolean;
 }
 
 export interface NoticeMessage {

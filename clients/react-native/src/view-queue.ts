@@ -3,13 +3,18 @@
  */
 import { Keyboard } from "react-native";
 import type { Delivery, Engage, Notice } from "../../js/src/types.ts";
+import { hasInput } from "../../js/src/ui/answers.ts";
 import { asDelivery, NOTICE_WAIT_MS } from "../../js/src/ui/notice.ts";
+import { displaces, hasEnded, inTurn } from "../../js/src/ui/turns.ts";
 import { type Draft, isRenderable, type ViewEvent } from "../../js/src/webview/bridge.ts";
 import { keyOf } from "../../js/src/wire.ts";
 import { belongsOn } from "./screens.ts";
 
 /** The most surveys whose unsent input is kept. */
 const DRAFTS_MAX = 16;
+
+/** The longest wait before a message's end is compared with the clock again. Longer timers can overflow. */
+const END_CHECK_MAX_MS = 30_000;
 
 /** Unsent input by delivery key. It belongs to the client, so it outlives the views but never reaches the next user. */
 const draftsByClient = new WeakMap<Engage, Map<string, Draft>>();
@@ -41,6 +46,9 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
   let current: { readonly subject: Delivery; isShown: boolean; isFinished: boolean } | undefined;
   /** The waiting notices and their deadlines. */
   const notices = new Map<Delivery, number>();
+  /** The views that were hidden for another. They return even if they have settled. */
+  const displaced = new WeakSet<Delivery>();
+  let endTimer: ReturnType<typeof setTimeout> | undefined;
   const drafts = draftsByClient.get(engage) ?? new Map<string, Draft>();
   draftsByClient.set(engage, drafts);
 
@@ -53,8 +61,15 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
   /** Without a connection, another device may already have shown a delivery. */
   const canOpen = (): boolean => engage.state.name === "open" && engage.isVisible();
   const candidates = (): Delivery[] =>
-    [...engage.deliveries, ...notices.keys()].filter(({ payload }) => isRenderable(payload) && belongsOn(payload, screen));
-  const waiting = (): Delivery[] => candidates().filter((one) => one !== current?.subject && one.nextStep <= one.steps);
+    [...engage.deliveries, ...notices.keys()].filter((one) => isRenderable(one.payload) && belongsOn(one.payload, screen) && !hasEnded(engage, one));
+  const waiting = (): Delivery[] =>
+    candidates().filter((one) => one !== current?.subject && (one.nextStep <= one.steps || displaced.has(one)));
+
+  const watchEnd = (): void => {
+    clearTimeout(endTimer);
+    const leftMs = (current?.subject.endsAt ?? 0) - Date.now();
+    if (leftMs > 0) endTimer = setTimeout(update, Math.min(leftMs, END_CHECK_MAX_MS));
+  };
 
   const mayStay = ({ subject, isShown, isFinished }: NonNullable<typeof current>): boolean => {
     // A thank-you message outlives its delivery, but not its user or screen.
@@ -65,6 +80,8 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
   const open = (subject: Delivery): void => {
     const state = { subject, isShown: false, isFinished: false };
     current = state;
+    displaced.delete(subject);
+    watchEnd();
     const end = (method: "close" | "release"): void => {
       if (current !== state) return;
       state.isFinished = true;
@@ -85,8 +102,10 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
           if (event.step === 0 && !state.isShown) subject.shown();
           state.isShown = true;
         } else if (event.type === "step") subject.step(event.step, event.data);
-        else if (event.type === "draft") keepDraft(keyOf(subject), event.draft);
-        else if (event.type === "closed") end("close");
+        else if (event.type === "draft") {
+          keepDraft(keyOf(subject), event.draft);
+          if (hasInput(event.draft.input)) subject.markStarted();
+        } else if (event.type === "closed") end("close");
         else if (event.type === "complete" || event.type === "dismiss") {
           state.isFinished = true;
           drafts.delete(keyOf(subject));
@@ -97,6 +116,9 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
   };
 
   const update = (): void => {
+    // The timer comes first, so that the end cannot pass between the check and the timer.
+    watchEnd();
+    for (const one of engage.deliveries) if (one.state === "completed" && hasEnded(engage, one)) one.close();
     for (const [notice, deadline] of notices) if (deadline < Date.now() && notice !== current?.subject) notices.delete(notice);
     if (current && !mayStay(current)) {
       if (current.isShown) notices.delete(current.subject);
@@ -106,9 +128,13 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
     // A delivery that `when` holds back must not block its group. `look` offers it again.
     for (const subject of waiting()) if (!notices.has(subject) && !engage.allows(subject)) subject.release();
     // A new view must not cover the field in which the user is typing.
-    if (current || !canOpen() || Keyboard.isVisible()) return;
-    const [next] = waiting().filter(engage.allows).sort((one, other) => other.priority - one.priority);
-    if (next) open(next);
+    if (current?.isFinished || !canOpen() || Keyboard.isVisible()) return;
+    const order = inTurn(candidates());
+    const ready = waiting().filter(engage.allows);
+    const next = order.find((one) => ready.includes(one) && (!current || displaces(order, one, current.subject)));
+    if (!next) return;
+    if (current) displaced.add(current.subject);
+    open(next);
   };
 
   const addNotice = (notice: Notice): void => {
@@ -129,6 +155,7 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
     },
     stop() {
       keyboard.remove();
+      clearTimeout(endTimer);
       for (const stop of stops) stop();
       // A banner that has settled must not reappear when the views are mounted again.
       if (current?.isShown) current.subject[current.isFinished ? "close" : "release"]();

@@ -216,6 +216,44 @@ test("a survey resumes with its typed text after the WebView's process ends, and
   expect((await app.waitForDelivery("completed")).data).toMatchObject({ score: 9, reason: "Half a sent" });
 });
 
+test("a test displaces a survey, which returns with its input and outlasts a filled quota", async () => {
+  const other = `${app.user}-other`;
+  await app.putCampaign({ payload: { kind: "survey", questions: [SURVEY.questions[1]] } }, { stop_after: { completed: 1 } });
+  app.render();
+  const page = await app.showing("Why?");
+  await page.getByRole("textbox").fill("Half a sent");
+  await page.evaluate("toHost('{}')");
+  await node.api.call("PUT", `/v1/campaigns/${other}`, { body: { engagement: { payload: banner("Trial") }, audience: "listed" } });
+  await node.api.call("POST", `/v1/campaigns/${other}/test`, { body: { user: app.user } });
+  await tap(await app.showing("Trial"), "Close");
+  const returned = await app.showing("Why?");
+
+  const socket = new WebSocket(`${node.url.replace("http", "ws")}/v1/connect`, "engage.v1.json");
+  const send = (message) => socket.send(JSON.stringify(message));
+  socket.onopen = () => send({ type: "hello", token: token(other, { tags: { user: app.user } }), device: "phone" });
+  socket.onmessage = ({ data }) => {
+    for (const { type, id, window } of [JSON.parse(data)].flat()) if (type === "offer") send({ type: "ack", id, window, step: 1 });
+  };
+  await until("the quota is filled", async () => (await node.api.delivery(app.user, app.user)).holders.length === 0);
+  socket.close();
+  await tap(returned, "Send");
+  expect((await app.waitForDelivery("completed")).data).toMatchObject({ reason: "Half a sent" });
+});
+
+test("a settled banner returns after a more urgent one, and leaves at its end", async () => {
+  await app.putCampaign({ payload: banner("Sale") }, { ends_at: Date.now() + 2 ** 32 });
+  app.render();
+  await app.waitForDelivery("completed");
+  await app.publish("outage", banner("Outage"), { priority: 9 });
+  await tap(await app.showing("Outage"), "Close");
+  await app.showing("Sale");
+  const clock = jest.spyOn(Date, "now").mockReturnValue(Date.now() + 2 ** 32);
+  app.engage.look();
+  clock.mockRestore();
+  await app.showingNothing();
+  expect(app.engage.deliveries).toEqual([]);
+});
+
 test("a WebView that keeps failing is reported, and its delivery is not acked", async () => {
   chromium.isCrashing = true;
   await app.publish("hello", banner("Hello"));

@@ -19,7 +19,7 @@ window.client = {
 
 /** Offers a payload. Gives back nothing: `deliveries[id]` is what was made. */
 window.deliveries = {};
-window.offer = (payload, { id = "it", steps = payload?.questions?.length || payload?.stops?.length || 1, settleOn = "completed", nextStep = 1, data = null, priority = 0 } = {}) => {
+window.offer = (payload, { id = "it", steps = payload?.questions?.length || payload?.stops?.length || 1, settleOn = "completed", nextStep = 1, data = null, priority = 0, ...more } = {}) => {
   const own = {};
   const abort = new AbortController();
   const say = (word, ...more) => {
@@ -30,7 +30,7 @@ window.offer = (payload, { id = "it", steps = payload?.questions?.length || payl
     client.deliveries = client.deliveries.filter((one) => one !== delivery);
   };
   const delivery = {
-    ...{ id, window: "w", payload, steps, settleOn, nextStep, data, priority, signal: abort.signal, state: "offered" },
+    ...{ id, window: "w", payload, steps, settleOn, nextStep, data, priority, signal: abort.signal, state: "offered", ...more },
     on: (name, listener) => ((own[name] = listener), () => delete own[name]),
     shown: () => {
       if (settleOn === "shown") delivery.state = "completed";

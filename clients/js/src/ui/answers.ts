@@ -7,6 +7,9 @@ import type { Question } from "./payload.ts";
 export type Answer = number | string | readonly string[] | null;
 export type Answers = Record<string, Answer>;
 
+/** Whether anything is typed or selected. */
+export const hasInput = (answers: Answers): boolean => Object.values(answers).some((answer) => answer !== null);
+
 /** What the server takes with a step. */
 const MAX_BYTES = 4096;
 

@@ -27,6 +27,7 @@ export function asDelivery({ id, payload, seen }: Notice, close: () => void): De
     dismiss: end,
     close,
     release: close,
+    markStarted: ignore,
     defer: ignore,
     resume: () => true,
     setVisible: ignore,

@@ -12,6 +12,7 @@ import { createHost, createPanel, type Panel } from "./panel.ts";
 import { canDraw, type Payload, pushesPage, type Slot, slotOf } from "./payload.ts";
 import { createSpeech, languages } from "./speech.ts";
 import { isBarred, openModal } from "./target.ts";
+import { displaces, hasEnded, inTurn } from "./turns.ts";
 import type { View } from "./view.ts";
 import { createView } from "./views.ts";
 
@@ -125,40 +126,51 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
     // Some apps exchange all that is in a page.
     if (!host.isConnected) page.append(host);
     const here = path();
-    const all = [...items.values()].sort((one, another) => another.delivery.priority - one.delivery.priority);
-    const taken = new Set<Slot>();
+    const order = inTurn([...items.keys()]);
+    const all = order.map((delivery) => items.get(delivery) as Item);
+    /** The views that have their slot. */
+    const placed = new Set<Item>();
+    const spotOf = ({ view, delivery }: Item): Element | undefined => (hasEnded(engage, delivery) ? undefined : view.spot(here));
     const modal = openModal();
     for (const item of all) {
-      const { panel, view } = item;
+      const { panel } = item;
       if (!panel.isOpen && !isOver(item)) continue;
-      const parent = view.spot(here);
+      const parent = spotOf(item);
       if (!parent && isOver(item)) return end(item);
       if (!panel.isOpen) continue;
       if (parent) {
-        taken.add(slotAt(item));
+        placed.add(item);
         open(item, parent, modal);
       } else panel.close();
     }
-    const spotFor = ({ view, delivery }: Item): Element | undefined => (engage.allows(delivery) ? view.spot(here) : undefined);
+    const spotFor = (item: Item): Element | undefined => (engage.allows(item.delivery) ? spotOf(item) : undefined);
     for (const item of all) deferIfMissing(item, !item.panel.isOpen && !spotFor(item));
     const isWaitedFor = (one: Item): boolean => all.some((item) => !item.panel.isOpen && slotAt(item) === slotAt(one) && !!spotFor(item));
     const read = all.find((item) => item.view.isDone && Date.now() - (item.doneAt ??= Date.now()) >= THANKED_MS && isWaitedFor(item));
     // That looks again.
     if (read) return remove(read.delivery);
     const isAnswering = all.some(({ panel, view }) => panel.isOpen && !view.isDone && panel.element.matches(":focus-within"));
+    // Nothing can be used beside a view in the center.
+    const blocks = (one: Item, other: Item): boolean => slotAt(one) === "center" || slotAt(one) === slotAt(other);
+    const hides = (one: Item, other: Item): boolean => blocks(other, one) && displaces(order, one.delivery, other.delivery);
     for (const item of all) {
-      // Beside something modal nothing can be used, and nobody sees what comes up where nobody looks.
-      if (taken.has("center") || !engage.isVisible()) return;
+      if (!engage.isVisible()) return;
       // Another device may have shown it meanwhile.
       if (!item.wasSeen && engage.state.name !== "open") continue;
       const slot = slotAt(item);
-      const parent = item.panel.isOpen || taken.has(slot) ? undefined : spotFor(item);
+      const rivals = [...placed].filter((other) => blocks(other, item) || hides(other, item));
+      const parent = !item.panel.isOpen && rivals.every((other) => hides(item, other)) && spotFor(item);
       if (!parent || (modal && modal !== parent) || isBarred(item.view.about?.())) continue;
       if (mustYield(containerFor(parent, item.view.about?.()), item.view.about?.(), modal)) continue;
       // It would take the screen from under the person's hands.
-      if (slot === "center" && (isAnswering || (!item.wasSeen && Date.now() - typedAt < PAUSED_MS))) continue;
+      if (slot === "center" && ((isAnswering && !item.delivery.test) || (!item.wasSeen && Date.now() - typedAt < PAUSED_MS))) continue;
       if (!item.delivery.resume()) continue;
-      taken.add(slot);
+      for (const other of rivals) {
+        // A closed panel keeps its input, and opens again once its slot is free.
+        other.panel.close();
+        placed.delete(other);
+      }
+      placed.add(item);
       if (item.isOutdated()) item.view.draw();
       open(item, parent, modal);
     }

@@ -1,7 +1,7 @@
 /**
  * A survey: one question at a time, each a step. What was answered is said with every step, so that another device can go on with it.
  */
-import { type Answer, type Answers, fits, fitted, following, wayFrom } from "./answers.ts";
+import { type Answer, type Answers, fits, fitted, following, hasInput, wayFrom } from "./answers.ts";
 import { make, redraw } from "./dom.ts";
 import { limitEdit } from "./field-limit.ts";
 import { formatNumber } from "./numbers.ts";
@@ -42,6 +42,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     known = copyOf(given);
     highest = Math.min(subject.nextStep, questions().length) - 1;
     seek();
+    if (draft && hasInput(draft)) subject.markStarted?.();
     if (draft && (questions()[at] as Question).id in draft) take(draft, known);
   };
 
@@ -106,6 +107,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   const goOn = (speech: Speech, answer: Answers): void => {
     if (isDone) return;
     const { id } = questions()[at] as Question;
+    subject.markStarted?.();
     take(answer, given, known);
     trail.push(at);
     at = following(questions(), at, answer[id] as Answer);
@@ -170,6 +172,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     /** Rejects input that the server would not accept. */
     const edited = (event: InputEvent): void => {
       const field = event.composedPath()[0] as HTMLInputElement;
+      subject.markStarted?.();
       if (event.isComposing) return;
       const earlier = answers(speech);
       const later = questions().filter((one, index) => index > at && !(one.id in earlier));

@@ -15,6 +15,7 @@ export type Subject = Pick<Delivery, "payload" | "data" | "nextStep" | "steps" |
   /** A subject without these counts as always saved. */
   readonly saved?: boolean;
   on?(name: "saved", listener: () => void): unknown;
+  markStarted?(): void;
 };
 
 /** What is around a view. */

@@ -4,7 +4,7 @@
  */
 import type { Answers } from "../ui/answers.ts";
 import { canDraw, type Message, type Slot, type Survey } from "../ui/payload.ts";
-import type { Key, OfferMessage, ProgressMessage, Revised, UpdateMessage } from "../wire.ts";
+import type { Key, OfferMessage, ProgressMessage, Revised, UpdateMessage, WithdrawMessage } from "../wire.ts";
 
 export const BRIDGE_VERSION = 1;
 
@@ -35,7 +35,7 @@ export interface Configure {
 }
 
 /** The server's offer, and the last draft if the view was open before. */
-export interface Offer extends Pick<OfferMessage, "type" | "step" | "steps" | "settle_on" | "data" | "payload">, Revised {
+export interface Offer extends Pick<OfferMessage, "type" | "step" | "steps" | "settle_on" | "data" | "payload" | "ends_in_ms">, Revised {
   readonly draft?: Draft | undefined;
   /** Whether the host sends `saved` after `complete`. The survey then waits for it before it thanks the user. */
   readonly reports_saved?: boolean | undefined;
@@ -46,7 +46,8 @@ export type HostMessage =
   | Offer
   | UpdateMessage
   | ProgressMessage
-  | (Key & { readonly type: "withdraw" | "saved" })
+  | (Key & Pick<WithdrawMessage, "type" | "may_finish">)
+  | (Key & { readonly type: "saved" })
   | { readonly type: "back" };
 
 /** A message about the open view. The renderer adds the delivery's key and the revision on screen. */

@@ -93,7 +93,7 @@ function handle(message: HostMessage): void {
       view?.saved();
       break;
     case "withdraw":
-      if (view && !view.isFinished()) view.remove(true);
+      if (view && !view.isFinished() && !(message.may_finish && view.isStarted())) view.remove(true);
       break;
     case "back":
       current?.dismiss();

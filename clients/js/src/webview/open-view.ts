@@ -12,10 +12,15 @@ import type { ProgressMessage, UpdateMessage } from "../wire.ts";
 import type { Draft, Offer, RenderablePayload, RendererMessage, ViewEvent } from "./bridge.ts";
 import { naturalHeight } from "./styles.ts";
 
+/** The end is compared with the clock at this interval, because a long timer overflows, and stops during sleep. */
+const CHECK_END_EVERY_MS = 500;
+
 export interface OpenView {
   /** Returns the offer with all later updates and steps. */
   offer(): Offer;
   draft(): Draft;
+  /** Whether the user has typed, selected or answered anything. */
+  isStarted(): boolean;
   /** Whether the user has finished. A thank-you message may still be on screen. */
   isFinished(): boolean;
   update(message: UpdateMessage): void;
@@ -47,8 +52,13 @@ export function openView(
   const { signal } = lifetime;
   let lastSize = "";
   let isShown = false;
+  let isStarted = offer.step > 1;
   let isSaved = !offer.reports_saved;
   let onSaved: (() => void) | undefined;
+
+  // The server withdraws a message that has not settled, and its end may have been postponed.
+  const endsAt = Date.now() + (offer.settle_on === "shown" ? (offer.ends_in_ms ?? Infinity) : Infinity);
+  const endTimer = endsAt < Infinity ? setInterval(() => Date.now() >= endsAt && remove(true), CHECK_END_EVERY_MS) : undefined;
 
   const send = (event: ViewEvent): void => post({ ...event, id: offer.id, window: offer.window, revision: offer.revision });
   const draft = (): Draft => ({ step: offer.step, data: offer.data, input: view.draft?.() ?? {} });
@@ -78,6 +88,9 @@ export function openView(
     on(_name, listener) {
       onSaved = listener;
     },
+    markStarted() {
+      isStarted = true;
+    },
     // The survey then reports every answer, so that the draft has it even if the engagement has no step for it.
     steps: Infinity,
     settleOn: "completed",
@@ -93,6 +106,7 @@ export function openView(
   const remove = (sendsClosed: boolean): void => {
     if (signal.aborted) return;
     lifetime.abort();
+    clearInterval(endTimer);
     mutations.disconnect();
     panel.close();
     onRemoved();
@@ -153,8 +167,9 @@ export function openView(
   refresh();
 
   return {
-    offer: () => offer,
+    offer: () => ({ ...offer, ends_in_ms: endsAt - Date.now() }),
     draft,
+    isStarted: () => isStarted,
     isFinished: () => !!view.isDone,
     update({ payload, revision }) {
       offer = { ...offer, payload, revision };
