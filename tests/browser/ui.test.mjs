@@ -151,6 +151,31 @@ test("after a long sleep, a message whose end has passed stays only while the se
   assert.deepEqual((await said(page)).slice(2), [["settled", "close"]]);
 });
 
+test("a click advances where that is asked for, and closing stores a selection but no unsent text", async () => {
+  const choices = [{ id: "a", text: "Ads" }];
+  const one = (id) => ({ id, type: "one", title: id, choices, other: true, advance: "click" });
+  const page = await open({ payload: { kind: "survey", questions: [{ ...NPS, advance: "click" }, one("first"), one("second"), WHY] } });
+  await page.locator('input[value="0"]').press("ArrowRight");
+  assert.deepEqual(await said(page), [["it", "shown"]], "arrow keys only select");
+  await page.locator('input[value="7"]').click();
+  await page.getByRole("heading", { name: "first" }).waitFor();
+  await page.getByText("Ads").click();
+  await page.getByRole("heading", { name: "second" }).waitFor();
+  await page.getByRole("radio", { name: "Other" }).click();
+  await page.getByRole("textbox").fill("Unsent");
+  await page.getByRole("button", { name: "Close" }).click();
+  assert.deepEqual((await said(page)).slice(1), [
+    ["it", "step", 1, { nps: 7, $lang: "en" }],
+    ["it", "step", 2, { nps: 7, first: "a", $lang: "en" }],
+    ["it", "dismiss", { nps: 7, first: "a", second: "other", $lang: "en" }],
+  ]);
+
+  await page.evaluate((survey) => offer(survey, { id: "zero" }), SURVEY);
+  await page.locator('input[value="0"]').click();
+  await page.getByRole("button", { name: "Close" }).click();
+  assert.deepEqual((await said(page)).at(-1), ["zero", "dismiss", { nps: 0, $lang: "en" }]);
+});
+
 test("nothing comes up in a page that nobody sees", async () => {
   const page = await open({});
   await page.locator("engage-view").first().waitFor({ state: "attached" });

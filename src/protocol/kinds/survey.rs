@@ -19,8 +19,8 @@ const LANG: &str = "$lang";
 const OTHER: &str = "other";
 const COMMON: [&str; 7] = ["id", "type", "title", "text", "optional", "next", "image"];
 const TYPES: [(&str, &[&str]); 5] = [
-    ("rating", &["look", "score", "from", "to", "low", "high"]),
-    ("one", &["choices", "other", "shuffle"]),
+    ("rating", &["look", "score", "from", "to", "low", "high", "advance"]),
+    ("one", &["choices", "other", "shuffle", "advance"]),
     ("some", &["choices", "other", "shuffle", "min", "max"]),
     ("text", &["max", "input"]),
     ("info", &["href", "button"]),
@@ -85,6 +85,9 @@ fn read_question<'a>(question: &'a Value, path: &str, later: &[Option<&str>], li
     question.texts("text", Length::Text, faults);
     check_image(&question, faults);
     question.is("optional", Flag::Off, faults);
+    if fields.contains(&"advance") {
+        question.word("advance", &["button", "click"], faults);
+    }
     let answers: Answers<'a> = match *type_ {
         "rating" => read_rating(&question, faults),
         "one" | "some" => read_choices(&question, faults),

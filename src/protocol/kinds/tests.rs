@@ -47,6 +47,21 @@ fn message_settles_on_click_only_with_buttons() {
 }
 
 #[test]
+fn only_a_rating_or_single_choice_advances_on_click() {
+    let survey = |type_: &str, advance: &str| {
+        let mut question = json!({"id": "q", "type": type_, "title": "A", "advance": advance});
+        if type_ != "rating" {
+            question["choices"] = json!([{"id": "x", "text": "X"}, {"id": "y", "text": "Y"}]);
+        }
+        json!({"kind": "survey", "questions": [question]})
+    };
+    view_of(&survey("rating", "click"));
+    view_of(&survey("one", "click"));
+    assert_eq!(fields(&survey("some", "click")), ["payload.questions[0].advance"]);
+    assert_eq!(fields(&survey("rating", "hover")), ["payload.questions[0].advance"]);
+}
+
+#[test]
 fn push_requires_top_slot() {
     view_of(&json!({"kind": "banner", "title": "A", "push": true}));
     view_of(&json!({"kind": "toast", "title": "A", "slot": "top", "push": true}));

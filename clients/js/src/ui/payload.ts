@@ -66,6 +66,8 @@ export interface Question {
   readonly image?: Image;
   readonly optional?: boolean;
   readonly next?: readonly Next[];
+  /** With `click`, a click on a rating or a single choice also sends it. */
+  readonly advance?: "button" | "click";
   readonly look?: "numbers" | "stars" | "faces";
   readonly score?: "nps" | "csat" | "ces";
   readonly from?: number;

@@ -83,10 +83,22 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     return { ...all, $lang: speech.lang };
   };
 
+  /** Users take a clicked rating or choice for an answer. Text counts only once it is sent. */
+  const takeSelection = (speech: Speech): void => {
+    const question = questions()[at] as Question;
+    const { id, type } = question;
+    const selected = typed()[id] ?? null;
+    if (type === "text" || selected === null || fault(question, speech, element.querySelector("form") as HTMLFormElement, selected)) return;
+    if ([selected].flat().includes("other")) given[id] = selected;
+    else take({ [id]: selected }, given);
+  };
+
   const close = (): void => {
     if (isDone) return over();
     if (payload().closable === false) return;
-    const said = answers(speechOf(payload()));
+    const speech = speechOf(payload());
+    takeSelection(speech);
+    const said = answers(speech);
     // There is more in it than the language.
     void subject.dismiss(Object.keys(said).length > 1 ? fitted(said) : undefined);
     over();
@@ -169,6 +181,13 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
       // On a low screen all of it scrolls.
       error.scrollIntoView({ block: "nearest" });
     };
+    const advanceOnClick = (event: MouseEvent): void => {
+      const radio = (event.composedPath()[0] as Element).closest("label")?.querySelector<HTMLInputElement>("[type=radio]");
+      // Arrow keys click every radio that they pass, but without a click count. A label repeats its click on the radio.
+      if (question.advance !== "click" || !event.detail || !radio?.isConnected || radio.value === "other") return;
+      radio.checked = true;
+      goOn(speech, read(question, form));
+    };
     /** Rejects input that the server would not accept. */
     const edited = (event: InputEvent): void => {
       const field = event.composedPath()[0] as HTMLInputElement;
@@ -190,7 +209,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     const values = isStoredNumber ? { [id]: formatNumber(given[id] as string, numberLangs(speech)) } : known;
     const form = make(
       "form",
-      { novalidate: true, submit, input: edited, compositionend: edited },
+      { novalidate: true, submit, click: advanceOnClick, input: edited, compositionend: edited },
       make(
         "div",
         { class: "body" },

@@ -57,6 +57,8 @@ export interface Branch {
   to: string;
 }
 
+export type Advance = "button" | "click";
+
 interface QuestionBase {
   id: string;
   title: Texts;
@@ -74,6 +76,7 @@ export interface RatingQuestion extends QuestionBase {
   to?: number;
   low?: Texts;
   high?: Texts;
+  advance?: Advance;
 }
 
 export interface ChoiceQuestion extends QuestionBase {
@@ -81,6 +84,8 @@ export interface ChoiceQuestion extends QuestionBase {
   choices: { id: string; text: Texts }[];
   other?: boolean;
   shuffle?: boolean;
+  /** Only for a single choice. */
+  advance?: Advance;
   min?: number;
   max?: number;
 }
@@ -113,7 +118,7 @@ export interface Stop {
   image?: Image;
   target?: string;
   where?: string;
-  advance?: "button" | "click";
+  advance?: Advance;
 }
 
 export interface Tour extends View {

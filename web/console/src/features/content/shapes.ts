@@ -33,7 +33,7 @@ const choices = list(object({ id: string, text: texts }));
 const scale = { score: oneOf("nps", "csat", "ces"), from: oneOf(0, 1), to: oneOf(2, 3, 4, 5, 6, 7, 8, 9, 10) };
 const questionBase = object(
   { id: string, title: texts },
-  { text: texts, image, optional: flag, next: list(branch), choices },
+  { text: texts, image, optional: flag, next: list(branch), choices, advance: string },
 );
 const questionTypes = [
   object({ type: oneOf("rating") }, { ...scale, look: string, low: texts, high: texts }),

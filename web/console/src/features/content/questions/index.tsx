@@ -1,7 +1,7 @@
 // The fields that all questions have, and the dispatch to each type's module.
 
 import { type ReactElement, type ReactNode, useContext, useRef } from "react";
-import { Select } from "@/ui/Field";
+import { Checkbox, Select } from "@/ui/Field";
 import { checkImage, ImageFields, imageTexts } from "../appearance/image";
 import { at, type Binding, patch } from "../binding";
 import type { Inspection } from "../checks";
@@ -103,6 +103,13 @@ export function QuestionFields({ question, all }: { question: Binding<Question>;
         onChange={setType}
       />
       <TypeFields {...question} />
+      {(value.type === "rating" || value.type === "one") && (
+        <Checkbox
+          label="Continue as soon as an answer is clicked"
+          value={value.advance === "click"}
+          onChange={(isOn) => set(patch(value, { advance: isOn ? "click" : undefined }))}
+        />
+      )}
       <FlagInput label="Users can skip it" {...at(question, "optional")} />
       <Branching question={question} all={all} />
     </>
