@@ -137,12 +137,13 @@ test("who is writing goes on writing, also where a click is asked for, and hears
 test("the tour of the manual comes to its end on the page to which it leads, and leads back only where there is something", async () => {
   const { payload } = examples.find(({ payload }) => payload.kind === "tour");
   const page = await open({ html: `${HTML}<button id="team">Team</button>` });
+  await routeLinks(page);
   await page.evaluate((payload) => (history.pushState({}, "", "/reports/sales"), offer(payload)), payload);
   const [first, second, last] = payload.stops.map(({ title }) => page.getByRole("heading", { name: title }));
   await first.waitFor();
   await page.getByRole("button", { name: "Next" }).click();
-  await page.evaluate(() => history.pushState({}, "", "/team"));
   await second.waitFor();
+  assert.equal(await page.evaluate(() => location.pathname), "/team");
   assert.equal(await page.getByRole("button", { name: "Back" }).count(), 0, "the first one is on another page");
   await page.getByRole("button", { name: "Next" }).click();
   await last.waitFor();
@@ -153,6 +154,23 @@ test("the tour of the manual comes to its end on the page to which it leads, and
   await until("the stop before is elsewhere", async () => (await page.getByRole("button", { name: "Back" }).count()) === 0);
   await page.getByRole("button", { name: "Done" }).click();
   assert.deepEqual((await said(page)).at(-1), ["it", "complete"]);
+});
+
+test("optional stops without a target are skipped, and Next opens a stop's href only from another page", async () => {
+  const page = await open({ html: HTML });
+  await routeLinks(page);
+  const absent = { target: "#absent", title: "Absent", optional: true };
+  const team = (title, href) => ({ title, href, where: "/team/*" });
+  await page.evaluate((stops) => offer({ kind: "tour", stops }), [absent, { title: "One" }, absent, team("Two", "/team/7"), team("Three", "/team/8"), absent]);
+  await page.getByRole("heading", { name: "One" }).waitFor();
+  assert.deepEqual(await said(page), [["it", "shown"]]);
+  for (const name of ["Two", "Three"]) {
+    await page.getByRole("button", { name: "Next" }).click();
+    await page.getByRole("heading", { name }).waitFor();
+    assert.equal(await page.evaluate(() => location.pathname), "/team/7");
+  }
+  await page.getByRole("button", { name: "Next" }).click();
+  await until("the tour is completed", async () => (await said(page)).at(-1)[1] === "complete");
 });
 
 test("a tour goes on inside a modal dialog of a library, where its buttons can be used", async () => {
@@ -320,6 +338,17 @@ async function beside(page, selector, { width, height } = page.viewportSize()) {
       const isWhole = card.top >= 0 && card.left >= 0 && card.bottom <= height && card.right <= width;
       return isApart && isWhole && Math.abs(ring.left - target.left + 6) < 1 && Math.abs(ring.top - target.top + 6) < 1;
     },
+  );
+}
+
+/** Follows links without a page load, as a client-side router does. */
+function routeLinks(page) {
+  return page.evaluate(() =>
+    document.addEventListener("click", (event) => {
+      if (!event.target.href) return;
+      event.preventDefault();
+      history.pushState({}, "", event.target.href);
+    }),
   );
 }
 

@@ -150,7 +150,7 @@ pub(crate) fn read_with_schemes(payload: &Value, link_schemes: &[String]) -> Opt
     let (known, read): (&[&str], Read) = match payload.get("kind")?.as_str()? {
         "banner" | "toast" | "modal" => (message::FIELDS, message::read),
         "survey" => (survey::FIELDS, survey::read),
-        "tour" => (tour::FIELDS, |tour, _, faults| tour::read(tour, faults)),
+        "tour" => (tour::FIELDS, tour::read),
         _ => return None,
     };
     let mut faults = Faults::default();

@@ -62,6 +62,14 @@ fn only_a_rating_or_single_choice_advances_on_click() {
 }
 
 #[test]
+fn stop_can_name_its_page_and_be_optional() {
+    let tour = |href: &str, optional: Value| json!({"kind": "tour", "stops": [{"title": "A", "href": href, "optional": optional}]});
+    view_of(&tour("/team", json!(true)));
+    assert_eq!(fields(&tour("javascript:alert(1)", json!(false))), ["payload.stops[0].href"]);
+    assert_eq!(fields(&tour("/team", json!("yes"))), ["payload.stops[0].optional"]);
+}
+
+#[test]
 fn push_requires_top_slot() {
     view_of(&json!({"kind": "banner", "title": "A", "push": true}));
     view_of(&json!({"kind": "toast", "title": "A", "slot": "top", "push": true}));

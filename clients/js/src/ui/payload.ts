@@ -96,6 +96,10 @@ export interface Stop {
   readonly image?: Image;
   readonly target?: string;
   readonly where?: string;
+  /** The page that Next opens for this stop. */
+  readonly href?: string;
+  /** The stop is skipped if its target is missing. */
+  readonly optional?: boolean;
   readonly advance?: "button" | "click";
 }
 

@@ -3,7 +3,7 @@
  * screen free.
  */
 import { chooseTarget } from "./choose.ts";
-import { heading, make, redraw } from "./dom.ts";
+import { heading, link, make, redraw } from "./dom.ts";
 import type { Stop, Tour } from "./payload.ts";
 import { place } from "./place.ts";
 import { watchPresses } from "./press.ts";
@@ -20,6 +20,9 @@ const GRACE_MS = 1000;
 
 /** A target that is absent from its page for this long is reported as missing. */
 const MISSING_AFTER_MS = 5000;
+
+/** An optional stop is skipped once its target has been absent from its page for this long. */
+const SKIP_AFTER_MS = 1500;
 
 /** An overlay can appear without moving the target, so its visible part is also measured at this interval. */
 const MEASURE_EVERY_MS = 200;
@@ -56,6 +59,12 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
   /** Which part of the stop had the focus in the last frame. A re-render that removes that part drops the focus. */
   let focusHolder: "card" | "target" | undefined;
   let isReplaced = false;
+  /** The path at the last look. */
+  let here = "";
+  /** Whether a stop has appeared, here or on an earlier page. */
+  let hasStarted = subject.nextStep > 1;
+  /** Whether the user has advanced the tour since this page loaded. Only then may the tour open another page. */
+  let isLeading = false;
 
   const payload = (): Tour => subject.payload as Tour;
   const stop = (): Stop => payload().stops[at] as Stop;
@@ -63,7 +72,27 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
   /** Whether a stop belongs on a page. Where it doesn't say so, that is where the tour is, and where the stop before it was. */
   const isOn = (path: string, index: number): boolean => {
     const { where } = payload().stops[index] as Stop;
-    return belongs(where ?? payload().where, path) || (!where && index > 0 && isOn(path, index - 1));
+    return isOwnPage(path, index) || (!where && (belongs(payload().where, path) || (index > 0 && isOn(path, index - 1))));
+  };
+
+  /** Whether a page is the one that a stop itself names. */
+  const isOwnPage = (path: string, index: number): boolean => {
+    const { where, href } = payload().stops[index] as Stop;
+    const page = where ?? href;
+    return typeof page === "string" && belongs(page.replace(location.origin, ""), path);
+  };
+
+  /** Opens the current stop's page by a click on a link, which a client-side router can take over. */
+  const openPage = (): void => {
+    if (isPreview || isOwnPage(here, at)) return;
+    const { href, where = "" } = stop();
+    // If the app supplies its own paths, `where` is not an address.
+    const isAddress = /^\/(?!\/)[^*]*$/.test(where) && here.split(/[?#]/)[0] === location.pathname;
+    const anchor = link(href ?? (isAddress ? where : undefined), {}, "");
+    if (!anchor) return;
+    document.body.append(anchor);
+    anchor.click();
+    anchor.remove();
   };
 
   /** In what a stop can stand now, and beside what. */
@@ -112,6 +141,24 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
     restart();
     draw(true);
     look();
+  };
+
+  const goToNext = (): void => {
+    const from = at;
+    isLeading = true;
+    go(from + 1);
+    if (at > from) openPage();
+  };
+
+  /** Acks nothing before a stop has appeared, because the tour would count as seen. */
+  const skip = (): void => {
+    if (isLeading) goToNext();
+    else if (hasStarted) go(at + 1);
+    else {
+      at++;
+      restart();
+      draw(true);
+    }
   };
 
   /** Forgets the previous stop. */
@@ -171,7 +218,7 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
       }
     }
     position(now);
-    [isThere, failed] = [true, []];
+    [isThere, hasStarted, failed] = [true, true, []];
     card.style.visibility = ring.style.visibility = "";
     look();
     if (wasFocused) return;
@@ -197,7 +244,7 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
     at = Math.min(at, stops.length - 1);
     const { title: name, text, image, advance } = stop();
     const isByClick = advance === "click" && !isPreview && !!stop().target;
-    const next = button(speech.word(at === stops.length - 1 ? "done" : "next"), "", "next", () => go(at + 1));
+    const next = button(speech.word(at === stops.length - 1 ? "done" : "next"), "", "next", goToNext);
     redraw(
       card,
       isNew,
@@ -226,6 +273,7 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
       look();
     },
     spot(path) {
+      here = path;
       const [spot, beside] = spotOf(path, at);
       const parent = !spot && panel.isOpen && isThere && target && isOn(path, at) && parentDuringGrace();
       if (parent) return parent;
@@ -237,11 +285,19 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
     },
     about: () => found,
     missingStep(path) {
-      const { target: selector } = stop();
+      const { target: selector, optional, href } = stop();
       // A stop that has appeared, or that only waits for a modal dialog to close, is not missing.
       const isAbsent = path !== false && !wasFocused && selector && typeof selector === "string" && isOn(path, at) && !chooseTarget(selector, undefined, failed);
       absentAt = isAbsent ? absentAt || performance.now() : 0;
-      return absentAt && performance.now() - absentAt > MISSING_AFTER_MS ? at + 1 : undefined;
+      const absentMs = absentAt && performance.now() - absentAt;
+      // The page that `href` names may still be loading.
+      const canSkip = optional && (!href || isOwnPage(here, at)) && (hasStarted || at < payload().stops.length - 1);
+      if (canSkip && absentMs > SKIP_AFTER_MS) {
+        absentAt = 0;
+        // The caller is in the middle of placing the views.
+        queueMicrotask(skip);
+      }
+      return !canSkip && absentMs > MISSING_AFTER_MS ? at + 1 : undefined;
     },
     stand() {
       if (frame && found === target) return;

@@ -118,6 +118,8 @@ export interface Stop {
   image?: Image;
   target?: string;
   where?: string;
+  href?: string;
+  optional?: boolean;
   advance?: Advance;
 }
 

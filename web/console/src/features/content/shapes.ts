@@ -42,7 +42,10 @@ const questionTypes = [
   object({ type: oneOf("info") }, { href: string, button: texts }),
 ];
 const question: Check = (value) => questionBase(value) && questionTypes.some((check) => check(value));
-const stop = object({ title: texts }, { text: texts, image, target: string, where: string, advance: string });
+const stop = object(
+  { title: texts },
+  { text: texts, image, target: string, where: string, href: string, optional: flag, advance: string },
+);
 const button = object({ text: texts }, { id: string, href: string, does: string });
 // The views read these lists whatever the kind is.
 const steps = { questions: list(question), stops: list(stop) };

@@ -2,9 +2,9 @@ import type { ReactNode } from "react";
 import { Card } from "@/ui/Page";
 import { checkImage, ImageFields, imageTexts } from "../appearance/image";
 import { at, type Binding, itemsOf } from "../binding";
-import { checkPages, checkSelector, errorIf, type Inspection } from "../checks";
+import { checkLink, checkPages, checkSelector, errorIf, type Inspection } from "../checks";
 import { DisplayCard } from "../fields/DisplayCard";
-import { OptionInput, StringInput, TextInput, TextInputs } from "../fields/inputs";
+import { FlagInput, OptionInput, StringInput, TextInput, TextInputs } from "../fields/inputs";
 import { StepList } from "../fields/StepList";
 import type { Stop, Tour } from "../payload";
 import { PickButton } from "../picker/PickButton";
@@ -33,6 +33,7 @@ export function inspectTour(tour: Binding<Tour>): Inspection {
       ...checkSelector(at(stop, "target")),
       ...checkImage(at(stop, "image")),
       ...checkPages(at(stop, "where")),
+      ...checkLink(at(stop, "href")),
       ...errorIf(
         stop.value.advance === "click" && !stop.value.target,
         `${stop.path}.advance`,
@@ -67,6 +68,10 @@ function StopFields(stop: Binding<Stop>): ReactNode {
         <OptionInput label="Advance with" {...at(stop, "advance")} fallback="button" options={ADVANCES} />
         <StringInput label="Pages of this stop" {...at(stop, "where")} placeholder="Same as before" />
       </div>
+      {(stop.value.href !== undefined || stop.value.where?.includes("*")) && (
+        <StringInput label="Address to open" {...at(stop, "href")} hint="Next takes users there from other pages." />
+      )}
+      <FlagInput label="Skip this stop if its element is missing" {...at(stop, "optional")} />
     </>
   );
 }
