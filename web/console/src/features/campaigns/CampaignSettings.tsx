@@ -3,7 +3,7 @@ import type { ReactNode } from "react";
 import { fetchDefinition } from "@/api/campaigns";
 import type { Campaign, Definition } from "@/api/types";
 import { Preview } from "@/features/content/Preview";
-import { describeSettings } from "@/features/targeting/describe";
+import { describeCampaign } from "@/features/targeting/describe";
 import { useFollowed } from "@/features/targeting/rules/useFollowed";
 import { formatDateTime, formatNumber } from "@/lib/format";
 import { Card, Facts, Loaded } from "@/ui/Page";
@@ -31,7 +31,7 @@ export function CampaignSettings({ campaign }: { campaign: Campaign }): ReactNod
         <>
           <div className="columns">
             <Card title="Settings">
-              <Facts items={{ ...describeSettings(definition, followed), "Users on the list": listed }} />
+              <Facts items={{ ...describeCampaign(definition, followed), "Users on the list": listed }} />
             </Card>
             <Preview payload={definition.engagement.payload} settings={definition} />
           </div>

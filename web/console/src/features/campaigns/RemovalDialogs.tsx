@@ -12,6 +12,7 @@ import { Notice } from "@/ui/Notice";
 import { Facts } from "@/ui/Page";
 import { WithCampaignLinks } from "./CampaignLinks";
 import { nameOf, RETENTION } from "./CampaignStatus";
+import { DependentsNotice, useDependents } from "./Dependents";
 
 interface Props {
   campaign: Campaign;
@@ -33,11 +34,15 @@ export function EndDialog({ campaign, onClose }: Props): ReactNode {
     mutationFn: () => api.PATCH("/v1/campaigns/{id}", { params: { path: { id: campaign.id } }, body: { ended: true } }),
     onSuccess: () => refreshCampaigns().then(onClose),
   });
+  const dependents = useDependents(campaign);
   const action = { label: "End campaign", run: end.mutate, isDangerous: true };
   return (
     <Dialog title={`End ${nameOf(campaign)}?`} onClose={onClose} mutation={end} action={action}>
       <p>{describeEffect(campaign)} The results are kept until you delete the campaign.</p>
       <p>An ended campaign cannot be restarted. To stop it temporarily, pause it instead.</p>
+      <DependentsNotice dependents={dependents} tone="info">
+        Exclusions keep working, but a follow-up reaches only the users who have already had this campaign.
+      </DependentsNotice>
     </Dialog>
   );
 }
@@ -50,6 +55,7 @@ export function ArchiveDialog({ campaign, onClose }: Props): ReactNode {
   });
   const inUse = archive.error instanceof ApiError && archive.error.problem.code === "in_use" ? archive.error : null;
   const mutation = inUse ? { ...archive, error: null } : archive;
+  const dependents = useDependents(campaign);
   const action = { label: "Archive campaign", run: archive.mutate, isDangerous: true };
   return (
     <Dialog title={`Archive ${nameOf(campaign)}?`} onClose={onClose} mutation={mutation} action={action}>
@@ -65,10 +71,14 @@ export function ArchiveDialog({ campaign, onClose }: Props): ReactNode {
       <p>
         <strong>Archiving is permanent.</strong> To run the campaign again, duplicate it.
       </p>
-      {inUse && (
+      {inUse ? (
         <Notice tone="danger">
           <WithCampaignLinks text={toSentences(inUse.message)} />
         </Notice>
+      ) : (
+        <DependentsNotice dependents={dependents} tone="warning">
+          You can archive it only after you end these or change their rules.
+        </DependentsNotice>
       )}
     </Dialog>
   );
@@ -83,7 +93,9 @@ export function DeleteDialog({ campaign, onClose }: Props): ReactNode {
   });
   // The count is unknown during an upgrade.
   const mayLoseResponses = responses !== 0;
-  const isDisabled = mayLoseResponses && typedId !== id;
+  const dependents = useDependents(campaign);
+  const needsId = mayLoseResponses || dependents.campaigns.length > 0;
+  const isDisabled = dependents.isChecking || (needsId && typedId !== id);
   const action = { label: "Delete campaign", run: remove.mutate, isDangerous: true, isDisabled };
   return (
     <Dialog title={`Delete ${nameOf(campaign)}?`} onClose={onClose} mutation={remove} action={action}>
@@ -96,7 +108,10 @@ export function DeleteDialog({ campaign, onClose }: Props): ReactNode {
         <p>This campaign has no responses. It is removed after {RETENTION}.</p>
       )}
       {isEditable(campaign) && !draft && <p>{describeEffect(campaign)} To keep the results, end it instead.</p>}
-      {mayLoseResponses && <TextField label={`Type ${id} to confirm`} value={typedId} onChange={setTypedId} />}
+      <DependentsNotice dependents={dependents} tone="warning">
+        Deleting it erases who has had it. An exclusion then lets everyone in, and a follow-up reaches nobody.
+      </DependentsNotice>
+      {needsId && <TextField label={`Type ${id} to confirm`} value={typedId} onChange={setTypedId} />}
     </Dialog>
   );
 }

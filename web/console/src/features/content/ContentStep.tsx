@@ -10,6 +10,7 @@ import { JsonCard } from "./JsonCard";
 import { ViewFields } from "./kinds";
 import { LanguagesCard } from "./LanguagesCard";
 import { languagesOf } from "./languages";
+import { trackSources } from "./outdated";
 import { asBuiltIn } from "./payload";
 
 interface ContentProps {
@@ -26,9 +27,11 @@ export function ContentStep({ form, onChange, isLocked, isVariant, children }: C
   const { content } = form;
   const isJson = typeof content === "string";
   const view = asBuiltIn(parseContent(form).payload);
-  // After the first offer, adding or removing buttons no longer changes when the campaign settles.
-  const update = (changes: Partial<ContentForm>): void =>
-    onChange({ ...form, ...(isLocked && resolveSettling(form, view)), ...changes });
+  function update(changes: Partial<ContentForm>): void {
+    // After the first offer, adding or removing buttons no longer changes when the campaign settles.
+    const next = { ...form, ...(isLocked && resolveSettling(form, view)), ...changes };
+    onChange({ ...next, sources: [view, parseContent(next).payload].reduce(trackSources, form.sources ?? {}) });
+  }
   function switchMode(): void {
     const next = isJson ? (view ?? content) : JSON.stringify(content, null, 2);
     update({ content: next, lang: undefined, translations: undefined });

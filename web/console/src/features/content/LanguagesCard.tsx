@@ -1,15 +1,17 @@
-import { type ReactNode, useRef, useState } from "react";
+import { type ReactNode, useContext, useRef, useState } from "react";
 import { flushSync } from "react-dom";
 import { Button } from "@/ui/Button";
 import { Dialog } from "@/ui/Dialog";
-import { Select } from "@/ui/Field";
+import { ProblemsContext, Select } from "@/ui/Field";
 import { Badge } from "@/ui/Notice";
 import { Card } from "@/ui/Page";
 import { bindPayload, PAYLOAD_PATH } from "./binding";
+import { confirmTranslations } from "./confirmed";
 import { TextInputs } from "./fields/inputs";
 import type { ContentForm } from "./form";
 import { inspectView } from "./kinds";
 import { languagesOf, missingTexts, removeLanguage, setOriginalLanguage } from "./languages";
+import { OUTDATED, translationsOf } from "./outdated";
 import { languageName, type Payload } from "./payload";
 
 const COMMON_LANGUAGES = `ar bg bn ca cs da de el en es et fa fi fr he hi hr hu id it ja ko lt lv ms nb nl pl pt pt-BR
@@ -102,14 +104,24 @@ function Translation({ payload, lang, original, onChange, onRemove }: Translatio
   const entries = inspectView(bindPayload(payload, onChange)).texts.filter(({ value }) => value);
   const missing = missingTexts(entries, lang, original).length;
   const name = languageName(lang);
+  const paths = useContext(ProblemsContext).flatMap(({ path, message }) => (message === OUTDATED ? path : []));
+  const outdated = translationsOf(payload).filter(
+    ({ key, path }) => key.startsWith(`${lang}:`) && paths.includes(path),
+  );
+  const gaps = [missing > 0 && `${missing} missing`, outdated.length > 0 && `${outdated.length} outdated`].filter(
+    Boolean,
+  );
   return (
     <details id={`translation-${lang}`} className="content-card" name="translation" aria-label={name}>
       <summary>
-        {name} <Badge tone={missing > 0 ? "warning" : "good"}>{missing > 0 ? `${missing} missing` : "Complete"}</Badge>
+        {name} <Badge tone={gaps.length > 0 ? "warning" : "good"}>{gaps.join(", ") || "Complete"}</Badge>
       </summary>
       <div className="stack">
         <TextInputs entries={entries} lang={lang} />
-        <Button onClick={onRemove}>Remove {name}</Button>
+        <div className="row">
+          {outdated.length > 0 && <Button onClick={() => confirmTranslations(outdated)}>Mark as still correct</Button>}
+          <Button onClick={onRemove}>Remove {name}</Button>
+        </div>
       </div>
     </details>
   );

@@ -11,8 +11,9 @@ import { IconButton } from "@/ui/Button";
 import { Segmented, Select, TextField } from "@/ui/Field";
 import { Card } from "@/ui/Page";
 import { languagesOf } from "./languages";
-import { asBuiltIn, defaultSlot, languageName, type Payload, stepsOf } from "./payload";
+import { asBuiltIn, languageName, type Payload, slotOf, stepsOf } from "./payload";
 import { personalize } from "./personalize";
+import { useUnknownAttributes } from "./unknownAttributes";
 
 interface Views {
   preview: (element: Element, payload: unknown, options: { lang: string }) => { stop: () => void };
@@ -34,9 +35,10 @@ export function Preview({ payload, settings, lang }: PreviewProps): ReactNode {
   const [typed, setTyped] = useState(new Map<string, string>());
   const variants = settings.variants?.filter(({ control }) => !control) ?? [];
   const variant = variants.find(({ id }) => id === chosen) ?? variants[0];
-  const samples = new Map(
-    settings.personalize?.map((name) => [name, typed.get(name) ?? (/name/i.test(name) ? "Alex" : "")]),
-  );
+  const unknown = useUnknownAttributes(settings.personalize ?? []);
+  // A sample for a misspelt attribute would hide the mistake.
+  const defaultSample = (name: string): string => (unknown && !unknown.has(name) && /name/i.test(name) ? "Alex" : "");
+  const samples = new Map(settings.personalize?.map((name) => [name, typed.get(name) ?? defaultSample(name)]));
   const template = asBuiltIn(variant?.payload ?? payload);
   // Comparing text keeps the preview running when an equal payload is fetched again.
   const json = useDebounced(JSON.stringify(template && personalize(template, samples)));
@@ -58,13 +60,14 @@ export function Preview({ payload, settings, lang }: PreviewProps): ReactNode {
             key={name}
             label={`Sample ${name}`}
             placeholder="Not set"
+            hint={unknown?.has(name) && <span className="text-warning">{unknown.get(name)}</span>}
             value={sample}
             onChange={(text) => setTyped(new Map(typed).set(name, text))}
           />
         ))}
       </ViewPreview>
     );
-  return <Card title="Preview" description="There is no preview, because this payload is not a built-in view." />;
+  return <Card title="Preview" description="There is no preview, because your app displays this content itself." />;
 }
 
 function ViewPreview({ view, lang, children }: { view: Payload; lang?: string; children: ReactNode }): ReactNode {
@@ -109,8 +112,7 @@ function Screen({ view, start, lang }: { view: Payload; start: number; lang: str
     if (views && screen.current) return views.preview(screen.current, fromStep(view, start), { lang }).stop;
   }, [views, view, start, lang]);
   if (error) return <p className="empty">The preview could not be loaded. Reload the page to try again.</p>;
-  const slot = (view.kind !== "tour" && view.slot) || defaultSlot(view.kind);
-  return <div ref={screen} className="content-screen" data-slot={slot} />;
+  return <div ref={screen} className="content-screen" data-slot={slotOf(view)} />;
 }
 
 /** Returns the index of the only question or stop that was added or edited, or else 0. */

@@ -8,6 +8,7 @@ import { checkPages, errorIf, warningIf } from "./checks";
 import { completeIds } from "./ids";
 import { inspectView } from "./kinds";
 import { checkTexts, languagesOf } from "./languages";
+import type { Sources } from "./outdated";
 import { asBuiltIn, isKind, type MessageButton, type Payload, stepsOf } from "./payload";
 import { defaultSettleOn, defaultSteps, type SettleOn } from "./settling";
 
@@ -19,6 +20,8 @@ export interface ContentForm {
   lang?: string;
   /** The languages to translate into. The payload has no record of a language without texts. */
   translations?: string[];
+  /** The originals that the translations were written for, as far as the edits in this form show. */
+  sources?: Sources;
   /** The number of steps of a custom payload. */
   steps: number;
   settleOn?: SettleOn;

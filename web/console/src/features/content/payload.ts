@@ -137,6 +137,7 @@ const KIND_LABELS: Record<Payload["kind"], string> = {
   toast: "Toast",
   modal: "Modal",
 };
+export const SLOT_LABELS = { top: "Top", bottom: "Bottom", corner: "Corner", center: "Center, blocking the page" };
 const SCALES: Record<Score, [number, number]> = { nps: [0, 10], csat: [1, 5], ces: [1, 7] };
 
 export const isKind = (kind: unknown): kind is Payload["kind"] =>
@@ -159,6 +160,8 @@ export function stepsOf(payload: Payload | null): (Question | Stop)[] {
 
 export const defaultSlot = (kind: Payload["kind"]): Slot =>
   (({ banner: "top", toast: "corner", modal: "center", survey: "corner", tour: "center" }) as const)[kind];
+
+export const slotOf = (view: Payload): Slot => (view.kind !== "tour" && view.slot) || defaultSlot(view.kind);
 
 /** Returns the text in `lang`, or else in its first language. Pass the payload's `lang` for the original text. */
 export function textOf(texts: Texts | undefined, lang: string | undefined): string {

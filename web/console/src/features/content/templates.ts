@@ -46,7 +46,7 @@ const tryButton = { id: "primary", text: "Try it", href: "/settings" };
 const banner = view({ kind: "banner", title: "Dark mode is here", push: true, buttons: [tryButton] });
 const maintenance = view(
   { kind: "banner", title: "Scheduled maintenance", text: "We will be offline on Sunday at 02:00 UTC.", push: true },
-  { settle_on: "completed" },
+  { settle_on: "completed", priority: 100 },
 );
 const toast = view({ kind: "toast", title: "Exports are now faster", text: "Large tables export in seconds." });
 const modal = view(
@@ -79,7 +79,9 @@ export const TEMPLATE_GROUPS = {
   ],
   Messages: [
     template("banner", "Banner", "Announce news across the page.", banner),
-    ignoringCap(template("maintenance", "Maintenance notice", "Stays until it is closed or ends.", maintenance)),
+    ignoringCap(
+      template("maintenance", "Maintenance notice", "Goes before other banners, and stays until closed.", maintenance),
+    ),
     template("toast", "Toast", "Show a short note in a corner, once.", toast),
     template("modal", "Modal", "Ask for a decision. “Later” snoozes for a day.", modal),
   ],

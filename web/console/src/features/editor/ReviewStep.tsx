@@ -6,17 +6,16 @@ import { asBuiltIn } from "@/features/content/payload";
 import { DefinitionDiff } from "@/features/history/DefinitionDiff";
 import { withDraft } from "@/features/history/stored";
 import { AudienceEstimate } from "@/features/targeting/AudienceEstimate";
-import { describeSettings } from "@/features/targeting/describe";
 import { RecordCard } from "@/features/targeting/RecordCard";
-import { useFollowed } from "@/features/targeting/rules/useFollowed";
 import { formatDateTime, plural } from "@/lib/format";
 import { campaignPath } from "@/lib/paths";
 import { Button } from "@/ui/Button";
 import { Checkbox } from "@/ui/Field";
 import { ErrorNotice } from "@/ui/Notice";
-import { Card, Facts } from "@/ui/Page";
+import { Card } from "@/ui/Page";
 import { ProblemList } from "./ProblemList";
 import { toProblem } from "./problems";
+import { ReviewSummary } from "./ReviewSummary";
 import type { EditorState } from "./useEditor";
 import { isLaunched } from "./work";
 
@@ -37,7 +36,6 @@ function describePublish({ state, engagement, totals }: Campaign): string {
 export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
   const { id, work, campaign, definition, dryRun, saving } = editor;
   const navigate = useNavigate();
-  const followed = useFollowed(definition.audience);
   const launched = isLaunched(work) ? work.saved : null;
   const publish = (): void => editor.save({ work, isDraft: false, onSaved: () => navigate(campaignPath(id)) });
   return (
@@ -55,9 +53,7 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
           />
         </Card>
       )}
-      <Card title="Summary">
-        <Facts items={{ Name: definition.name, ID: id, ...describeSettings(definition, followed) }} />
-      </Card>
+      <ReviewSummary id={id} definition={definition} />
       <AudienceEstimate definition={definition} />
       {!launched && asBuiltIn(definition.engagement.payload)?.kind === "survey" && (
         <RecordCard form={work.form.targeting} onChange={(targeting) => editor.edit({ targeting })} />

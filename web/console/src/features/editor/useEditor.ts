@@ -9,6 +9,7 @@ import type { Problem } from "@/ui/Field";
 import { parseProblem, toProblem } from "./problems";
 import { saveWork } from "./save";
 import { type Steps, stepOf, useSteps } from "./useSteps";
+import { useWarnings } from "./useWarnings";
 import { useWork } from "./useWork";
 import { applyForm, deriveId, type Form, isLaunched, type Work } from "./work";
 
@@ -74,12 +75,13 @@ export function useEditor(initial: Work): EditorState {
   const nodeError = (saving.variables?.work.form === form && toProblem(saving.error)) || toProblem(dryRun.error);
   const nodeWarnings =
     dryRun.data?.campaign.warnings?.map((text) => ({ ...parseProblem(text), isWarning: true })) ?? [];
+  const warnings = useWarnings(id, store.work, definition, steps.current);
 
   return {
     ...store,
     ...{ id, campaign, isLocked, definition, steps, dryRun, saving },
     isGone: campaign !== undefined && (!isEditable(campaign) || hasStatus(status.error, 404)),
-    problems: [...(nodeError ? [nodeError] : []), ...formProblems, ...nodeWarnings],
+    problems: [...(nodeError ? [nodeError] : []), ...formProblems, ...nodeWarnings, ...warnings],
     edit: (change) => store.update((work) => ({ ...work, form: { ...work.form, ...change } })),
     save: (request) => saving.mutate(request, { onSuccess: request.onSaved, onError: showError }),
   };

@@ -2,6 +2,7 @@ import { Pencil, Plus, X } from "lucide-react";
 import { type ReactNode, useRef } from "react";
 import { flushSync } from "react-dom";
 import type { Campaign } from "@/api/types";
+import { EventField } from "@/features/targeting/events";
 import { bindFields, CheckedField, DurationField } from "@/features/targeting/inputs";
 import { RuleBuilder } from "@/features/targeting/rules/RuleBuilder";
 import { Button, IconButton } from "@/ui/Button";
@@ -40,7 +41,7 @@ export function ExperimentStep(props: ExperimentStepProps): ReactNode {
       <Card title="Goal" description="Optional. Count the users who do what the campaign is meant to encourage.">
         <fieldset className="stack" disabled={isAssigned} data-path="goal" tabIndex={-1}>
           <div className="fields">
-            <TextField label="Goal event" hint="The name that your app tracks, such as export." {...bind("event")} />
+            <EventField label="Goal event" hint="The name that your app tracks, such as export." {...bind("event")} />
             <DurationField
               label="Within"
               placeholder="3 days"

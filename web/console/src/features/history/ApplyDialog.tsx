@@ -3,7 +3,7 @@ import type { ReactNode } from "react";
 import { putCampaign } from "@/api/campaigns";
 import { hasStatus } from "@/api/errors";
 import type { Campaign, Definition } from "@/api/types";
-import { describeSettings } from "@/features/targeting/describe";
+import { describeCampaign } from "@/features/targeting/describe";
 import { Dialog } from "@/ui/Dialog";
 import { Notice, Warnings } from "@/ui/Notice";
 import { Facts, Loaded } from "@/ui/Page";
@@ -88,7 +88,7 @@ function PlanSummary({ plan }: { plan: Plan }): ReactNode {
       {current ? (
         <DefinitionDiff label="Changes" before={current.definition} after={definition} />
       ) : (
-        <Facts items={{ Name: definition.name, ...describeSettings(definition) }} />
+        <Facts items={{ Name: definition.name, ...describeCampaign(definition) }} />
       )}
       <Warnings warnings={result.warnings?.map(withLabels)} />
     </>

@@ -31,6 +31,9 @@ const LABELS = new Map(
     target: "Element",
     match: "Rules",
     percent: "Percentage",
+    personalize: "Personalisation",
+    closable: "Close button",
+    push: "Pushes the page down",
     ignore_cap: "Ignore the global cap",
   }),
 );

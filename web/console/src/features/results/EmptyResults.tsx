@@ -2,10 +2,11 @@ import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { api, bodyOf } from "@/api/client";
 import type { Campaign } from "@/api/types";
+import { eventsQuery } from "@/features/targeting/events";
 import { Notice, Warnings } from "@/ui/Notice";
 import { explainEmpty } from "./explainEmpty";
 
-/** An estimate tests thousands of users, and the list of events asks every node. */
+/** An estimate tests thousands of users. */
 const REFRESH_MS = 10_000;
 
 /** Explains why a running campaign has not been shown to anyone. */
@@ -19,12 +20,7 @@ export function EmptyResults({ campaign }: { campaign: Campaign }): ReactNode {
     enabled: isUnreached && audience !== "listed",
     refetchInterval: REFRESH_MS,
   });
-  const events = useQuery({
-    queryKey: ["events"],
-    queryFn: ({ signal }) => bodyOf(api.GET("/v1/events", { signal })),
-    enabled: isUnreached && Boolean(trigger),
-    refetchInterval: REFRESH_MS,
-  });
+  const events = useQuery({ ...eventsQuery, enabled: isUnreached && Boolean(trigger) });
   if (!isEmpty || estimate.isLoading || events.isLoading) return null;
   const checks = isUnreached ? [estimate, ...(trigger ? [events] : [])] : [];
   const error = checks.find((check) => check.error)?.error;

@@ -3,6 +3,7 @@
 import type { Campaign, Schemas } from "@/api/types";
 import { asBuiltIn } from "@/features/content/payload";
 import { describeTrigger } from "@/features/targeting/describe";
+import { findCloseMatch } from "@/lib/closeMatch";
 import { formatDateTime, plural } from "@/lib/format";
 
 type Estimate = Schemas["AudienceEstimate"];
@@ -30,15 +31,16 @@ function explainAudience({ audience, totals }: Campaign, estimate: Estimate | un
   return { title, text, isMistake: true };
 }
 
-const simplify = (name: string): string => name.toLowerCase().replace(/[^\p{L}\p{N}]/gu, "");
-
 function explainTrigger({ trigger, totals }: Campaign, received: Events | undefined): Reason | null {
   if (!trigger || !received) return null;
   const title = "No matching event";
   const event = received.events.find(({ name }) => name === trigger.event);
   if (!event) {
-    const similar = received.events.find(({ name }) => simplify(name) === simplify(trigger.event));
-    const hint = similar ? `Your app sends “${similar.name}”, and the` : "The";
+    const similar = findCloseMatch(
+      trigger.event,
+      received.events.map(({ name }) => name),
+    );
+    const hint = similar ? `Your app sends “${similar}”, and the` : "The";
     const missing = `No “${trigger.event}” event has arrived since ${formatDateTime(received.since)}.`;
     return { title, text: `${missing} ${hint} trigger needs the exact name.`, isMistake: true };
   }

@@ -25,7 +25,12 @@ interface AudienceStepProps extends TargetingStepProps {
   onAddUsers: () => void;
 }
 
-const KINDS = { everyone: "Everyone", rules: "Users who match rules", listed: "A list of users", tags: "Token tags" };
+const KINDS = {
+  everyone: "Everyone",
+  rules: "Users who match rules",
+  listed: "A list of users",
+  tags: "Login details",
+};
 const DEVICE_PROPERTIES = [
   { name: "platform", values: ["web", "ios", "android"] },
   { name: "app_version", values: [] },
@@ -50,7 +55,7 @@ export function AudienceStep({ campaign, onAddUsers, ...step }: AudienceStepProp
         {kind === "rules" && (
           <RuleBuilder
             label="Audience rules"
-            hint="Rules test the attributes and token tags that your app sends. Names and whole values are case-sensitive."
+            hint="Rules test the attributes and login details that your app sends. Names and whole values are case-sensitive."
             subject="Attribute"
             suggestions={attributes}
             {...bindAudience("match")}
@@ -58,9 +63,9 @@ export function AudienceStep({ campaign, onAddUsers, ...step }: AudienceStepProp
         )}
         {kind === "tags" && (
           <RuleBuilder
-            label="Tag rules"
-            hint="The user's token must have one of the values of every tag. Rules can do the same, and more."
-            subject="Tag"
+            label="Login rules"
+            hint="Your app can add details such as a plan to each user's login. All must match. “Users who match rules” can do the same, and more."
+            subject="Detail"
             suggestions={attributes}
             {...bindAudience("tags")}
           />

@@ -1,8 +1,10 @@
 import { type ReactNode, useState } from "react";
+import { ALL_PAGES, describePlacement } from "@/features/content/describe";
 import { humanize } from "@/lib/format";
 import { Checkbox, type Problem, Segmented, Select, TextField } from "@/ui/Field";
 import { Card } from "@/ui/Page";
 import { describeTrigger, QUOTAS } from "./describe";
+import { EventField } from "./events";
 import { buildTrigger, REPEAT_PRESETS, type TargetingStepProps } from "./form";
 import { bindFields, CheckedField, DurationField } from "./inputs";
 import { RuleBuilder } from "./rules/RuleBuilder";
@@ -39,7 +41,8 @@ export function TimingStep(step: TargetingStepProps): ReactNode {
   );
 }
 
-function TriggerCard({ form, onChange }: TargetingStepProps): ReactNode {
+function TriggerCard({ form, onChange, definition }: TargetingStepProps): ReactNode {
+  const { Pages: pages } = describePlacement(definition.engagement.payload);
   const bind = bindFields(form.trigger, (trigger) => onChange({ ...form, trigger }), "trigger.");
   const problems: Problem[] = [];
   const trigger = buildTrigger(form.trigger, null, problems);
@@ -49,7 +52,7 @@ function TriggerCard({ form, onChange }: TargetingStepProps): ReactNode {
       {trigger ? (
         <>
           <div className="fields">
-            <TextField label="Event" hint="The name that your app tracks, such as checkout." {...bind("event")} />
+            <EventField label="Event" hint="The name that your app tracks, such as checkout." {...bind("event")} />
             <CheckedField
               type="number"
               label="Number of events"
@@ -76,8 +79,9 @@ function TriggerCard({ form, onChange }: TargetingStepProps): ReactNode {
           {problems.length === 0 && <p className="targeting-sentence">Shown {describeTrigger(trigger)}.</p>}
         </>
       ) : (
-        <p className="muted">Shown as soon as the user is in the app.</p>
+        <p className="muted">Shown without waiting for an event.</p>
       )}
+      {pages && pages !== ALL_PAGES && <p className="muted">{pages}. You can change that under Content.</p>}
     </Card>
   );
 }
@@ -136,7 +140,7 @@ function AdvancedSettings({ form, onChange, definition: { engagement } }: Target
           />
           <DurationField
             label="Report as unseen after"
-            hint="Records an outcome that can trigger an email or push."
+            hint="Tells your other tools, so that they can send an email or push."
             {...bind("unseen_after")}
           />
         </div>

@@ -1,4 +1,5 @@
 import type { Campaign, Definition, Engagement, Schemas } from "@/api/types";
+import { describePlacement } from "@/features/content/describe";
 import { asBuiltIn } from "@/features/content/payload";
 import { defaultSettleOn } from "@/features/content/settling";
 import { describeGoal, describeVariants } from "@/features/experiments/variants";
@@ -13,7 +14,13 @@ type Sentences = Record<string, string | false | 0 | null | undefined>;
 
 export const QUOTAS = ["completed", "dismissed", "shown", "offered"] as const;
 const QUOTA_VERBS = { completed: "completed by", dismissed: "dismissed by", shown: "shown to", offered: "offered to" };
+const SETTLING = { shown: "As soon as it is shown", completed: "Only when the user finishes or closes it" };
 const ORDINAL_SUFFIXES: Record<string, string> = { one: "st", two: "nd", few: "rd", other: "th" };
+
+/** Describes who gets a campaign, where and when. */
+export function describeCampaign(definition: Definition, followed: Campaign[] = []): Record<string, string> {
+  return { ...describePlacement(definition.engagement.payload), ...describeSettings(definition, followed) };
+}
 
 /** Describes every setting except name, draft and payload, by label. Lists are never shortened. */
 export function describeSettings(definition: Definition, followed: Campaign[] = []): Record<string, string> {
@@ -34,7 +41,7 @@ export function describeSettings(definition: Definition, followed: Campaign[] = 
     Percentage: (percent ?? 100) !== 100 && `${percent}% of the audience`,
     Devices: findDevicePreset(devices) ?? `Devices where ${describeCondition(devices)}`,
     "Recorded attributes": record && formatList(record.map(describeValue), "and", Infinity),
-    Trigger: trigger ? `Shown ${describeTrigger(trigger)}` : "Shown as soon as the user is in the app",
+    Trigger: trigger ? `Shown ${describeTrigger(trigger)}` : "Shown without waiting for an event",
     "Trigger expiry":
       trigger && `Waits for the next event if not shown within ${describeDuration(trigger.expires ?? "1h")}`,
     Start: starts_at ? describeTime(starts_at) : "At launch",
@@ -56,7 +63,7 @@ export function describeAudience(audience: Definition["audience"], followed: Cam
   if (typeof audience === "string") return audience === "listed" ? "A list of users" : humanize(audience);
   if ("match" in audience) return describeUsers(audience.match, followed);
   const tests = Object.entries(audience.tags).map(([name, values]) => [name, { $in: [values].flat() }]);
-  return `Users with token tags where ${describeCondition(Object.fromEntries(tests))}`;
+  return `Users with login details where ${describeCondition(Object.fromEntries(tests))}`;
 }
 
 /** `10 seconds after the 3rd checkout event where total is more than 50` */
@@ -80,12 +87,12 @@ function describeDelivery(engagement: Engagement): Sentences {
     Spacing: spacing && `At least ${describeDuration(spacing)} after another campaign of its group`,
     Unseen: unseen_after && `Reported if not shown within ${describeDuration(unseen_after)}`,
     "Not before": not_before && describeTime(not_before),
-    "Time to live": ttl && `Each delivery expires after ${describeDuration(ttl)}`,
-    "Offer limit": max_offers && `At most ${plural(max_offers, "offer")} per delivery`,
+    Expiry: ttl && `Removed if the user has not finished it within ${describeDuration(ttl)}`,
+    Attempts: max_offers && `Sent to a user at most ${plural(max_offers, "time")} until it is finished`,
     "Several devices": targets === "all" && "Shown on all of a user's devices at the same time",
     // The steps of a built-in view follow from its payload.
     Steps: !view && (steps ?? 1) > 1 && String(steps),
-    "Counts as done": settle_on && settle_on !== defaultSettleOn(view, steps ?? 1) && `When it is ${settle_on}`,
+    "Counts as done": settle_on && settle_on !== defaultSettleOn(view, steps ?? 1) && SETTLING[settle_on],
     ...describeUnknown(unknown),
   };
 }

@@ -1,10 +1,8 @@
 import type { ReactNode } from "react";
 import { Card } from "@/ui/Page";
 import { at, type Binding } from "../binding";
-import { defaultSlot, type Payload, type Slot } from "../payload";
+import { defaultSlot, type Payload, SLOT_LABELS, type Slot } from "../payload";
 import { FlagInput, OptionInput, StringInput } from "./inputs";
-
-const SLOTS = { top: "Top", bottom: "Bottom", corner: "Corner", center: "Center, blocking the page" };
 
 interface DisplayProps<T> {
   view: Binding<T>;
@@ -17,7 +15,9 @@ export function DisplayCard<T extends Payload>({ view, slot, isAlwaysClosable, c
   return (
     <Card title="Display">
       <div className="fields">
-        {slot && <OptionInput label="Position" {...slot} fallback={defaultSlot(view.value.kind)} options={SLOTS} />}
+        {slot && (
+          <OptionInput label="Position" {...slot} fallback={defaultSlot(view.value.kind)} options={SLOT_LABELS} />
+        )}
         <StringInput label="Pages" {...at(view, "where")} placeholder="All pages" hint="A path such as /reports/*" />
       </div>
       {!isAlwaysClosable && <FlagInput label="Show a close button" {...at(view, "closable")} fallback />}

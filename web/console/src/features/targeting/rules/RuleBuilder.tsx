@@ -30,7 +30,7 @@ export function RuleBuilder({ label, hint, path, value: form, onChange, ...optio
   const group = useRef<HTMLFieldSetElement>(null);
   const addButton = useRef<HTMLButtonElement>(null);
   const { rules, json } = form;
-  const isTags = options.subject === "Tag";
+  const isTags = options.subject === "Detail";
   const rows = locateRules(form, path);
   const fieldPaths = json === undefined ? rows.flatMap((row) => [row.namePath, row.valuePath]) : [path];
   const otherProblem = useContext(ProblemsContext).find(

@@ -9,8 +9,8 @@ import { FollowUpFields } from "./FollowUpFields";
 import { canShow, findOperator, OPERATOR_GROUPS } from "./operators";
 
 export interface RuleOptions {
-  /** The label of a rule's name. Tags have only one operator. */
-  subject: "Attribute" | "Property" | "Tag";
+  /** The label of a rule's name. Login details (token tags) have only one operator. */
+  subject: "Attribute" | "Property" | "Detail";
   suggestions?: readonly { name: string; values: readonly unknown[] }[];
 }
 
@@ -57,7 +57,7 @@ function TestFields(props: RuleRowProps): ReactNode {
         {(control) => (
           <select
             {...control}
-            disabled={subject === "Tag"}
+            disabled={subject === "Detail"}
             value={rule.operator}
             onChange={(event) => setOperator(event.target.value)}
           >

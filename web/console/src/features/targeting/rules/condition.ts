@@ -128,7 +128,7 @@ export function buildTags(form: ConditionForm, path: string, problems: Problem[]
   for (const { rule, namePath, valuePath } of locateRules(form, path)) {
     const name = rule.name.trim();
     if (name === "" || tags.has(name))
-      problems.push({ path: namePath, message: "Enter a different tag in each rule." });
+      problems.push({ path: namePath, message: "Enter a different detail in each rule." });
     tags.set(name, tryParse(problems, valuePath, () => parseList(rule.value)) ?? []);
   }
   if (tags.size === 0) problems.push({ path, message: "Add at least one rule." });

@@ -61,10 +61,16 @@ function describeFollowUp(operand: Record<string, unknown>, followed: Campaign[]
   const campaign = followed.find(({ id }) => id === operand.id);
   const name = `“${campaign?.name ?? operand.id}”`;
   const rule = readFollowUp(operand);
-  if (!rule) return `has a history with ${name} (${describeCondition(isObject(operand.match) ? operand.match : {})})`;
+  const questions = questionsOf(campaign?.engagement?.payload);
+  if (!rule) {
+    const toWords = (_: string, id: string): string =>
+      `the answer to “${questions.find((question) => question.id === id)?.title ?? id}”`;
+    const rules = describeCondition(isObject(operand.match) ? operand.match : {});
+    return `has a history with ${name} (${rules.replace(/\banswer\.(\w+)/g, toWords)})`;
+  }
   const ago = toMs(rule.wait) > 0 ? `, more than ${describeDuration(rule.wait)} ago` : "";
   if (rule.verb !== ANSWERED) return `${rule.verb} ${name}${ago}`;
-  const question = questionsOf(campaign?.engagement?.payload).find(({ id }) => id === rule.question);
+  const question = questions.find(({ id }) => id === rule.question);
   const choice = question?.type !== "rating" && new Map(answersOf(question)).get(rule.answer);
   const answer = choice ? `“${choice}”` : describeValue(JSON.parse(rule.answer));
   const comparison = rule.comparison === "is" ? "" : `${COMPARISONS[rule.comparison]} `;

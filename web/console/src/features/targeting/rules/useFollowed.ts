@@ -3,7 +3,8 @@ import { campaignQuery } from "@/api/campaigns";
 import type { Campaign, Definition } from "@/api/types";
 import { isObject } from "@/lib/json";
 
-function followedIds(value: unknown): string[] {
+/** Returns the IDs of the campaigns that an audience refers to. */
+export function followedIds(value: unknown): string[] {
   if (Array.isArray(value)) return value.flatMap(followedIds);
   if (!isObject(value)) return [];
   const id = isObject(value.$campaign) && value.$campaign.id;

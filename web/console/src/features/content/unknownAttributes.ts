@@ -1,0 +1,19 @@
+import { useQuery } from "@tanstack/react-query";
+import { attributesQuery } from "@/features/targeting/attributes";
+import { findCloseMatch } from "@/lib/closeMatch";
+
+/** Returns a warning for each placeholder name that no user has, or undefined while the attributes are loading. */
+export function useUnknownAttributes(names: readonly string[]): Map<string, string> | undefined {
+  const { data, error, isLoading } = useQuery({ ...attributesQuery, enabled: names.length > 0 });
+  if (isLoading) return undefined;
+  const known = data?.attributes.map(({ name }) => name) ?? [];
+  function describe(name: string): string {
+    if (!data) return `The attribute “${name}” cannot be checked: ${error?.message}.`;
+    const match = findCloseMatch(name, known);
+    const missing = `No ${data.exact ? "known" : "sampled"} user has the attribute “${name}”, so users see the fallback text or a gap.`;
+    return match ? `${missing} Did you mean “${match}”?` : missing;
+  }
+  // Before the first user connects, every name would be unknown.
+  const unknown = data?.known === 0 ? [] : names.filter((name) => !known.includes(name));
+  return new Map(unknown.map((name) => [name, describe(name)]));
+}
