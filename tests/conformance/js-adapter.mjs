@@ -45,6 +45,7 @@ export async function serve(app) {
     if (command === "sign_in") await app.signIn({ url, user, getToken: () => readFileSync(token_file, "utf8"), storage: fileStore(storage) });
     else if (command === "ack") delivery.step(step, data);
     else if (command === "dismiss") delivery.dismiss(data);
+    else if (command === "start") delivery.markStarted();
     else if (command === "close_view") delivery.close();
     else if (command === "hold_back") await app.setWhen((one) => !ids.includes(one.id));
     else await app[command]();

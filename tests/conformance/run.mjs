@@ -416,6 +416,22 @@ describe("client protocol", { concurrency: 6 }, () => {
     await s.expectNothingToShow();
   });
 
+  for (const isStarted of [true, false]) {
+    const name = isStarted ? "a user who has started may finish" : "an untouched view is removed";
+    extensionScenario("quotas", `C45: after a filled quota, ${name}`, async (s, device) => {
+      await s.putSurvey();
+      await device.expectShow(s.survey);
+      if (isStarted) await device.run("start", { id: s.survey });
+      const { id, window, at } = await s.staleOffer();
+      device.proxy.inject(JSON.stringify({ type: "withdraw", id, window, reason: "moved", may_finish: true, at }));
+      if (!isStarted) return assert.equal((await device.next("hide")).id, id);
+      await s.expectNothingToShow();
+      assert.ok(!device.log.some((line) => line.includes('"hide"')), "the view was removed");
+      await s.finish("complete", ANSWERS);
+      await s.waitForResponse(ANSWERS);
+    });
+  }
+
   scenario("C30: a replaced client stops", async (s, device) => {
     await s.openSurvey();
     device.log.length = 0;
