@@ -143,6 +143,22 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/session": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post: operations["createSession"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/sso": {
         parameters: {
             query?: never;
@@ -201,6 +217,22 @@ export interface paths {
         get?: never;
         put?: never;
         post: operations["estimateAudience"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/audiences/users": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post: operations["listAudienceUsers"];
         delete?: never;
         options?: never;
         head?: never;
@@ -279,6 +311,22 @@ export interface paths {
             cookie?: never;
         };
         get: operations["campaignAnswers"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/campaigns/{id}/assignments": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get: operations["campaignAssignments"];
         put?: never;
         post?: never;
         delete?: never;
@@ -575,6 +623,22 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/events": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get: operations["listEvents"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/key": {
         parameters: {
             query?: never;
@@ -650,6 +714,38 @@ export interface paths {
         put?: never;
         post: operations["noteReader"];
         delete: operations["endReader"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/settings": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get: operations["getSettings"];
+        put: operations["putSettings"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/sso/sign-out": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post: operations["ssoSignOut"];
+        delete?: never;
         options?: never;
         head?: never;
         patch?: never;
@@ -998,6 +1094,15 @@ export interface components {
         };
         AnswerTable: string;
         Answers: (components["schemas"]["Confirm"] | components["schemas"]["Tracked"] | components["schemas"]["Error"] | components["schemas"]["Pong"])[];
+        AssignmentLine: {
+            assigned_at: number;
+            converted: boolean;
+            converted_at?: number | null;
+            shown: boolean;
+            user: string;
+            variant: string;
+        };
+        AssignmentTable: string;
         AttributeInUse: {
             name: string;
             types: components["schemas"]["ValueType"][];
@@ -1017,6 +1122,22 @@ export interface components {
             known: number;
             users: number;
             warnings: string[];
+        };
+        AudienceUsers: {
+            next?: string | null;
+            users: string[];
+            warnings?: string[];
+        };
+        AudienceUsersRequest: {
+            after?: string | null;
+            audience: components["schemas"]["AudienceWord"] | {
+                tags: {
+                    [key: string]: (string | number | boolean) | (string | number | boolean)[];
+                };
+            } | {
+                match: components["schemas"]["Condition"];
+            };
+            limit?: number | null;
         };
         AudienceWord: "everyone" | "listed";
         AuditLog: {
@@ -1075,6 +1196,7 @@ export interface components {
             ends_at?: number | null;
             engagement: components["schemas"]["EngagementOfCampaign"];
             goal?: components["schemas"]["CampaignGoal"] | null;
+            ignore_cap?: boolean | null;
             name?: string | null;
             percent?: number | null;
             personalize?: string[] | null;
@@ -1104,7 +1226,9 @@ export interface components {
             ends_at?: number | null;
             engagement?: components["schemas"]["CampaignEngagement"] | null;
             goal?: components["schemas"]["CampaignGoal"] | null;
+            held_by_cap?: number | null;
             id: string;
+            ignore_cap?: boolean | null;
             kind?: string | null;
             name?: string | null;
             percent?: number | null;
@@ -1122,6 +1246,7 @@ export interface components {
             trigger?: components["schemas"]["TriggerAnswer"] | null;
             variants?: components["schemas"]["CampaignVariant"][];
             warnings?: string[];
+            winner?: string | null;
         };
         CampaignEngagement: {
             group?: string | null;
@@ -1148,6 +1273,7 @@ export interface components {
             archived?: boolean | null;
             ended?: boolean | null;
             paused?: boolean | null;
+            winner?: string | null;
         };
         CampaignState: "scheduled" | "running" | "paused" | "ended" | "draft";
         CampaignTest: {
@@ -1167,6 +1293,10 @@ export interface components {
             campaigns: components["schemas"]["CampaignAnswer"][];
             storage: components["schemas"]["StorageAnswer"];
             warnings?: string[];
+        };
+        Cap: {
+            max: number;
+            per: string;
         };
         CaughtUp: {
             type: "caught_up";
@@ -1192,7 +1322,7 @@ export interface components {
             warnings?: string[];
             zones: components["schemas"]["ZoneAnswer"][];
         };
-        Code: "bad_request" | "unknown_field" | "bad_message" | "unauthorized" | "token_expired" | "forbidden" | "not_found" | "method_not_allowed" | "unknown_delivery" | "step_out_of_range" | "different_engagement" | "not_drained" | "last_node" | "loses_majority" | "too_many" | "campaign_ended" | "in_use" | "cursor_expired" | "precondition_failed" | "too_large" | "unsupported_media_type" | "rate_limited" | "too_many_connections" | "hello_timeout" | "replaced" | "merged" | "slow_consumer" | "draining" | "buffer_full" | "unavailable" | "internal";
+        Code: "bad_request" | "unknown_field" | "bad_message" | "unauthorized" | "token_expired" | "forbidden" | "not_found" | "method_not_allowed" | "unknown_delivery" | "step_out_of_range" | "different_engagement" | "not_drained" | "last_node" | "loses_majority" | "too_many" | "campaign_ended" | "in_use" | "cursor_expired" | "archived" | "precondition_failed" | "too_large" | "unsupported_media_type" | "rate_limited" | "too_many_connections" | "hello_timeout" | "replaced" | "merged" | "slow_consumer" | "draining" | "buffer_full" | "unavailable" | "internal";
         Condition: {
             [key: string]: unknown;
         };
@@ -1337,13 +1467,21 @@ export interface components {
             reason?: components["schemas"]["Reason"] | null;
             step: number;
         };
+        EventList: {
+            events: components["schemas"]["ReceivedEvent"][];
+            since: number;
+            warnings?: string[];
+        };
         ExperimentAnswer: {
             baseline: string;
+            crossed: number;
+            decided_at?: number | null;
             sample_ratio_mismatch: boolean;
             variants: components["schemas"]["VariantResult"][];
             warnings?: string[];
+            winner?: string | null;
         };
-        ExplainReason: "draft" | "scheduled" | "paused" | "ended" | "storage" | "audience" | "percent" | "trigger" | "spacing" | "group" | "page" | "offline" | "open" | "settled" | "device" | "control";
+        ExplainReason: "draft" | "scheduled" | "paused" | "ended" | "storage" | "audience" | "percent" | "trigger" | "spacing" | "group" | "page" | "offline" | "open" | "settled" | "device" | "control" | "cap";
         ExplainedCampaign: {
             detail: string;
             id: string;
@@ -1358,6 +1496,7 @@ export interface components {
             assigned_at: number;
             campaign: string;
             converted: boolean;
+            converted_at?: number | null;
             variant?: string | null;
         };
         ExportedDelivery: components["schemas"]["DeliveryAnswer"] & {
@@ -1555,6 +1694,7 @@ export interface components {
         Offer: {
             at: number;
             data: unknown;
+            ends_in_ms?: number;
             expires_in_ms: number;
             id: string;
             offer: number;
@@ -1566,6 +1706,7 @@ export interface components {
             settle_on: components["schemas"]["SettleOn"];
             step: number;
             steps: number;
+            test?: true;
             type: "offer";
             variant?: string;
             window: string;
@@ -1725,6 +1866,10 @@ export interface components {
             warnings?: string[];
         };
         Reason: "window_closed" | "ttl" | "max_offers" | "buffer_full" | "publisher" | "user_forgotten" | "reset" | "campaign_ended" | "spacing" | "merged";
+        ReceivedEvent: {
+            last_at: number;
+            name: string;
+        };
         RememberedResult: {
             answers: {
                 [key: string]: unknown;
@@ -1752,6 +1897,7 @@ export interface components {
                 [key: string]: (string | number | boolean) | (string | number | boolean)[];
             };
             data?: unknown;
+            duplicate?: boolean | null;
             late?: boolean | null;
             revision?: number | null;
             started_at: number;
@@ -1790,6 +1936,11 @@ export interface components {
         };
         ServerFrame: components["schemas"]["ServerMessage"] | components["schemas"]["ServerMessage"][];
         ServerMessage: components["schemas"]["Welcome"] | components["schemas"]["Offer"] | components["schemas"]["CaughtUp"] | components["schemas"]["Confirm"] | components["schemas"]["Progress"] | components["schemas"]["Update"] | components["schemas"]["Withdraw"] | components["schemas"]["Grant"] | components["schemas"]["Notice"] | components["schemas"]["WindowOpened"] | components["schemas"]["Tracked"] | components["schemas"]["Error"] | components["schemas"]["Pong"] | components["schemas"]["Bye"];
+        Settings: {
+            cap?: components["schemas"]["Cap"] | null;
+            theme?: Record<string, unknown> | null;
+            warnings?: string[];
+        };
         SettleOn: "shown" | "completed";
         ShardAnswer: {
             applied_index: number;
@@ -1816,6 +1967,10 @@ export interface components {
         };
         SsoLogin: {
             url: string;
+        };
+        SsoSignOut: {
+            name: string;
+            warnings?: string[];
         };
         SsoStatus: {
             enabled: boolean;
@@ -1882,6 +2037,7 @@ export interface components {
             withdrawn: number;
         };
         Track: {
+            age_ms?: number | null;
             event: string;
             id?: string | null;
             properties?: Record<string, unknown> | null;
@@ -1940,6 +2096,7 @@ export interface components {
             warnings?: string[];
         };
         UserEvent: {
+            age_ms?: number | null;
             event: string;
             id?: string | null;
             properties?: {
@@ -1950,6 +2107,7 @@ export interface components {
             attributes: {
                 [key: string]: (string | number | boolean) | (string | number | boolean)[];
             };
+            cap_showings: number[];
             deliveries: components["schemas"]["ExportedDelivery"][];
             devices: components["schemas"]["DeviceAnswer"][];
             experiments: components["schemas"]["ExportedAssignment"][];
@@ -1996,7 +2154,7 @@ export interface components {
             for: components["schemas"]["WaitsFor"];
             until?: number | null;
         };
-        WaitsFor: "not_before" | "snooze" | "spacing" | "group" | "app";
+        WaitsFor: "not_before" | "snooze" | "spacing" | "group" | "app" | "cap";
         WasMerged: {
             from: string;
             status: string;
@@ -2021,6 +2179,7 @@ export interface components {
             format?: components["schemas"]["ChatFormat"] | null;
             match?: components["schemas"]["Condition"] | null;
             outcomes?: components["schemas"]["Outcome"][];
+            partial_after?: string | null;
             secret?: string | null;
             url: string;
         };
@@ -2039,6 +2198,7 @@ export interface components {
             name: string;
             next_try_at?: number | null;
             outcomes: string[];
+            partial_after?: string | null;
             rejected: number;
             secret?: string | null;
             sent: number;
@@ -2083,6 +2243,7 @@ export interface components {
         Withdraw: {
             at: number;
             id: string;
+            may_finish?: true;
             reason: components["schemas"]["WithdrawReason"];
             type: "withdraw";
             window: string;
@@ -2321,6 +2482,54 @@ export interface operations {
             };
         };
     };
+    createSession: {
+        parameters: {
+            query: {
+                console_url: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            204: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     ssoStatus: {
         parameters: {
             query?: never;
@@ -2346,6 +2555,7 @@ export interface operations {
         parameters: {
             query: {
                 redirect_uri: string;
+                other_account?: boolean;
             };
             header?: never;
             path?: never;
@@ -2574,6 +2784,94 @@ export interface operations {
             };
         };
     };
+    listAudienceUsers: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["AudienceUsersRequest"];
+            };
+        };
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AudienceUsers"];
+                };
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            413: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            415: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     listAudit: {
         parameters: {
             query?: {
@@ -2749,6 +3047,15 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["CampaignsAnswer"];
+                };
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
                 };
             };
             401: {
@@ -3238,6 +3545,93 @@ export interface operations {
             };
         };
     };
+    campaignAssignments: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-ndjson": string;
+                    "text/csv": components["schemas"]["AssignmentTable"];
+                };
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            404: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            410: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     campaignDefinition: {
         parameters: {
             query?: never;
@@ -3490,6 +3884,8 @@ export interface operations {
                 match?: string;
                 limit?: number;
                 after?: string;
+                changed_since?: number;
+                columns?: string;
             };
             header?: never;
             path: {
@@ -4612,6 +5008,54 @@ export interface operations {
             };
         };
     };
+    listEvents: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["EventList"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     getKey: {
         parameters: {
             query?: never;
@@ -5007,6 +5451,261 @@ export interface operations {
                 };
             };
             403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    getSettings: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            200: {
+                headers: {
+                    ETag?: string;
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Settings"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    putSettings: {
+        parameters: {
+            query?: never;
+            header?: {
+                "If-Match"?: string | null;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["Settings"];
+            };
+        };
+        responses: {
+            200: {
+                headers: {
+                    ETag?: string;
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Settings"];
+                };
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            412: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            413: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            415: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    ssoSignOut: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SsoSignOut"];
+            };
+        };
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SsoSignOut"];
+                };
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            409: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            413: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            415: {
                 headers: {
                     "X-Request-Id": components["headers"]["RequestId"];
                     [name: string]: unknown;

@@ -7,12 +7,11 @@ use crate::cli::campaign::OutputOptions;
 use crate::cli::target::Permission;
 use crate::cli::{escape, input, output, value_parsers};
 use crate::client::Cap;
-use crate::ledger::campaign::team::CAP_MAX;
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct Settings {
     /// Show each user at most this many new campaigns per period, from 1 to 20
-    #[arg(long, value_name = "COUNT", requires = "per", value_parser = input::whole::<u8>(1..=CAP_MAX))]
+    #[arg(long, value_name = "COUNT", requires = "per", value_parser = input::whole::<u8>(1..=20))]
     cap: Option<u8>,
     /// Period of the cap, such as 1d or "2 weeks"
     #[arg(long, value_name = "DURATION", requires = "cap", value_parser = input::period())]

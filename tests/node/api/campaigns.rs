@@ -47,7 +47,7 @@ async fn campaign_is_delivered_edited_counted_and_deleted() {
     first.expect("caught_up").await;
     let created = put(&api, &id, &for_tag(&id, &json!({"payload": {"q": 1}, "steps": 2}))).await.ok(201);
     let fields = "id state revision audience engagement starts_at ends_at stop_after ended_by created_at deleted_at blocked_by responses totals \
-        name kind draft percent trigger record";
+        archived_at name kind draft percent trigger record";
     assert_eq!(keys(&created), words(fields));
     assert_eq!(
         (&created["state"], &created["revision"], &created["engagement"]["window"]),
