@@ -4,7 +4,7 @@
 //! simulation and `engage check-history` can therefore all use it. Start with [`check_history`].
 //!
 //! [`record`] defines the entries, [`recorder`] collects them, and [`mod@file`] writes and reads them. The format is
-//! documented in `docs/reference/history-format.md`.
+//! documented in `src/tools/history/README.md`.
 //!
 //! # Rules
 //!

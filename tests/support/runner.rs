@@ -12,7 +12,7 @@ pub fn binary() -> String {
     std::env::var("ENGAGE_BIN").unwrap_or_else(|_| env!("CARGO_BIN_EXE_engage").to_owned())
 }
 
-/// Returns the variable that selects a mutant (see docs/internals/testing.md). Every child process receives it.
+/// Returns the variable that selects a mutant (see tests/README.md). Every child process receives it.
 pub fn mutant() -> Option<(&'static str, String)> {
     const VARIABLE: &str = "ENGAGE_MUTANT";
     std::env::var(VARIABLE).ok().map(|name| (VARIABLE, name))

@@ -8,6 +8,8 @@ use crate::source::{Source, files, line_of, nothing_in, root, top_files};
 fn documents() -> Vec<Source> {
     let mut documents = files("docs", ".md");
     documents.extend(top_files(".md"));
+    documents.push(Source::of("tests/README.md"));
+    documents.push(Source::of("src/tools/history/README.md"));
     assert!(documents.iter().any(|source| source.path == "README.md"), "README.md was not found");
     documents
 }
@@ -67,13 +69,13 @@ fn architecture_page_lists_every_module() {
 
 #[test]
 fn testing_page_lists_every_browser_test() {
-    let manual = std::fs::read_to_string(root().join("docs/internals/testing.md")).expect("the testing page exists");
+    let manual = std::fs::read_to_string(root().join("tests/README.md")).expect("the testing page exists");
     let section =
         manual.split("\n## Browser\n").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("the page has a Browser section");
     let files = std::fs::read_dir(root().join("tests/browser")).expect("the folder can be listed");
     let names = files.filter_map(|entry| Some(entry.ok()?.file_name().to_str()?.strip_suffix(".test.mjs")?.to_owned()));
     let found: Vec<String> = names.filter(|name| !section.contains(&format!("`{name}`"))).collect();
-    nothing_in(&found, "describe the test in docs/internals/testing.md");
+    nothing_in(&found, "describe the test in tests/README.md");
 }
 
 /// Returns the link anchors of the headings in a Markdown text.

@@ -14,33 +14,10 @@ use crate::source::{Source, root};
 const START: &str = "<!-- generated:start -->\n";
 const END: &str = "<!-- generated:end -->\n";
 const WIDTH: usize = 120;
-/// An option that this many commands have in common is described only once.
-const SHARED_FROM: usize = 3;
 
 #[test]
 fn cli_page_is_current() {
-    let commands = commands_under("engage");
-    let mut shared: Vec<&Entry> = Vec::new();
-    for option in commands.iter().flat_map(|command| &command.options) {
-        let count = commands.iter().filter(|command| command.options.contains(option)).count();
-        // Commands refer to a shared option by its flag, so only one option per flag can be shared.
-        if count >= SHARED_FROM && shared.iter().all(|other| other.flag() != option.flag()) {
-            shared.push(option);
-        }
-    }
-    let mut block = "## Shared options\n\n".to_owned();
-    block.extend(shared.iter().map(|option| option.item()));
-    for command in &commands {
-        let (common, own): (Vec<&Entry>, Vec<&Entry>) = command.options.iter().partition(|option| shared.contains(option));
-        let flags: Vec<String> = common.iter().map(|option| format!("`{}`", option.flag())).collect();
-        let flags = if flags.is_empty() { String::new() } else { format!(" Shared: {}.", flags.join(", ")) };
-        block += &format!("\n## {}\n\n", command.name);
-        block += &wrap(&format!("{}.{flags}", command.about.trim_end_matches('.')), "");
-        if !own.is_empty() {
-            block.push('\n');
-            block.extend(own.iter().map(|option| option.item()));
-        }
-    }
+    let block = format!("| Command | Purpose |\n|---|---|\n{}", command_rows("engage"));
     check("cli.md", &block);
 }
 
@@ -116,57 +93,22 @@ fn access(method: &str, path: &str, operation: &Value) -> String {
     }
 }
 
-/// The short help of a command that has no subcommands.
-struct Help {
-    name: String,
-    about: String,
-    options: Vec<Entry>,
-}
-
-/// An argument, option or subcommand in a help text.
-#[derive(PartialEq)]
-struct Entry {
-    syntax: String,
-    description: String,
-}
-
-impl Entry {
-    fn flag(&self) -> &str {
-        self.syntax.split(' ').next().unwrap_or_default()
-    }
-
-    fn item(&self) -> String {
-        wrap(&format!("- `{}`: {}", self.syntax, escape(&self.description)), "  ")
-    }
-}
-
-/// Returns the help of the command `name`, or of all its subcommands if it has any.
-fn commands_under(name: &str) -> Vec<Help> {
+/// Returns a table row for the command `name`, or the rows of its subcommands if it has any.
+fn command_rows(name: &str) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_engage"));
     let output = command.args(name.split(' ').skip(1)).arg("-h").env_clear().output().expect("the binary runs");
     assert!(output.status.success(), "{name} -h failed");
     let help = String::from_utf8(output.stdout).expect("the help is UTF-8");
     let (about, sections) = help.split_once("Usage:").expect("the help has a usage line");
-    let (mut subcommands, mut options): (Vec<Entry>, Vec<Entry>) = (Vec::new(), Vec::new());
-    for section in sections.split("\n\n").skip(1) {
-        let entries = if section.starts_with("Commands:") { &mut subcommands } else { &mut options };
-        for line in section.lines().filter(|line| line.starts_with("  ")) {
-            let (syntax, description) = line.trim().split_once("  ").unwrap_or((line.trim(), ""));
-            match entries.last_mut() {
-                // clap indents a description that has its own line further than any option.
-                Some(last) if line.starts_with("        ") => last.description += &format!(" {}", line.trim()),
-                _ => entries.push(Entry { syntax: syntax.to_owned(), description: description.trim().to_owned() }),
-            }
-        }
-    }
-    subcommands.retain(|entry| entry.syntax != "help");
-    options.retain(|entry| !entry.syntax.ends_with("--help") && !entry.syntax.ends_with("--version"));
-    let mut found = Vec::new();
-    if subcommands.is_empty() || !options.is_empty() {
-        found.push(Help { name: name.to_owned(), about: escape(about.trim()), options });
-    }
-    found.extend(subcommands.iter().flat_map(|entry| commands_under(&format!("{name} {}", entry.syntax))));
-    found
+    let Some(list) = sections.split("\n\n").find(|section| section.starts_with("Commands:")) else {
+        let purpose = escape(about.trim().trim_end_matches('.')).replace('\n', " ").replace('|', "\\|");
+        return format!("| `{name}` | {purpose} |\n");
+    };
+    // clap indents the rest of a long description further than a subcommand.
+    let entries = list.lines().skip(1).filter(|line| !line.starts_with("   "));
+    let subcommands = entries.filter_map(|line| line.split_whitespace().next()).filter(|subcommand| *subcommand != "help");
+    let rows: Vec<String> = subcommands.map(|subcommand| command_rows(&format!("{name} {subcommand}"))).collect();
+    rows.concat()
 }
 
 /// Escapes `<` outside code spans, where Markdown would treat it as the start of an HTML tag.

@@ -1,4 +1,4 @@
-//! The entries of a history. `docs/reference/history-format.md` describes each kind.
+//! The entries of a history. `src/tools/history/README.md` describes each kind.
 
 use std::collections::BTreeMap;
 

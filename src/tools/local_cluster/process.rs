@@ -20,7 +20,7 @@ const UNTIL_STDIN_CLOSES: &str = "--until-stdin-closes";
 /// The flag that adds latency to a node's syncs.
 const SLOWER_SYNCS: &str = "--slower-syncs";
 /// The only `ENGAGE_` variable that children inherit, because a mutant build does not start without it (see
-/// `docs/internals/testing.md`). The others are removed so that the user's settings do not affect these nodes.
+/// `tests/README.md`). The others are removed so that the user's settings do not affect these nodes.
 const INHERITED_VARIABLE: &str = "ENGAGE_MUTANT";
 /// Number of log lines to show when a node exits unexpectedly.
 const LOG_LINES: usize = 12;

@@ -1,4 +1,4 @@
-// A history as docs/reference/history-format.md describes it: what this process saw, in the order in which it saw it.
+// A history as src/tools/history/README.md describes it: what this process saw, in the order in which it saw it.
 
 import { writeFileSync } from "node:fs";
 

@@ -7,7 +7,7 @@ use crate::tools::history::fault::Fault;
 use crate::tools::history::read_files;
 
 fn text() -> String {
-    std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/history-format.md")).expect("the format is documented")
+    std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/src/tools/history/README.md")).expect("the format is documented")
 }
 
 /// Returns the text between `begin` and the next `end`.
