@@ -70,6 +70,7 @@ export function LineChart({
         <YAxis
           width="auto"
           domain={domain}
+          allowDecimals={Boolean(domain) || points.some(({ values }) => values.some((value) => (value ?? 0) % 1 !== 0))}
           stroke="var(--muted)"
           tickLine={false}
           axisLine={false}

@@ -27,16 +27,18 @@ export function ResponseStats(props: ResponseStatsProps): ReactNode {
   const buttons = buttonsOf(questions);
   const count = buttons ? clickMetric(buttons) : RESPONSES;
   const total = useSummary(campaign, {}).data?.groups[0];
+  const declines = buttons && <p className="user-text">{describeDeclines(buttons)}</p>;
   const rate = { shown: campaign.totals.shown, isFiltered: filters.isActive };
   return (
     <div className="stats">
       {rating && <ScoreStat {...props} rating={rating} />}
       <Stat label={count.label} value={group ? formatMetric(count, group) : NONE}>
         {filters.isActive ? total && `Of ${formatMetric(count, total)} in total` : "All time"}
+        {declines}
         {filters.days.from || filters.days.to ? <Change {...props} metric={count} /> : <CompareLink {...props} />}
       </Stat>
       <RateStat label={buttons ? "Click rate" : "Response rate"} count={total && count.read(total)} {...rate}>
-        {buttons && <p className="user-text">{describeDeclines(buttons)}</p>}
+        {declines}
       </RateStat>
       {buttons ? (
         <RateStat label="Dismissal rate" count={campaign.totals.dismissed} {...rate} />
