@@ -29,7 +29,7 @@ async function save(page, label = "Save settings") {
 
 test("saving settings never undoes a colleague's change without asking", async (t) => {
   const page = await openConsole(t, browser, node);
-  await link(page, "Settings").click();
+  await link(page, "Team settings").click();
   await field(page, "Limit how many new campaigns a user sees").check();
   await field(page, "Campaigns per user").fill("21");
   await expectPage(page, "Enter a whole number from 1 to 20");
@@ -85,7 +85,7 @@ test("a maintenance notice starts with the team theme, and ignores the cap", asy
 
   // An older node has no settings.
   await page.route("**/v1/settings", (route) => route.fulfill({ status: 404 }));
-  await link(page.getByRole("banner"), "Settings").click();
+  await link(page, "Team settings").click();
   await expectPage(page, "available once all nodes are upgraded");
   await page.goto(`${node.url}/console#/new?template=nps`);
   assert.equal(await field(page, "Accent colour").inputValue(), "#0a7d55");

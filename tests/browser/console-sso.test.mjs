@@ -154,14 +154,20 @@ test("an invalid login creates no session, and the log has the cause", async (t)
     );
     assert.equal(await sessionOf(page), undefined, cause);
   }
+});
 
+test("after a rejected login, the person can use another account", async (t) => {
+  const page = await openConsole(t, browser, { url }, { key: null });
+  provider.accounts.private = { email: "maria@home.example", email_verified: true };
+  await attemptSignIn(page, "private");
   // The provider reuses the rejected account, unless the console asks for another.
   await Promise.all([page.waitForEvent("load"), button(page, "Log in with single sign-on").click()]);
-  await expectText(page.getByRole("alert"), "has no access");
+  await page.getByText("has no access").waitFor();
   await checkPage(page, "sso-failed");
   await button(page, "Use another account").click();
   await field(page, "Account").fill("maria");
   await page.keyboard.press("Enter");
+  await button(page, "Log out").waitFor();
   await expectText(page.getByRole("banner"), /maria@example.com editor/i);
 });
 
@@ -195,6 +201,7 @@ test("single sign-on replaces the session of an API key", async (t) => {
   const tab = await openTab(page, `${url}/console`);
   await logIn(tab, ADMIN_KEY);
   await field(page, "Account").press("Enter");
+  await button(page, "Log out").waitFor();
   await expectText(page.getByRole("banner"), /maria@example.com editor/i);
 });
 

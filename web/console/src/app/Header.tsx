@@ -37,7 +37,7 @@ export function Header(): ReactNode {
             <NavLink to="/audit">Audit log</NavLink>
           </>
         )}
-        {canEdit && <NavLink to="/settings">Settings</NavLink>}
+        {canEdit && <NavLink to="/settings">Team settings</NavLink>}
       </nav>
       <div className="row account">
         <span className="visually-hidden">Logged in as</span> {name} <Badge>{role}</Badge>

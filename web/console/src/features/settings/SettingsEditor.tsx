@@ -100,7 +100,7 @@ export function SettingsEditor({ initial }: { initial: Settings }): ReactNode {
 function CapCard(props: { value: SettingsForm["cap"]; onChange: (cap: SettingsForm["cap"]) => void }): ReactNode {
   const bind = bindFields(props.value, props.onChange, "cap.");
   return (
-    <Card title="Global cap" description="Keeps everyone's campaigns together from interrupting a user too often.">
+    <Card title="Global cap" description="Limits how often a user is interrupted, across all campaigns.">
       <Checkbox
         label="Limit how many new campaigns a user sees"
         hint="The others wait, and the highest priority goes first. Tests, experiments with a control group, and campaigns that ignore the cap neither wait nor count."

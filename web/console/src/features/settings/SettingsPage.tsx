@@ -15,7 +15,7 @@ export default function SettingsPage(): ReactNode {
   const query = useQuery({ ...SNAPSHOT, queryKey: ["settings"], queryFn: fetchSettings });
   const sso = useQuery({ ...ssoQuery, enabled: isAdmin });
   return (
-    <Page title="Settings" description="These settings apply to the whole team.">
+    <Page title="Team settings">
       <Loaded query={query}>
         {(stored) => (stored ? <SettingsEditor initial={stored.settings} /> : <Notice>{NEEDS_UPGRADE}</Notice>)}
       </Loaded>

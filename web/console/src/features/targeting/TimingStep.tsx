@@ -111,7 +111,7 @@ function FrequencyCard({ form, onChange }: TargetingStepProps): ReactNode {
       </div>
       <Checkbox
         label="Ignore the global cap"
-        hint="For urgent notices. The cap in Settings then neither delays this campaign nor counts it."
+        hint="For urgent notices. The cap in Team settings then neither delays this campaign nor counts it."
         value={form.ignore_cap ?? false}
         onChange={(isOn) => onChange({ ...form, ignore_cap: isOn || undefined })}
       />
