@@ -237,7 +237,8 @@ const EXAMPLES = [
         show_on: "iOS app only",
         ttl: "within 6 hours",
         max_offers: "at most 4 times",
-        not_before: "Not before 2 Jan 2099",
+        // The node stores it as the start.
+        not_before: "Start 2 Jan 2099",
       },
       view: { push: "Pushes the page down Yes", image: "example.com/a.png", buttons: "Button 1 “Go” · Link: /go" },
     },

@@ -33,6 +33,7 @@ const LABELS = new Map(
     percent: "Percentage",
     personalize: "Personalisation",
     closable: "Close button",
+    settle_on: "Counts as done",
     push: "Pushes the page down",
     ignore_cap: "Ignore the global cap",
   }),
