@@ -11,7 +11,8 @@ export function useUnknownAttributes(names: readonly string[]): Map<string, stri
     if (!data) return `The attribute “${name}” cannot be checked: ${error?.message}.`;
     const match = findCloseMatch(name, known);
     const missing = `No ${data.exact ? "known" : "sampled"} user has the attribute “${name}”, so users see the fallback text or a gap.`;
-    return match ? `${missing} Did you mean “${match}”?` : missing;
+    const advice = match ? `Did you mean “${match}”?` : "Login details are known only while a user is connected.";
+    return `${missing} ${advice}`;
   }
   // Before the first user connects, every name would be unknown.
   const unknown = data?.known === 0 ? [] : names.filter((name) => !known.includes(name));
