@@ -4,7 +4,17 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, before, test } from "node:test";
 import { openBrowser } from "./lib/browser.mjs";
-import { button, checkPage, definitionOf, expectText, field, link, openConsole, putCampaign, region } from "./lib/console.mjs";
+import {
+  button,
+  checkPage,
+  definitionOf,
+  expectText,
+  field,
+  link,
+  openConsole,
+  putCampaign,
+  region,
+} from "./lib/console.mjs";
 import { Member } from "./lib/crowd.mjs";
 import { startNode } from "./lib/node.mjs";
 import { until } from "./lib/wait.mjs";
@@ -110,7 +120,10 @@ test("ending, archiving and deleting name the dependent campaigns", async (t) =>
   for (const [action, effect] of Object.entries(effects)) {
     await button(page, "More").click();
     await page.getByRole("menuitem", { name: action, exact: true }).click();
-    await expectText(dialog, new RegExp(`1 campaign depends.*${effect}.*Reminder: Every user who has not completed “Terms”`));
+    await expectText(
+      dialog,
+      new RegExp(`1 campaign depends.*${effect}.*Reminder: Every user who has not completed “Terms”`),
+    );
     if (action !== "Delete") await button(dialog, "Cancel").click();
   }
   assert.equal(await link(dialog, "Reminder").getAttribute("href"), "#/campaigns/reminder");
@@ -126,7 +139,10 @@ test("a translation is outdated after its original is rewritten, also for a coll
   await field(region(author, "Message"), "Title").fill("Friday");
   await expectText(region(author, "Languages"), "German 1 outdated French 1 outdated");
   await button(author, "Save draft").click();
-  await until("the draft is saved", async () => (await definitionOf(node.api, "spoken")).engagement.payload.title.en === "Friday");
+  await until(
+    "the draft is saved",
+    async () => (await definitionOf(node.api, "spoken")).engagement.payload.title.en === "Friday",
+  );
 
   const page = await open(t, "/campaigns/spoken/edit?step=review");
   await expectText(warnings(page), /Title › German: The original has changed.*Title › French/);
@@ -141,7 +157,12 @@ test("a translation is outdated after its original is rewritten, also for a coll
 });
 
 const at = (day) => Date.UTC(2099, 0, day);
-const QUESTION = { id: "plan", type: "one", title: "Which plan?", choices: ["a", "b"].map((id) => ({ id, text: `Plan ${id}` })) };
+const QUESTION = {
+  id: "plan",
+  type: "one",
+  title: "Which plan?",
+  choices: ["a", "b"].map((id) => ({ id, text: `Plan ${id}` })),
+};
 const SURVEY = {
   kind: "survey",
   lang: "fr",
@@ -152,7 +173,10 @@ const SURVEY = {
   format: "markdown",
   closable: false,
   theme: { accent: "#0a7d55" },
-  questions: [{ ...QUESTION, next: [{ is: ["b"], to: "end" }] }, { id: "why", type: "text", title: "Why?" }],
+  questions: [
+    { ...QUESTION, next: [{ is: ["b"], to: "end" }] },
+    { id: "why", type: "text", title: "Why?" },
+  ],
   thanks: "Merci",
 };
 
@@ -201,9 +225,19 @@ const EXAMPLES = [
         warnings: /Check these warnings.*last_name.*Summary/,
       },
       Trigger: { event: "checkout event", count: "3rd", delay: "10 seconds", expires: "2 hours", match: "total is 9" },
-      Goals: { completed: "completed by 11", dismissed: "dismissed by 12", shown: "shown to 13", offered: "offered to 14" },
+      Goals: {
+        completed: "completed by 11",
+        dismissed: "dismissed by 12",
+        shown: "shown to 13",
+        offered: "offered to 14",
+      },
       CampaignGoal: { event: "export event", within: "within 5 days", match: "format is pdf" },
-      CampaignVariant: { id: "and none", weight: "90%", control: "control group", payload: "own › Pages Only on pages that match /home" },
+      CampaignVariant: {
+        id: "and none",
+        weight: "90%",
+        control: "control group",
+        payload: "own › Pages Only on pages that match /home",
+      },
       EngagementOfCampaign: {
         window: "Every 30 days",
         snooze: "2 days after it is dismissed",
@@ -228,8 +262,14 @@ const EXAMPLES = [
     },
   },
   {
-    payload: banner("Hi", { push: true, image: { url: "https://example.com/a.png" }, buttons: [{ text: "Go", href: "/go" }] }),
-    settings: { engagement: { settle_on: "shown", show_on: { platform: "ios" }, ttl: "6h", max_offers: 4, not_before: at(2) } },
+    payload: banner("Hi", {
+      push: true,
+      image: { url: "https://example.com/a.png" },
+      buttons: [{ text: "Go", href: "/go" }],
+    }),
+    settings: {
+      engagement: { settle_on: "shown", show_on: { platform: "ios" }, ttl: "6h", max_offers: 4, not_before: at(2) },
+    },
     texts: {
       Campaign: { again: "Ask finished users again" },
       EngagementOfCampaign: {
@@ -251,16 +291,23 @@ const EXAMPLES = [
   {
     payload: { message: "Custom" },
     settings: { draft: true, engagement: { steps: 3, targets: "all" } },
-    texts: { EngagementOfCampaign: { payload: '{"message":"Custom"}', steps: "Steps 3", targets: "all of a user's devices" } },
+    texts: {
+      EngagementOfCampaign: { payload: '{"message":"Custom"}', steps: "Steps 3", targets: "all of a user's devices" },
+    },
   },
 ];
 
 /** Returns the fields of a campaign and of its built-in views, as in `Trigger.delay`. */
 async function listFields() {
   const { schemas } = (await node.api.call("GET", "/openapi.json")).body.components;
-  const { $defs, allOf } = JSON.parse(await readFile(new URL("../../web/engagement.schema.json", import.meta.url), "utf8"));
-  const referencesIn = (schema) => [...JSON.stringify(schema).matchAll(/"\$ref":"[^"]*\/(\w+)"/g)].map(([, name]) => name);
-  const fields = new Set(referencesIn(allOf).flatMap((kind) => Object.keys($defs[kind].properties).map((key) => `view.${key}`)));
+  const { $defs, allOf } = JSON.parse(
+    await readFile(new URL("../../web/engagement.schema.json", import.meta.url), "utf8"),
+  );
+  const referencesIn = (schema) =>
+    [...JSON.stringify(schema).matchAll(/"\$ref":"[^"]*\/(\w+)"/g)].map(([, name]) => name);
+  const fields = new Set(
+    referencesIn(allOf).flatMap((kind) => Object.keys($defs[kind].properties).map((key) => `view.${key}`)),
+  );
   const names = new Set(["Campaign"]);
   for (const name of names) {
     const properties = schemas[name].properties ?? {};
@@ -272,9 +319,15 @@ async function listFields() {
 
 test("the review shows every field of a campaign, also on a phone", async (t) => {
   const entriesOf = ({ texts }) =>
-    Object.entries(texts).flatMap(([name, fields]) => Object.entries(fields).map(([key, text]) => [`${name}.${key}`, text]));
+    Object.entries(texts).flatMap(([name, fields]) =>
+      Object.entries(fields).map(([key, text]) => [`${name}.${key}`, text]),
+    );
   const covered = EXAMPLES.flatMap(entriesOf).map(([name]) => name);
-  assert.deepEqual(covered.sort(), await listFields(), "each field needs a sentence in the review, and an example here");
+  assert.deepEqual(
+    covered.sort(),
+    await listFields(),
+    "each field needs a sentence in the review, and an example here",
+  );
 
   const page = await open(t, "/campaigns");
   await page.route("https://example.com/**", (route) => route.abort());
