@@ -120,7 +120,7 @@ async fn eviction_spares_results_and_never_goes_silently() {
         end(&api, &id).await;
         created["warnings"].to_string()
     };
-    let run_all = async |numbers| stream::iter(numbers).map(|number: u32| run(format!("c{number}"))).buffer_unordered(32).count().await;
+    let run_all = async |numbers| stream::iter(numbers).map(|number: u32| run(format!("c{number}"))).buffer_unordered(8).count().await;
     run("oldest".to_owned()).await;
     run_all(2..899).await;
     assert_eq!(run("c899".to_owned()).await, "null");

@@ -320,12 +320,13 @@ fn list<'a>(object: &'a Value, field: &str) -> &'a [Value] {
 async fn spreadsheet_has_titles_labels_and_a_readable_time() {
     let (survey, user) = (Survey::start(common().address_of(), &fresh("survey")).await, fresh("user"));
     let choices = json!([{"id": "a", "text": {"de": "Preis", "en": "Price"}}, {"id": "b", "text": "Speed"}]);
-    let questions = json!([{"id": "why", "type": "some", "title": "=Why?", "choices": choices}]);
+    let questions = json!([{"id": "why", "type": "some", "title": "=Why?", "choices": choices},
+        {"id": "delta", "type": "text", "title": "Delta"}]);
     survey.put_payload(&json!({"kind": "survey", "questions": questions})).await;
-    survey.respond(&survey.user(&user), 1, &json!({"why": ["a", "b"]})).await;
+    survey.respond(&survey.user(&user), 1, &json!({"why": ["a", "b"], "delta": -5})).await;
     let csv = survey.csv("/responses?columns=words").await;
     let (header, row) = csv.split_once("\r\n").unwrap();
     assert!(header.starts_with("\u{feff}User,Time (UTC),'=Why?,"), "{header}");
     let (time, answers) = row.strip_prefix(&format!("{user},")).unwrap().split_once(',').unwrap();
-    assert!(time.len() == "2027-01-15 08:00:00".len() && answers.starts_with("\"Price, Speed\","), "{row}");
+    assert!(time.len() == "2027-01-15 08:00:00".len() && answers.starts_with("\"Price, Speed\",-5,"), "{row}");
 }

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use crate::nodes::dedicated;
 use crate::support::api::{Api, ApiResponse};
 use crate::support::device::Device;
+use crate::support::hello::Hello;
 use crate::support::node::ADMIN_KEY;
 use crate::support::runner::run;
 use crate::support::wait;
@@ -44,7 +45,7 @@ async fn cap_holds_back_the_lower_priority_and_explains_it() {
         let body = json!({"audience": "everyone", "ignore_cap": ignores_cap, "engagement": {"payload": 1, "priority": priority}});
         api.send(api.request(Method::PUT, &format!("/v1/campaigns/{id}")).json(&body)).await.ok(201);
     }
-    let mut device = Device::connect(&node, "ann", "phone").await;
+    let mut device = Hello::new("ann", "phone").with("defer", json!(true)).connect(&node).await;
     let offers = device.offers_until_caught_up().await;
     let resumes: Vec<Value> = offers.iter().map(|offer| json!([offer["id"], offer["resume"]])).collect();
     assert_eq!(json!(resumes), json!([["outage", "immediately"], ["high", "after_grant"]]));
