@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-CLrU_6E2.js";import{Q as t,Zn as n}from"./index-Xks9PDZj.js";var r=n();function i(){return r.jsx(t,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};
