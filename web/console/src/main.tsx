@@ -6,10 +6,11 @@ import { QueryClientProvider } from "@tanstack/react-query";
 import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";
 import { HashRouter } from "react-router";
+import { redeemLoginLink } from "./api/loginLink";
 import { queryClient } from "./api/queryClient";
 import { App } from "./app/App";
 
-createRoot(document.getElementById("root") as HTMLElement).render(
+const app = (
   <StrictMode>
     <CSPProvider disableStyleElements>
       <QueryClientProvider client={queryClient}>
@@ -19,5 +20,7 @@ createRoot(document.getElementById("root") as HTMLElement).render(
         </HashRouter>
       </QueryClientProvider>
     </CSPProvider>
-  </StrictMode>,
+  </StrictMode>
 );
+
+void redeemLoginLink().then(() => createRoot(document.getElementById("root") as HTMLElement).render(app));

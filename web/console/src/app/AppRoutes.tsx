@@ -12,6 +12,7 @@ const OutcomesPage = lazy(() => import("@/features/outcomes/OutcomesPage"));
 const OperationsPage = lazy(() => import("@/features/operations/OperationsPage"));
 const WebhooksPage = lazy(() => import("@/features/webhooks/WebhooksPage"));
 const SettingsPage = lazy(() => import("@/features/settings/SettingsPage"));
+const SamplePage = lazy(() => import("@/features/sample/SamplePage"));
 const AuditPage = lazy(() => import("@/features/audit/AuditPage"));
 
 export function AppRoutes(): ReactNode {
@@ -33,6 +34,7 @@ export function AppRoutes(): ReactNode {
         <Route path="nodes" element={<OperationsPage tab="nodes" />} />
         <Route path="shards" element={<OperationsPage tab="shards" />} />
         <Route path="webhooks" element={<WebhooksPage />} />
+        <Route path="sample" element={<SamplePage />} />
         <Route path="audit" element={<AuditPage />} />
       </Route>
       <Route path="*" element={<Navigate to="/campaigns" replace />} />

@@ -10,7 +10,7 @@ import { Badge, Notice } from "@/ui/Notice";
 import icon from "./icon.svg";
 
 export function Header(): ReactNode {
-  const { name, role, isAdmin, canEdit } = useCaller();
+  const { name, role, manual_url, isAdmin, canEdit } = useCaller();
   const logout = useMutation({ mutationFn: logOutBrowser });
   const isOperations = /^\/(overview|nodes|shards)/.test(useLocation().pathname);
   return (
@@ -38,6 +38,11 @@ export function Header(): ReactNode {
           </>
         )}
         {canEdit && <NavLink to="/settings">Team settings</NavLink>}
+        {manual_url && (
+          <a href={manual_url} target="_blank" rel="noreferrer">
+            Manual
+          </a>
+        )}
       </nav>
       <div className="row account">
         <span className="visually-hidden">Logged in as</span> {name} <Badge>{role}</Badge>

@@ -3,6 +3,7 @@ import { type ReactNode, type SyntheticEvent, useEffect } from "react";
 import { logInBrowser } from "@/api/browserSession";
 import { api, bodyOf, NODE_URL } from "@/api/client";
 import { hasStatus } from "@/api/errors";
+import { loginLinkError } from "@/api/loginLink";
 import { logInWithCookie } from "@/api/session";
 import { ssoQuery } from "@/api/sso";
 import { Button } from "@/ui/Button";
@@ -55,6 +56,7 @@ export function Login({ hasExpired }: { hasExpired: boolean }): ReactNode {
         </h1>
         <p className="muted">{NODE_URL.host}</p>
         {hasExpired && login.isIdle && <Notice tone="warning">Your login is no longer valid. Log in again.</Notice>}
+        {login.isIdle && <ErrorNotice error={loginLinkError()} />}
         {hasSso && <SsoLogin />}
         {/* Password managers store a key under a user name. */}
         <input hidden readOnly name="username" autoComplete="username" value="engage console" />

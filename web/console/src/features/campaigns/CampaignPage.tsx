@@ -11,6 +11,7 @@ import { History } from "@/features/history/History";
 import { Responses } from "@/features/results/Responses";
 import { hasResponses } from "@/features/results/ResponseView";
 import { Results } from "@/features/results/Results";
+import { SampleLink } from "@/features/sample/SampleLink";
 import { CampaignNotifications } from "@/features/webhooks/CampaignNotifications";
 import { formatDate, humanize } from "@/lib/format";
 import { campaignPath, usePathId } from "@/lib/paths";
@@ -78,6 +79,7 @@ function CampaignTabs({ campaign }: { campaign: Campaign }): ReactNode {
           </Link>
         ))}
       </nav>
+      {current === "results" && campaign.state === "running" && campaign.totals.shown === 0 && <SampleLink />}
       {current === "results" && <Results campaign={campaign} />}
       {current === "responses" && <Responses campaign={campaign} />}
       {current === "settings" && <CampaignSettings campaign={campaign} />}

@@ -2,6 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { api, bodyOf, NODE_URL } from "@/api/client";
 import { REFRESH_MS } from "@/api/queryClient";
+import { SampleLink } from "@/features/sample/SampleLink";
 import { plural } from "@/lib/format";
 import { CopyableText } from "@/ui/Button";
 import { Notice } from "@/ui/Notice";
@@ -36,6 +37,7 @@ export function InstallCheck(): ReactNode {
         the tag.
       </p>
       <CopyableText text={SCRIPT_TAG} label="Copy script tag" />
+      <SampleLink />
     </div>
   );
 }
