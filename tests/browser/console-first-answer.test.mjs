@@ -118,12 +118,14 @@ test("the tutorial leads from the login link to a first answer", async (t) => {
   await answerSurvey(page, "From the sample page");
   await expectText(region(page, "Results"), "1 completed");
   await link(region(page, "Results"), "NPS survey").click();
+  await link(page, "Responses").click();
   await expectText(region(page, "Responses"), "From the sample page");
 
-  await page.goBack();
+  await page.goto(`${node.url}/console#/sample`);
   await button(page, "Reset the sample user").click();
   await page.getByRole("radio").first().waitFor();
   await link(region(page, "Results"), "NPS survey").click();
+  await link(page, "Responses").click();
   const app = await page.context().newPage();
   await app.goto(await startExampleApp(t, node));
   await answerSurvey(app, "From the app");
@@ -134,7 +136,7 @@ test("the tutorial leads from the login link to a first answer", async (t) => {
   const second = await openConsole(t, browser, node, { key: null });
   await second.getByLabel("API key").waitFor();
   await second.goto(printed);
-  await expectText(second.getByRole("alert"), "already used or has expired");
+  await second.getByText("already used or has expired").waitFor();
   await node.stop();
   assert.match(node.output(), /\/session/);
   assert.equal(node.output().split(secret).length - 1, 1, "no log line has the secret");

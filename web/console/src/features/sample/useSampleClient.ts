@@ -13,7 +13,12 @@ interface Client {
 }
 
 interface Views {
-  connect: (options: { url: string; getToken: () => Promise<string>; storage: "memory"; maxInFlight: number }) => Client;
+  connect: (options: {
+    url: string;
+    getToken: () => Promise<string>;
+    storage: "memory";
+    maxInFlight: number;
+  }) => Client;
   show: (client: Client) => { stop: () => void };
 }
 
