@@ -18,7 +18,6 @@ SUMMARY = DOCS / "SUMMARY.md"
 IMAGE_SUFFIXES = {".png", ".svg"}
 # Matches a code block, a code span or a relative link. Only the link has the group `path`.
 CODE_OR_LINK = re.compile(r"^ *```.*?^ *```|`[^`]*`|\]\((?P<path>[^)#:\s]+)(?=[)#])", re.DOTALL | re.MULTILINE)
-MERMAID_SCRIPTS = ("mermaid.min.js", "mermaid-init.js")
 
 
 def staged_path(file: Path) -> Path:
@@ -49,7 +48,8 @@ def staged_text(page: Path) -> str:
     text = CODE_OR_LINK.sub(rewrite, page.read_text(encoding="utf-8"))
     # Mermaid has several megabytes, so only the pages with a diagram load it.
     if "```mermaid" in text:
-        text += "".join(f'\n<script src="{os.path.relpath(script, folder)}"></script>\n' for script in MERMAID_SCRIPTS)
+        script = os.path.relpath("mermaid.min.js", folder)
+        text += f'\n<script src="{script}"></script>\n'
     return text
 
 
