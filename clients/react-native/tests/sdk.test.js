@@ -328,7 +328,7 @@ test("typed text survives unmounted views and another view, and does not reach t
 test("when holds back a queued delivery and a notice, until look is called", async () => {
   let isPaying = false;
   app.render({ when: ({ id }) => !isPaying || id === "receipt" });
-  await app.publish("first", banner("First"));
+  await app.publish("first", { kind: "toast", title: "First" });
   const first = await app.showing("First");
   await app.waitForDelivery("completed", "first");
   await app.publish("queued", banner("Queued"), { priority: 9, group: "prompts" });
