@@ -100,7 +100,12 @@ test("two clusters on one host have separate sessions, which other origins canno
     ["GET", "/v1/key", { cookie }, 401],
     ["GET", "/v1/key", { ...headers, cookie, "sec-fetch-site": "same-site" }, 401],
     ["POST", `/session?console_url=${node.url}`, { ...headers, cookie }, 401],
-    ["POST", `/session?console_url=${node.url}`, { authorization: `Bearer ${ADMIN_KEY}`, "sec-fetch-site": "cross-site" }, 403],
+    [
+      "POST",
+      `/session?console_url=${node.url}`,
+      { authorization: `Bearer ${ADMIN_KEY}`, "sec-fetch-site": "cross-site" },
+      403,
+    ],
   ]) {
     const response = await new Api(node.url, null).call(method, path, { headers: sent });
     assert.equal(response.status, status, `${method} ${path} with ${Object.keys(sent)}`);

@@ -3,7 +3,17 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { openBrowser } from "./lib/browser.mjs";
-import { button, checkPage, definitionOf, expectText, field, link, openConsole, putCampaign, region } from "./lib/console.mjs";
+import {
+  button,
+  checkPage,
+  definitionOf,
+  expectText,
+  field,
+  link,
+  openConsole,
+  putCampaign,
+  region,
+} from "./lib/console.mjs";
 import { Member } from "./lib/crowd.mjs";
 import { startNode } from "./lib/node.mjs";
 import { until } from "./lib/wait.mjs";
@@ -41,7 +51,9 @@ test("saving settings never undoes a colleague's change without asking", async (
 
   await field(page, "Accent colour").fill("#0a7d55");
   const accent = () =>
-    region(page, "Preview").getByRole("button", { name: /Send|Submit/ }).evaluate((element) => getComputedStyle(element).backgroundColor);
+    region(page, "Preview")
+      .getByRole("button", { name: /Send|Submit/ })
+      .evaluate((element) => getComputedStyle(element).backgroundColor);
   await until("the preview has the accent", async () => (await accent()) === "rgb(10, 125, 85)");
   await field(page, "Campaigns per user").fill("1");
   await putSettings({ theme: { radius: 4 }, cap: { max: 5, per: "7d" } });
