@@ -195,13 +195,7 @@ test("unsaved work survives navigation, a reload and an expired key", async (t) 
   const [request] = await Promise.all([page.waitForRequest((sent) => sent.method() === "PUT"), saveDraft(page)]);
   assert.equal(request.postData().match(/:9007199254740993/g).length, 2);
 
-  await page.evaluate(() => {
-    Storage.prototype.setItem = () => {
-      throw new Error("full");
-    };
-  });
   await field(page, "Name").fill("Discarded");
-  await expectPage(page, "cannot store your unsaved changes");
   await button(page, "Discard changes").click();
   await button(page, "Discard").click();
   await expectText(page.getByRole("heading", { level: 1 }), "Kept");
@@ -218,6 +212,8 @@ test("concurrent edits, launches and deletions let the user choose", async (t) =
   await collide("Mine", MARKUP, { draft: true, percent: 50 });
   await expectText(region(page, "Their changes"), /colleague.*<img.*50%/);
   await expectText(region(page, "Your changes"), /Title First Mine$/);
+  await expectText(page.getByRole("dialog"), "You both changed “Content”");
+  assert.equal(await button(page, "Keep both").count(), 0);
   await checkPage(page, "editor-conflict");
   await button(page, "Cancel").click();
   await page.reload();

@@ -311,7 +311,9 @@ test("sessions follow the configuration, expire, and outlast the provider", asyn
   await button(page, "Log in with single sign-on").click();
   await expectText(page.getByRole("alert"), "The identity provider is not available");
   await logIn(page, EDITOR_KEY);
-  assert.equal(await input.inputValue(), "Unsaved");
+  // The work waits for Maria's next login.
+  assert.notEqual(await input.inputValue(), "Unsaved");
+  assert.match(await page.evaluate(() => JSON.stringify(localStorage)), /maria@example.com.*Unsaved/);
   await until("the new secret ends the session", async () => (await callerOf(node, lasting)).status === 401);
   await until("the session's stream ends", () => streamError);
 });

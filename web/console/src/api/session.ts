@@ -3,7 +3,7 @@
 import { useSyncExternalStore } from "react";
 import { listStored, readStored, writeStored } from "@/lib/storage";
 
-/** The prefix of everything that the console stores. Logging out removes it all. */
+/** The prefix of everything that the console stores. Logging out removes it from the tab's session storage. */
 export const STORAGE_PREFIX = "engage-console-";
 const KEY_NAME = `${STORAGE_PREFIX}key`;
 

@@ -5,13 +5,21 @@ import { Link, NavLink, useLocation } from "react-router";
 import { logOutBrowser } from "@/api/browserSession";
 import { useCaller } from "@/api/caller";
 import { NODE_URL } from "@/api/client";
+import { listRecords } from "@/features/unsaved/store";
 import { Button, IconButton } from "@/ui/Button";
 import { Badge, Notice } from "@/ui/Notice";
 import icon from "./icon.svg";
 
 export function Header(): ReactNode {
   const { name, role, manual_url, isAdmin, canEdit } = useCaller();
-  const logout = useMutation({ mutationFn: logOutBrowser });
+  const logout = useMutation({
+    // Unsaved work needs a decision first. Its dialog is too large for the first page.
+    mutationFn: async () => {
+      if (listRecords(name).length > 0) return import("@/features/unsaved/LogoutDialog");
+      await logOutBrowser();
+      return null;
+    },
+  });
   const isOperations = /^\/(overview|nodes|shards)/.test(useLocation().pathname);
   return (
     <header className="app-header">
@@ -48,6 +56,7 @@ export function Header(): ReactNode {
         <span className="visually-hidden">Logged in as</span> {name} <Badge>{role}</Badge>
         <IconButton icon={LogOut} label="Log out" onClick={() => logout.mutate()} />
         {logout.isError && <Notice tone="danger">Logging out failed. Try again.</Notice>}
+        {logout.data && <logout.data.LogoutDialog onClose={logout.reset} />}
       </div>
     </header>
   );

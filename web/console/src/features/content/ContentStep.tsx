@@ -30,7 +30,8 @@ export function ContentStep({ form, onChange, isLocked, isVariant, children }: C
   function update(changes: Partial<ContentForm>): void {
     // After the first offer, adding or removing buttons no longer changes when the campaign settles.
     const next = { ...form, ...(isLocked && resolveSettling(form, view)), ...changes };
-    onChange({ ...next, sources: [view, parseContent(next).payload].reduce(trackSources, form.sources ?? {}) });
+    const sources = { ...trackSources(form.sources ?? {}, view), ...changes.sources };
+    onChange({ ...next, sources: trackSources(sources, parseContent(next).payload) });
   }
   function switchMode(): void {
     const next = isJson ? (view ?? content) : JSON.stringify(content, null, 2);
@@ -47,7 +48,7 @@ export function ContentStep({ form, onChange, isLocked, isVariant, children }: C
             settleOn={{ value: form.settleOn, path: "engagement.settle_on", set: (settleOn) => update({ settleOn }) }}
           />
           <AppearanceCard {...bindPayload(content, (next) => update({ content: next }))} />
-          <LanguagesCard payload={content} added={form.translations} update={update} />
+          <LanguagesCard payload={content} added={form.translations} sources={form.sources} update={update} />
         </ContentContext>
       )}
       {children}

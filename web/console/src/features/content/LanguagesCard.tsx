@@ -5,13 +5,14 @@ import { Dialog } from "@/ui/Dialog";
 import { ProblemsContext, Select } from "@/ui/Field";
 import { Badge } from "@/ui/Notice";
 import { Card } from "@/ui/Page";
+import { useUndo } from "@/ui/useUndo";
 import { bindPayload, PAYLOAD_PATH } from "./binding";
 import { confirmTranslations } from "./confirmed";
 import { TextInputs } from "./fields/inputs";
 import type { ContentForm } from "./form";
 import { inspectView } from "./kinds";
-import { languagesOf, missingTexts, removeLanguage, setOriginalLanguage } from "./languages";
-import { OUTDATED, translationsOf } from "./outdated";
+import { languagesOf, missingTexts, removeLanguage, restoreLanguage, setOriginalLanguage } from "./languages";
+import { OUTDATED, type Sources, trackSources, translationsOf } from "./outdated";
 import { languageName, type Payload } from "./payload";
 
 const COMMON_LANGUAGES = `ar bg bn ca cs da de el en es et fa fi fr he hi hr hu id it ja ko lt lv ms nb nl pl pt pt-BR
@@ -20,13 +21,20 @@ const COMMON_LANGUAGES = `ar bg bn ca cs da de el en es et fa fi fr he hi hr hu 
   .map((lang) => [lang, languageName(lang)] as const)
   .sort(([, a], [, b]) => a.localeCompare(b));
 
+interface RemovedLanguage {
+  lang: string;
+  before: Payload;
+  sources: Sources;
+}
+
 interface LanguagesProps {
   payload: Payload;
   added: string[] | undefined;
+  sources: Sources | undefined;
   update: (changes: Partial<ContentForm>) => void;
 }
 
-export function LanguagesCard({ payload, added, update }: LanguagesProps): ReactNode {
+export function LanguagesCard({ payload, added, sources = {}, update }: LanguagesProps): ReactNode {
   const [original, ...translations] = languagesOf(payload, added);
   const [selected, setSelected] = useState("");
   const [removing, setRemoving] = useState<string | null>(null);
@@ -43,7 +51,17 @@ export function LanguagesCard({ payload, added, update }: LanguagesProps): React
     card?.setAttribute("open", "");
     card?.querySelector<HTMLElement>("input, textarea, button")?.focus();
   }
+  function restore({ lang, before, sources }: RemovedLanguage): void {
+    update({ content: restoreLanguage(payload, before, lang), translations: [...translations, lang], sources });
+    picker.current?.focus();
+  }
+  const undo = useUndo(
+    restore,
+    ({ lang }) => [original, ...translations].includes(lang) && "The campaign has that language again.",
+  );
   function remove(lang: string): void {
+    const own = Object.entries(trackSources(sources, payload)).filter(([key]) => key.startsWith(`${lang}:`));
+    undo.remember(languageName(lang), { lang, before: payload, sources: Object.fromEntries(own) });
     const rest = translations.filter((other) => other !== lang);
     update({ content: removeLanguage(payload, lang), lang: undefined, translations: rest });
     flushSync(() => setRemoving(null));
@@ -79,6 +97,7 @@ export function LanguagesCard({ payload, added, update }: LanguagesProps): React
           onRemove={() => setRemoving(lang)}
         />
       ))}
+      {undo.notice}
       {removing !== null && (
         <Dialog
           title={`Remove ${languageName(removing)}?`}

@@ -36,6 +36,32 @@ export function removeLanguage(payload: Payload, lang: string): Payload {
   return { ...mapTranslated(payload, (texts) => withText(texts, lang, "", original)), lang: original };
 }
 
+/** Copies the translations into `lang` from `before`, even if texts have since been moved or rewritten. */
+export function restoreLanguage(payload: Payload, before: Payload, lang: string): Payload {
+  function textsOf(view: Payload): { path: string; source?: string; translation?: string }[] {
+    const [original] = languagesOf(view);
+    return inspectView(bindPayload(view)).texts.map(({ path, value }) => {
+      const texts = byLanguage(value, original);
+      return { path, source: texts.get(original), translation: texts.get(lang) };
+    });
+  }
+  const [original] = languagesOf(payload);
+  const current = textsOf(payload);
+  const earlier = textsOf(before);
+  const rewritten = earlier.filter((old) => current.every(({ source }) => source !== old.source));
+  let result: Payload = { ...payload, lang: original };
+  const set = (next: Payload): void => {
+    result = next;
+  };
+  for (const [index, { path, source }] of current.entries()) {
+    const same = earlier.filter((old) => old.source === source);
+    const match = same.find((old) => old.path === path) ?? same[0] ?? rewritten.find((old) => old.path === path);
+    const entry = inspectView(bindPayload(result, set)).texts[index];
+    if (source && match?.translation) entry?.set(withText(entry.value, lang, match.translation, original));
+  }
+  return result;
+}
+
 /** Declares that the original texts are written in `lang`, which must have no translations. */
 export function setOriginalLanguage(payload: Payload, lang: string): Payload {
   const [original] = languagesOf(payload);

@@ -15,17 +15,19 @@ import { ConflictError } from "./save";
 import { TestDialog } from "./TestDialog";
 import { type EditorState, useEditor } from "./useEditor";
 import { STEPS } from "./useSteps";
-import { hasChanges, isLaunched, type Work } from "./work";
+import type { OpenWork } from "./useWork";
+import { hasChanges, isLaunched } from "./work";
 
 interface EditorProps {
-  initial: Work;
+  initial: OpenWork;
   /** The key of the work that the URL refers to. */
   urlKey: string;
   onCreated: (id: string) => void;
-  onDiscard: () => void;
+  onDiscarded: () => void;
+  onReload: () => void;
 }
 
-export function Editor({ initial, urlKey, onCreated, onDiscard }: EditorProps): ReactNode {
+export function Editor({ initial, urlKey, onCreated, onDiscarded, onReload }: EditorProps): ReactNode {
   const editor = useEditor(initial);
   const { id, work, definition, saving } = editor;
   const [dialog, setDialog] = useState<"test" | "users" | "discard" | null>(null);
@@ -36,6 +38,10 @@ export function Editor({ initial, urlKey, onCreated, onDiscard }: EditorProps): 
     if (isUrlStale) onCreated(id);
   }, [isUrlStale, id, onCreated]);
 
+  function onDiscard(): void {
+    editor.forget();
+    onDiscarded();
+  }
   /** Saves a draft first. A launched campaign is only saved from the review. */
   function openSaved(name: "test" | "users"): void {
     if (isLaunched(work)) setDialog(name);
@@ -57,7 +63,7 @@ export function Editor({ initial, urlKey, onCreated, onDiscard }: EditorProps): 
       }
     >
       <Toolbar editor={editor} onTest={() => openSaved("test")} onDiscard={() => setDialog("discard")} />
-      <EditorNotices editor={editor} />
+      <EditorNotices editor={editor} onReload={onReload} />
       <div className="editor-layout">
         <StepPanel editor={editor} onAddUsers={() => openSaved("users")} />
         <div className="editor-preview">

@@ -8,7 +8,7 @@ import { ConflictError } from "./save";
 import { type EditorState, InvalidFormError } from "./useEditor";
 import { hasChanges } from "./work";
 
-export function EditorNotices({ editor }: { editor: EditorState }): ReactNode {
+export function EditorNotices({ editor, onReload }: { editor: EditorState; onReload: () => void }): ReactNode {
   const { work, saving, steps } = editor;
   const [wasRestored] = useState(() => hasChanges(work));
   const isInvalid = saving.error instanceof InvalidFormError || toProblem(saving.error) !== null;
@@ -34,7 +34,19 @@ export function EditorNotices({ editor }: { editor: EditorState }): ReactNode {
         </Notice>
       )}
       {editor.hasStorageFailed && (
-        <Notice tone="warning">This browser cannot store your unsaved changes. Save before you leave this page.</Notice>
+        <Notice tone="warning">
+          This browser cannot store your unsaved changes. Save before you close or reload this tab. If its storage is
+          full, discard other unsaved work in the campaign list.
+        </Notice>
+      )}
+      {editor.isSuperseded && (
+        <Notice tone="warning">
+          <div className="heading">
+            Another tab has edited, saved or discarded these changes. If you continue here, this version is kept
+            separately.
+            <Button onClick={onReload}>Load the newest version</Button>
+          </div>
+        </Notice>
       )}
       {editor.isGone && (
         <Notice tone="warning">

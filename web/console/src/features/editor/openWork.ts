@@ -4,14 +4,19 @@ import { fetchSettings } from "@/api/settings";
 import { asBuiltIn, isKind, type Theme } from "@/features/content/payload";
 import { TEMPLATES } from "@/features/content/templates";
 import { findCampaign, findEditable } from "@/features/history/stored";
-import { readWork } from "./useWork";
+import { findRecord } from "@/features/unsaved/choice";
+import { adoptTabWork, type OpenWork, restoreWork } from "./useWork";
 import { type Source, startWork, type Work, workKey } from "./work";
 
-/** Returns the unsaved work for `source`, or starts new work. */
-export async function openWork(source: Source): Promise<Work> {
-  const key = workKey(source);
+/** Returns the unsaved work that `owner` has for `source`, or starts new work. */
+export async function openWork(owner: string, source: Source): Promise<OpenWork> {
+  const record = adoptTabWork(owner, source) ?? findRecord(owner, workKey(source));
+  return record ? { owner, record, work: restoreWork(record) } : openFresh(owner, source);
+}
+
+export async function openFresh(owner: string, source: Source): Promise<OpenWork> {
   const open = { campaign: openCampaign, copy: openCopy, template: openTemplate }[source.kind];
-  return readWork(key) ?? open(key, source.id);
+  return { owner, record: null, work: await open(workKey(source), source.id) };
 }
 
 async function openCampaign(key: string, id: string): Promise<Work> {

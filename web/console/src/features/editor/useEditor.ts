@@ -10,7 +10,7 @@ import { parseProblem, toProblem } from "./problems";
 import { saveWork } from "./save";
 import { type Steps, stepOf, useSteps } from "./useSteps";
 import { useWarnings } from "./useWarnings";
-import { useWork } from "./useWork";
+import { type OpenWork, useWork, type WorkStore } from "./useWork";
 import { applyForm, deriveId, type Form, isLaunched, type Work } from "./work";
 
 interface SaveRequest {
@@ -19,7 +19,7 @@ interface SaveRequest {
   onSaved?: () => void;
 }
 
-export interface EditorState extends ReturnType<typeof useWork> {
+export interface EditorState extends WorkStore {
   id: string;
   campaign: Campaign | undefined;
   /** Whether the campaign was offered, which fixes its number of steps. */
@@ -37,9 +37,30 @@ export interface EditorState extends ReturnType<typeof useWork> {
 }
 
 /** The form has an error, so nothing was sent. */
-export class InvalidFormError extends Error {}
+export class InvalidFormError extends Error {
+  constructor(readonly problem: Problem) {
+    super(problem.message);
+  }
+}
 
-export function useEditor(initial: Work): EditorState {
+/** Returns the definition that the work results in, the same for publishing it, and the form's problems. */
+function prepare(
+  work: Work,
+  id: string,
+  isLocked: boolean,
+): { definition: Definition; published: Definition; formProblems: Problem[] } {
+  const { definition, problems } = applyForm(work, isLocked);
+  const idError = validateId(id);
+  return {
+    definition,
+    published: { ...withDraft(definition, false), ...(work.form.again && isLaunched(work) && { again: true }) },
+    formProblems: idError ? [{ path: "id", message: idError }, ...problems] : problems,
+  };
+}
+
+const isError = (problem: Problem): boolean => !problem.isWarning;
+
+export function useEditor(initial: OpenWork): EditorState {
   const store = useWork(initial);
   const { form, saved, attempt } = store.work;
   const steps = useSteps(form.experiment.variants);
@@ -50,26 +71,29 @@ export function useEditor(initial: Work): EditorState {
   const campaign = (status.isFetchedAfterMount && status.data) || saved?.campaign;
   const isLocked = (campaign?.totals.offered ?? 0) > 0;
 
-  const { definition, problems } = useMemo(() => applyForm(store.work, isLocked), [store.work, isLocked]);
-  const idError = validateId(id);
-  const formProblems = idError ? [{ path: "id", message: idError }, ...problems] : problems;
-  const formError = formProblems.find((problem) => !problem.isWarning);
-  const published = { ...withDraft(definition, false), ...(form.again && isLaunched(store.work) && { again: true }) };
+  const { definition, published, formProblems } = useMemo(
+    () => prepare(store.work, id, isLocked),
+    [store.work, id, isLocked],
+  );
 
   const dryRun = useQuery({
     ...SNAPSHOT,
     queryKey: ["dry-run", id, saved?.etag, JSON.stringify(published)],
     queryFn: () => putCampaign(id, published, { etag: saved?.etag ?? null, dryRun: true }),
-    enabled: steps.current === "review" && !formError,
+    enabled: steps.current === "review" && !formProblems.some(isError),
   });
   const saving = useMutation({
     mutationFn: async ({ work, isDraft }: SaveRequest) => {
-      if (formError) throw new InvalidFormError();
-      await saveWork(work, { id, form, definition: isDraft ? withDraft(definition, true) : published }, store.update);
+      // After a merge, the request's work is newer than the rendered one.
+      const prepared = prepare(work, id, isLocked);
+      const formError = prepared.formProblems.find(isError);
+      if (formError) throw new InvalidFormError(formError);
+      const sent = isDraft ? withDraft(prepared.definition, true) : prepared.published;
+      await saveWork(work, { id, form: work.form, definition: sent }, store.update);
     },
   });
   function showError(error: Error): void {
-    const problem = formError ?? toProblem(error);
+    const problem = error instanceof InvalidFormError ? error.problem : toProblem(error);
     if (problem) steps.open(stepOf(problem), problem.path);
   }
   const nodeError = (saving.variables?.work.form === form && toProblem(saving.error)) || toProblem(dryRun.error);

@@ -1,54 +1,102 @@
-// Keeps unsaved work in the tab's storage.
+// Stores the editor's work after each change, and restores it.
 
-import { useEffect, useRef, useState } from "react";
+import { useRef, useState, useSyncExternalStore } from "react";
 import { STORAGE_PREFIX } from "@/api/session";
+import { chooseRecord } from "@/features/unsaved/choice";
+import {
+  bodyOf,
+  isCurrent,
+  isInMemory,
+  removeRecord,
+  subscribeToRecords,
+  type WorkRecord,
+  writeRecord,
+} from "@/features/unsaved/store";
 import { parseExactJson } from "@/lib/json";
-import { listStored, readStored, writeStored } from "@/lib/storage";
-import { applyForm, hasChanges, type Work } from "./work";
+import { readStored, writeStored } from "@/lib/storage";
+import { useConfirmUnload } from "@/lib/unload";
+import { applyForm, hasChanges, type Source, type Work, workKey } from "./work";
 
-/** Increase the version when the shape of `Work` or of a step's form changes. */
-const PREFIX = `${STORAGE_PREFIX}work-v2-`;
-const STORED_MAX = 50;
+/** Increase it when a change to `Work` or to a step's form makes stored work unusable. */
+const FORMAT = 1;
 
-export function readWork(key: string): Work | null {
-  const text = readStored(PREFIX + key);
-  if (text === null) return null;
+export interface OpenWork {
+  /** The login name that the work belongs to. */
+  owner: string;
+  work: Work;
+  /** The stored copy, or null if nothing is unsaved. */
+  record: WorkRecord | null;
+}
+
+export function restoreWork(record: WorkRecord): Work {
   try {
-    const work = parseExactJson(text) as Work;
+    const { format, work } = parseExactJson(bodyOf(record)) as { format: number; work: Work };
+    if (format !== FORMAT) throw new Error(`unknown format ${format}`);
     // Throws if the work has a shape that this version cannot read.
     applyForm(work);
     return work;
   } catch (cause) {
-    removeWork(key);
-    throw new Error("Your unsaved changes could not be restored. Reload the page to continue without them.", { cause });
+    // During an upgrade, another node may still serve a console that can read it.
+    const hint = "To continue without them, discard them in the campaign list.";
+    throw new Error(`This version of the console cannot restore your unsaved changes. ${hint}`, { cause });
   }
 }
 
-export const removeWork = (key: string): boolean => writeStored(PREFIX + key, null);
+function store({ owner, record }: OpenWork, work: Work): WorkRecord | null {
+  if (!hasChanges(work)) {
+    if (record) removeRecord(record);
+    return null;
+  }
+  const title = work.form.name.trim() || (work.saved?.campaign.id ?? "New campaign");
+  const body = JSON.stringify({ format: FORMAT, work });
+  const written = writeRecord(owner, record, { path: work.key, title, editedAt: Date.now(), body });
+  chooseRecord(written);
+  return written;
+}
 
-function writeWork(work: Work): boolean {
-  return listStored(PREFIX).length < STORED_MAX && writeStored(PREFIX + work.key, JSON.stringify(work));
+/** Stores the work that version 0.3.0 left in this tab's session storage, if there is any. */
+export function adoptTabWork(owner: string, source: Source): WorkRecord | null {
+  const name = `${STORAGE_PREFIX}work-v2-${source.kind}:${source.id}`;
+  const text = readStored(name);
+  if (text === null) return null;
+  writeStored(name, null);
+  const work = { ...(parseExactJson(text) as Work), key: workKey(source) };
+  return store({ owner, work, record: null }, work);
 }
 
 /** Changes the newest work, and returns the result. */
 export type UpdateWork = (change: (work: Work) => Work) => Work;
 
-export function useWork(initial: Work): { work: Work; update: UpdateWork; hasStorageFailed: boolean } {
-  const [state, setState] = useState({ work: initial, hasStorageFailed: false });
+export interface WorkStore {
+  work: Work;
+  update: UpdateWork;
+  /** Removes the stored copy. */
+  forget: () => void;
+  hasStorageFailed: boolean;
+  /** Whether another tab has continued, saved or discarded the stored copy. */
+  isSuperseded: boolean;
+}
+
+export function useWork(initial: OpenWork): WorkStore {
+  const [work, setWork] = useState(initial.work);
   const newest = useRef(initial);
   // Storing happens here and not in an effect, because a save can finish after the user has left the editor.
   const update: UpdateWork = (change) => {
-    const work = change(newest.current);
-    removeWork(newest.current.key);
-    newest.current = work;
-    setState({ work, hasStorageFailed: hasChanges(work) && !writeWork(work) });
-    return work;
+    const changed = change(newest.current.work);
+    newest.current = { ...newest.current, work: changed, record: store(newest.current, changed) };
+    setWork(changed);
+    return changed;
   };
-  useEffect(() => {
-    if (!state.hasStorageFailed) return;
-    const confirmUnload = (event: Event): void => event.preventDefault();
-    addEventListener("beforeunload", confirmUnload);
-    return () => removeEventListener("beforeunload", confirmUnload);
-  }, [state.hasStorageFailed]);
-  return { ...state, update };
+  function forget(): void {
+    const { record } = newest.current;
+    newest.current = { ...newest.current, record: null };
+    if (record) removeRecord(record);
+  }
+  const isSuperseded = useSyncExternalStore(subscribeToRecords, () => {
+    const { record } = newest.current;
+    return record !== null && !isCurrent(record);
+  });
+  useConfirmUnload(isSuperseded);
+  const { record } = newest.current;
+  return { work, update, forget, isSuperseded, hasStorageFailed: record !== null && isInMemory(record) };
 }

@@ -6,6 +6,7 @@ import { applyExperiment, type ExperimentForm, toExperimentForm } from "@/featur
 import type { StoredCampaign } from "@/features/history/stored";
 import { applyTargeting, type TargetingForm, toTargetingForm } from "@/features/targeting/form";
 import { isSameJson } from "@/lib/json";
+import { campaignPath } from "@/lib/paths";
 import type { Problem } from "@/ui/Field";
 import { applyUserData, toUserDataForm, type UserDataForm } from "./userData";
 
@@ -27,7 +28,7 @@ export interface SaveAttempt {
 }
 
 export interface Work {
-  /** Identifies the work in storage. */
+  /** The route that opens the work, which also identifies it in storage. */
   key: string;
   /** The definition that the form was created from. It supplies the settings that have no field. */
   base: Definition;
@@ -47,7 +48,8 @@ export interface Source {
   id: string;
 }
 
-export const workKey = ({ kind, id }: Source): string => `${kind}:${id}`;
+export const workKey = ({ kind, id }: Source): string =>
+  kind === "campaign" ? `${campaignPath(id)}/edit` : `/new?${new URLSearchParams({ [kind]: id })}`;
 export const isLaunched = ({ saved }: Work): boolean => saved !== null && !saved.definition.draft;
 
 export function startWork(key: string, base: Definition, saved: StoredCampaign | null = null): Work {
@@ -93,6 +95,16 @@ export function hasChanges(work: Work): boolean {
 export function markSaved({ base, form }: Work, cleanForm: Form, saved: StoredCampaign): Work {
   const key = workKey({ kind: "campaign", id: saved.campaign.id });
   return { key, base, form: { ...form, again: form.again && !cleanForm.again }, cleanForm, saved };
+}
+
+/** Continues on top of a colleague's version. `merged` has the changes of both. */
+export function rebaseWork({ key, form }: Work, merged: Definition, theirs: StoredCampaign): Work {
+  const work = startWork(key, merged, theirs);
+  return {
+    ...work,
+    form: { ...work.form, content: { ...work.form.content, sources: form.content.sources }, again: form.again },
+    cleanForm: startWork(key, theirs.definition, theirs).form,
+  };
 }
 
 export function deriveId(name: string, takenIds: readonly string[]): string {

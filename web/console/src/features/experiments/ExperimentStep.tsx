@@ -9,6 +9,7 @@ import { Button, IconButton } from "@/ui/Button";
 import { Select, TextField } from "@/ui/Field";
 import { ErrorNotice, Notice } from "@/ui/Notice";
 import { Card } from "@/ui/Page";
+import { useUndo } from "@/ui/useUndo";
 import { addVariant, type ExperimentForm, type VariantForm } from "./form";
 import { useExperiment } from "./queries";
 import { formatShare } from "./variants";
@@ -75,6 +76,16 @@ function VariantsCard({
   const total = variants.reduce((sum, { weight }) => sum + (Number(weight) || 0), 0);
   const isFull = variants.length >= VARIANTS_MAX;
   const hasControl = variants.some(({ shows }) => shows === "nothing");
+  // Removing one of two variants removes both.
+  const undo = useUndo<{ before: VariantForm[]; index: number }>(
+    ({ before, index }) =>
+      replace(variants.length === 0 ? before : variants.toSpliced(index, 0, ...before.slice(index, index + 1))),
+    () => isFull && `To restore it, there must be fewer than ${VARIANTS_MAX} variants.`,
+  );
+  function remove(index: number): void {
+    undo.remember(`variant ${index + 1}`, { before: variants, index });
+    replace(variants.toSpliced(index, 1));
+  }
   function replace(next: VariantForm[]): void {
     flushSync(() => onChange({ ...form, variants: next.length > 1 ? next : [] }));
     list.current?.querySelector<HTMLElement>(":scope > fieldset:last-of-type input, :scope > .row button")?.focus();
@@ -104,13 +115,7 @@ function VariantsCard({
             {...bind("shows")}
           />
         </div>
-        {!isLocked && (
-          <IconButton
-            icon={X}
-            label={`Remove variant ${index + 1}`}
-            onClick={() => replace(variants.toSpliced(index, 1))}
-          />
-        )}
+        {!isLocked && <IconButton icon={X} label={`Remove variant ${index + 1}`} onClick={() => remove(index)} />}
       </fieldset>
     );
   }
@@ -128,6 +133,7 @@ function VariantsCard({
             </Button>
           </div>
         )}
+        {!isLocked && undo.notice}
       </div>
     </Card>
   );

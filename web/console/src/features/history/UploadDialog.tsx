@@ -3,20 +3,29 @@ import { type ReactNode, useState } from "react";
 import { useNavigate } from "react-router";
 import { campaignPath } from "@/lib/paths";
 import { useDebounced } from "@/lib/useDebounced";
+import { Button } from "@/ui/Button";
 import { Field, TextField } from "@/ui/Field";
 import { ErrorNotice, Notice } from "@/ui/Notice";
 import { ApplyDialog } from "./ApplyDialog";
-import { idFromFileName, readCampaignFile } from "./campaignFile";
+import { readCampaignFile, toFileName } from "./campaignFile";
+import { findTarget } from "./uploadTarget";
 
 /** Creates or updates a campaign from a file. Without `campaignId`, the ID comes from the file's name. */
 export function UploadDialog({ campaignId, onClose }: { campaignId?: string; onClose: () => void }): ReactNode {
   const navigate = useNavigate();
-  const [typedId, setTypedId] = useState("");
-  const id = campaignId ?? typedId.trim();
+  const [typedId, setTypedId] = useState<string>();
+  const read = useMutation({
+    mutationFn: async (file: File) => ({
+      definition: await readCampaignFile(file),
+      target: campaignId === undefined ? await findTarget(file.name) : null,
+    }),
+  });
+  const target = read.data?.target;
+  const original = target?.original;
+  const id = campaignId ?? typedId?.trim() ?? target?.id ?? "";
   const isTyping = useDebounced(id) !== id;
-  const read = useMutation({ mutationFn: readCampaignFile });
   function selectFile(file: File | undefined): void {
-    setTypedId(idFromFileName(file?.name ?? ""));
+    setTypedId(undefined);
     if (file) read.mutate(file);
     else read.reset();
   }
@@ -29,7 +38,7 @@ export function UploadDialog({ campaignId, onClose }: { campaignId?: string; onC
       title="Upload a campaign"
       actionLabel="Upload"
       id={id}
-      definition={isTyping ? undefined : read.data}
+      definition={isTyping ? undefined : read.data?.definition}
       onApplied={finish}
       onClose={onClose}
     >
@@ -39,10 +48,25 @@ export function UploadDialog({ campaignId, onClose }: { campaignId?: string; onC
         )}
       </Field>
       <ErrorNotice error={read.error} />
-      {read.data && campaignId === undefined && (
-        <TextField label="ID" hint="An unused ID creates a new campaign." value={typedId} onChange={setTypedId} />
+      {target && (
+        <TextField
+          label="ID"
+          hint="An unused ID creates a new campaign."
+          value={typedId ?? target.id}
+          onChange={setTypedId}
+        />
       )}
-      {read.data?.again && (
+      {original && (
+        <Notice>
+          <div className="heading">
+            The file's name looks like a copy of {toFileName(original)}.
+            <Button onClick={() => setTypedId(id === original ? target.newId : original)}>
+              {id === original ? "Create a new campaign instead" : `Update ${original} instead`}
+            </Button>
+          </div>
+        </Notice>
+      )}
+      {read.data?.definition.again && (
         <Notice tone="warning">The file's “again” setting is ignored. No one is asked again.</Notice>
       )}
     </ApplyDialog>

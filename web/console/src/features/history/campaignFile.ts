@@ -11,16 +11,6 @@ export function toFileName(id: string): string {
   return `${id.replace(/^\.|[%/\\:*?"<>|]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)}.json`;
 }
 
-export function idFromFileName(name: string): string {
-  const stem = name.replace(/\.json$/i, "");
-  try {
-    return decodeURIComponent(stem);
-  } catch {
-    // A renamed file can have a `%` that starts no escape.
-    return stem;
-  }
-}
-
 export async function downloadCampaign(id: string): Promise<void> {
   const { definition } = await fetchDefinition(id);
   saveFile(toFileName(id), new Blob([JSON.stringify(definition, null, 2), "\n"], { type: "application/json" }));

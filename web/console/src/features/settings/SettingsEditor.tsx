@@ -7,6 +7,7 @@ import { ThemeFields } from "@/features/content/appearance/AppearanceCard";
 import { Preview } from "@/features/content/Preview";
 import { bindFields, CheckedField, DurationField } from "@/features/targeting/inputs";
 import { formatList } from "@/lib/format";
+import { useConfirmUnload } from "@/lib/unload";
 import { Button } from "@/ui/Button";
 import { Checkbox, ProblemsContext } from "@/ui/Field";
 import { ErrorNotice, Notice } from "@/ui/Notice";
@@ -45,6 +46,7 @@ export function SettingsEditor({ initial }: { initial: Settings }): ReactNode {
   const canSave = hasChanges && !isInvalid && !saving.isPending;
   const bind = bindFields(form, setForm);
   const setTheme = bind("theme").onChange;
+  useConfirmUnload(hasChanges);
 
   function submit(event: SyntheticEvent): void {
     event.preventDefault();

@@ -2,6 +2,7 @@ import { ArrowDown, ArrowUp, Plus, Trash2 } from "lucide-react";
 import { type ReactNode, useContext, useRef } from "react";
 import { flushSync } from "react-dom";
 import { Button, IconButton } from "@/ui/Button";
+import { useUndo } from "@/ui/useUndo";
 import { type Binding, itemsOf } from "../binding";
 import { ContentContext } from "./context";
 
@@ -20,19 +21,27 @@ export interface ItemListProps<T> {
 
 const FIRST_FIELD = "input, select";
 
-/** A list whose items can be added, moved and removed. The focus follows each change. */
+/** A list whose items can be added, moved, removed and restored. The focus follows each change. */
 export function ItemList<T>(props: ItemListProps<T>): ReactNode {
   const { list, noun, min = 0, max = 20, add, layout = "boxes", children } = props;
   const { isVariant } = useContext(ContentContext);
   const isLocked = props.isLocked || (isVariant && !list.path.endsWith(".next"));
   const items = list.value;
   const root = useRef<HTMLDivElement>(null);
+  const undo = useUndo<{ item: T; index: number }>(
+    ({ item, index }) => change(items.toSpliced(index, 0, item), Math.min(index, items.length), FIRST_FIELD),
+    () => items.length >= max && `To restore it, there must be fewer than ${max} ${noun}s.`,
+  );
 
   function change(next: T[], focusIndex: number, selector: string): void {
     flushSync(() => list.set(next));
     const item = root.current?.querySelectorAll(":scope > fieldset")[focusIndex];
     item?.querySelector(":scope > details")?.setAttribute("open", "");
     (item?.querySelector<HTMLElement>(selector) ?? root.current?.querySelector("button"))?.focus();
+  }
+  function remove(item: T, index: number): void {
+    undo.remember(`${noun} ${index + 1}`, { item, index });
+    change(items.toSpliced(index, 1), Math.min(index, items.length - 2), FIRST_FIELD);
   }
   function moveButton(item: T, index: number, direction: "up" | "down"): ReactNode {
     const target = direction === "up" ? index - 1 : index + 1;
@@ -61,7 +70,7 @@ export function ItemList<T>(props: ItemListProps<T>): ReactNode {
                 icon={Trash2}
                 label={`Remove ${noun} ${index + 1}`}
                 disabled={items.length <= min}
-                onClick={() => change(items.toSpliced(index, 1), Math.min(index, items.length - 2), FIRST_FIELD)}
+                onClick={() => remove(item.value, index)}
               />
             </div>
           )}
@@ -76,6 +85,7 @@ export function ItemList<T>(props: ItemListProps<T>): ReactNode {
           ))}
         </div>
       )}
+      {!isLocked && undo.notice}
     </div>
   );
 }

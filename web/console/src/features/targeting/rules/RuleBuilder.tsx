@@ -4,6 +4,7 @@ import { flushSync } from "react-dom";
 import { Button } from "@/ui/Button";
 import { ProblemsContext, Segmented, TextArea } from "@/ui/Field";
 import { Notice } from "@/ui/Notice";
+import { useUndo } from "@/ui/useUndo";
 import {
   buildCondition,
   type ConditionForm,
@@ -42,7 +43,17 @@ export function RuleBuilder({ label, hint, path, value: form, onChange, ...optio
     flushSync(() => onChange({ ...form, rules: [...kept, rule] }));
     group.current?.querySelector<HTMLElement>(".targeting-rule:last-of-type :is(input, select)")?.focus();
   }
+  function restore({ rule, index }: { rule: Rule; index: number }): void {
+    onChange({ ...form, rules: rules.toSpliced(index, 0, rule) });
+    addButton.current?.focus();
+  }
+  const undo = useUndo(
+    restore,
+    () => rules.length >= RULES_MAX && `To restore it, there must be fewer than ${RULES_MAX} rules.`,
+  );
   function remove(index: number): void {
+    const rule = rules[index];
+    if (rule) undo.remember(`rule ${index + 1}`, { rule, index });
     onChange({ ...form, rules: rules.toSpliced(index, 1) });
     addButton.current?.focus();
   }
@@ -101,6 +112,7 @@ export function RuleBuilder({ label, hint, path, value: form, onChange, ...optio
         )}
         {!isTags && <JsonToggle value={form} onChange={onChange} />}
       </div>
+      {json === undefined && undo.notice}
     </fieldset>
   );
 }
