@@ -204,7 +204,7 @@ test("job: follow up on answers, and exclude users who saw another campaign", as
   const { remember, record = [] } = await definitionOf(node.api, "banner");
   assert.deepEqual([remember, record], [["button"], []]);
   await visit(page, "/users/bob");
-  await expectText(region(page, "Campaigns"), /Banner Not in audience .*score/);
+  await expectText(region(page, "Campaigns"), /Banner Not in audience .*answered “Recommend us\?” in “NPS” with 9/);
   await visit(page, "/campaigns/banner/edit?step=audience");
   assert.equal(await field(group(page, "Rule 2"), "Answer").inputValue(), "6");
 });

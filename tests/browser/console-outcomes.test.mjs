@@ -67,8 +67,8 @@ test("filters are in the URL, in the old console's format, and apply to the expo
   await field(page, "User").fill("ann");
   await page.keyboard.press("Enter");
   await page.getByText("No outcomes found").waitFor();
-  assert.equal(await field(page, "Engagement").inputValue(), ODD_ID);
-  await field(page, "Engagement").fill("nps");
+  assert.equal(await field(page, "Campaign or message").inputValue(), ODD_ID);
+  await field(page, "Campaign or message").fill("nps");
   await field(page, "Outcome").selectOption("Completed");
   await page.reload();
   await expectText(page.getByRole("table"), MARKUP);

@@ -19,6 +19,7 @@ import { People } from "./lib/console-people.mjs";
 import { press, type } from "./lib/keyboard.mjs";
 import { startNode } from "./lib/node.mjs";
 import { ADMIN_KEY, READ_KEY } from "./lib/tokens.mjs";
+import { until } from "./lib/wait.mjs";
 
 const SURVEY = {
   kind: "survey",
@@ -58,7 +59,7 @@ test("a read key finds a user's attributes, answers and explanations", async (t)
   await people.answer("joanna", "nps", 2, { nps: 9, why: MARKUP });
   await node.api.publish("joanna", { id: "welcome", payload: {} });
   const page = await openConsole(t, browser, node, { key: READ_KEY, path: "/users" });
-  await type(field(page, "User ID"), "ANN");
+  await type(field(page, "Search users"), "ANN");
   await page.keyboard.press("Enter");
   await press(link(region(page, "Matching users"), "joanna"));
   await expectText(region(page, "Attributes"), `constructor ${MARKUP} Text plan pro Text seats 5 Number`);
@@ -70,6 +71,45 @@ test("a read key finds a user's attributes, answers and explanations", async (t)
   await expectText(region(page, "Answers"), /Quarterly NPS.*Would you recommend us\? 9/);
   await expectText(region(page, "Answers"), MARKUP);
   await checkPage(page, "user");
+});
+
+test("a search covers attributes, and reports an unknown ID", async (t) => {
+  const batch = Array.from({ length: 25 }, (_, index) => ({
+    type: "identify",
+    userId: `u-${index}`,
+    traits: { email: `Person${index}@example.com`, floor: 7 },
+  }));
+  await node.api.call("POST", "/v1/batch", { body: { batch } });
+  const page = await openConsole(t, browser, node, { key: READ_KEY, path: "/users/nobody" });
+  const matches = region(page, "Matching users");
+  async function search(text) {
+    await field(page, "Search users").fill(text);
+    await button(page, "Find").click();
+  }
+  await expectText(page.getByRole("main"), /No user has this ID\..*No user's ID, email or name contains “nobody”/);
+  assert.equal(await region(page, "Campaigns").count(), 0);
+  await search("person12@example.com ");
+  await expectText(matches, /^Matching users u-12 Person12@example.com$/);
+  await field(page, "Search in").selectOption("floor");
+  await search("7");
+  await button(matches, "Search more users").click();
+  await until("all users on the floor are listed", async () => (await matches.getByRole("link").count()) === 25);
+  await link(matches, "u-3").click();
+  await expectText(region(page, "Attributes"), "Person3@example.com");
+});
+
+test("an estimate links to a user, whose page has running campaigns first and plain reasons", async (t) => {
+  await node.api.call("PATCH", "/v1/users/dee/attributes", { body: { team: "red" } });
+  await putCampaign(node.api, "nps", SURVEY, { name: "Quarterly NPS", remember: ["nps"] });
+  const match = { $campaign: { id: "nps", match: { "answer.nps": { $lte: 6 } } } };
+  await putCampaign(node.api, "sorry", SURVEY, { name: "Apology", audience: { match } });
+  await putCampaign(node.api, "red", SURVEY, { name: "Red team", audience: { match: { team: "red" } }, draft: true });
+  const page = await openConsole(t, browser, node, { path: "/campaigns/red/edit?step=audience" });
+  const [tab] = await Promise.all([page.context().waitForEvent("page"), link(page, "dee").click()]);
+  const campaigns = region(tab, "Campaigns");
+  await expectText(campaigns, /Apology.*Upgrade survey.*Quarterly NPS.*Red team Draft/);
+  await expectText(campaigns, "No answer to “Would you recommend us?” in “Quarterly NPS” is remembered for this user");
+  await expectText(campaigns, "Login details are checked only while the user is connected");
 });
 
 test("an admin pages through deliveries, withdraws one and reads its timeline", async (t) => {
@@ -97,8 +137,8 @@ test("an admin exports and erases a user", async (t) => {
   assert.deepEqual([file.name, JSON.parse(file.text).responses[0].data.why], ["user-bob.json", "Too slow"]);
   await erase(page, "bob");
   await press(button(page, "Close"));
-  await expectText(region(page, "Answers"), "No answers.");
-  await expectText(page.getByRole("status"), "No user with this exact ID");
+  await expectText(page.getByRole("main"), "No user has this ID.");
+  await page.getByText("Look for older data under this ID").click();
   await button(page, "Export").click();
   await expectText(page.getByRole("alert"), "No data is held");
 });

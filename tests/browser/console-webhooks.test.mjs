@@ -96,7 +96,7 @@ test("a webhook is created, rotated, replayed, edited and deleted", async (t) =>
   await until("the earlier outcome arrives", () => receiver.ids.includes("earlier"));
 
   await button(card, "Edit").click();
-  await field(page, "Campaign or engagement IDs").fill("nps\n tour \n\nnps");
+  await field(page, "Campaign or message IDs").fill("nps\n tour \n\nnps");
   await button(page, "Save").click();
   await expectText(card, "Outcomes Published Only for nps and tour");
 

@@ -18,13 +18,17 @@ export function CardTable<Row>(props: ComponentProps<typeof Table<Row>>): ReactN
       {props.rows.map((row, position) => (
         <li key={props.rowKey(row, position)}>
           <dl>
-            {columns.map(({ header, cell, isNumeric }, index) => (
-              // biome-ignore lint/suspicious/noArrayIndexKey: headers can repeat, and a cell has no state
-              <div key={index} className={isNumeric ? "numeric" : undefined}>
-                <dt className="muted small">{header}</dt>
-                <dd>{cell(row)}</dd>
-              </div>
-            ))}
+            {columns.map(({ header, cell, isNumeric }, index) => {
+              const content = cell(row);
+              if (!content && content !== 0) return null;
+              return (
+                // biome-ignore lint/suspicious/noArrayIndexKey: headers can repeat, and a cell has no state
+                <div key={index} className={isNumeric ? "numeric" : undefined}>
+                  <dt className="muted small">{header}</dt>
+                  <dd>{content}</dd>
+                </div>
+              );
+            })}
           </dl>
         </li>
       ))}

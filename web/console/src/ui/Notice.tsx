@@ -1,5 +1,6 @@
 import type { ReactNode } from "react";
 import { isTransient, toSentences } from "@/api/errors";
+import { inPlainWords } from "@/lib/plainWords";
 
 export type Tone = "neutral" | "info" | "good" | "warning" | "danger";
 
@@ -30,7 +31,7 @@ export function ErrorNotice({ error, isWrite }: { error: Error | null; isWrite?:
 export function Warnings({ warnings }: { warnings: readonly string[] | null | undefined }): ReactNode {
   return [...new Set(warnings)].map((warning) => (
     <Notice key={warning} tone="warning">
-      {toSentences(warning)}
+      {toSentences(inPlainWords(warning))}
     </Notice>
   ));
 }

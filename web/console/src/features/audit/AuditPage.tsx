@@ -6,10 +6,11 @@ import type { Schemas } from "@/api/types";
 import { formatTimestamp, plural } from "@/lib/format";
 import { campaignPath } from "@/lib/paths";
 import { Button } from "@/ui/Button";
+import { CardTable } from "@/ui/CardTable";
 import { Select, TextField } from "@/ui/Field";
 import { Loaded, Page } from "@/ui/Page";
 import { Pager } from "@/ui/Pager";
-import { type Column, Table } from "@/ui/Table";
+import type { Column } from "@/ui/Table";
 
 const PAGE_SIZE = 50;
 const COLUMNS: Column<Schemas["AuditRecord"]>[] = [
@@ -69,7 +70,13 @@ function AuditEntries({ entries }: { entries: Schemas["AuditRecord"][] }): React
         <Pager starts={view.starts} next={end < found.length ? end : null} onChange={(starts) => update({ starts })}>
           · {plural(found.length, "entry", "entries")} in total
         </Pager>
-        <Table label="Audit log" columns={COLUMNS} rows={rows} rowKey={(_, index) => index} empty="No entries found." />
+        <CardTable
+          label="Audit log"
+          columns={COLUMNS}
+          rows={rows}
+          rowKey={(_, index) => index}
+          empty="No entries found."
+        />
       </div>
     </>
   );

@@ -9,9 +9,10 @@ import { responseRate } from "@/features/results/headline";
 import { describeAudience } from "@/features/targeting/describe";
 import { formatDate, formatPercent, humanize, NONE } from "@/lib/format";
 import { campaignPath } from "@/lib/paths";
+import { CardTable } from "@/ui/CardTable";
 import { TextField } from "@/ui/Field";
 import { Loaded } from "@/ui/Page";
-import { type Column, numberColumn, Table } from "@/ui/Table";
+import { type Column, numberColumn } from "@/ui/Table";
 import { CampaignScore } from "./CampaignScore";
 import { describeSchedule, nameOf, StatusBadge, statusOf } from "./CampaignStatus";
 
@@ -72,7 +73,7 @@ export function CampaignList({ campaigns }: { campaigns: Campaign[] }): ReactNod
     return rows?.filter((row) => isInTab(row, tab) && (!search || matchesSearch(row, search)));
   }
   const table = (
-    <Table
+    <CardTable
       label="Campaigns"
       columns={COLUMNS}
       rows={rowsOf(status) ?? []}

@@ -1,8 +1,9 @@
 import type { ReactNode } from "react";
 import { formatBytes, formatElapsed, formatPercent, formatTime, humanize, NONE } from "@/lib/format";
 import { Button } from "@/ui/Button";
+import { CardTable } from "@/ui/CardTable";
 import { Badge, type Tone } from "@/ui/Notice";
-import { numberColumn, Table } from "@/ui/Table";
+import { numberColumn } from "@/ui/Table";
 import { ackCount, diskUsage, formatLatency, offerCount, ratePerSecond } from "./metrics";
 import type { NodeAction } from "./NodeActionDialog";
 import { type ClusterStatus, isDrained, type NodeStatus } from "./status";
@@ -33,7 +34,7 @@ export function NodeTable({
     );
   }
   return (
-    <Table<NodeStatus>
+    <CardTable<NodeStatus>
       label="Nodes"
       rows={status.nodes}
       rowKey={(node) => node.id}

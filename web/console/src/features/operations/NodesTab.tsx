@@ -1,9 +1,9 @@
 import { type ReactNode, useEffect, useRef, useState } from "react";
 import type { Schemas } from "@/api/types";
 import { plural } from "@/lib/format";
+import { CardTable } from "@/ui/CardTable";
 import { Notice, Warnings } from "@/ui/Notice";
 import { Card } from "@/ui/Page";
-import { Table } from "@/ui/Table";
 import { LinksCard } from "./LinksCard";
 import { type NodeAction, NodeActionDialog } from "./NodeActionDialog";
 import { NodeTable } from "./NodeTable";
@@ -59,7 +59,7 @@ function ZonesCard({ status }: { status: ClusterStatus }): ReactNode {
       <Notice tone={risk ? "warning" : "good"}>
         {risk ? `${risk.title}. ${risk.advice}` : "The cluster survives the loss of any one zone."}
       </Notice>
-      <Table
+      <CardTable
         label="Zones"
         rows={status.zones}
         rowKey={(zone) => zone.name}

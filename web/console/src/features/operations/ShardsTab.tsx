@@ -1,9 +1,10 @@
 import { type ReactNode, useState } from "react";
 import { formatBytes, formatNumber, NONE } from "@/lib/format";
+import { CardTable } from "@/ui/CardTable";
 import { Checkbox, Select } from "@/ui/Field";
 import { Badge } from "@/ui/Notice";
 import { Card, Facts } from "@/ui/Page";
-import { type Column, numberColumn, Table } from "@/ui/Table";
+import { type Column, numberColumn } from "@/ui/Table";
 import { formatLatency } from "./metrics";
 import { PlacementCard } from "./PlacementCard";
 import type { ClusterStatus, ShardStatus } from "./status";
@@ -76,7 +77,13 @@ export function ShardsTab({ status }: { status: ClusterStatus }): ReactNode {
           <Checkbox label="Only shards with problems" value={onlyProblems} onChange={setOnlyProblems} />
         </div>
         <div className="nowrap">
-          <Table label="Shards" columns={COLUMNS} rows={rows} rowKey={({ shard }) => shard} empty="No shards match." />
+          <CardTable
+            label="Shards"
+            columns={COLUMNS}
+            rows={rows}
+            rowKey={({ shard }) => shard}
+            empty="No shards match."
+          />
         </div>
         <details>
           <summary>About the columns</summary>

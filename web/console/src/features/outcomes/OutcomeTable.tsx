@@ -5,8 +5,9 @@ import type { Schemas } from "@/api/types";
 import { AnswerList } from "@/features/results/AnswerList";
 import { formatTimestamp, humanize } from "@/lib/format";
 import { userPath } from "@/lib/paths";
+import { CardTable } from "@/ui/CardTable";
 import { Badge, type Tone } from "@/ui/Notice";
-import { type Column, Table } from "@/ui/Table";
+import type { Column } from "@/ui/Table";
 import { outcomeId } from "./cursor";
 import type { Outcome } from "./feed";
 import { OUTCOME_LABELS } from "./labels";
@@ -35,19 +36,19 @@ const COLUMNS: Column<Outcome>[] = [
     header: "User",
     cell: ({ user }) =>
       user ? (
-        <Link className="nowrap" to={userPath(user)}>
+        <Link className="outcome-user" to={userPath(user)}>
           {user}
         </Link>
       ) : (
         <em>Erased user</em>
       ),
   },
-  { header: "Engagement", cell: ({ id, variant }) => (variant ? `${id} (variant ${variant})` : id) },
+  { header: "Campaign or message", cell: ({ id, variant }) => (variant ? `${id} (variant ${variant})` : id) },
   { header: "Answers", cell: ({ data }) => data != null && <Answers data={data} /> },
 ];
 
 export function OutcomeTable(props: { label: string; rows: Outcome[]; empty: string }): ReactNode {
-  return <Table columns={COLUMNS} rowKey={(row) => outcomeId(row.cursor)} {...props} />;
+  return <CardTable columns={COLUMNS} rowKey={(row) => outcomeId(row.cursor)} {...props} />;
 }
 
 function Answers({ data }: { data: unknown }): ReactNode {

@@ -52,7 +52,7 @@ export function PastOutcomes({ segment }: { segment: string }): ReactNode {
         }}
       >
         <TextField
-          label="Engagement"
+          label="Campaign or message"
           placeholder={placeholder}
           value={form.id}
           onChange={(id) => setForm({ ...form, id })}

@@ -1,13 +1,17 @@
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { Users } from "lucide-react";
 import type { ReactNode } from "react";
+import { Link } from "react-router";
 import { api, bodyOf } from "@/api/client";
 import type { Definition, Schemas } from "@/api/types";
 import { formatNumber, plural } from "@/lib/format";
 import { isSameJson, parseExactJson } from "@/lib/json";
+import { userPath } from "@/lib/paths";
 import { useDebounced } from "@/lib/useDebounced";
 import { ErrorNotice, Notice, Warnings } from "@/ui/Notice";
 import { MATCH_NOTHING } from "./rules/condition";
+
+const EXAMPLES_MAX = 5;
 
 /** Shows how many known users the audience and the percentage select. A list has no estimate. */
 export function AudienceEstimate({ definition: { audience, percent } }: { definition: Definition }): ReactNode {
@@ -39,8 +43,35 @@ function Estimate({ request }: { request: string }): ReactNode {
         <p className="muted small">
           New users who match also get it. Devices and events are not part of this estimate.
         </p>
+        {isCurrent && data.users > 0 && <Examples request={request} />}
       </Notice>
       <Warnings warnings={data?.warnings} />
     </>
+  );
+}
+
+/** Links to a few users of the audience. They open in a new tab, so that the editor stays open. */
+function Examples({ request }: { request: string }): ReactNode {
+  const { audience, percent } = parseExactJson(request) as Schemas["EstimateRequest"];
+  const { data, error } = useQuery({
+    queryKey: ["audience-users", JSON.stringify(audience)],
+    queryFn: ({ signal }) =>
+      bodyOf(api.POST("/v1/audiences/users", { body: { audience, limit: EXAMPLES_MAX }, signal })),
+    refetchOnWindowFocus: false,
+  });
+  if (error) return <p className="muted small">Examples cannot be listed: {error.message}.</p>;
+  if (!data?.users.length) return null;
+  return (
+    <p className="small">
+      {percent == null ? "Examples" : "Examples, before the percentage applies"}:{" "}
+      {data.users.map((user, index) => (
+        <span key={user}>
+          {index > 0 && ", "}
+          <Link to={userPath(user)} target="_blank">
+            {user}
+          </Link>
+        </span>
+      ))}
+    </p>
   );
 }

@@ -2,7 +2,6 @@ import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { Link } from "react-router";
 import { revisionsQuery } from "@/api/campaigns";
-import { api } from "@/api/client";
 import type { Schemas } from "@/api/types";
 import { AnswerList } from "@/features/results/AnswerList";
 import { formatDateTime, humanize } from "@/lib/format";
@@ -10,7 +9,7 @@ import { campaignPath } from "@/lib/paths";
 import { ErrorNotice } from "@/ui/Notice";
 import { Card, Loaded } from "@/ui/Page";
 import { Pager } from "@/ui/Pager";
-import { bodyOrNull } from "./queries";
+import { userResponsesQuery } from "./queries";
 
 const PAGE_SIZE = 3;
 /** The request counts towards the node's limit on concurrent exports. */
@@ -18,11 +17,7 @@ const ANSWERS_REFRESH_MS = 30_000;
 
 export function Answers({ user }: { user: string }): ReactNode {
   const [starts, setStarts] = useState<number[]>([]);
-  const query = useQuery({
-    queryKey: ["users", user, "responses"],
-    queryFn: ({ signal }) => bodyOrNull(api.GET("/v1/users/{user}/responses", { params: { path: { user } }, signal })),
-    refetchInterval: ANSWERS_REFRESH_MS,
-  });
+  const query = useQuery({ ...userResponsesQuery(user), refetchInterval: ANSWERS_REFRESH_MS });
   const { responses = [], merged_ids = [] } = query.data ?? {};
   const end = (starts.at(-1) ?? 0) + PAGE_SIZE;
   const next = end < responses.length ? end : null;

@@ -4,10 +4,11 @@ import { api } from "@/api/client";
 import type { Schemas } from "@/api/types";
 import { formatDateTime, formatList, formatNumber, humanize } from "@/lib/format";
 import { Button } from "@/ui/Button";
+import { CardTable } from "@/ui/CardTable";
 import { Badge } from "@/ui/Notice";
 import { Card, Loaded } from "@/ui/Page";
 import { Pager } from "@/ui/Pager";
-import { type Column, Table } from "@/ui/Table";
+import type { Column } from "@/ui/Table";
 import { TimelineDialog, WithdrawDialog } from "./DeliveryDialogs";
 import { useUserQuery } from "./queries";
 
@@ -32,7 +33,11 @@ function explainState({ reason, waits, holders }: Delivery): string {
 }
 
 const COLUMNS: Column<Delivery>[] = [
-  { header: "Engagement", sortBy: ({ id }) => id, cell: ({ id, device }) => (device ? `${id} on ${device}` : id) },
+  {
+    header: "Campaign or message",
+    sortBy: ({ id }) => id,
+    cell: ({ id, device }) => (device ? `${id} on ${device}` : id),
+  },
   {
     header: "State",
     sortBy: ({ state }) => state,
@@ -45,7 +50,7 @@ const COLUMNS: Column<Delivery>[] = [
   { header: "Step", isNumeric: true, cell: ({ step, steps }) => `${step} of ${steps}` },
   { header: "Offers", isNumeric: true, cell: ({ offers }) => formatNumber(offers) },
   ...(["published", "expires", "settled"] as const).map((name) => ({
-    header: humanize(name),
+    header: name === "settled" ? "Finished" : humanize(name),
     isNumeric: true,
     sortBy: (row: Delivery) => row[`${name}_at`],
     cell: (row: Delivery) => formatDateTime(row[`${name}_at`]),
@@ -80,7 +85,13 @@ export function Deliveries({ user }: { user: string }): ReactNode {
     <Card title="Deliveries" actions={pager}>
       <Loaded query={query}>
         {({ deliveries }) => (
-          <Table label="Deliveries" columns={columns} rows={deliveries} rowKey={keyOf} empty="No recent deliveries." />
+          <CardTable
+            label="Deliveries"
+            columns={columns}
+            rows={deliveries}
+            rowKey={keyOf}
+            empty="No recent deliveries."
+          />
         )}
       </Loaded>
       {timelineId && <TimelineDialog user={user} id={timelineId} onClose={() => setTimelineId(null)} />}

@@ -2,10 +2,10 @@ import { useMutation } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { api, bodyOf } from "@/api/client";
 import { EVENT_COLUMNS } from "@/features/outcomes/OutcomeTable";
+import { CardTable } from "@/ui/CardTable";
 import { Dialog } from "@/ui/Dialog";
 import { Notice } from "@/ui/Notice";
 import { Loaded } from "@/ui/Page";
-import { Table } from "@/ui/Table";
 import { refreshUsers, useUserQuery } from "./queries";
 
 interface Props {
@@ -23,7 +23,13 @@ export function TimelineDialog({ user, id, onClose }: Props): ReactNode {
     <Dialog title={`Timeline of ${id}`} isWide onClose={onClose}>
       <Loaded query={query}>
         {({ timeline }) => (
-          <Table label="Timeline" columns={EVENT_COLUMNS} rows={timeline} rowKey={(_, index) => index} empty={empty} />
+          <CardTable
+            label="Timeline"
+            columns={EVENT_COLUMNS}
+            rows={timeline}
+            rowKey={(_, index) => index}
+            empty={empty}
+          />
         )}
       </Loaded>
     </Dialog>

@@ -8,9 +8,10 @@ import { TextField } from "@/ui/Field";
 import { ErrorNotice, Notice, Warnings } from "@/ui/Notice";
 import { refreshUsers } from "./queries";
 
-interface Props {
+interface EraseProps {
   user: string;
   mergedInto?: string | null;
+  onClose: () => void;
 }
 
 /** The JSON is not parsed, so large numbers stay exact. */
@@ -28,22 +29,19 @@ async function eraseUser(user: string): Promise<string[]> {
   return warning ? [warning.replace(/(%[89A-F][0-9A-F])+/g, decode)] : [];
 }
 
-export function PrivacyActions(props: Props): ReactNode {
-  const [isErasing, setErasing] = useState(false);
+export function ExportButton({ user }: { user: string }): ReactNode {
   const download = useMutation({ mutationFn: exportUser });
   return (
     <>
-      <Button disabled={download.isPending} onClick={() => download.mutate(props.user)}>
+      <Button disabled={download.isPending} onClick={() => download.mutate(user)}>
         Export
       </Button>
-      <Button onClick={() => setErasing(true)}>Erase</Button>
       <ErrorNotice error={download.error} />
-      {isErasing && <EraseDialog {...props} onClose={() => setErasing(false)} />}
     </>
   );
 }
 
-function EraseDialog({ user, mergedInto, onClose }: Props & { onClose: () => void }): ReactNode {
+export function EraseDialog({ user, mergedInto, onClose }: EraseProps): ReactNode {
   const [typedId, setTypedId] = useState("");
   const erase = useMutation({ mutationFn: () => eraseUser(user), onSuccess: refreshUsers });
   const action = { label: "Erase user", run: erase.mutate, isDangerous: true, isDisabled: typedId !== user };

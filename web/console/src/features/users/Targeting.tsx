@@ -1,12 +1,17 @@
+import { useQueries, useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
+import { campaignQuery } from "@/api/campaigns";
 import { api } from "@/api/client";
+import { REFRESH_MS } from "@/api/queryClient";
 import type { Schemas } from "@/api/types";
 import { campaignPath } from "@/lib/paths";
+import { CardTable } from "@/ui/CardTable";
 import { Badge, type Tone } from "@/ui/Notice";
 import { Card, Loaded } from "@/ui/Page";
 import { type Column, Table } from "@/ui/Table";
-import { useUserQuery } from "./queries";
+import { userAttributesQuery, useUserQuery } from "./queries";
+import { quotedIds, rewordReason } from "./reasons";
 
 const REASONS: Record<Schemas["ExplainReason"], { label: string; tone?: Tone }> = {
   draft: { label: "Draft" },
@@ -17,7 +22,7 @@ const REASONS: Record<Schemas["ExplainReason"], { label: string; tone?: Tone }> 
   audience: { label: "Not in audience" },
   percent: { label: "Not in rollout" },
   control: { label: "In control group" },
-  trigger: { label: "Waiting for trigger", tone: "warning" },
+  trigger: { label: "Waiting for event", tone: "warning" },
   spacing: { label: "Waiting for spacing", tone: "warning" },
   group: { label: "Waiting for group", tone: "warning" },
   cap: { label: "Waiting for global cap", tone: "warning" },
@@ -31,23 +36,37 @@ const REASONS: Record<Schemas["ExplainReason"], { label: string; tone?: Tone }> 
 const CAMPAIGN_COLUMNS: Column<Schemas["ExplainedCampaign"]>[] = [
   { header: "Campaign", cell: ({ id, name }) => <Link to={campaignPath(id)}>{name ?? id}</Link> },
   { header: "Status", cell: ({ reason }) => <Badge tone={REASONS[reason].tone}>{REASONS[reason].label}</Badge> },
-  { header: "Reason", cell: ({ detail }) => detail },
+  { header: "Reason", cell: ({ detail }) => <Reason detail={detail} /> },
 ];
 
-const TYPE_LABELS: Record<string, string> = { string: "Text", number: "Number", boolean: "Boolean", object: "List" };
+/** Running campaigns have none of these reasons, so they come first. */
+const NOT_RUNNING: Schemas["ExplainReason"][] = ["paused", "scheduled", "draft", "ended"];
+
+function Reason({ detail }: { detail: string }): ReactNode {
+  const followed = useQueries({ queries: [...new Set(quotedIds(detail))].map(campaignQuery) });
+  return rewordReason(
+    detail,
+    followed.flatMap(({ data }) => data ?? []),
+  );
+}
+
+const TYPE_LABELS: Record<string, string> = { string: "Text", number: "Number", boolean: "Yes or no", object: "List" };
 const ATTRIBUTE_COLUMNS: Column<[string, unknown]>[] = [
-  { header: "Name", cell: ([name]) => name },
-  { header: "Value", cell: ([, value]) => (typeof value === "string" ? value : JSON.stringify(value)) },
+  { header: "Name", cell: ([name]) => <span className="user-text">{name}</span> },
+  {
+    header: "Value",
+    cell: ([, value]) => <span className="user-text">{typeof value === "string" ? value : JSON.stringify(value)}</span>,
+  },
   // Rules distinguish 5 from "5".
   { header: "Type", cell: ([, value]) => <span className="muted">{TYPE_LABELS[typeof value]}</span> },
 ];
 
 export function Attributes({ user }: { user: string }): ReactNode {
-  const query = useUserQuery(user, "attributes", (request) => api.GET("/v1/users/{user}/attributes", request));
+  const query = useQuery({ ...userAttributesQuery(user), refetchInterval: REFRESH_MS });
   const rows = Object.entries(query.data?.attributes ?? {});
   const empty = "No attributes are stored.";
   return (
-    <Card title="Attributes" description="Tags in the user's token are not listed.">
+    <Card title="Attributes" description="Details that your app sends only with the login are not listed.">
       <Loaded query={query}>
         {() => (
           <Table label="Attributes" columns={ATTRIBUTE_COLUMNS} rows={rows} rowKey={([name]) => name} empty={empty} />
@@ -59,12 +78,14 @@ export function Attributes({ user }: { user: string }): ReactNode {
 
 export function Explanations({ user }: { user: string }): ReactNode {
   const query = useUserQuery(user, "campaigns", (request) => api.GET("/v1/users/{user}/campaigns", request));
+  const campaigns = query.data?.campaigns ?? [];
+  const rows = campaigns.toSorted((a, b) => NOT_RUNNING.indexOf(a.reason) - NOT_RUNNING.indexOf(b.reason));
   const empty = "There are no campaigns.";
   return (
     <Card title="Campaigns" description="Why each campaign is or is not shown to this user.">
       <Loaded query={query}>
-        {({ campaigns }) => (
-          <Table label="Campaigns" columns={CAMPAIGN_COLUMNS} rows={campaigns} rowKey={({ id }) => id} empty={empty} />
+        {() => (
+          <CardTable label="Campaigns" columns={CAMPAIGN_COLUMNS} rows={rows} rowKey={({ id }) => id} empty={empty} />
         )}
       </Loaded>
     </Card>

@@ -1,8 +1,9 @@
 import type { ReactNode } from "react";
 import type { Schemas } from "@/api/types";
 import { formatBytes, formatDateTime, formatTime, NONE, plural } from "@/lib/format";
+import { CardTable } from "@/ui/CardTable";
 import { Facts } from "@/ui/Page";
-import { type Column, Table } from "@/ui/Table";
+import type { Column } from "@/ui/Table";
 
 const COLUMNS: Column<Schemas["DeviceAnswer"]>[] = [
   { header: "Device", cell: ({ device }) => device },
@@ -11,7 +12,7 @@ const COLUMNS: Column<Schemas["DeviceAnswer"]>[] = [
   { header: "Since", cell: ({ connected_at }) => formatDateTime(connected_at) },
   {
     header: "Connection",
-    cell: ({ lease_until }) => (lease_until ? `Lost, lease until ${formatTime(lease_until)}` : "Open"),
+    cell: ({ lease_until }) => (lease_until ? `Lost, can resume until ${formatTime(lease_until)}` : "Open"),
   },
 ];
 
@@ -28,7 +29,13 @@ export function UserDetails({ record }: { record: Schemas["UserAnswer"] }): Reac
       <summary>Devices and technical details</summary>
       <div className="stack">
         <Facts items={facts} />
-        <Table label="Devices" columns={COLUMNS} rows={devices} rowKey={({ device }) => device} empty="No devices." />
+        <CardTable
+          label="Devices"
+          columns={COLUMNS}
+          rows={devices}
+          rowKey={({ device }) => device}
+          empty="No devices."
+        />
       </div>
     </details>
   );

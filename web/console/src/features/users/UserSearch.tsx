@@ -1,54 +1,48 @@
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, type SyntheticEvent, useState } from "react";
-import { Link, useNavigate } from "react-router";
-import { api, bodyOf } from "@/api/client";
+import { useNavigate } from "react-router";
+import { attributesQuery } from "@/features/targeting/attributes";
 import { userPath } from "@/lib/paths";
 import { Button } from "@/ui/Button";
-import { TextField } from "@/ui/Field";
-import { ErrorNotice } from "@/ui/Notice";
-import { Card } from "@/ui/Page";
+import { Select, TextField } from "@/ui/Field";
 
-export function UserSearch(): ReactNode {
+/** Without an attribute, a search covers IDs, email addresses and names. */
+export interface Search {
+  text: string;
+  attribute: string;
+}
+
+export function UserSearch({ initial = { text: "", attribute: "" } }: { initial?: Search }): ReactNode {
   const navigate = useNavigate();
-  const [text, setText] = useState("");
+  const [text, setText] = useState(initial.text);
+  const [attribute, setAttribute] = useState(initial.attribute);
+  const inUse = useQuery(attributesQuery).data?.attributes.map(({ name }) => name) ?? [];
+  const names = [...new Set([initial.attribute, ...inUse])].filter(Boolean);
   function submit(event: SyntheticEvent): void {
     event.preventDefault();
-    void navigate(userPath(text));
+    void navigate(attribute ? `/users?${new URLSearchParams({ attribute, text })}` : userPath(text));
   }
   return (
-    <form className="row" onSubmit={submit}>
+    <form className="row user-search" onSubmit={submit}>
+      <Select<string>
+        label="Search in"
+        hideLabel
+        options={[["", "ID, email or name"], ...names.map((name) => [name, name] as const)]}
+        value={attribute}
+        onChange={setAttribute}
+      />
       <TextField
         type="search"
-        label="User ID"
+        label="Search users"
         hideLabel
-        placeholder="Full or partial user ID"
+        placeholder="Search users"
         autoCapitalize="off"
         required
+        pattern=".*\S.*"
         value={text}
         onChange={setText}
       />
       <Button type="submit">Find</Button>
     </form>
-  );
-}
-
-/** Lists the users whose ID contains `text`. The search scans every shard, so it is not polled. */
-export function MatchingUsers({ text }: { text: string }): ReactNode {
-  const { data, error } = useQuery({
-    queryKey: ["users", text, "matches"],
-    queryFn: ({ signal }) => bodyOf(api.GET("/v1/users", { params: { query: { contains: text.trim() } }, signal })),
-    refetchOnWindowFocus: false,
-  });
-  if (!data?.users.length) return <ErrorNotice error={error} />;
-  return (
-    <Card title="Matching users" description={data.more && "More users match. Type more of the ID to find them."}>
-      <ul>
-        {data.users.map((user) => (
-          <li key={user}>
-            <Link to={userPath(user)}>{user}</Link>
-          </li>
-        ))}
-      </ul>
-    </Card>
   );
 }

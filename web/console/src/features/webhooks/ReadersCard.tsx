@@ -3,9 +3,10 @@ import type { ReactNode } from "react";
 import { REFRESH_MS } from "@/api/queryClient";
 import { formatDateTime, formatNumber } from "@/lib/format";
 import { Button } from "@/ui/Button";
+import { CardTable } from "@/ui/CardTable";
 import { Badge } from "@/ui/Notice";
 import { Card, Loaded } from "@/ui/Page";
-import { type Column, Table } from "@/ui/Table";
+import type { Column } from "@/ui/Table";
 import { type Reader, readersQuery } from "./queries";
 
 export function ReadersCard({ onDelete }: { onDelete: (reader: Reader) => void }): ReactNode {
@@ -37,7 +38,13 @@ export function ReadersCard({ onDelete }: { onDelete: (reader: Reader) => void }
     <Card title="Named readers" description="A named reader pulls outcomes from the feed and saves its position.">
       <Loaded query={readers}>
         {(rows) => (
-          <Table label="Readers" columns={columns} rows={rows} rowKey={({ name }) => name} empty="No readers yet." />
+          <CardTable
+            label="Readers"
+            columns={columns}
+            rows={rows}
+            rowKey={({ name }) => name}
+            empty="No readers yet."
+          />
         )}
       </Loaded>
     </Card>

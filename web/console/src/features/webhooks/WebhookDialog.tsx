@@ -98,12 +98,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
         <p className="muted small">Select none to send {format ? "responses" : "all"}.</p>
       </fieldset>
       {postsUnfinished && <PartialAfterField value={partialAfter} onChange={setPartialAfter} />}
-      <TextArea
-        label="Campaign or engagement IDs"
-        hint="One per line. Empty means all."
-        value={ids}
-        onChange={setIds}
-      />
+      <TextArea label="Campaign or message IDs" hint="One per line. Empty means all." value={ids} onChange={setIds} />
       <details onInvalidCapture={(event) => event.currentTarget.setAttribute("open", "")}>
         <summary>Advanced</summary>
         <TextArea

@@ -1,0 +1,19 @@
+// The node's messages use the terms of the API. The console has its own names for the same things.
+
+const TERMS: [RegExp, string][] = [
+  [/\bToken tag/g, "Login detail"],
+  [/\btoken tag/g, "login detail"],
+  [/\battribute or tag\b/g, "attribute or login detail"],
+  [/^the tag /g, "the login detail "],
+  [/\bno sampled user\b/g, "no user in the estimate"],
+  [/, which `tags` does not read; use `match`/g, ", so choose “Users who match rules”"],
+  [/test them with `match`/g, "choose “Users who match rules”"],
+  [/\banother engagement\b/g, "another campaign or message"],
+  [/\ban engagement with\b/g, "a message with"],
+  [/\bthe ledger of the user's shard\b/g, "the server's memory for this user"],
+  [/\ban RFC 3339 date\b/g, "a date such as 2027-01-31"],
+];
+
+export function inPlainWords(message: string): string {
+  return TERMS.reduce((text, [term, words]) => text.replace(term, words), message);
+}
