@@ -1,7 +1,7 @@
 // Every page of the console on a phone: nothing is off-screen, and pages for product teams avoid the API's terms.
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { after, before, test } from "node:test";
 import { openBrowser, shot } from "./lib/browser.mjs";
 import { expectText, openConsole, putCampaign } from "./lib/console.mjs";
 import { People } from "./lib/console-people.mjs";
@@ -54,30 +54,41 @@ function findOverflow() {
     if (element.closest(".visually-hidden, svg")) return false;
     const scrolls = /auto|scroll/.test(getComputedStyle(element).overflowX) && !element.matches("input, textarea");
     const { left, right, width } = element.getBoundingClientRect();
-    return (scrolls && element.scrollWidth > element.clientWidth + 1) || (width > 0 && (left < 0 || right > innerWidth + 1));
+    return (
+      (scrolls && element.scrollWidth > element.clientWidth + 1) || (width > 0 && (left < 0 || right > innerWidth + 1))
+    );
   };
   const found = [...document.body.querySelectorAll("*")].filter(isOverflowing);
-  const names = found.slice(0, 3).map((element) => `${element.localName}.${element.className}: ${element.textContent.slice(0, 40)}`);
+  const names = found
+    .slice(0, 3)
+    .map((element) => `${element.localName}.${element.className}: ${element.textContent.slice(0, 40)}`);
   return document.documentElement.scrollWidth > innerWidth ? ["the page", ...names] : names;
 }
 
+let browser;
+let node;
+let people;
+before(async () => {
+  [browser, node] = await Promise.all([openBrowser(), startNode()]);
+  people = new People(node);
+});
+after(() => {
+  people.close();
+  return Promise.all([browser.close(), node.remove()]);
+});
+
 test("every page fits 390 px and uses plain words", async (t) => {
-  const [browser, node] = await Promise.all([openBrowser(), startNode()]);
-  const people = new People(node);
-  const page = await openConsole(t, browser, node, { key: ADMIN_KEY, viewport: { width: 390, height: 800 } });
-  t.after(() => {
-    people.close();
-    return Promise.all([browser.close(), node.remove()]);
-  });
   await putCampaign(node.api, "nps", SURVEY, { name: "Quarterly NPS" });
   const match = { $or: [{ $campaign: { id: "nps", match: { "answer.nps": { $lte: 6 } } } }, { tier: "gold" }] };
   await putCampaign(node.api, "sorry", SURVEY, { name: "Apology to detractors", audience: { match } });
   const email = "alexandra.konstantinopoulou@engineering.example.com";
   await node.api.call("PATCH", `/v1/users/${USER}/attributes`, { body: { email } });
   await people.answer(USER, "nps", 2, { nps: 3, why: COMMENT });
-  const webhook = await node.api.call("PUT", "/v1/webhooks/warehouse", { body: { url: `${node.url}/hooks/${USER}`, campaigns: ["none"] } });
+  const body = { url: `${node.url}/hooks/${USER}`, campaigns: ["none"] };
+  const webhook = await node.api.call("PUT", "/v1/webhooks/warehouse", { body });
   assert.ok(webhook.status < 300, JSON.stringify(webhook.body));
 
+  const page = await openConsole(t, browser, node, { key: ADMIN_KEY, viewport: { width: 390, height: 800 } });
   const main = page.getByRole("main");
   const faults = [];
   for (const entry of [...TEAM_PAGES, ...OPERATOR_PAGES]) {

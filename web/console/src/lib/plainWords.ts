@@ -1,6 +1,11 @@
 // The node's messages use the terms of the API. The console has its own names for the same things.
 
 const TERMS: [RegExp, string][] = [
+  [/^`audience\.match` for (campaign `[^`]+`)/g, "The rule about $1"],
+  [/^`audience\.match` /g, "The audience "],
+  [/`answer\.([^`]+)`/g, "the answer to question `$1`"],
+  [/add the question to that campaign's `remember`/g, "edit that campaign, and select the question under Follow-ups"],
+  [/\bdeliveries that settled earlier\b/g, "users who finished it earlier"],
   [/\bToken tag/g, "Login detail"],
   [/\btoken tag/g, "login detail"],
   [/\battribute or tag\b/g, "attribute or login detail"],

@@ -31,7 +31,7 @@ export function ErrorNotice({ error, isWrite }: { error: Error | null; isWrite?:
 export function Warnings({ warnings }: { warnings: readonly string[] | null | undefined }): ReactNode {
   return [...new Set(warnings)].map((warning) => (
     <Notice key={warning} tone="warning">
-      {toSentences(inPlainWords(warning))}
+      {toSentences(inPlainWords(warning).replace(/`([^`]+)`/g, "“$1”"))}
     </Notice>
   ));
 }

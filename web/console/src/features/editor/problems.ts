@@ -1,11 +1,12 @@
 import { ApiError, toSentences } from "@/api/errors";
 import { withLabels } from "@/features/history/labels";
+import { inPlainWords } from "@/lib/plainWords";
 import type { Problem } from "@/ui/Field";
 
 /** The node starts a message about a field with the field's path in backticks. */
 export function parseProblem(text: string): Problem {
   const [prefix = "", path = ""] = /^`([^`]+)`:? /.exec(text) ?? [];
-  return { path, message: toSentences(withLabels(text.slice(prefix.length))) };
+  return { path, message: toSentences(withLabels(inPlainWords(text.slice(prefix.length)))) };
 }
 
 /** Returns the problem that the node reported, or null if the error is not about a field. */

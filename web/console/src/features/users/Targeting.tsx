@@ -52,7 +52,7 @@ function Reason({ detail }: { detail: string }): ReactNode {
 
 const TYPE_LABELS: Record<string, string> = { string: "Text", number: "Number", boolean: "Yes or no", object: "List" };
 const ATTRIBUTE_COLUMNS: Column<[string, unknown]>[] = [
-  { header: "Name", cell: ([name]) => <span className="user-text">{name}</span> },
+  { header: "Name", cell: ([name]) => <span className="user-text user-attribute">{name}</span> },
   {
     header: "Value",
     cell: ([, value]) => <span className="user-text">{typeof value === "string" ? value : JSON.stringify(value)}</span>,
