@@ -334,7 +334,7 @@ test("when holds back a queued delivery and a notice, until look is called", asy
   await app.publish("queued", banner("Queued"), { priority: 9, group: "prompts" });
   await until("the offer", () => app.deliveries.some(({ id }) => id === "queued"));
   isPaying = true;
-  await app.publish("notice", banner("Notice"), { mode: "fire_and_forget" });
+  await app.publish("notice", { kind: "toast", title: "Notice" }, { mode: "fire_and_forget" });
   await app.publish("receipt", banner("Receipt"), { priority: -1, group: "prompts" });
   await tap(first, "Close");
   await tap(await app.showing("Receipt"), "Close");
