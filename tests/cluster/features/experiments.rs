@@ -15,6 +15,8 @@ const VARIANTS: [&str; 3] = ["a", "b", "none"];
 struct Participant {
     id: String,
     variant: Value,
+    /// The variant under which the user counts.
+    counted: Value,
 }
 
 async fn convert(api: &Api, user: &str) {
@@ -23,12 +25,15 @@ async fn convert(api: &Api, user: &str) {
 
 /// Checks that the experiment and the audience of a follow-up consist of exactly these users.
 async fn assert_counts(api: &Api, users: &[Participant]) {
-    let count = |variant: &str| users.iter().filter(|user| user.variant == variant).count();
+    let count = |variant: &str| users.iter().filter(|user| user.counted == variant).count();
     let expected = VARIANTS.map(|id| json!([id, count(id), if id == "none" { 0 } else { count(id) }, count(id)]));
     let experiment = api.get("/v1/campaigns/nps/experiment").await.ok(200);
     assert_eq!(columns(experiment["variants"].as_array().expect("a list"), &["id", "assigned", "shown", "converted"]), json!(expected));
     let follow_up = json!({"audience": {"match": {"$campaign": {"id": "nps", "match": {"answer.nps": 3}}}}});
-    assert_eq!(api.post("/v1/audiences/estimate", &follow_up).await.ok(200)["users"], users.len() - count("none"));
+    assert_eq!(
+        api.post("/v1/audiences/estimate", &follow_up).await.ok(200)["users"],
+        users.iter().filter(|user| user.variant != "none").count()
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -45,7 +50,7 @@ async fn experiment_stays_exact_through_failover_merge_erasure_and_restore() {
     };
     survey.put(&round(1)).await.ok(200);
     let mut users = Vec::new();
-    for id in (0..18).map(|number| format!("user-{number}")) {
+    for id in (0..18).map(|number| format!("user-{number:02}")) {
         let mut device = survey.user(&id).hello().connect_to(&address).await;
         let offer = device.offers_until_caught_up().await.pop();
         if let Some(offer) = &offer {
@@ -53,7 +58,8 @@ async fn experiment_stays_exact_through_failover_merge_erasure_and_restore() {
         }
         device.close().await;
         convert(&api, &id).await;
-        users.push(Participant { id, variant: offer.map_or(json!("none"), |offer| offer["variant"].clone()) });
+        let variant = offer.map_or(json!("none"), |offer| offer["variant"].clone());
+        users.push(Participant { id, counted: variant.clone(), variant });
     }
     assert_counts(&api, &users).await;
 
@@ -61,11 +67,12 @@ async fn experiment_stays_exact_through_failover_merge_erasure_and_restore() {
     cluster.until_all_led().await;
     assert_counts(&api, &users).await;
 
-    // The assignment with a delivery survives a merge with a control user, in either direction.
+    // The assignment with a delivery survives a merge with a control user, in either direction. The earlier one counts.
     let mut take = |variant: &str| users.remove(users.iter().position(|user| user.variant == variant).expect("a user of the variant"));
     for (from, into, variant) in [(take("a"), take("none"), "a"), (take("none"), take("b"), "b")] {
         api.post(&format!("/v1/users/{}/merge", into.id), &json!({"from": from.id})).await.ok(200);
-        users.push(Participant { id: into.id, variant: json!(variant) });
+        let counted = if from.id < into.id { from.counted } else { into.counted };
+        users.push(Participant { id: into.id, variant: json!(variant), counted });
     }
     assert_counts(&api, &users).await;
 
@@ -87,7 +94,7 @@ async fn experiment_stays_exact_through_failover_merge_erasure_and_restore() {
     let api = Api::admin(&node);
     api.get(&format!("{erased}/export")).await.problem(404, "not_found");
     survey.at(node.address_of()).put(&round(2)).await.ok(200);
-    for Participant { id, variant } in &users {
+    for Participant { id, variant, .. } in &users {
         let mut device = survey.user(id).hello().with("device", json!("laptop")).connect(&node).await;
         assert_eq!(device.offers_until_caught_up().await.first().map_or(&json!("none"), |offer| &offer["variant"]), variant, "{id}");
         convert(&api, id).await;
