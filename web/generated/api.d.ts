@@ -5521,6 +5521,15 @@ export interface operations {
                     "application/json": components["schemas"]["SampleToken"];
                 };
             };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             401: {
                 headers: {
                     "X-Request-Id": components["headers"]["RequestId"];
