@@ -5,6 +5,8 @@ use actix_web::{HttpResponse, web};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use super::webhooks::NewSecret;
+use crate::config::Secret;
 use crate::edge::sample_tokens::SAMPLE_USER;
 use crate::http::clients::edge::ClientEdge;
 use crate::http::problem::Problem;
@@ -16,7 +18,8 @@ use crate::util::clock;
 pub struct SampleToken {
     /// Always `engage-sample-user`.
     pub user: String,
-    pub token: String,
+    #[schema(value_type = String)]
+    pub token: NewSecret,
     /// When the token expires.
     pub expires_at: u64,
 }
@@ -32,5 +35,6 @@ pub struct SampleToken {
 pub async fn create(clients: web::Data<ClientEdge>) -> Result<HttpResponse, Problem> {
     let created = clients.edge.keys.sample.create(clock::cluster_ms());
     let (token, expires_at) = created.ok_or_else(|| Problem::new(Code::Internal, "the node has no cluster secret"))?;
+    let token = NewSecret(Secret::new(token));
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(SampleToken { user: SAMPLE_USER.to_owned(), token, expires_at }))
 }
