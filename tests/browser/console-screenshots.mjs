@@ -38,13 +38,14 @@ test("screenshots", async (t) => {
     traits: { plan: index % 3 ? "free" : "pro", seats: 3 + (index % 20), signed_up: "2024-03-01" },
   }));
   await node.api.call("POST", "/v1/batch", { body: { batch } });
+  await node.api.call("POST", "/v1/users/visitor-1/events", { body: { event: "checkout" } });
   await putCampaign(node.api, "csat", CSAT, { ...TARGETING, draft: true });
 
   const results = `/campaigns/${NPS_ID}?range=last-quarter&interval=month&split=plan`;
-  await take("results", results, 776, "+100", "Detractors", "Read all answers");
+  await take("results", results, 792, "+100", "Detractors", "Read all answers");
   await take("editor", "/new?template=nps", 860, "Very likely");
-  await take("audience", "/campaigns/csat/edit?step=audience", 890, "known users", "How was checkout?");
-  await take("review", "/campaigns/csat/edit?step=review", 920, "Ready to launch?", "known users");
+  await take("audience", "/campaigns/csat/edit?step=audience", 908, "Examples", "How was checkout?");
+  await take("review", "/campaigns/csat/edit?step=review", 1042, "Ready to launch?", "Examples");
   await putCampaign(node.api, "csat", CSAT, TARGETING);
-  await take("user", `/users/${encodeURIComponent(user)}`, 660, "Not in audience", "signed_up", "How likely");
+  await take("user", `/users/${encodeURIComponent(user)}`, 650, "Not in audience", "signed_up", "How likely");
 });
