@@ -1,1 +1,0 @@
-import{Pn as e,dn as t,hn as n,mn as r,xn as i}from"./index-w_4qQsOG.js";var a=()=>n.invalidateQueries({queryKey:[`users`]});function o(n,i,a){return e({queryKey:[`users`,n,i],queryFn:({signal:e})=>t(a({params:{path:{user:n}},signal:e})),refetchInterval:r})}function s(e){return t(e).catch(e=>i(e,404)?null:Promise.reject(e))}export{a as n,o as r,s as t};
