@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::catalog::CatalogScope;
 use super::registry::{Campaigns, StoredCampaign};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::responses::record::Collector;
@@ -59,8 +60,9 @@ impl Campaigns {
     }
 
     /// Returns each campaign's number, and whether it collects responses.
-    pub fn collecting(&self) -> impl Iterator<Item = (u64, bool)> {
-        self.by_id.values().map(|stored| (stored.snapshot.campaign.number, self.collects(stored)))
+    pub fn collecting(&self, scope: CatalogScope) -> impl Iterator<Item = (u64, bool)> {
+        let included = self.by_id.values().filter(move |stored| scope.includes(&stored.snapshot.campaign));
+        included.map(|stored| (stored.snapshot.campaign.number, self.collects(stored)))
     }
 
     /// Describes all campaigns for an import.

@@ -28,6 +28,8 @@ pub enum ResponseQuery {
     /// Like `Campaign`, for the records that changed at or after `since`. An owner of an earlier release returns the
     /// others too.
     Changed { campaign: u64, range: TimeRange, since: LedgerTime, after: Option<ResponseKey> },
+    /// Like `Usage`, without the entries of archived campaigns.
+    UnarchivedUsage,
 }
 
 /// A [`SummarySpec`] with one layout, and without a filter or cursor.
@@ -62,6 +64,7 @@ impl ResponseQuery {
                 let spec = PlainSummarySpec { campaign, questions, range, interval, by, newest };
                 is_plain.then(|| ResponseQuery::PlainSummary { spec, after: after.clone() })
             }
+            ResponseQuery::UnarchivedUsage if version < Version::ARCHIVES => Some(ResponseQuery::Usage),
             ResponseQuery::Tally { .. } if version < Version::RESPONSE_SYNC => None,
             ResponseQuery::Changed { campaign, range, after, .. } if version < Version::RESPONSE_SYNC => {
                 Some(ResponseQuery::Campaign { campaign: *campaign, range: *range, after: after.clone() })

@@ -2,6 +2,7 @@
 
 use super::import::Import;
 use super::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
+use crate::ledger::campaign::catalog::CatalogScope;
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::command::Ack;
@@ -204,7 +205,9 @@ impl Ledger {
     #[must_use]
     pub fn may_evict_answers(&self) -> bool {
         let is_filling = self.outcomes.is_half_full(&self.settings);
-        !self.settings.version.stores_responses() && is_filling && self.campaigns.collecting().any(|(_, collects)| collects)
+        !self.settings.version.stores_responses()
+            && is_filling
+            && self.campaigns.collecting(CatalogScope::All).any(|(_, collects)| collects)
     }
 
     /// Returns the number of [`ResponseChange`]s that this ledger has emitted.
@@ -221,7 +224,7 @@ impl Ledger {
 
     /// Returns the number of each stored campaign, and whether it collects responses.
     #[must_use]
-    pub fn collecting_campaigns(&self) -> Vec<(u64, bool)> {
-        self.campaigns.collecting().collect()
+    pub fn collecting_campaigns(&self, scope: CatalogScope) -> Vec<(u64, bool)> {
+        self.campaigns.collecting(scope).collect()
     }
 }

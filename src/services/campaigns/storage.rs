@@ -8,6 +8,7 @@ use super::{CampaignError, Campaigns};
 use crate::interfaces::ReadError;
 use crate::ledger::Command;
 use crate::ledger::campaign::Campaign;
+use crate::ledger::campaign::catalog::CatalogScope;
 use crate::ledger::capacity::Capacity;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::responses::query::{CampaignUsage, ResponseQuery, ResponseReply, StoreUsage};
@@ -89,7 +90,15 @@ impl Campaigns {
     /// # Errors
     /// [`ReadError`].
     pub async fn storage(&self) -> Result<Storage, ReadError> {
-        let usage = try_join_all(self.shards().map(|shard| self.usage(shard)));
+        self.storage_for(CatalogScope::All).await
+    }
+
+    /// Like [`Campaigns::storage`], but the result describes only the campaigns in `scope`.
+    pub(crate) async fn storage_for(&self, scope: CatalogScope) -> Result<Storage, ReadError> {
+        // The first shard lists all campaigns, for their count.
+        let is_partial = |shard: ShardId| scope == CatalogScope::Unarchived && shard.0 > 0;
+        let query = |shard: ShardId| if is_partial(shard) { ResponseQuery::UnarchivedUsage } else { ResponseQuery::Usage };
+        let usage = try_join_all(self.shards().map(|shard| self.usage(shard, query(shard))));
         let (shards, ledgers) = try_join(usage, try_join_all(self.shards().map(|shard| self.capacity(shard)))).await?;
         Ok(Storage { shards, max_bytes: self.parts.responses_max_bytes, ledger: ledgers.into_iter().max().unwrap_or_default() })
     }
@@ -102,8 +111,8 @@ impl Campaigns {
         }
     }
 
-    async fn usage(&self, shard: ShardId) -> Result<Option<StoreUsage>, ReadError> {
-        match self.parts.read.responses(shard, &ResponseQuery::Usage).await? {
+    async fn usage(&self, shard: ShardId, query: ResponseQuery) -> Result<Option<StoreUsage>, ReadError> {
+        match self.parts.read.responses(shard, &query).await? {
             ResponseReply::Usage(mut usage) => {
                 usage.campaigns.sort_unstable_by_key(|usage| usage.campaign);
                 Ok(Some(usage))
@@ -116,12 +125,12 @@ impl Campaigns {
     /// Returns each shard's usage, after upgrading the shards that have no store yet.
     pub(super) async fn upgraded_usage(&self) -> Result<Vec<StoreUsage>, CampaignError> {
         let usage = |shard: ShardId| async move {
-            if let Some(usage) = self.usage(shard).await? {
+            if let Some(usage) = self.usage(shard, ResponseQuery::Usage).await? {
                 return Ok(usage);
             }
             // Any command that needs the new rules makes the shard upgrade.
             self.parts.users.call_shard(shard, Command::ResponseStore { is_full: false }).await?;
-            self.usage(shard).await?.ok_or(CampaignError::Read(ReadError))
+            self.usage(shard, ResponseQuery::Usage).await?.ok_or(CampaignError::Read(ReadError))
         };
         try_join_all(self.shards().map(usage)).await
     }
@@ -129,7 +138,7 @@ impl Campaigns {
     /// Blocks or unblocks the shards according to the store's size, and reports the size. `level` is the last result.
     pub(super) async fn enforce_storage_limit(&self, level: &mut Level) {
         // Failures are retried at the next check.
-        let Ok(storage) = self.storage().await else { return };
+        let Ok(storage) = self.storage_for(CatalogScope::Unarchived).await else { return };
         let (bytes, max_bytes, is_full) = (storage.bytes(), storage.max_bytes, storage.level() == Level::Full);
         gauge!(names::RESPONSES_BYTES).set(bytes as f64);
         if std::mem::replace(level, storage.level()) != *level {

@@ -5,6 +5,7 @@ use std::io;
 use super::ResponseStore;
 use super::store::{Totals, damaged, decode};
 use crate::ledger::Ledger;
+use crate::ledger::campaign::catalog::CatalogScope;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::responses::query::{CampaignUsage, ResponseQuery, ResponseReply, StoreUsage};
 use crate::ledger::responses::summary::{Counter, SummarySpec};
@@ -22,7 +23,8 @@ impl ResponseStore {
     pub fn query(&self, query: &ResponseQuery) -> io::Result<ResponseReply> {
         self.check()?;
         match query {
-            ResponseQuery::Usage => Ok(ResponseReply::Usage(self.usage())),
+            ResponseQuery::Usage => Ok(ResponseReply::Usage(self.usage(CatalogScope::All))),
+            ResponseQuery::UnarchivedUsage => Ok(ResponseReply::Usage(self.usage(CatalogScope::Unarchived))),
             ResponseQuery::Campaign { campaign, range, after } => {
                 page(self.responses(&campaign.to_be_bytes(), after.as_ref()), |record| range.contains(record.at))
             }
@@ -56,8 +58,8 @@ impl ResponseStore {
         self.totals().campaigns.values().map(|campaign| campaign.responses).sum()
     }
 
-    fn usage(&self) -> StoreUsage {
-        let (campaigns, is_full) = self.ledger.read(|ledger| (ledger.collecting_campaigns(), ledger.is_response_store_full()));
+    fn usage(&self, scope: CatalogScope) -> StoreUsage {
+        let (campaigns, is_full) = self.ledger.read(|ledger| (ledger.collecting_campaigns(scope), ledger.is_response_store_full()));
         let totals = self.totals();
         // The responses of deleted campaigns count until they are gone.
         let mut usage =

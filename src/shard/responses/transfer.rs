@@ -11,6 +11,7 @@ use super::ResponseStore;
 use super::store::{campaign_of, damaged, encode};
 use super::table::Pair;
 use crate::ledger::Ledger;
+use crate::ledger::campaign::catalog::CatalogScope;
 use crate::shard::snapshot::format::{self, ReadError, SectionStream};
 
 /// The target size of a chunk.
@@ -55,7 +56,7 @@ impl ResponseStore {
     pub fn install(&self, ledger: &Ledger, input: &mut impl Read) -> Result<(), ReadError> {
         let sequence = ledger.response_sequence();
         // Later campaigns come with the log. A backup has no log, and their numbers will be used again.
-        let campaigns: BTreeSet<u64> = ledger.collecting_campaigns().into_iter().map(|(number, _)| number).collect();
+        let campaigns: BTreeSet<u64> = ledger.collecting_campaigns(CatalogScope::All).into_iter().map(|(number, _)| number).collect();
         let mut totals = self.totals();
         totals.sequence = totals.sequence.min(sequence);
         let mut stored = self.scan(&[], None);

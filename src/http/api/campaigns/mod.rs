@@ -189,7 +189,7 @@ pub async fn list(campaigns: web::Data<Campaigns>, request: HttpRequest) -> Resu
         Some("true") => CatalogScope::Archived,
         Some(_) => return Err(input::bad("archived", "must be true or false")),
     };
-    let (all, storage) = try_join(campaigns.catalog(scope), campaigns.storage()).await?;
+    let (all, storage) = try_join(campaigns.catalog(scope), campaigns.storage_for(scope)).await?;
     Ok(HttpResponse::Ok().json(CampaignsBody::new(all, &storage)))
 }
 
