@@ -3,14 +3,14 @@
  * screen free.
  */
 import { chooseTarget } from "./choose.ts";
-import { heading, link, make, redraw } from "./dom.ts";
+import { heading, make, redraw } from "./dom.ts";
 import type { Stop, Tour } from "./payload.ts";
 import { place } from "./place.ts";
 import { watchPresses } from "./press.ts";
 import { scrollToward, uncover, viewport, visibleBox } from "./sight.ts";
 import { closest, focused, openModal } from "./target.ts";
+import { isOwnPage, isStopOn, openPage } from "./tour-pages.ts";
 import { button, cross, headline, logo, overline, paragraph, picture, type Stage, type View } from "./view.ts";
-import { belongs } from "./where.ts";
 
 /** The card comes when its place has rested for so long, or after so much time in any case. */
 const [REST_MS, PATIENCE_MS] = [90, 1500];
@@ -68,32 +68,7 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
 
   const payload = (): Tour => subject.payload as Tour;
   const stop = (): Stop => payload().stops[at] as Stop;
-
-  /** Whether a stop belongs on a page. Where it doesn't say so, that is where the tour is, and where the stop before it was. */
-  const isOn = (path: string, index: number): boolean => {
-    const { where } = payload().stops[index] as Stop;
-    return isOwnPage(path, index) || (!where && (belongs(payload().where, path) || (index > 0 && isOn(path, index - 1))));
-  };
-
-  /** Whether a page is the one that a stop itself names. */
-  const isOwnPage = (path: string, index: number): boolean => {
-    const { where, href } = payload().stops[index] as Stop;
-    const page = where ?? href;
-    return typeof page === "string" && belongs(page.replace(location.origin, ""), path);
-  };
-
-  /** Opens the current stop's page by a click on a link, which a client-side router can take over. */
-  const openPage = (): void => {
-    if (isPreview || isOwnPage(here, at)) return;
-    const { href, where = "" } = stop();
-    // If the app supplies its own paths, `where` is not an address.
-    const isAddress = /^\/(?!\/)[^*]*$/.test(where) && here.split(/[?#]/)[0] === location.pathname;
-    const anchor = link(href ?? (isAddress ? where : undefined), {}, "");
-    if (!anchor) return;
-    document.body.append(anchor);
-    anchor.click();
-    anchor.remove();
-  };
+  const isOn = (path: string, index: number): boolean => isStopOn(payload(), index, path);
 
   /** In what a stop can stand now, and beside what. */
   const spotOf = (path: string, index: number): readonly [spot?: Element, beside?: Element] => {
@@ -147,7 +122,7 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
     const from = at;
     isLeading = true;
     go(from + 1);
-    if (at > from) openPage();
+    if (at > from && !isPreview) openPage(stop(), here);
   };
 
   /** Acks nothing before a stop has appeared, because the tour would count as seen. */
@@ -291,7 +266,7 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
       absentAt = isAbsent ? absentAt || performance.now() : 0;
       const absentMs = absentAt && performance.now() - absentAt;
       // The page that `href` names may still be loading.
-      const canSkip = optional && (!href || isOwnPage(here, at)) && (hasStarted || at < payload().stops.length - 1);
+      const canSkip = optional && (!href || isOwnPage(stop(), here)) && (hasStarted || at < payload().stops.length - 1);
       if (canSkip && absentMs > SKIP_AFTER_MS) {
         absentAt = 0;
         // The caller is in the middle of placing the views.

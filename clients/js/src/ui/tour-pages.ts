@@ -1,0 +1,32 @@
+/**
+ * Decides which page a tour's stop belongs to, and opens that page.
+ */
+import { link } from "./dom.ts";
+import type { Stop, Tour } from "./payload.ts";
+import { belongs } from "./where.ts";
+
+/** Whether a page is the one that a stop itself names. */
+export const isOwnPage = ({ where, href }: Stop, path: string): boolean => {
+  const page = where ?? href;
+  return typeof page === "string" && belongs(page.replace(location.origin, ""), path);
+};
+
+/** Whether a stop may appear on a page. Without `where`, it may also use the pages of the tour and the previous stop. */
+export const isStopOn = (tour: Tour, index: number, path: string): boolean => {
+  const stop = tour.stops[index] as Stop;
+  const isInherited = (): boolean => belongs(tour.where, path) || (index > 0 && isStopOn(tour, index - 1, path));
+  return isOwnPage(stop, path) || (!stop.where && isInherited());
+};
+
+/** Goes from `path` to a stop's page by a click on a link, which a client-side router can take over. */
+export const openPage = (stop: Stop, path: string): void => {
+  if (isOwnPage(stop, path)) return;
+  const { href, where = "" } = stop;
+  // If the app supplies its own paths, `where` is not an address.
+  const isAddress = /^\/(?!\/)[^*]*$/.test(where) && path.split(/[?#]/)[0] === location.pathname;
+  const anchor = link(href ?? (isAddress ? where : undefined), {}, "");
+  if (!anchor) return;
+  document.body.append(anchor);
+  anchor.click();
+  anchor.remove();
+};
