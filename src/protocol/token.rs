@@ -28,6 +28,20 @@ pub struct Claims {
     pub issued_at: u64,
     /// The user's tags, for campaign audiences.
     pub tags: Tags,
+    pub access: Access,
+}
+
+/// What a token gives access to. It follows from the key that signed the token, so an application's token cannot
+/// claim anything but [`Access::User`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Access {
+    /// Everything that a signed-in user can do.
+    #[default]
+    User,
+    /// The campaigns for visitors.
+    Visitor,
+    /// One campaign, on its reserved device.
+    Link { campaign_number: u64 },
 }
 
 /// Why a token is rejected.

@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use serde_json::Value;
 
-use super::{Claims, Rules, TAGS_CLAIM, TokenError};
+use super::{Access, Claims, Rules, TAGS_CLAIM, TokenError};
 use crate::ledger::campaign::tags::{Tags, TagsError};
 use crate::ledger::model::ids::{DeviceId, IdError, UserId};
 
@@ -43,7 +43,7 @@ pub(super) fn read(claims: &Value, rules: &Rules, now_wall_ms: u64) -> Result<Cl
     // `iat` also counts as absent, because it would outlive every sign-out.
     let issued_at = claims["iat"].as_f64().map(|seconds| seconds as u64).filter(|seconds| *seconds <= latest_ms / 1_000).unwrap_or(0);
     let tags = tags(&claims[rules.tags_claim.as_deref().unwrap_or(TAGS_CLAIM)])?;
-    Ok(Claims { user, device, expires_at_ms, issued_at, tags })
+    Ok(Claims { user, device, expires_at_ms, issued_at, tags, access: Access::User })
 }
 
 fn check_issuer(issuer: &Value, accepted: &[String]) -> Result<(), TokenError> {

@@ -88,7 +88,14 @@ fn minted_token_is_valid_until_expiry() {
     let verifier = Verifier::from_secret(SECRET).unwrap();
     let device = DeviceId::parse("d1").unwrap();
     let token = mint_hs256(SECRET, &user(), Some(&device), NOW_S + 1).unwrap();
-    let claims = Claims { user: user(), device: Some(device), expires_at_ms: NOW_MS + 1000, issued_at: 0, tags: Tags::default() };
+    let claims = Claims {
+        user: user(),
+        device: Some(device),
+        expires_at_ms: NOW_MS + 1000,
+        issued_at: 0,
+        tags: Tags::default(),
+        access: Access::User,
+    };
     assert_eq!(verifier.verify(&token, NOW_MS), Ok(claims));
     assert!(verifier.verify(&token, NOW_MS + 999).is_ok());
     assert_eq!(verifier.verify(&token, NOW_MS + 1000), Err(TokenError::Expired));
