@@ -4,6 +4,17 @@
 //! must not rely on it. Nodes report their count in the link handshake and then as it grows. In the handshake, each
 //! node also learns what its peer last saw of it, and checks that against its [`RunHistory`]. This module reads no
 //! files.
+//!
+//! The node checks itself because its history does not fit into a handshake. A node whose data lists no other member
+//! also stops when a member calls whose ID it never issued.
+//!
+//! The check has limits:
+//!
+//! - Peers receive the count every 100 ms and persist it every 5 s. A shorter rollback goes undetected: 100 ms while
+//!   peers run, or 5 s if all of them crashed.
+//! - An up-to-date copy of an isolated node is accepted, and the original is rejected when it returns.
+//! - A copy and an original that reach disjoint peers go undetected until those peers reconnect.
+//! - Single nodes, and versions without the counter, are unprotected. Versions before 0.4.0 compare only counts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
