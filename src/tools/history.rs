@@ -34,6 +34,7 @@
 //! | [`offer_count`] | `max offers` |
 //! | [`campaigns`] | `campaign` |
 //! | [`triggers`] | `trigger` |
+//! | [`requests`](rules::requests) | `request` |
 //! | [`hooked`] | `webhook` |
 //! | [`replicas`] | `replicas agree` |
 //!
@@ -43,7 +44,7 @@
 //! Inconsistent entries are reported under the rule `history`, because a malformed history proves nothing.
 //!
 //! `tests/planted.rs` shows that each rule detects violations, and `tests/unusual.rs` guards against false positives.
-//! `tests/responses.rs`, `tests/variants.rs` and `tests/triggers.rs` have both kinds for G11 to G13 and triggers.
+//! The other files in `tests/` have both kinds for G11 to G14, triggers and requests.
 
 pub mod rules;
 #[cfg(test)]
@@ -110,6 +111,7 @@ const RULES: &[fn(&Facts<'_>) -> Vec<Violation>] = &[
     rules::live::violations,
     rules::offer_count::violations,
     rules::campaigns::violations,
+    rules::requests::violations,
     rules::replicas::violations,
 ];
 

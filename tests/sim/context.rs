@@ -16,6 +16,7 @@ use crate::network::client_net::ClientNet;
 use crate::plan::Plan;
 use crate::population::Population;
 use crate::workloads::archives::Archives;
+use crate::workloads::requests::Requests;
 
 /// The phase of a run, from the clients' point of view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,6 +42,7 @@ struct Inner {
     population: Population,
     not_before_lead_ms: i64,
     archives: Archives,
+    requests: Requests,
     unfreed: Cell<Option<Vec<String>>>,
     phase: Cell<Phase>,
     /// The latest ledger time that was observed for each user. Each shard has its own ledger time, and they may be
@@ -59,6 +61,7 @@ impl Context {
             population: plan.population.clone(),
             not_before_lead_ms: plan.not_before_lead_ms(),
             archives: Archives::new(plan),
+            requests: Requests::new(plan),
             unfreed: Cell::new(None),
             phase: Cell::new(Phase::Active),
             ledger_ms: RefCell::default(),
@@ -81,6 +84,10 @@ impl Context {
 
     pub fn archives(&self) -> &Archives {
         &self.0.archives
+    }
+
+    pub fn requests(&self) -> &Requests {
+        &self.0.requests
     }
 
     /// Describes the replicas that hold user state of a deleted or archived campaign. The main loop sets this regularly

@@ -29,6 +29,8 @@ const TIGHT_EVERY_MS: u64 = 300;
 const EXPERIMENT_REMAINDERS: [u64; 7] = [5, 6, 13, 20, 27, 28, 29];
 /// Likewise for the seeds with a global cap.
 const CAP_REMAINDERS: [u64; 10] = [0, 3, 4, 5, 9, 16, 19, 20, 29, 33];
+/// Likewise for the seeds with requests.
+const REQUEST_REMAINDERS: [u64; 13] = [4, 7, 9, 10, 15, 19, 22, 25, 27, 30, 35, 39, 44];
 
 /// The inputs of a run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -44,6 +46,8 @@ pub struct Plan {
     pub has_archiving: bool,
     /// Whether a global cap holds campaigns back.
     pub has_cap: bool,
+    /// Whether users request campaigns.
+    pub has_requests: bool,
     /// The length of the safety phase, in which faults are injected. Afterwards all faults are healed, and every
     /// accepted delivery must settle.
     pub safety_ms: u64,
@@ -73,7 +77,9 @@ impl Plan {
         let has_archiving = stream(seed, "archiving").random_bool(0.5);
         // Campaigns for everyone would reach the experiment's participants too.
         let has_cap = CAP_REMAINDERS.contains(&(seed % 37)) && !has_experiment;
-        let plan = Plan { seed, cluster, population, responses, trigger, has_experiment, has_archiving, has_cap, safety_ms, faults };
+        let has_requests = REQUEST_REMAINDERS.contains(&(seed % 47)) || (has_experiment && stream(seed, "requests").random_bool(0.5));
+        let plan =
+            Plan { seed, cluster, population, responses, trigger, has_experiment, has_archiving, has_cap, has_requests, safety_ms, faults };
         if let Err(error) = rules::check(&plan) {
             panic!("the plan of seed {seed} breaks a rule: {error}");
         }

@@ -37,6 +37,7 @@ use crate::workloads::campaigns;
 use crate::workloads::cap;
 use crate::workloads::experiment;
 use crate::workloads::publisher;
+use crate::workloads::requests;
 use crate::workloads::sign_ins;
 use crate::workloads::survey;
 use crate::workloads::triggers;
@@ -271,6 +272,7 @@ async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan) {
     }
     workloads.extend(trigger.map(|trigger| triggers::start(&context, trigger, seed ^ 0x7472_6967)));
     workloads.extend(plan.has_cap.then(|| cap::start(&context, seed ^ 0x6361_7073)));
+    workloads.extend(plan.has_requests.then(|| requests::start(&context, &plan)));
     while !signals.is_healed.get() {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }

@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::connection::{AckRecord, Connection};
 use super::disturbance::Faults;
 use super::order::{Moment, Order};
-use super::record::{Entry, Event, Fault, Key, Publish, Run, Scope, Session, Targets};
+use super::record::{Entry, Event, Fault, Key, OnRequest, Publish, Run, Scope, Session, Targets};
 use super::violation::{Violation, call_of, session_of};
 
 /// A publisher's call, including all retries.
@@ -52,6 +52,13 @@ pub struct Delivery<'a> {
     pub seen: Vec<usize>,
 }
 
+/// The settings of a campaign that users can request.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Requestable {
+    pub on_request: OnRequest,
+    pub is_automatic: bool,
+}
+
 /// An indexed history.
 pub struct Facts<'a> {
     pub entries: &'a [Entry],
@@ -68,6 +75,8 @@ pub struct Facts<'a> {
     pub faults: Faults,
     /// For each campaign ID, the payloads and when each was sent to the API.
     pub campaigns: HashMap<&'a str, Vec<(&'a Value, Moment)>>,
+    /// The campaigns that users can request, by ID.
+    pub(super) requestable: HashMap<&'a str, Requestable>,
     /// Whether the run finished and the outcome feed was read.
     pub has_end: bool,
     /// Violations of the `history` rule.
@@ -102,6 +111,7 @@ impl<'a> Facts<'a> {
             devices: HashMap::new(),
             faults: Faults::default(),
             campaigns: HashMap::new(),
+            requestable: HashMap::new(),
             has_end: false,
             oddities: Vec::new(),
             index: Index::default(),
@@ -135,6 +145,9 @@ impl<'a> Facts<'a> {
             Event::Campaign { id, payload } => {
                 let moment = self.moment(position);
                 self.campaigns.entry(id).or_default().push((payload, moment));
+            }
+            Event::Requestable { campaign, on_request, automatic } => {
+                self.requestable.insert(campaign, Requestable { on_request: *on_request, is_automatic: *automatic });
             }
             Event::TakeBack { call, user, id } => {
                 let name = self.name(user, id);

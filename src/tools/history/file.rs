@@ -150,6 +150,9 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Confirm { session, .. }
         | Event::Error { session, .. }
         | Event::Visible { session, .. }
+        | Event::Request { session, .. }
+        | Event::Requested { session, .. }
+        | Event::Link { session, .. }
         | Event::End { session, .. }
         | Event::Ended { session, .. } => session,
         Event::Run(_)
@@ -161,6 +164,7 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Archive { .. }
         | Event::Archived { .. }
         | Event::Cap { .. }
+        | Event::Requestable { .. }
         | Event::Counted { .. }
         | Event::Merge { .. }
         | Event::Hooked { .. }

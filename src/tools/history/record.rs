@@ -69,6 +69,14 @@ pub enum Clocks {
     Apart,
 }
 
+/// Whether a request begins a new delivery after a completion.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum OnRequest {
+    Once,
+    Repeat,
+}
+
 /// A timestamped event.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Entry {
@@ -387,6 +395,28 @@ pub enum Event {
         per_ms: u64,
         campaigns: Vec<String>,
     },
+    /// Users can request this campaign from its start.
+    Requestable {
+        campaign: String,
+        on_request: OnRequest,
+        automatic: bool,
+    },
+    Request {
+        session: Session,
+        id: String,
+        reference: i64,
+    },
+    Requested {
+        session: Session,
+        id: String,
+        result: String,
+        reference: i64,
+    },
+    /// The session's token is a link to this campaign.
+    Link {
+        session: Session,
+        campaign: String,
+    },
 }
 
 impl Event {
@@ -437,6 +467,10 @@ impl Event {
             Event::Archive { .. } => "archive",
             Event::Archived { .. } => "archived",
             Event::Cap { .. } => "cap",
+            Event::Requestable { .. } => "requestable",
+            Event::Request { .. } => "request",
+            Event::Requested { .. } => "requested",
+            Event::Link { .. } => "link",
         }
     }
 

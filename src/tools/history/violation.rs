@@ -72,7 +72,9 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
         | Event::Welcome { session, .. }
         | Event::Visible { session, .. }
         | Event::End { session, .. }
+        | Event::Link { session, .. }
         | Event::Ended { session, .. } => seen_by.contains(session),
+        Event::Request { session, id, .. } | Event::Requested { session, id, .. } => *id == key.id && seen_by.contains(session),
         _ => false,
     };
     let is_of_campaign_or_user = |what: &Event| match what {
@@ -84,7 +86,7 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
         | Event::Export { id }
         | Event::Exported { id } => *id == key.id,
         Event::Erase { user } | Event::Erased { user } => *user == key.user,
-        Event::Trigger { campaign, .. } => *campaign == key.id,
+        Event::Trigger { campaign, .. } | Event::Requestable { campaign, .. } => *campaign == key.id,
         Event::Track { campaign, user, .. } | Event::Tracked { campaign, user, .. } | Event::Variant { campaign, user, .. } => {
             names(user, campaign)
         }
@@ -118,6 +120,9 @@ pub fn session_of(what: &Event) -> Option<Session> {
         | Event::Ack { session, .. }
         | Event::Confirm { session, .. }
         | Event::Error { session, .. }
+        | Event::Request { session, .. }
+        | Event::Requested { session, .. }
+        | Event::Link { session, .. }
         | Event::Visible { session, .. }
         | Event::End { session, .. }
         | Event::Ended { session, .. } => Some(*session),

@@ -225,7 +225,7 @@ impl Inspector {
                 let state =
                     response.map(|response| if response.status == 404 { Value::Null } else { parse_json(&response)["state"].clone() });
                 let is_done = match &state {
-                    Some(Value::Null) => is_ended || self.triggers.is_waiting(&id, &user),
+                    Some(Value::Null) => is_ended || self.context.requests().is_manual(&id) || self.triggers.is_waiting(&id, &user),
                     Some(state) => state.as_str().is_some_and(is_settled),
                     None => false,
                 };

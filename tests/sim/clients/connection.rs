@@ -10,7 +10,7 @@ use std::time::Duration;
 use crate::clients::device::Device;
 use crate::clients::device_state::{NEVER, Pending, Shown};
 use crate::clients::record::{self, ConfirmMessage, ErrorMessage, number};
-use crate::context::Phase;
+use crate::context::{Phase, user_name};
 use crate::coverage;
 use crate::network::client_net::{Socket, SocketEvent, token};
 use crate::population::random_duration_ms;
@@ -26,6 +26,10 @@ const RETRY_DELAY_MS: std::ops::Range<u64> = 100..1_500;
 const SETTLING_THINK_MS: std::ops::Range<u64> = 10..150;
 /// The chance that a user corrects the previous answer to a campaign instead of continuing.
 const CORRECTION_CHANCE: f64 = 0.3;
+/// The chance that a device requests a campaign at a periodic check.
+const REQUEST_CHANCE: f64 = 0.06;
+/// The same for the first user, who can reach the daily limit.
+const EAGER_REQUEST_CHANCE: f64 = 0.5;
 
 /// Describes how a connection ended, which determines when the device reconnects.
 #[derive(Default)]
@@ -148,6 +152,9 @@ impl<'a> Connection<'a> {
                     }
                 }
                 self.resume_deliveries();
+                if self.device.link.is_some() {
+                    self.request_with_chance(0.8);
+                }
             }
             Some("offer") => {
                 let key = record::offer(&context, device_id, session, message);
@@ -170,6 +177,7 @@ impl<'a> Connection<'a> {
                 let error = record::error(&context, device_id, session, message);
                 self.on_error(&error);
             }
+            Some("requested") => record::requested(&context, session, message),
             Some("window") => context.record(Event::Window { session, window: record::parse_window(message) }),
             Some("update") => coverage::count("update"),
             Some("notice") => self.on_notice(message),
@@ -188,6 +196,8 @@ impl<'a> Connection<'a> {
     }
 
     fn on_offer(&mut self, key: Key, message: &Value) {
+        coverage::add("offer_requested", u64::from(message["requested"] == true));
+        coverage::add("offer_to_link", u64::from(self.device.link.is_some()));
         let ignores_offer = self.device.context.population().behavior.ignores_offer;
         let due_us = if self.device.claims {
             self.device.context.now_us()
@@ -211,6 +221,9 @@ impl<'a> Connection<'a> {
 
     fn on_notice(&mut self, message: &Value) {
         coverage::count("notice");
+        if self.device.link.is_some() {
+            self.device.context.report_violation(format!("a link of {} received a notice: {message}", self.device.user));
+        }
         if self.device.chance(0.7) {
             self.socket.send_text(json!({"type": "seen", "id": message["id"]}).to_string());
         }
@@ -255,7 +268,7 @@ impl<'a> Connection<'a> {
         since.is_some_and(|since| now_us > since + self.response_timeout_us)
     }
 
-    /// Occasionally toggles the device's visibility, sends a ping, or refreshes the token.
+    /// Occasionally toggles the device's visibility, sends a ping, refreshes the token, or requests a campaign.
     fn periodic_check(&mut self, now_us: u64) {
         if now_us < self.next_check_us {
             return;
@@ -276,9 +289,24 @@ impl<'a> Connection<'a> {
         if self.device.chance(0.01) {
             self.socket.send_text(json!({"type": "ping", "ref": 1}).to_string());
         }
-        if self.device.chance(0.01) {
+        if self.device.link.is_none() && self.device.chance(0.01) {
             self.socket.send_text(json!({"type": "token", "token": token(&self.device.user)}).to_string());
         }
+        if self.device.context.requests().is_enabled {
+            self.request_with_chance(if self.device.user == user_name(0) { EAGER_REQUEST_CHANCE } else { REQUEST_CHANCE });
+        }
+    }
+
+    /// Requests a random campaign, or the link's. A failed request is not repeated.
+    fn request_with_chance(&mut self, chance: f64) {
+        let ids = self.device.link.as_ref().map_or_else(|| self.device.context.requests().ids(), |link| vec![link.campaign.clone()]);
+        if ids.is_empty() || !self.device.chance_while_active(chance) {
+            return;
+        }
+        let id = &ids[self.device.rng.random_range(0..ids.len())];
+        let reference = self.device.state.next_reference();
+        self.device.context.record(Event::Request { session: self.session, id: id.clone(), reference });
+        self.socket.send_text(json!({"type": "request", "id": id, "ref": reference}).to_string());
     }
 
     /// Resends the acks whose retry is due.

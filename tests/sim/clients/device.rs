@@ -26,6 +26,12 @@ const OFFLINE_MS: std::ops::Range<u64> = 2_000..20_000;
 /// The first connections are spread over this period.
 const FIRST_CONNECT_MAX_MS: u64 = 3_000;
 
+/// The only access that a link's device has.
+pub struct Link {
+    pub campaign: String,
+    pub token: String,
+}
+
 pub struct Device {
     pub context: Context,
     pub user: String,
@@ -34,6 +40,7 @@ pub struct Device {
     pub state: DeviceState,
     /// Whether the device acks an offer immediately, before it renders it.
     pub claims: bool,
+    pub link: Option<Link>,
     /// The node of the last connection attempt.
     node: Option<usize>,
     /// The number of consecutive attempts that got no welcome.
@@ -44,7 +51,7 @@ impl Device {
     pub fn new(context: Context, user: String, name: String, seed: u64) -> Device {
         let mut rng = StdRng::seed_from_u64(seed);
         let claims = rng.random_bool(context.population().behavior.claims);
-        Device { context, user, name, rng, state: DeviceState::default(), claims, node: None, failures: 0 }
+        Device { context, user, name, rng, state: DeviceState::default(), claims, link: None, node: None, failures: 0 }
     }
 
     /// Connects and reconnects until the run is finished.
@@ -78,6 +85,10 @@ impl Device {
         while self.context.is_active() && self.context.now_us() < online_us {
             sleep_ms(500).await;
         }
+    }
+
+    fn token(&self) -> String {
+        self.link.as_ref().map_or_else(|| token(&self.user), |link| link.token.clone())
     }
 
     /// Returns true with this probability.
@@ -147,11 +158,14 @@ impl Device {
             open: open.clone(),
             transport: Transport::Websocket,
         });
+        if let Some(link) = &self.link {
+            self.context.record(Event::Link { session, campaign: link.campaign.clone() });
+        }
         let (acks, dismissals): (Vec<Value>, Vec<Value>) =
             self.outbox_for_hello(session).into_iter().partition(|message| message["type"] == "ack");
         let open: Vec<Value> = open.iter().map(|key| json!({"id": key.id, "window": key.window})).collect();
         let hello = json!({
-            "type": "hello", "token": token(&self.user), "device": self.name, "visible": is_visible, "max_in_flight": max_in_flight,
+            "type": "hello", "token": self.token(), "device": self.name, "visible": is_visible, "max_in_flight": max_in_flight,
             "acks": acks, "dismissals": dismissals, "open": open, "client": "engage-sim",
         });
         socket.send_text(hello.to_string());
@@ -206,7 +220,7 @@ impl Device {
         coverage::count("posted");
         self.state.outbox.iter().for_each(|pending| self.context.record(pending.entry(session, None)));
         let messages: Vec<Value> = self.state.outbox.iter().map(Pending::message).collect();
-        let body = json!({"token": token(&self.user), "device": self.name, "messages": messages});
+        let body = json!({"token": self.token(), "device": self.name, "messages": messages});
         let node = self.context.random_node(&mut self.rng, None);
         let request = Request { method: "POST", path: "/v1/messages".to_owned(), body: Some(body) };
         let Ok(response) = self.context.client_net().call(node, request).await else { return };

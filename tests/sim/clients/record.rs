@@ -117,6 +117,12 @@ pub fn withdraw(context: &Context, device_id: DeviceId<'_>, session: Session, me
     key
 }
 
+/// Records a `requested` message.
+pub fn requested(context: &Context, session: Session, message: &Value) {
+    let reference = message["ref"].as_i64().unwrap_or_else(|| panic!("no ref in {message}"));
+    context.record(Event::Requested { session, id: text(message, "id").to_owned(), result: text(message, "result").to_owned(), reference });
+}
+
 /// Records that the server or the network ended the connection.
 pub fn disconnect(context: &Context, session: Session, code: Option<u16>) {
     context.record(Event::Ended { session, code });
@@ -146,6 +152,7 @@ fn record_message(context: &Context, device_id: DeviceId<'_>, session: Session, 
         Some("withdraw") => drop(withdraw(context, device_id, session, message)),
         Some("confirm") => drop(confirm(context, device_id, session, message)),
         Some("welcome") => drop(welcome(context, device_id, session, message)),
+        Some("requested") => requested(context, session, message),
         Some("caught_up") => context.record(Event::CaughtUp { session }),
         Some("window") => context.record(Event::Window { session, window: parse_window(message) }),
         Some("error") => drop(error(context, device_id, session, message)),

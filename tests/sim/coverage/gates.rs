@@ -83,6 +83,12 @@ pub const PATHS: &[(&str, u64)] = &[
     ("experiment_archived", 1),
     // About one seed in five has a global cap.
     ("campaign_capped", 10),
+    // About one seed in three has requests.
+    ("request_offered", 50),
+    ("request_completed", 10),
+    ("request_unavailable", 5),
+    ("offer_requested", 50),
+    ("offer_to_link", 5),
     // Events count once. About four seeds in ten have a trigger, and each of those reaches all three paths.
     ("trigger_reached", 1),
     ("trigger_one_short", 1),

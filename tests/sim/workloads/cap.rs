@@ -1,6 +1,6 @@
 //! Sets a global cap, and launches more campaigns than it allows at once. Each must still reach every user in the end.
 
-use engage::tools::history::record::Event;
+use engage::tools::history::record::{Event, OnRequest};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::json;
@@ -11,6 +11,7 @@ use crate::coverage;
 use crate::network::client_net::Request;
 use crate::workloads::caller::Caller;
 use crate::workloads::campaigns::campaign_path;
+use crate::workloads::requests;
 
 /// Starts the workload. The task ends when all its campaigns are running.
 pub fn start(context: &Context, seed: u64) -> JoinHandle<()> {
@@ -28,8 +29,11 @@ pub fn start(context: &Context, seed: u64) -> JoinHandle<()> {
             let payload = json!({"campaign": id});
             context.record(Event::Campaign { id: id.clone(), payload: payload.clone() });
             let engagement = json!({"payload": payload, "steps": rng.random_range(1..=2), "priority": rng.random_range(0..=1)});
-            let body = Some(json!({"audience": "everyone", "engagement": engagement}));
-            if caller.retry_until_success(&Request { method: "PUT", path: campaign_path(&id), body }).await {
+            let mut body = json!({"audience": "everyone", "engagement": engagement});
+            if id.ends_with("-1") {
+                requests::allow(&context, &id, OnRequest::Once, &mut body);
+            }
+            if caller.retry_until_success(&Request { method: "PUT", path: campaign_path(&id), body: Some(body) }).await {
                 coverage::count("campaign_capped");
             }
             sleep_ms(rng.random_range(0..2_000)).await;

@@ -1,4 +1,4 @@
-//! Runs an experiment with a control group, whose participants convert, are reset, are asked again and are merged.
+//! Runs an experiment with a control group. Its users request it, convert, and are reset, asked again and merged.
 //!
 //! The history gets each participant's variant and goal events, from which the checker derives the counts (G13). It
 //! does not get their deliveries, because the other rules assume that a campaign has no resets or rounds.
@@ -17,7 +17,7 @@ use tokio::task::JoinHandle;
 use crate::clients::record::{number, parse_frame, text};
 use crate::context::{Context, sleep_ms};
 use crate::coverage;
-use crate::network::client_net::{Request, SocketEvent, token};
+use crate::network::client_net::{Request, Socket, SocketEvent, token};
 use crate::workloads::archives;
 use crate::workloads::caller::{Caller, get, is_retryable, parse_json, parse_json_lines};
 use crate::workloads::campaigns::campaign_path;
@@ -131,7 +131,7 @@ impl Worker {
 
     /// Creates the campaign, or asks its users again.
     async fn start_round(&mut self) -> Option<()> {
-        let body = json!({
+        let mut body = json!({
             "audience": if self.is_listed { json!("listed") } else { json!({"match": {"participates": true}}) },
             "again": true,
             // An identical PUT would do nothing. With `all`, no visit waits for the lease of an earlier one.
@@ -144,6 +144,9 @@ impl Worker {
             // Clock jumps cannot add up to this period.
             "goal": {"event": "export", "match": {"format": GOAL_FORMAT}, "within": "30d"},
         });
+        if self.context.requests().is_enabled {
+            body["on_request"] = json!("repeat");
+        }
         self.send(Request { method: "PUT", path: campaign_path(ID), body: Some(body) }, "experiment_round").await
     }
 
@@ -281,18 +284,17 @@ impl Worker {
         body["campaigns"].as_array()?.iter().find(|campaign| campaign["id"] == ID).map(|campaign| text(campaign, "reason").to_owned())
     }
 
-    /// Connects briefly from one of two devices. Returns the experiment's offer, which is sometimes acked.
+    /// Connects briefly from one of two devices. Returns the experiment's offer, which is sometimes requested or acked.
     async fn visit(&mut self, user: &str) -> Option<Value> {
         let mut socket = self.context.client_net().connect(self.caller.pick_node()).await?;
         let device = format!("device-{}", self.rng.random_range(0..2));
         socket.send_text(json!({"type": "hello", "token": token(user), "device": device, "max_in_flight": 16}).to_string());
-        let is_last = |message: &Value| message["type"] == "caught_up" || message["type"] == "offer" && message["id"] == ID;
-        let offer = loop {
-            let SocketEvent::Text(frame) = tokio::time::timeout(FRAME_TIMEOUT, socket.receive()).await.ok()? else { return None };
-            if let Some(message) = parse_frame(&frame).into_iter().find(is_last) {
-                break (message["type"] == "offer").then_some(message);
-            }
-        };
+        let mut offer = receive_offer(&mut socket, |message| message["type"] == "caught_up").await?;
+        if offer.is_none() && self.context.requests().is_enabled && self.rng.random_bool(0.7) {
+            socket.send_text(json!({"type": "request", "id": ID, "ref": 1}).to_string());
+            offer = receive_offer(&mut socket, |message| message["ref"] == 1 && message["result"] != "offered").await?;
+            coverage::add("variant_requested", u64::from(offer.is_some()));
+        }
         if let Some(offer) = offer.as_ref().filter(|_| self.rng.random_bool(0.6)) {
             socket.send_text(json!({"type": "ack", "id": ID, "window": offer["window"], "step": self.rng.random_range(0..=1)}).to_string());
         }
@@ -316,6 +318,18 @@ impl Worker {
         let counts = |row| VariantCounts { assigned: number(row, "assigned") as usize, converted: number(row, "converted") as usize };
         let variants = rows.iter().map(|row| (text(row, "id").to_owned(), counts(row))).collect();
         self.context.record(Event::Experiment { campaign: ID.to_owned(), control: Some(CONTROL.to_owned()), variants });
+    }
+}
+
+/// Reads until the experiment's offer, or until `is_last` shows that none will come. Returns `None` after a timeout or
+/// a disconnect.
+async fn receive_offer(socket: &mut Socket, is_last: fn(&Value) -> bool) -> Option<Option<Value>> {
+    let is_offer = |message: &Value| message["type"] == "offer" && message["id"] == ID;
+    loop {
+        let SocketEvent::Text(frame) = tokio::time::timeout(FRAME_TIMEOUT, socket.receive()).await.ok()? else { return None };
+        if let Some(message) = parse_frame(&frame).into_iter().find(|message| is_offer(message) || is_last(message)) {
+            return Some(is_offer(&message).then_some(message));
+        }
     }
 }
 

@@ -3,6 +3,7 @@
 pub mod publisher;
 pub mod campaigns;
 pub mod cap;
+pub mod requests;
 pub mod sign_ins;
 pub mod survey;
 pub mod triggers;

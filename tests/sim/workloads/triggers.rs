@@ -2,7 +2,7 @@
 //!
 //! Every event is retried until it succeeds. Some are sent again deliberately, and some do not match the trigger.
 
-use engage::tools::history::record::Event;
+use engage::tools::history::record::{Event, OnRequest};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
@@ -14,6 +14,7 @@ use crate::network::client_net::Request;
 use crate::plan::triggers::TriggerPlan;
 use crate::workloads::caller::Caller;
 use crate::workloads::campaigns::campaign_path;
+use crate::workloads::requests;
 
 const ID: &str = "campaign-triggered";
 const EVENT: &str = "checkout";
@@ -49,7 +50,9 @@ async fn create(context: &Context, plan: &TriggerPlan, rng: &mut StdRng) -> bool
     let trigger = json!({
         "event": EVENT, "match": {"total": {"$gt": THRESHOLD}}, "count": plan.count, "delay": format!("{}s", plan.delay_s), "expires": "30d",
     });
-    let body = json!({"audience": "everyone", "trigger": trigger, "engagement": {"payload": payload, "steps": rng.random_range(1..=3)}});
+    let mut body =
+        json!({"audience": "everyone", "trigger": trigger, "engagement": {"payload": payload, "steps": rng.random_range(1..=3)}});
+    requests::allow(context, ID, OnRequest::Once, &mut body);
     let mut caller = Caller::new(context.clone(), StdRng::seed_from_u64(rng.random()));
     let is_created = caller.retry_until_success(&Request { method: "PUT", path: campaign_path(ID), body: Some(body) }).await;
     if is_created {

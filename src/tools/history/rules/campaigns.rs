@@ -2,6 +2,7 @@
 //! until the campaign is deleted or archived.
 //!
 //! In a history, an ID refers to one campaign through all its edits, and the campaign's window is `forever`.
+//! [`super::requests`] checks the further deliveries of a campaign that users can request.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -25,7 +26,7 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
 
 fn offered_twice(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
-    for name in facts.names.iter().filter(|name| facts.campaigns.contains_key(name.id)) {
+    for name in facts.names.iter().filter(|name| facts.campaigns.contains_key(name.id) && !facts.requestable.contains_key(name.id)) {
         let deliveries = name.keys.iter().map(|key| &facts.keys[*key]);
         let offers = deliveries.filter_map(|delivery| {
             let mut seen = delivery.seen.iter().map(|position| &facts.entries[*position]);

@@ -143,10 +143,10 @@ fn replaced(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
 }
 
 /// Finds engagements that are offered again within `carry` of settling, even in a new window. The outcome feed gives
-/// the exact settle time. Engagements with their own window have no carry.
+/// the exact settle time. Engagements with their own window, such as requested campaigns, have no carry.
 fn offered_while_carried(facts: &Facts<'_>, name: &Name<'_>) -> Vec<Violation> {
     let Some(carry_ms) = facts.run.carry_ms.filter(|_| name.scope == Scope::User && name.keys.len() > 1) else { return Vec::new() };
-    if facts.publishes(name).any(|(_, publish)| publish.window_ms.is_some()) {
+    if facts.requestable.contains_key(name.id) || facts.publishes(name).any(|(_, publish)| publish.window_ms.is_some()) {
         return Vec::new();
     }
     let entries = || name.keys.iter().flat_map(|key| facts.keys[*key].seen.iter().map(move |position| (*key, &facts.entries[*position])));

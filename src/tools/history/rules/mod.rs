@@ -27,5 +27,6 @@ pub mod responses;
 pub mod triggers;
 pub mod variants;
 pub mod cap;
+pub mod requests;
 pub(super) mod erased;
 mod freed;

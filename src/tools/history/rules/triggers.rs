@@ -1,6 +1,6 @@
 //! An event counts once towards a campaign's trigger.
 //!
-//! - A user is not offered the campaign before `count` distinct matching events were sent.
+//! - A user is not offered the campaign before `count` distinct matching events were sent, except on request.
 //! - A user with `count` confirmed matching events is offered the campaign before its totals are read.
 //!
 //! The events of merged IDs may add up, but the rule requires an offer only if a single ID reached the count.
@@ -30,6 +30,7 @@ struct Progress<'a> {
     events: HashMap<(&'a str, &'a str), Sent>,
     /// The entry index and key of the first offer.
     offer: Option<(usize, &'a Key)>,
+    first_request: Option<Moment>,
 }
 
 struct Sent {
@@ -60,6 +61,11 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
                     None => {
                         found.push(Violation::new("history", *t, format!("event {id} of {user} has no track before its tracked entry")))
                     }
+                }
+            }
+            Event::Request { session, id, .. } => {
+                if let Some(connection) = facts.connection(*session) {
+                    users.entry((id.as_str(), ids.of(connection.user))).or_default().first_request.get_or_insert(facts.moment(position));
                 }
             }
             Event::Offer { key, .. } if triggers.contains_key(key.id.as_str()) => {
@@ -104,6 +110,9 @@ fn triggers<'a>(facts: &Facts<'a>) -> HashMap<&'a str, Trigger> {
 fn early_offer(facts: &Facts<'_>, trigger: &Trigger, progress: &Progress<'_>) -> Option<Violation> {
     let (position, key) = progress.offer?;
     let offered = facts.moment(position);
+    if progress.first_request.is_some_and(|requested| !facts.order.is_before(offered, requested)) {
+        return None;
+    }
     let sent = progress.events.values().filter(|sent| sent.matches && !facts.order.is_before(offered, sent.first)).count();
     (sent < trigger.count).then(|| {
         let text = format!("{key} was offered after {sent} distinct matching events, but its trigger requires {}", trigger.count);

@@ -1,11 +1,12 @@
 //! G8: a client on a healthy node is unaffected by faults on other nodes.
 //!
-//! Its connection stays open, its hello and acks get timely responses, and it receives no errors. `live.rs` checks that
-//! it gets no repeated offers.
+//! Its connection stays open, its hello, acks and requests get timely responses, and it receives no errors. `live.rs`
+//! checks that it gets no repeated offers.
 //!
 //! Slow links or disks on any node excuse late responses, because they may affect the owner. They do not excuse closing
 //! a connection after its welcome.
 
+use super::requests;
 use crate::tools::history::Violation;
 use crate::tools::history::connection::Connection;
 use crate::tools::history::facts::Facts;
@@ -94,6 +95,13 @@ fn unanswered(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violation> 
         let text =
             format!("ack {reference} for {} in session {session} on {node} got no response in time ({:?})", asked.key, asked.answered);
         found.push(Violation::new("G8", asked.t, text).of(asked.key).on(*session));
+    }
+    for request in requests::of_connection(facts, connection) {
+        let sent = facts.entries[request.sent].t;
+        if is_late(sent, request.answered.map(|position| facts.entries[position].t)) {
+            let text = format!("the request for {} in session {session} on {node} got no response in time", request.id);
+            found.push(Violation::new("G8", sent, text).on(*session));
+        }
     }
     found
 }

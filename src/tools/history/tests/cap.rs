@@ -27,3 +27,13 @@ fn offers_beyond_the_cap_are_detected() {
         assert_eq!(history(steps).broken().contains(&"G14"), is_violation, "{steps}");
     }
 }
+
+#[test]
+fn requested_campaign_neither_waits_nor_counts() {
+    let request = |sample: Sample, id: &str| sample.then(Event::Request { session: 1, id: id.to_owned(), reference: 1 });
+    let crowded = || history("offered a 1, shown a 2, offered b 3").hello(1);
+    assert!(!request(crowded(), "a").broken().contains(&"G14"));
+    assert!(!request(crowded(), "b").broken().contains(&"G14"));
+    assert!(request(crowded(), "c").broken().contains(&"G14"));
+    assert!(request(crowded().offer(1, 1), "b").broken().contains(&"G14"), "the request came after the offer");
+}

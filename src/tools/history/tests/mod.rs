@@ -5,6 +5,7 @@ mod documented;
 mod large;
 mod unusual;
 mod planted;
+mod requests;
 mod responses;
 pub(super) mod samples;
 mod triggers;

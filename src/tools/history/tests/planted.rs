@@ -8,7 +8,7 @@ use super::samples::{Sample, key, payload};
 use crate::tools::history::record::{Event, Fault, Key, Leave, Publish, Targets, Transport, Window};
 
 /// All rule names.
-pub const NAMES: [&str; 30] = [
+pub const NAMES: [&str; 31] = [
     "G1",
     "G10",
     "G11",
@@ -33,6 +33,7 @@ pub const NAMES: [&str; 30] = [
     "phantom",
     "refused",
     "replicas agree",
+    "request",
     "settles once",
     "step fell",
     "trigger",
@@ -254,6 +255,7 @@ fn running() -> Vec<Planted> {
         ("hello without a response", "G8", Sample::held().then(stranger("n1")).wait(500).end(1, Leave::Closed)),
         ("offered one event too early", "trigger", super::triggers::one_short().offer(1, 1)),
         ("two offers under a cap of one", "G14", super::cap::history("offered a 1, offered b 1")),
+        ("manual campaign offered automatically", "request", super::requests::history("once manual, offer w1")),
         ("variant changes in a later round", "G13", super::variants::history("u has a w1, u has b w2")),
         ("replicas diverge", "replicas agree", Sample::held().replica("n1", 7, "aa").replica("n2", 7, "ab")),
         ("offer to an unknown session", "history", Sample::held().offer(9, 1)),
