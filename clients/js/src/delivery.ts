@@ -37,6 +37,7 @@ export interface Shown {
   outlastsQuota(): boolean;
   /** The server has granted the request to resume. */
   granted(): void;
+  markRequested(): void;
 }
 
 type Changing = { -readonly [Name in keyof Delivery]: Delivery[Name] };
@@ -122,6 +123,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
     offer: () => (last ? undefined : message),
     isWaiting: () => isWaiting,
     granted: () => emit("resume"),
+    markRequested: () => take({ ...message, requested: true }),
     changed(news) {
       // An offer that is told as an edit has a step too, but the next one.
       if (news.type === "progress") reach(news.step);

@@ -14,6 +14,7 @@ import { createLine, type Line } from "./line.ts";
 import { type Answer, createOutbox, fitting, isDismissal, messageOf, type Word } from "./outbox.ts";
 import { createResponseDeadline } from "./overdue.ts";
 import { BURST, PACE_MS, PER_MS, RESERVED, RETRY_MS } from "./pacing.ts";
+import { REQUEST_REF } from "./requester.ts";
 import { createScreen } from "./screen.ts";
 import { createSession } from "./session.ts";
 import { CLOSE_MS, openStore } from "./storage.ts";
@@ -32,6 +33,9 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   let toldVisible: boolean | undefined = true;
   let helloRefs: number[] = [];
   const deferrals = createDeferrals(environment, () => void pump());
+  /** The requests that await a response on this connection. */
+  let requestRefs: (number | undefined)[] = [];
+  let canRequest: boolean | undefined;
   let pumpTimer: unknown;
   let budget = BURST;
   let budgetAt = now();
@@ -62,11 +66,11 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   };
 
   const move = ({ id, window }: OfferMessage, from: string): void => tell(from, { type: "withdraw", id, window, reason: "moved" });
-  const place = (): void =>
+  const place = (requestedId?: string | false): void =>
     screen.place((offer, to, from) => {
-      if (from) move(offer, from);
+      if (from && from !== to) move(offer, from);
       tell(to, offer);
-    });
+    }, requestedId);
 
   const save = (): void => {
     status();
@@ -77,6 +81,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     clearTimeout(pumpTimer as never);
     pumpTimer = setTimeout(() => {
       outbox.again();
+      requestRefs = [];
       void pump();
     }, ms);
   };
@@ -98,6 +103,16 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     // A request follows its delivery's acks, so that spacing starts before the server offers the next delivery of the group.
     const canSend = (request: Key): boolean => !entries.length && messages.length + 1 <= budget && !outbox.ack(request);
     deferrals.sendDue(screen.requests(), (request) => canSend(request) && !!messages.push({ ...request }));
+    // A request waits for all confirms, because its result depends on whether the last delivery has settled.
+    if (!outbox.size()) {
+      requestRefs = [...screen.tabs.values()].map(({ request }) => {
+        if (request && !requestRefs.includes(request.ref)) {
+          if (canRequest) messages.push({ ...request });
+          else heard({ ...request, type: "requested", result: "unavailable" });
+        }
+        return request?.ref;
+      });
+    }
     messages.push(...events.nextBatch(line.count(), budget - messages.length - RESERVED, sizeOf(JSON.stringify(messages))));
     budget -= messages.length;
     return messages;
@@ -137,6 +152,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     deadline.restart();
     save();
     place();
+    void pump();
   };
 
   /** What a token says of its user, before it is used. */
@@ -158,6 +174,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   const hello = (token: string): ClientMessage => {
     outbox.again();
     deferrals.reset();
+    requestRefs = [];
     toldVisible = screen.isVisible();
     const [message, refs] = buildHello(options, { token, device: session.deviceId, visible: toldVisible, open: screen.open() }, outbox.unsent(line.count()));
     helloRefs = refs;
@@ -183,7 +200,11 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
         return tell(ALL, message);
       case "confirm":
         return answered(message, message.ref);
+      case "requested":
+        place(message.result === "offered" && message.id);
+        return tell(ALL, { type: "requested", answer: message });
       case "error":
+        if ((message.ref as number) >= REQUEST_REF && !message.retry) return tell(ALL, { type: "requested", answer: message });
         if (message.ref !== undefined) return answered(message, message.ref);
         if (message.retry) toldVisible = void pumpIn();
         return failed(message.code, message.message, message.retry);
@@ -211,7 +232,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   /** A browser has six connections to a host of HTTP/1.1, for all its tabs. A stream takes one for itself: not while nobody looks, and nothing is to be said. */
   const rest = (): void => {
     const rests = line.phase() === "paused";
-    if (state?.name !== "open" || state.transport !== "stream" || rests !== (screen.isVisible() || unconfirmed() > 0)) return;
+    if (state?.name !== "open" || state.transport !== "stream" || rests !== (screen.isVisible() || unconfirmed() > 0 || [...screen.tabs.values()].some(({ request }) => request))) return;
     if (rests) return line.restart();
     line.rest();
     status();
@@ -229,10 +250,13 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     },
     identify,
     hello,
-    welcome: ({ acks, dismissals = [] }) => [...acks, ...dismissals].forEach((answer, index) => answered(answer, helloRefs[index])),
+    welcome({ acks, dismissals = [], features }) {
+      canRequest = features?.includes("request");
+      [...acks, ...dismissals].forEach((answer, index) => answered(answer, helloRefs[index]));
+    },
     message: heard,
     traffic(direction, message) {
-      tell(ALL, { type: "message", event: { direction, at: now(), message: { ...message, ...("token" in message && { token: "…" }) } } });
+      tell(ALL, { type: "message", event: { direction, at: now(), message: { ...message, ...("token" in message && { token: "…", visitor_token: undefined }) } } });
     },
     failed: (thrown) => failed("no_token", thrown),
     identity,
@@ -250,7 +274,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
         if (message.type === "here") {
           const { visible, usedAt = now(), open, waiting = [], requests = [], words, isBeat } = message;
           session.deviceId ||= message.device;
-          screen.tabs.set(from, { visible, usedAt });
+          screen.tabs.set(from, { visible, usedAt, request: message.request });
           // A restored page may show a delivery that has ended since. Only a hello can find that out.
           if (open.filter((offer) => screen.adopt(offer, from, move)).length && /^open/.test(line.phase())) line.restart();
           screen.setTabState(from, waiting, requests);

@@ -8,6 +8,7 @@ import { type LifeCycle, watchLifeCycle } from "./life-cycle.ts";
 import { createOfferHandlers } from "./offers.ts";
 import { type Pending, rejectPending, settlePending } from "./pending.ts";
 import { whenReady } from "./ready.ts";
+import { createRequester } from "./requester.ts";
 import { createRequests } from "./requests.ts";
 import { createTabs, type Tabs } from "./tabs.ts";
 import { createTracker } from "./tracker.ts";
@@ -56,7 +57,7 @@ export const connect: Connect = (options) => {
     const open = whole ? [...[...screen.values()].map((shown) => shown.offer()), ...queue.values()].filter((offer) => !!offer) : [];
     const words = whole ? [...pending].map(([n, [word]]) => [n, word] as const) : [];
     const waiting = [...queue.keys(), ...[...screen.keys()].filter((key) => screen.get(key)?.isWaiting())];
-    return { type: "here", visible: (isSeen = isVisible()), usedAt, open, waiting, requests: [...requests.values()], words, events: whole ? tracker.unanswered() : [], device: engage.device };
+    return { type: "here", visible: (isSeen = isVisible()), usedAt, open, waiting, requests: [...requests.values()], request: requester.oldest(), words, events: whole ? tracker.unanswered() : [], device: engage.device };
   };
 
   /** Tells the device what is on the screen. Later: it may be in the midst of handing out something. */
@@ -64,6 +65,13 @@ export const connect: Connect = (options) => {
 
   const { requests, setDeferred, askToResume, granted } = createRequests(random, stands);
   const tracker = createTracker(environment, () => engage.state, (event) => (tabs ?? listened())?.submit(event), (error) => emit("error", error));
+
+  const requester = createRequester(environment, () => {
+    // The tab that was used last gets the offer.
+    usedAt = now();
+    if (engage.state.name === "closed") abandon(engage.state.code);
+    else listened()?.post(presence());
+  }, stands);
 
   /** Returns whether a delivery may be shown now. */
   const resume = (offer: OfferMessage): boolean => !(askToResume(offer) && canDefer);
@@ -111,6 +119,7 @@ export const connect: Connect = (options) => {
     for (const key of screen.keys()) withdraw(key, "closed");
     rejectPending(pending, code);
     tracker.abandon(code);
+    requester.abandon(code);
   };
 
   const say = (word: Word, onSaved: () => void): Promise<Confirmed> =>
@@ -123,7 +132,7 @@ export const connect: Connect = (options) => {
 
   /** The most important of what waits and belongs here now. */
   const next = (): Shown | undefined => {
-    for (const [key, message] of [...queue].sort(([, one], [, other]) => other.priority - one.priority)) {
+    for (const [key, message] of [...queue].sort(([, one], [, other]) => +!!other.requested - +!!one.requested || other.priority - one.priority)) {
       const shown: Shown = createDelivery(message, {
         say,
         stands,
@@ -230,6 +239,8 @@ export const connect: Connect = (options) => {
         return;
       case "tracked":
         return tracker.settle(message);
+      case "requested":
+        return requester.settle(message.answer);
       case "notice":
         return emit("notice", { id: message.id, payload: message.payload, at: message.at, seen: () => tabs?.post({ type: "seen", id: message.id }) });
       case "window":
@@ -250,6 +261,7 @@ export const connect: Connect = (options) => {
     deliveries: [],
     ready: () => whenReady(engage),
     track: tracker.track,
+    request: requester.request,
     on(name, listener) {
       const undo = on(name, listener);
       // Not before the caller has its undo, and all others listen who begin now.
@@ -263,7 +275,7 @@ export const connect: Connect = (options) => {
       // A `when` that limits how many deliveries are shown must not count the one that it is asked about.
       const all = engage.deliveries;
       const others = (engage.deliveries = all.filter((other) => other !== delivery));
-      const isAllowed = !options.when || !!guarded(() => options.when?.(delivery));
+      const isAllowed = delivery.requested || !options.when || !!guarded(() => options.when?.(delivery));
       if (engage.deliveries === others) engage.deliveries = all;
       return isAllowed;
     },

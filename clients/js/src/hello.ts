@@ -12,7 +12,7 @@ import { CLIENT, type ClientMessage, KEYS_MAX, sizeOf } from "./wire.ts";
 export function buildHello(options: Options, fields: object, entries: readonly Entry[]): [ClientMessage, refs: number[]] {
   // Offers that `when` holds back must not keep other offers waiting at the server.
   const max_in_flight = options.maxInFlight ?? (options.when && KEYS_MAX);
-  const hello = { type: "hello", ...fields, max_in_flight, context: options.context, defer: true, client: CLIENT };
+  const hello = { type: "hello", ...fields, max_in_flight, context: options.context, visitor_token: options.visitorToken, defer: true, client: CLIENT };
   const first = fitting(entries, sizeOf(JSON.stringify(hello)), messageOf);
   const acks = first.filter((entry) => !isDismissal(entry));
   const dismissals = first.filter(isDismissal);

@@ -24,6 +24,7 @@ const NOBODY: Client = {
   ready: () => new Promise(nothing),
   on: () => nothing,
   track: () => quiet(Promise.reject(failure("unauthorized", "track: no user is signed in"))),
+  request: () => Promise.reject(failure("unauthorized", "request: no user is signed in")),
   allows: () => false,
   look: nothing,
   setVisible: nothing,
@@ -47,7 +48,7 @@ function createSlot(): { readonly placeholder: Client; fill(client: Client): voi
   const track: Client["track"] = (...call) =>
     target && target.client.state.name !== "closed" ? target.track(...call) : quiet(filled.then(() => target?.track(...call)));
   return {
-    placeholder: { ...NOBODY, track },
+    placeholder: { ...NOBODY, track, request: (id) => filled.then(() => (target?.client ?? NOBODY).request(id)) },
     fill(client) {
       target = { client, track: client.track };
       client.track = track;
@@ -65,7 +66,7 @@ export interface PersonOptions extends Options {
 /**
  * Creates a client when the component mounts and closes it on unmount. The client is replaced when `user`, `token`,
  * `url` or `device` changes. Other options do not need to be memoized. Until the client exists, the hook returns a
- * placeholder that receives no offers and passes tracked events on to the client.
+ * placeholder that receives no offers and passes tracked events and requests on to the client.
  */
 export function useConnect(options: PersonOptions): Client {
   const [engage, setEngage] = useState(NOBODY);

@@ -3,7 +3,7 @@
  */
 import type { Answer } from "./outbox.ts";
 import type { State, Traffic, Window } from "./types.ts";
-import type { ConfirmedMessage, DeferMessage, GrantMessage, NoticeMessage, OfferMessage, ProgressMessage, Revised, UpdateMessage, WithdrawMessage } from "./wire.ts";
+import type { ConfirmedMessage, DeferMessage, ErrorMessage, GrantMessage, NoticeMessage, OfferMessage, ProgressMessage, RequestedMessage, RequestMessage, Revised, UpdateMessage, WithdrawMessage } from "./wire.ts";
 
 /** An ack or a dismissal, as tabs exchange it and as it is stored. `revision` is the revision that was on screen. */
 export interface Word extends Revised {
@@ -47,6 +47,8 @@ export interface Presence {
   readonly waiting?: readonly string[];
   /** Its deferrals, and its requests to resume that have no grant yet. */
   readonly requests?: readonly DeferMessage[];
+  /** Its oldest request for a campaign that has no response yet. Earlier versions ignore this. */
+  readonly request?: RequestMessage;
   /** What it has no answer to. */
   readonly words: readonly (readonly [n: number, word: Word])[];
   /** Events to send. They have no message type of their own, because earlier versions treat unknown types as `gone`. */
@@ -74,6 +76,8 @@ export type ToTab =
   | GrantMessage
   | ConfirmedMessage
   | EventResult
+  /** The response to a request for a campaign. Earlier versions ignore this. */
+  | { readonly type: "requested"; readonly answer: RequestedMessage | ErrorMessage }
   | { readonly type: "window"; readonly event: Window }
   | { readonly type: "answer"; readonly n: number; readonly answer: Answer }
   /** The tab's acks and dismissals up to `n` are in a store that the next visit reads. Earlier versions ignore this. */

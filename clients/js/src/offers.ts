@@ -12,7 +12,7 @@ export interface OfferHandlers {
 
 /** `show` shows the waiting offers, and `refresh` publishes the list of deliveries. */
 export function createOfferHandlers(
-  screen: ReadonlyMap<string, Shown>,
+  screen: Map<string, Shown>,
   queue: Map<string, OfferMessage>,
   released: Set<string>,
   setDeferred: (offer: OfferMessage, deferred: boolean) => void,
@@ -36,7 +36,15 @@ export function createOfferHandlers(
   const offered = (message: OfferMessage): void => {
     const key = keyOf(message);
     // An offer for a delivery that is on screen counts as an update and as progress.
-    if (screen.has(key)) {
+    const shown = screen.get(key);
+    if (shown) {
+      if (message.requested) {
+        // The latest request comes last in the page's deliveries.
+        screen.delete(key);
+        screen.set(key, shown);
+        shown.markRequested();
+        refresh();
+      }
       change({ ...message, type: "update" });
       change({ ...message, type: "progress", step: message.step - 1 });
       return;

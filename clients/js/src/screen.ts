@@ -3,7 +3,7 @@
  */
 import { createNoticeFilter, type NoticeFilter } from "./notices.ts";
 import type { Outbox } from "./outbox.ts";
-import { advanced, changed, type ConfirmedMessage, type DeferMessage, isSettled, type Key, KEYS_MAX, keyOf, type OfferMessage, type ProgressMessage, type Revised, type UpdateMessage } from "./wire.ts";
+import { advanced, changed, type ConfirmedMessage, type DeferMessage, isSettled, type Key, KEYS_MAX, keyOf, type OfferMessage, type ProgressMessage, type RequestMessage, type Revised, type UpdateMessage } from "./wire.ts";
 
 interface Held {
   /** As offered, with the progress confirmed since, and the newest payload. */
@@ -22,6 +22,7 @@ interface Held {
 interface Sight {
   readonly visible: boolean;
   readonly usedAt: number;
+  readonly request?: RequestMessage;
 }
 
 export interface Screen {
@@ -49,8 +50,8 @@ export interface Screen {
   confirmed(confirm: ConfirmedMessage, isDismissal: boolean): void;
   /** Whether it was there. */
   release(key: Key): boolean;
-  /** What has no tab, one that is hidden while another is visible, or one that doesn't show it, gets the active one. */
-  place(move: (offer: OfferMessage, to: string, from: string | undefined) => void): void;
+  /** What has no tab, one that is hidden while another is visible, or one that doesn't show it, gets the active one. So does the campaign `requestedId`. */
+  place(move: (offer: OfferMessage, to: string, from: string | undefined) => void, requestedId?: string | false): void;
 }
 
 export function createScreen(outbox: Outbox): Screen {
@@ -132,13 +133,15 @@ export function createScreen(outbox: Outbox): Screen {
       else change({ ...confirm, type: "progress" });
     },
     release: (key) => held.delete(keyOf(key)),
-    place(move) {
+    place(move, requestedId) {
       const to = active();
       for (const known of held.values()) {
         const from = tabs.has(known.tab as string) ? known.tab : undefined;
-        if (!to || (from && (from === to || !isSeen(to) || (known.isShown && isSeen(from))))) continue;
+        // The server does not offer a requested delivery again if this device already holds it.
+        if (known.offer.id === requestedId) known.offer = { ...known.offer, requested: true };
+        else if (from && (from === to || !isSeen(to as string) || (known.isShown && isSeen(from)))) continue;
         const offer = ahead(known.offer);
-        if (!offer) continue;
+        if (!to || !offer) continue;
         known.tab = to;
         known.isShown = false;
         known.wasDeferred ||= !!known.request;

@@ -24,6 +24,8 @@ export interface Options {
    * other than a token, the client retries with backoff.
    */
   getToken?: ((why: TokenReason) => string | null | undefined | Promise<string | null | undefined>) | undefined;
+  /** A visitor's token. The server merges that visitor into the user. `@engage/client/visitors` sets this for you. */
+  visitorToken?: string | undefined;
   /** Device ID. Defaults to the ID in the token, if any, or else to a generated ID that is kept in `storage`. */
   device?: string | undefined;
   /**
@@ -94,6 +96,11 @@ export interface Engage {
    * 4 KiB. The promise may be ignored, because failures also fire the `error` event.
    */
   track(event: string, properties?: object): Promise<void>;
+  /**
+   * Opens a campaign that has `on_request`, in this tab. The delivery arrives as an `offer` with `requested`, unless it is
+   * already on screen. Waits up to 20 s for a connection and a response, and then rejects with the code `timeout`.
+   */
+  request(id: string): Promise<RequestResult>;
   /** Overrides the page's visibility. Pass `"page"` to follow the page again. */
   setVisible(visible: boolean | "page"): void;
   /** Whether the client counts as visible. Always false without an `offer` or `notice` listener. */
@@ -115,6 +122,9 @@ export interface Engage {
    */
   close(): Promise<void>;
 }
+
+/** The result of {@link Engage.request}. `completed` means that the user has finished a campaign that runs `once`. */
+export type RequestResult = "offered" | "completed" | "unavailable";
 
 /** Client events and their arguments. */
 export interface Events {
@@ -199,6 +209,8 @@ export interface Delivery<Payload = unknown, Data = unknown> {
   readonly variant?: string;
   /** True if a colleague sent the delivery as a test. Show it ahead of others. */
   readonly test?: boolean;
+  /** True if the user has requested the delivery. Show it now, ahead of others and on any page. `when` does not apply. */
+  readonly requested?: boolean;
   /**
    * When a campaign's banner, toast or modal must leave the screen, in ms since the epoch (local clock). The server
    * withdraws it then, unless it has settled. Remove a settled one yourself.
@@ -371,7 +383,7 @@ export interface EngageError extends Error {
   readonly name: "EngageError";
   /**
    * A protocol error code, `closed`, `outbox_full` (256 acks or 256 events are unconfirmed), `invalid_event`, `expired`
-   * (an event was unconfirmed for 23 hours), `no_token` or `storage`.
+   * (an event was unconfirmed for 23 hours), `timeout`, `no_token` or `storage`.
    */
   readonly code: string;
   /** Whether a retry may succeed. Acks in the outbox are retried automatically. */

@@ -1,7 +1,7 @@
 /**
  * The messages of the client protocol (CONTRACT §8), as they stand on the wire, and what their codes mean. Nothing is sent here.
  */
-import type { DeliveryState, WithdrawReason } from "./types.ts";
+import type { DeliveryState, RequestResult, WithdrawReason } from "./types.ts";
 
 /** What names a delivery. */
 export interface Key {
@@ -29,6 +29,7 @@ export interface OfferMessage extends Revised {
   readonly at: number;
   readonly variant?: string;
   readonly test?: boolean;
+  readonly requested?: boolean;
   /** The time until a banner, toast or modal must leave the screen. */
   readonly ends_in_ms?: number;
   /** Set by the device, not by the server: the local time at which `ends_in_ms` runs out. */
@@ -75,6 +76,20 @@ export type ConfirmedMessage = ConfirmMessage & { readonly data?: unknown };
 /** The server has accepted the `track` with this `ref`. */
 export interface TrackedMessage {
   readonly type: "tracked";
+  readonly ref?: number;
+}
+
+/** Asks for a campaign on the user's behalf. */
+export interface RequestMessage {
+  readonly type: "request";
+  readonly id: string;
+  readonly ref: number;
+}
+
+export interface RequestedMessage {
+  readonly type: "requested";
+  readonly id: string;
+  readonly result: RequestResult;
   readonly ref?: number;
 }
 
@@ -146,6 +161,7 @@ export type ServerMessage =
   | NoticeMessage
   | GrantMessage
   | TrackedMessage
+  | RequestedMessage
   | { readonly type: "caught_up" }
   | { readonly type: "window"; readonly window: WindowFields }
   | { readonly type: "pong" }

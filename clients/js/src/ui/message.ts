@@ -2,10 +2,10 @@
  * Banners, toasts and modals: a title, a text, and up to two buttons.
  */
 import { make, redraw } from "./dom.ts";
-import type { Message } from "./payload.ts";
+import type { Button, Message } from "./payload.ts";
 import { button, cross, headline, logo, onPages, paragraph, picture, type Stage, type View } from "./view.ts";
 
-export function createMessage({ subject, panel, speech: speechOf, over }: Stage): View {
+export function createMessage({ subject, panel, speech: speechOf, over, request }: Stage): View {
   const payload = (): Message => subject.payload as Message;
   const buttons = () => (Array.isArray(payload().buttons) ? (payload().buttons ?? []).slice(0, 2) : []);
   // What has no other button can always be closed.
@@ -24,11 +24,12 @@ export function createMessage({ subject, panel, speech: speechOf, over }: Stage)
       const { title, text, image } = payload();
       const speech = speechOf(payload());
       const name = speech.text(title);
-      const click = (at: number, does?: string) => () => {
+      const click = (at: number, { does, request: id }: Button) => () => {
         void subject[does === "dismiss" ? "dismiss" : "complete"]({ button: at + 1 });
+        if (typeof id === "string") void request?.(id);
         over();
       };
-      const all = buttons().map((one, at) => button(speech.text(one.text), at ? "quiet" : "", `button${at}`, click(at, one.does), one.href));
+      const all = buttons().map((one, at) => button(speech.text(one.text), at ? "quiet" : "", `button${at}`, click(at, one), one.href));
       // Without a title its text is what names it.
       const body = make("div", { class: name ? "body" : "body plain" }, logo(payload()), headline(speech, name || text, !name), !!name && paragraph(speech, text), picture(speech, image));
       redraw(panel.element, false, make("div", { class: "line" }, body, make("div", { class: "foot" }, ...all), isClosable() && cross(speech, close)));

@@ -38,6 +38,8 @@ export interface Button {
   readonly id?: string;
   readonly text: Texts;
   readonly href?: string;
+  /** The campaign that the button opens. */
+  readonly request?: string;
   readonly does?: "complete" | "dismiss";
 }
 

@@ -12,7 +12,7 @@ import { createHost, createPanel, type Panel } from "./panel.ts";
 import { canDraw, type Payload, pushesPage, type Slot, slotOf } from "./payload.ts";
 import { createSpeech, languages } from "./speech.ts";
 import { isBarred, openModal } from "./target.ts";
-import { displaces, hasEnded, inTurn } from "./turns.ts";
+import { displaces, hasEnded, inTurn, isAwaited } from "./turns.ts";
 import type { View } from "./view.ts";
 import { createView } from "./views.ts";
 
@@ -126,7 +126,7 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
     // Some apps exchange all that is in a page.
     if (!host.isConnected) page.append(host);
     const here = path();
-    const order = inTurn([...items.keys()]);
+    const order = inTurn([...items.keys()], engage.deliveries);
     const all = order.map((delivery) => items.get(delivery) as Item);
     /** The views that have their slot. */
     const placed = new Set<Item>();
@@ -163,7 +163,8 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
       if (!parent || (modal && modal !== parent) || isBarred(item.view.about?.())) continue;
       if (mustYield(containerFor(parent, item.view.about?.()), item.view.about?.(), modal)) continue;
       // It would take the screen from under the person's hands.
-      if (slot === "center" && ((isAnswering && !item.delivery.test) || (!item.wasSeen && Date.now() - typedAt < PAUSED_MS))) continue;
+      const isBusy = (isAnswering && !isAwaited(item.delivery)) || (!item.wasSeen && !item.delivery.requested && Date.now() - typedAt < PAUSED_MS);
+      if (slot === "center" && isBusy) continue;
       if (!item.delivery.resume()) continue;
       for (const other of rivals) {
         // A closed panel keeps its input, and opens again once its slot is free.
@@ -222,7 +223,7 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
     const isOutdated = (): boolean => `${drawnIn}` !== `${languages(lang)}`;
     const panel = createPanel(payload.kind === "tour" ? "tour" : slotOf(payload), speech(payload), false, () => view.close(), look);
     const draft = kept?.key === keyOf(delivery) ? kept.draft : undefined;
-    const view = createView({ subject: delivery, panel, isPreview: false, draft, speech, over: () => remove(delivery), look, announce: () => announce(panel) });
+    const view = createView({ subject: delivery, panel, isPreview: false, draft, speech, request: (id) => engage.request(id).catch(() => "error"), over: () => remove(delivery), look, announce: () => announce(panel) });
     view.draw();
     items.set(delivery, (item = { delivery, panel, view, isOutdated }));
     delivery.on("resume", look);

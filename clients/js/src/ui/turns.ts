@@ -6,15 +6,22 @@ import type { Payload } from "./payload.ts";
 
 const isBanner = ({ payload }: Delivery): boolean => (payload as Payload).kind === "banner";
 
-/** Sorts deliveries that are in offer order: the latest test first, and the others by priority. */
-export const inTurn = (deliveries: readonly Delivery[]): Delivery[] => [
-  ...deliveries.filter(({ test }) => test).reverse(),
-  ...deliveries.filter(({ test }) => !test).sort((one, other) => other.priority - one.priority),
+/** Whether somebody is waiting for the delivery: the user who requested it, or the colleague who sent it as a test. */
+export const isAwaited = ({ requested, test }: Delivery): boolean => !!(requested || test);
+
+/**
+ * Sorts deliveries that are in offer order: the latest request first, then the latest test, and the others by priority.
+ * `current` is the client's list of deliveries, in which a repeated request moves its delivery to the end.
+ */
+export const inTurn = (deliveries: readonly Delivery[], current = deliveries): Delivery[] => [
+  ...deliveries.filter(({ requested }) => requested).sort((one, other) => current.indexOf(other) - current.indexOf(one)),
+  ...deliveries.filter(({ requested, test }) => test && !requested).reverse(),
+  ...deliveries.filter((one) => !isAwaited(one)).sort((one, other) => other.priority - one.priority),
 ];
 
 /** Whether `one` hides `other` if both need the same place. `order` is a result of {@link inTurn} that has both. */
 export const displaces = (order: readonly Delivery[], one: Delivery, other: Delivery): boolean =>
-  order.indexOf(one) < order.indexOf(other) && (!!one.test || (isBanner(one) && isBanner(other) && one.priority > other.priority));
+  order.indexOf(one) < order.indexOf(other) && (isAwaited(one) || (isBanner(one) && isBanner(other) && one.priority > other.priority));
 
 /**
  * Whether a message must be off the screen because its campaign has ended. While the server can still withdraw the

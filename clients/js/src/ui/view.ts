@@ -1,7 +1,7 @@
 /**
  * What all views have in common: what they know of what they show, and their frame of heading, buttons and cross.
  */
-import type { Delivery } from "../types.ts";
+import type { Delivery, RequestResult } from "../types.ts";
 import type { Answers } from "./answers.ts";
 import { icon, link, make } from "./dom.ts";
 import { markdown } from "./markdown.ts";
@@ -16,6 +16,7 @@ export type Subject = Pick<Delivery, "payload" | "data" | "nextStep" | "steps" |
   readonly saved?: boolean;
   on?(name: "saved", listener: () => void): unknown;
   markStarted?(): void;
+  readonly requested?: boolean | undefined;
 };
 
 /** What is around a view. */
@@ -26,6 +27,11 @@ export interface Stage {
   /** What was chosen or typed in it, and not sent, before it was taken away. */
   readonly draft?: Answers | undefined;
   speech(payload: Payload): Speech;
+  /**
+   * Opens a campaign, and tells the user if that is not possible. Resolves with `error` if there was no response. Absent
+   * in a preview.
+   */
+  request?(id: string): Promise<RequestResult | "error"> | undefined;
   /** It is off the screen: nothing more will be drawn. */
   over(): void;
   /** Asks again at once where it belongs. */
@@ -45,6 +51,8 @@ export interface View {
   missingStep?(path: string | false): number | undefined;
   /** It stands there, and goes where it belongs. */
   stand?(): void;
+  /** Opens the page on which the view belongs, because the user has just requested the view on `path`. */
+  lead?(path: string): void;
   /** Another device went on with it. */
   progress?(): void;
   /** What is chosen or typed, and not sent. */
@@ -61,7 +69,7 @@ const CROSS = "M6 6l12 12M18 6L6 18";
 export const onPages =
   (subject: Subject) =>
   (path: string): Element | undefined =>
-    belongs((subject.payload as Payload).where, path) ? document.documentElement : undefined;
+    subject.requested || belongs((subject.payload as Payload).where, path) ? document.documentElement : undefined;
 
 export const cross = (speech: Speech, close: () => void): HTMLElement => make("button", { type: "button", class: "close", part: "close", name: "close", "aria-label": speech.word("close"), click: close }, icon(CROSS));
 
