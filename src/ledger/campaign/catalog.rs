@@ -1,13 +1,12 @@
 //! Lists a shard's campaigns in replies that fit into one message between nodes, however many have ended.
 
 use std::cmp::Reverse;
-use std::ops::Bound;
 
 use postcard::ser_flavors::Size;
 use serde::{Deserialize, Serialize};
 
 use super::Campaign;
-use super::registry::{CampaignView, StoredCampaign};
+use super::registry::{CampaignView, Campaigns, StoredCampaign};
 use super::totals::Totals;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::ids::EngagementId;
@@ -56,12 +55,21 @@ impl CampaignCopy {
     }
 }
 
+impl Campaigns {
+    /// Iterates over the campaigns in `scope`, in the order of their IDs. The cost of `Unarchived` does not depend on
+    /// the number of archived campaigns.
+    pub(super) fn stored_in(&self, scope: CatalogScope) -> impl Iterator<Item = &StoredCampaign> {
+        let in_use = (scope == CatalogScope::Unarchived).then(|| self.in_use.iter().filter_map(move |id| self.by_id.get(id)));
+        let all = in_use.is_none().then(|| self.by_id.values());
+        in_use.into_iter().flatten().chain(all.into_iter().flatten()).filter(move |stored| scope.includes(&stored.snapshot.campaign))
+    }
+}
+
 impl Ledger {
     /// Returns the page of definitions that follows the ID `after`.
     #[must_use]
     pub fn campaign_definitions(&self, scope: CatalogScope, after: Option<&EngagementId>) -> DefinitionPage {
-        let later = self.campaigns.by_id.range::<EngagementId, _>((after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded));
-        let mut included = later.map(|(_, stored)| stored).filter(|stored| scope.includes(&stored.snapshot.campaign));
+        let mut included = self.campaigns.stored_in(scope).skip_while(|stored| Some(stored.snapshot.campaign.id()) <= after);
         let (mut views, mut bytes) = (Vec::new(), 0);
         while bytes < PAGE_BYTES
             && let Some(view) = included.next().map(StoredCampaign::brief_view)
@@ -75,8 +83,7 @@ impl Ledger {
     /// Returns the edition and the totals of each campaign.
     #[must_use]
     pub fn campaign_copies(&self, scope: CatalogScope) -> Vec<CampaignCopy> {
-        let included = self.campaigns.by_id.values().filter(|stored| scope.includes(&stored.snapshot.campaign));
-        included.map(|stored| CampaignCopy::of(&stored.snapshot.campaign, stored.totals())).collect()
+        self.campaigns.stored_in(scope).map(|stored| CampaignCopy::of(&stored.snapshot.campaign, stored.totals())).collect()
     }
 
     /// Returns the ended campaigns that hold user state, largest first, with the bytes that archiving would free on this
@@ -92,7 +99,7 @@ impl Ledger {
             let record_count = u64::try_from(stored.totals().offered).ok().filter(|count| has_records && *count > 0)?;
             Some((campaign.id().clone(), record_count * SETTLED_BYTES))
         };
-        let mut sizes: Vec<_> = self.campaigns.by_id.values().filter_map(size).collect();
+        let mut sizes: Vec<_> = self.campaigns.stored_in(CatalogScope::Unarchived).filter_map(size).collect();
         sizes.sort_by_key(|(_, bytes)| Reverse(*bytes));
         sizes
     }

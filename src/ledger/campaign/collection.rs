@@ -61,8 +61,7 @@ impl Campaigns {
 
     /// Returns each campaign's number, and whether it collects responses.
     pub fn collecting(&self, scope: CatalogScope) -> impl Iterator<Item = (u64, bool)> {
-        let included = self.by_id.values().filter(move |stored| scope.includes(&stored.snapshot.campaign));
-        included.map(|stored| (stored.snapshot.campaign.number, self.collects(stored)))
+        self.stored_in(scope).map(|stored| (stored.snapshot.campaign.number, self.collects(stored)))
     }
 
     /// Describes all campaigns for an import.

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::catalog::CatalogScope;
 use super::collection::Collection;
 use super::experiment::{Arm, Counters, Variant};
 use super::revisions::LazyMap;
@@ -64,6 +65,8 @@ pub(crate) struct Campaigns {
     /// Derived: the campaigns that can still reach a user or count an event, in the order of their IDs. Each user's
     /// command examines only these, however many campaigns have ended.
     active: Arc<[Arc<Campaign>]>,
+    /// Derived: all campaigns except the archived ones whose start time has been processed.
+    pub(super) in_use: BTreeSet<EngagementId>,
     /// Derived: whether an active campaign has filled its quota.
     has_filled: bool,
     /// Derived: the earliest start time that has not been processed.
@@ -211,7 +214,8 @@ impl Campaigns {
             let goal = any.active_goal(at, version).filter(|_| is_exempt(any));
             goal.and_then(|goal| goal.condition.as_ref()).map_or(0, |condition| condition.text().len())
         };
-        let all = || self.iter().filter(|other| other.id() != campaign.id()).chain([campaign]);
+        let unarchived = || self.stored_in(CatalogScope::Unarchived).map(|stored| &stored.snapshot.campaign);
+        let all = || unarchived().filter(|other| other.id() != campaign.id()).chain([campaign]);
         let bytes: usize = all().map(|any| unfinished_bytes(any)).sum();
         let trigger_bytes = bytes + all().map(|any| goal_bytes(any)).sum::<usize>();
         // An edit after the end can still enlarge the goal. Ending a campaign is never rejected.
@@ -222,7 +226,7 @@ impl Campaigns {
     }
 
     fn running_count(&self, at: LedgerTime) -> usize {
-        self.by_id.values().filter(|stored| stored.snapshot.campaign.state(at) != CampaignState::Ended).count()
+        self.active().filter(|campaign| campaign.state(at) != CampaignState::Ended).count()
     }
 
     /// Evicts the oldest expendable campaign if the registry is full. Returns whether `id` can be stored.
@@ -254,6 +258,7 @@ impl Campaigns {
             Some(stored) if rank(&stored.snapshot.campaign) >= rank(&campaign) => return,
             Some(stored) if stored.snapshot.campaign.number == campaign.number => {
                 self.has_withdrawn |= campaign.is_withdrawn() && campaign.ended != stored.snapshot.campaign.ended;
+                self.in_use.insert(campaign.id().clone());
                 stored.update(campaign, moment);
             }
             _ => {
@@ -290,6 +295,7 @@ impl Campaigns {
     /// Adds a campaign. Call [`Campaigns::recompute_derived`] after the last one.
     pub fn insert(&mut self, snapshot: CampaignSnapshot) {
         Arc::make_mut(&mut self.ids).insert(snapshot.campaign.number, snapshot.campaign.id().clone());
+        self.in_use.insert(snapshot.campaign.id().clone());
         self.by_id.insert(snapshot.campaign.id().clone(), StoredCampaign::new(snapshot));
     }
 
@@ -316,15 +322,23 @@ impl Campaigns {
         std::mem::take(&mut self.has_withdrawn)
     }
 
-    /// Recomputes the state that depends on all campaigns.
+    /// Recomputes the state that depends on all campaigns. Every change does this, so it skips the archived ones.
     pub fn recompute_derived(&mut self) {
-        self.exist_since = self.iter().filter(|campaign| campaign.archived_at().is_none()).map(|campaign| campaign.created_at).min();
+        let is_in_use = |snapshot: &&CampaignSnapshot| snapshot.campaign.archived_at().is_none() || !snapshot.has_started;
+        let (by_id, mut in_use) = (&self.by_id, Vec::<&CampaignSnapshot>::new());
+        self.in_use.retain(|id| {
+            let snapshot = by_id.get(id).map(|stored| &stored.snapshot).filter(is_in_use);
+            in_use.extend(snapshot);
+            snapshot.is_some()
+        });
+        let campaigns = || in_use.iter().map(|snapshot| &snapshot.campaign);
+        self.exist_since = campaigns().filter(|campaign| campaign.archived_at().is_none()).map(|campaign| campaign.created_at).min();
         let has_goal = |campaign: &Campaign| campaign.keeps_user_state() && campaign.spec().options.goal.is_some();
-        self.active = self.iter().filter(|campaign| !campaign.is_withdrawn() || has_goal(campaign)).cloned().collect();
+        self.active = campaigns().filter(|campaign| !campaign.is_withdrawn() || has_goal(campaign)).cloned().collect();
         self.has_filled = self.active.iter().any(|campaign| campaign.is_filled);
-        let waiting = self.by_id.values().filter(|stored| !stored.snapshot.has_started);
-        self.next_start = waiting.filter_map(|stored| stored.snapshot.campaign.spec().starts_at).min();
-        let current = self.iter().filter(|campaign| !campaign.is_withdrawn());
+        let waiting = in_use.iter().filter(|snapshot| !snapshot.has_started);
+        self.next_start = waiting.filter_map(|snapshot| snapshot.campaign.spec().starts_at).min();
+        let current = campaigns().filter(|campaign| !campaign.is_withdrawn());
         self.followed = current.flat_map(|campaign| campaign.spec().audience.followed()).cloned().collect();
     }
 
@@ -485,10 +499,6 @@ impl Campaigns {
         self.active.iter()
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &Arc<Campaign>> {
-        self.by_id.values().map(|stored| &stored.snapshot.campaign)
-    }
-
     /// Returns the content and end time for a new delivery of a campaign.
     pub fn due(&self, id: &EngagementId, arm: Option<Arm>) -> Option<Due> {
         self.by_id.get(id).map(|stored| stored.due(arm))
@@ -627,9 +637,14 @@ fn brief_payload(payload: &Payload) -> Payload {
     Payload(kind.map(|kind| serde_json::json!({"kind": kind}).to_string()).unwrap_or_default().into())
 }
 
-fn variant_contents(campaign: &Campaign) -> Vec<Option<Content>> {
+/// Returns the campaign's content and that of each variant. An archived campaign is never offered, so its payloads are
+/// not copied.
+fn contents(campaign: &Campaign) -> (Content, Vec<Option<Content>>) {
+    if campaign.archived_at().is_some() {
+        return (Content::of(&campaign.without_payload().engagement()), Vec::new());
+    }
     let content = |variant: &Variant| Some(Content::of(&Engagement { payload: variant.payload.clone()?, ..campaign.engagement() }));
-    campaign.spec().options.variants.iter().map(content).collect()
+    (Content::of(&campaign.engagement()), campaign.spec().options.variants.iter().map(content).collect())
 }
 
 fn has_started(campaign: &Campaign, at: LedgerTime) -> bool {
@@ -656,9 +671,9 @@ pub(crate) enum Listable {
 
 impl StoredCampaign {
     fn new(snapshot: CampaignSnapshot) -> StoredCampaign {
-        let (content, asks_for_responses) = (Content::of(&snapshot.campaign.engagement()), snapshot.campaign.asks_for_responses());
+        let (content, variant_contents) = contents(&snapshot.campaign);
         let brief_payload = brief_payload(&snapshot.campaign.spec().engagement.payload);
-        let (variant_contents, remembered) = (variant_contents(&snapshot.campaign), snapshot.campaign.remembered_questions());
+        let (asks_for_responses, remembered) = (snapshot.campaign.asks_for_responses(), snapshot.campaign.remembered_questions());
         StoredCampaign {
             show_on: snapshot.campaign.show_on(),
             snapshot,
@@ -704,9 +719,8 @@ impl StoredCampaign {
             totals.withdraw_all();
         }
         *stored_has_started = has_started(&campaign, moment.at);
-        if campaign.content_revision != before.content_revision {
-            self.content = Content::of(&campaign.engagement());
-            self.variant_contents = variant_contents(&campaign);
+        if campaign.content_revision != before.content_revision || campaign.archived_at() != before.archived_at() {
+            (self.content, self.variant_contents) = contents(&campaign);
             self.asks_for_responses = campaign.asks_for_responses();
             self.show_on = campaign.show_on();
             self.brief_payload = brief_payload(&campaign.spec().engagement.payload);
@@ -726,3 +740,39 @@ impl StoredCampaign {
 // Names of released versions.
 #[doc(hidden)]
 pub use self::CampaignFilter as Which;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ledger::campaign::CampaignSpec;
+
+    const MOMENT: Moment = Moment { at: LedgerTime(1), last_window: WindowId(0), version: Version::NEWEST };
+
+    #[test]
+    fn archived_campaigns_leave_the_derived_state() {
+        let mut campaigns = Campaigns::default();
+        let [archived, scheduled, running] = ["a", "b", "c"].map(|id| EngagementId::parse(id).unwrap());
+        for (id, starts_at) in [(&archived, None), (&scheduled, Some(LedgerTime(9))), (&running, None)] {
+            let engagement = Engagement::new(id.clone(), Payload(bytes::Bytes::from_static(b"[1]")));
+            let spec = CampaignSpec { starts_at, ..CampaignSpec::new(engagement, Audience::Everyone) };
+            campaigns.change(id, Change::Put(Box::new(spec)), MOMENT);
+        }
+        for id in [&archived, &scheduled] {
+            campaigns.change(id, Change::Archive { if_unchanged: None }, MOMENT);
+        }
+        campaigns.pass_time(LedgerTime(9));
+        assert_eq!(campaigns.in_use, BTreeSet::from([running]));
+        assert!(campaigns.by_id[&archived].content.payload().0.is_empty());
+
+        let mut restored = Campaigns::with_meta(campaigns.meta().clone());
+        campaigns.snapshots().for_each(|snapshot| restored.insert(snapshot.clone()));
+        restored.recompute_derived();
+        assert_eq!((&restored.by_id, &restored.in_use), (&campaigns.by_id, &campaigns.in_use));
+
+        // A deleted campaign retains outcomes again, until it is removed.
+        campaigns.change(&archived, Change::TakeBack, MOMENT);
+        assert!(campaigns.in_use.contains(&archived));
+        campaigns.drop(&archived, 1);
+        assert_eq!(campaigns.in_use.len(), 1);
+    }
+}
