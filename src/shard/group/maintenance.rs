@@ -30,6 +30,8 @@ const SNAPSHOT_WAIT: Duration = Duration::from_secs(300);
 const REPLAY_MAX: Duration = Duration::from_millis(400);
 /// A replay may also take this many times as long as the last snapshot, so that a large shard does not snapshot constantly.
 const REPLAY_PER_SNAPSHOT: u32 = 3;
+/// Log size that is kept however small the snapshot is. It covers the entries in flight when the leader changes.
+const KEEP_BYTES_MIN: u64 = 512 * 1024;
 
 /// A group's maintenance task.
 pub struct Maintenance {
@@ -149,10 +151,19 @@ impl Maintenance {
 
     /// openraft limits the retained log by entry count. Entries can be large, so also limit it by size.
     async fn purge(&self) {
-        if let Some(upto) = self.last_to_purge(self.tuning.keep_log_bytes) {
+        if let Some(upto) = self.last_to_purge(self.keep_bytes()) {
             // Fails only if the group has failed, which the next pass detects.
             self.raft.trigger().purge_log(upto).await.ok();
         }
+    }
+
+    /// Returns how much log to keep, because a restart reads all of it. The leader keeps the entries that a replica
+    /// lacks. Otherwise the log is useful only while it is cheaper to send than the snapshot.
+    fn keep_bytes(&self) -> u64 {
+        let metrics = self.raft.metrics().borrow_watched().clone();
+        let replicas = metrics.replication.iter().flatten().filter(|(node, _)| **node != metrics.id);
+        let lacking_bytes = replicas.map(|(_, matched)| self.log.bytes_after(matched.map(|matched| matched.index))).max().unwrap_or(0);
+        (lacking_bytes + KEEP_BYTES_MIN).max(self.snapshots.transfer_bytes()).min(self.tuning.keep_log_bytes)
     }
 
     /// The last entry that is covered by the snapshot and not among the newest `keep_bytes`. `None` if it is already

@@ -58,6 +58,11 @@ impl ResponseStore {
         self.totals().campaigns.values().map(|campaign| campaign.responses).sum()
     }
 
+    /// Returns the size of all responses.
+    pub fn stored_bytes(&self) -> u64 {
+        self.totals().campaigns.values().map(|campaign| campaign.bytes).sum()
+    }
+
     fn usage(&self, scope: CatalogScope) -> StoreUsage {
         let (campaigns, is_full) = self.ledger.read(|ledger| (ledger.collecting_campaigns(scope), ledger.is_response_store_full()));
         let totals = self.totals();

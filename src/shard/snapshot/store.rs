@@ -4,6 +4,7 @@
 use std::fs::File;
 use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::Bytes;
@@ -35,6 +36,8 @@ pub struct SnapshotStore {
     file: Mutex<()>,
     /// Serializes writers. Set to `true` when the group stops, after which writes fail.
     writing: Mutex<bool>,
+    /// See [`SnapshotStore::transfer_bytes`].
+    transfer_bytes: AtomicU64,
     /// `None` for the metadata group.
     user_data: Option<UserData>,
     /// Held for reading while openraft installs a received snapshot, and for writing during a repair.
@@ -64,6 +67,7 @@ impl SnapshotStore {
             current: Mutex::new(None),
             file: Mutex::new(()),
             writing: Mutex::new(false),
+            transfer_bytes: AtomicU64::new(u64::MAX),
             user_data: None,
             installing: Default::default(),
         }
@@ -88,8 +92,7 @@ impl SnapshotStore {
             Err(source) => return Err(io("opening")(source)),
         };
         let current = restored.clone().map(|meta| Current { meta, bytes: None, damage: None });
-        let (current, file, writing) = (Mutex::new(current), Mutex::new(()), Mutex::new(false));
-        Ok((SnapshotStore { shard, path: Some(path), current, file, writing, user_data: None, installing: Default::default() }, restored))
+        Ok((SnapshotStore { path: Some(path), current: Mutex::new(current), ..SnapshotStore::in_memory(shard) }, restored))
     }
 
     /// Opens a shard's response store, which must match the snapshot that `ledger` was loaded from.
@@ -198,7 +201,16 @@ impl SnapshotStore {
         if let Some(responses) = self.responses().filter(|_| !mutant!(ResponsesNotFlushed)) {
             responses.flush().map_err(|source| self.write_failed(source))?;
         }
-        self.replace(meta, |out| format::write(out, &header, chunks))
+        let bytes = self.replace(meta, |out| format::write(out, &header, chunks))?;
+        if bytes > 0 {
+            self.transfer_bytes.store(bytes + self.responses().map_or(0, |responses| responses.stored_bytes()), Ordering::Relaxed);
+        }
+        Ok(bytes)
+    }
+
+    /// Estimates the size of the last saved snapshot with its responses. `u64::MAX` until this process saves one.
+    pub fn transfer_bytes(&self) -> u64 {
+        self.transfer_bytes.load(Ordering::Relaxed)
     }
 
     /// Creates a buffer for an incoming snapshot.

@@ -107,6 +107,51 @@ fn short_logs(config: &mut ShardsConfig) {
     config.tuning.keep_log_entries = 1;
 }
 
+/// Appends 2 MiB to the log. The publishes are duplicates, so the snapshot stays small.
+async fn publish_duplicates(cluster: &Cluster, name: &str) {
+    let payload = Payload(Bytes::from(format!("\"{}\"", "x".repeat(8 * 1024))));
+    let engagement = Arc::new(Engagement { payload, ..engagement("nps") });
+    for _ in 0..256 {
+        cluster.propose(Command::Publish { user: user(name), engagement: engagement.clone() }).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn log_outgrows_the_snapshot_only_for_an_absent_replica() {
+    const SHORT_BYTES: u64 = 1024 * 1024;
+    let tune = |config: &mut ShardsConfig| (config.tuning.snapshot_interval_ms, config.tuning.keep_log_bytes) = (1_000, 16 * SHORT_BYTES);
+    let cluster = Cluster::start(3, None, tune).await;
+    cluster.widen(SHARD).await;
+    let leader = cluster.owner(SHARD).await;
+    let followers: Vec<&TestNode> = cluster.nodes.iter().filter(|node| node.id != leader.id).collect();
+    let (absent, present) = (followers[0], followers[1]);
+    let name = user_of(&leader.shards, SHARD);
+    let kept_bytes = |node: &TestNode| node.group(SHARD).core.log.kept_bytes();
+    cluster.settle(SHARD).await;
+    let first_missed = absent.group(SHARD).core.log.kept().end;
+
+    cluster.net.cut_off(absent.id);
+    publish_duplicates(&cluster, &name).await;
+    eventually("the follower's log is short", async || kept_bytes(present) < SHORT_BYTES).await;
+    // A group purges before its next snapshot begins.
+    for _ in 0..2 {
+        cluster.propose(publish(&name, "other")).await;
+        let last = leader.group(SHARD).core.log.kept().end - 1;
+        eventually("the leader has a snapshot", async || leader.group(SHARD).status().snapshot_index >= last).await;
+    }
+    assert!(leader.group(SHARD).core.log.purged().is_none_or(|purged| purged.index < first_missed));
+    assert!(kept_bytes(leader) > SHORT_BYTES);
+
+    cluster.net.heal();
+    cluster.settle(SHARD).await;
+    eventually("all logs are short", async || {
+        cluster.propose(publish(&name, "other")).await;
+        cluster.nodes.iter().all(|node| kept_bytes(node) < SHORT_BYTES)
+    })
+    .await;
+    cluster.stop().await;
+}
+
 /// Publishes until the start of the log is purged.
 async fn outgrow_the_log(cluster: &Cluster, name: &str) {
     let mut number = 0;
