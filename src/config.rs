@@ -37,7 +37,7 @@ pub use ranges::{COMMIT_DELAY_MAX_MS, PAYLOAD_MAX_BYTES};
 pub use secret::{ApiKey, Role, Secret, shown_address};
 pub use sections::{
     AccessLog, Analytics, Auth, Buffer, Campaigns, Cluster, Http, Limits, Log, Node, Outcomes, Privacy, Responses, Storage, Traces, Views,
-    Webhooks, Window,
+    Visitors, Webhooks, Window,
 };
 pub use units::{Size, Span, UnitError};
 
@@ -61,6 +61,7 @@ pub struct Config {
     pub webhooks: Webhooks,
     pub views: Views,
     pub analytics: Analytics,
+    pub visitors: Visitors,
     pub buffer: Buffer,
     pub limits: Limits,
     pub log: Log,

@@ -58,6 +58,12 @@ pub(super) fn is_web_address(text: &str) -> bool {
     is_plain && Url::parse(text).is_ok_and(|url| url.port() != Some(0) && url.domain().is_none_or(is_host_name))
 }
 
+/// Whether `text` is a web address that can be published, and to which a path can be appended.
+pub(super) fn is_base_url(text: &str) -> bool {
+    let has_credentials = Url::parse(text).is_ok_and(|url| !url.username().is_empty() || url.password().is_some());
+    is_web_address(text) && !has_credentials && !text.contains(['?', '#', '"', '<', '>', '\\'])
+}
+
 /// Parses a host as an IP address. Like the resolver, it accepts IPv6 without brackets and with an interface name.
 fn ip_of(host: &str) -> Option<IpAddr> {
     let in_socket_address = format!("{host}:0").parse::<SocketAddr>().ok().map(|address| address.ip());
@@ -107,6 +113,16 @@ mod tests {
                 let problem = advertise_problem(address).unwrap_or_default();
                 assert!(problem.contains(cause) && problem.contains("; hint: "), "{address:?}: {problem}");
             }
+        }
+    }
+
+    #[test]
+    fn base_url_may_have_only_a_path() {
+        for url in ["https://example.com", "https://example.com/", "http://[::1]:7400/engage/"] {
+            assert!(is_base_url(url), "{url}");
+        }
+        for url in ["example.com", "https://example.com/?a=b", "https://example.com/s#", "https://me:secret@example.com"] {
+            assert!(!is_base_url(url), "{url}");
         }
     }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::Path;
 
-use super::address::{advertise_problem, is_web_address};
+use super::address::{advertise_problem, is_base_url, is_web_address};
 use super::error::{ConfigError, Problem};
 use super::keys::variable_of;
 use super::ranges::RANGES;
@@ -96,6 +96,10 @@ fn check_strings(config: &Config, problems: &mut Vec<Problem>) {
     if let Some(url) = config.http.manual_url.as_ref().filter(|url| !is_web_address(url)) {
         let message = format!("= {:?} is not an HTTP URL; hint: use one like https://docs.example.com/engage/", shown_address(url));
         problems.push(Problem::of("http.manual_url", message));
+    }
+    if let Some(url) = config.http.public_url.as_ref().filter(|url| !is_base_url(url)) {
+        let hint = "hint: use one like https://example.com/engage, without credentials, a query or a fragment";
+        problems.push(Problem::of("http.public_url", format!("= {:?} is not an HTTP base URL; {hint}", shown_address(url))));
     }
     problems.extend(config.backup.problem());
     if let Err(reason) = crate::telemetry::check_filter(&config.log.level) {

@@ -75,6 +75,7 @@ pub(super) const RANGES: &[(&str, Range)] = &[
     ("privacy.erase_within", ms(10 * SECOND, 30 * DAY)),
     ("backup.every", ms(SECOND, 366 * DAY)),
     ("backup.keep", Count(1, 10_000)),
+    ("visitors.per_address", Count(1, 1_000_000_000)),
     ("buffer.max_deliveries", Count(1, 65_536)),
     ("buffer.max_bytes", bytes(DELIVERY_MAX_BYTES, GIB)),
     ("limits.max_frame", bytes(8 * KIB, 16 * MIB)),

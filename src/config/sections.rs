@@ -1,6 +1,7 @@
 //! The configuration sections and their defaults. `config/engage.toml` documents the keys, and `ranges.rs` has the
 //! allowed ranges.
 
+use reqwest::Url;
 use serde::{Deserialize, Deserializer, Serialize};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -63,6 +64,7 @@ pub struct Http {
     pub trusted_proxies: Vec<Network>,
     pub access_log: AccessLog,
     pub manual_url: Option<String>,
+    pub public_url: Option<String>,
     pub tls_cert: Option<PathBuf>,
     pub tls_key: Option<PathBuf>,
     pub workers: u16,
@@ -79,6 +81,19 @@ impl Http {
     #[must_use]
     pub fn scheme(&self) -> &'static str {
         if self.tls_cert.is_some() { "https" } else { "http" }
+    }
+
+    /// Returns `public_url` without a trailing slash.
+    #[must_use]
+    pub fn public_url(&self) -> Option<&str> {
+        self.public_url.as_deref().map(|url| url.trim_end_matches('/'))
+    }
+
+    /// Returns `allowed_origins` and the origin of `public_url`, which a proxy may hide by rewriting the `Host` header.
+    #[must_use]
+    pub fn client_origins(&self) -> Vec<String> {
+        let public = self.public_url().and_then(|url| Url::parse(url).ok()).map(|url| url.origin().ascii_serialization());
+        self.allowed_origins.iter().cloned().chain(public).collect()
     }
 
     /// How long the port keeps serving after a stop signal. Defaults to 5 s so that load balancers can react, or to 0
@@ -289,6 +304,20 @@ pub struct Analytics {
     pub merge_anonymous: bool,
 }
 
+/// `[visitors]`
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Visitors {
+    pub enabled: bool,
+    pub per_address: u32,
+}
+
+impl Default for Visitors {
+    fn default() -> Self {
+        Visitors { enabled: false, per_address: 60 }
+    }
+}
+
 /// `[traces]`
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -381,6 +410,7 @@ impl Default for Http {
             trusted_proxies: Vec::new(),
             access_log: AccessLog::Off,
             manual_url: None,
+            public_url: None,
             tls_cert: None,
             tls_key: None,
             workers: 0,

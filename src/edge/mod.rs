@@ -43,7 +43,7 @@ pub mod connection;
 pub mod stream;
 pub mod service;
 pub mod token_keys;
-pub(crate) mod sample_tokens;
+pub(crate) mod issued_tokens;
 #[cfg(test)]
 #[path = "../../tests/fuzz/checks/edge.rs"]
 mod fuzz_checks;

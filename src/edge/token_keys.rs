@@ -9,7 +9,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use tokio::sync::{Notify, watch};
 
-use super::sample_tokens::SampleTokens;
+use super::issued_tokens::IssuedTokens;
 use crate::protocol::token::{Claims, TokenError, Verifier};
 use crate::util::clock;
 
@@ -22,7 +22,7 @@ const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct TokenKeys {
     verifier: ArcSwap<Verifier>,
     refresh: Option<Refresh>,
-    pub(crate) sample: SampleTokens,
+    pub(crate) issued: Arc<IssuedTokens>,
 }
 
 /// State for on-demand key refreshes.
@@ -43,7 +43,7 @@ impl TokenKeys {
     /// Uses keys from the configuration.
     #[must_use]
     pub fn new(verifier: Verifier) -> TokenKeys {
-        TokenKeys { verifier: ArcSwap::from_pointee(verifier), refresh: None, sample: SampleTokens::default() }
+        TokenKeys { verifier: ArcSwap::from_pointee(verifier), refresh: None, issued: Arc::default() }
     }
 
     /// Uses keys from a URL, starting with those in `verifier`. The fetching task waits on [`TokenKeys::wanted`] and
@@ -69,9 +69,9 @@ impl TokenKeys {
         self.verifier.load_full()
     }
 
-    /// Returns the current verifier, or that of the sample tokens if `token` is one.
+    /// Returns the current verifier, or that of its kind if Engage issued `token`.
     pub(super) fn verifier_for(&self, token: Option<&str>) -> Arc<Verifier> {
-        token.and_then(|token| self.sample.verifier_for(token)).unwrap_or_else(|| self.now())
+        token.and_then(|token| self.issued.verifier_for(token)).unwrap_or_else(|| self.now())
     }
 
     /// See [`Verifier::verify`].

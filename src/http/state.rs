@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
+use crate::edge::issued_tokens::{IssuedTokens, Keys};
 pub use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::Owners;
 use crate::interfaces::{Read, ReadError};
@@ -18,6 +19,7 @@ use crate::protocol::api::publish::Notice;
 use crate::protocol::code::Code;
 use crate::services::tracking::Events;
 
+use super::middleware::address_rate::AddressRate;
 use super::middleware::auth::ApiKeys;
 use super::middleware::limits::{Bounds, Limits};
 use super::middleware::write_key::WriteKeyReader;
@@ -61,6 +63,11 @@ pub struct Api {
     pub(crate) login_link: LoginLink,
     /// `http.manual_url`.
     pub(crate) manual_url: Option<String>,
+    /// `http.public_url`, without a trailing slash.
+    pub(crate) public_url: Option<String>,
+    /// The limit on new visitors. `None` unless `visitors.enabled` is set.
+    pub(crate) visitors: Option<AddressRate>,
+    pub(crate) tokens: Arc<IssuedTokens>,
     pub limits: Limits,
     request_timeout: Duration,
     pub(super) window_length: Millis,
@@ -85,6 +92,9 @@ impl Api {
             key_sessions: None,
             login_link: LoginLink::default(),
             manual_url: None,
+            public_url: None,
+            visitors: None,
+            tokens: Arc::default(),
             limits,
             request_timeout: parts.request_timeout,
             window_length: parts.window_length,
@@ -147,6 +157,11 @@ impl Api {
     async fn notice_to(&self, user: &UserId, notice: &Notice) -> Result<u32, Problem> {
         let Notice { id, payload, targets } = notice.clone();
         self.users.notice(user.clone(), id, payload, targets).await.map_err(|error| self.unavailable(error))
+    }
+
+    /// Returns the keys that sign the tokens which Engage issues.
+    pub(super) fn signing_keys(&self) -> Result<Arc<Keys>, Problem> {
+        self.tokens.keys().ok_or_else(|| Problem::new(Code::Internal, "the node has no cluster secret"))
     }
 
     pub(super) fn unavailable(&self, error: CallError) -> Problem {

@@ -36,6 +36,7 @@ use crate::http::admin::health;
 use crate::http::admin::health::Health;
 use crate::http::clients::edge;
 use crate::http::clients::edge::ClientEdge;
+use crate::http::middleware::address_rate::AddressRate;
 use crate::http::sso::Sso;
 use crate::http::sso::key_sessions::KeySessions;
 use crate::http::state::Api;
@@ -112,7 +113,7 @@ impl NodeCore {
     pub async fn start(foundation: CoreInputs<'_>, joining: Option<&Joining>) -> Result<NodeCore, NodeError> {
         let CoreInputs { config, run, http, cluster, home, post, runtime, network, tune } = foundation;
         let (keys, secrets) = (wiring::token_keys(config)?, wiring::cluster_secrets(config)?);
-        keys.sample.replace_secrets(secrets.iter().map(Secret::expose));
+        keys.issued.replace_secrets(secrets.iter().map(Secret::expose));
         let joining_node = JoiningNode { config, run, http, cluster };
         let (identity, others) = resolve_identity(&joining_node, &home, joining).await?;
         if let Some(reason) = RejectionFile::of(config, &identity).read() {
@@ -145,12 +146,15 @@ impl NodeCore {
         api.sso = Sso::new(config).map(Arc::new);
         api.key_sessions = KeySessions::new(config, &shards.identity().cluster_id, clustered.links.clone());
         api.manual_url = config.http.manual_url.clone();
+        api.public_url = config.http.public_url().map(str::to_owned);
+        api.visitors = config.visitors.enabled.then(|| AddressRate::per_hour(config.visitors.per_address));
+        api.tokens = Arc::clone(&keys.issued);
         let events = Arc::clone(&api.events);
         let own = Box::new(move || events.recent.list());
         let event_names = Arc::new(EventNameCollector { directory: Arc::clone(&clustered.directory), peers: clustered.links.clone(), own });
         clustered.links.serve(Service::Events, event_names.clone());
         let edge = Arc::new(Edge { sessions, connections, keys, limits, events: Arc::clone(&api.events) });
-        let clients = ClientEdge::new(Arc::clone(&edge), clustered.router.clone(), config.http.allowed_origins.clone());
+        let clients = ClientEdge::new(Arc::clone(&edge), clustered.router.clone(), config.http.client_origins());
         let cluster =
             Cluster::new(clustered.status.clone(), clustered.metrics.clone(), shards.clone(), config.http.request_timeout.duration());
         let cluster = cluster.with_advice(config.token_advice()).with_scheme(config.http.scheme());
@@ -258,7 +262,7 @@ impl NodeCore {
             let secrets = cluster.good_secrets()?;
             links.replace(secrets.iter().map(|secret| secret.expose().as_bytes().to_vec()));
             hooks.take_cluster_secrets(&secrets);
-            edge.keys.sample.replace_secrets(secrets.iter().map(Secret::expose));
+            edge.keys.issued.replace_secrets(secrets.iter().map(Secret::expose));
             api.key_sessions.iter().for_each(|sessions| sessions.replace_secrets(&secrets));
             Ok(())
         };

@@ -16,6 +16,7 @@ use crate::cluster::links::{LinkConfig, LinkSecret, LinkTls, LinkTlsFiles, LinkT
 use crate::cluster::meta;
 use crate::cluster::meta::group::Meta;
 use crate::config::{self, Auth, Config, Outcomes, Secret, Storage};
+use crate::edge::issued_tokens::IssuedTokens;
 use crate::edge::token_keys::TokenKeys;
 use crate::http::api::outcomes;
 use crate::http::middleware::auth::ApiKeys;
@@ -47,10 +48,14 @@ pub(super) fn random_edge_id() -> EdgeId {
 
 /// Returns the initial keys for verifying client tokens.
 pub(super) fn token_keys(config: &Config) -> Result<TokenKeys, NodeError> {
-    match jwks_source(config) {
-        Some(address) => Ok(TokenKeys::of_address(address.cached_verifier())),
-        None => verifier(&config.auth).map(TokenKeys::new),
+    let mut keys = match jwks_source(config) {
+        Some(address) => TokenKeys::of_address(address.cached_verifier()),
+        None => TokenKeys::new(verifier(&config.auth)?),
+    };
+    if config.visitors.enabled {
+        keys.issued = Arc::new(IssuedTokens::with_visitors());
     }
+    Ok(keys)
 }
 
 /// Returns the JWKS source if `auth.jwks_url` is set.

@@ -4,6 +4,7 @@
 //! passed in.
 
 mod claims;
+mod issued;
 
 use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk, KeyAlgorithm, KeyOperations, PublicKeyUse};
@@ -13,6 +14,7 @@ use serde_json::Value;
 use std::collections::HashMap;
 use std::ops::RangeInclusive;
 
+pub(crate) use self::issued::IssuedKind;
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::model::ids::{DeviceId, IdError, UserId};
 
@@ -97,6 +99,9 @@ pub enum TokenError {
     /// `exp` has passed.
     #[error("the token has expired; hint: get a new one")]
     Expired,
+    /// The token is a visitor's, and `visitors.enabled` is false.
+    #[error("visitors are disabled; hint: set visitors.enabled on every node")]
+    VisitorsDisabled,
 }
 
 /// Why key material is rejected.
@@ -135,6 +140,8 @@ const P256_POINT_BYTES: usize = 65;
 pub struct Verifier {
     keys: Keys,
     rules: Rules,
+    /// `None` for the application's tokens.
+    issued: Option<IssuedKind>,
 }
 
 /// Requirements on a token besides its signature.
@@ -192,13 +199,13 @@ impl Verifier {
     }
 
     fn all(keys: Vec<Key>) -> Verifier {
-        Verifier { keys: Keys::All(keys), rules: Rules::default() }
+        Verifier { keys: Keys::All(keys), rules: Rules::default(), issued: None }
     }
 
     /// Creates a verifier that has no keys yet and rejects every token.
     #[must_use]
     pub fn of_nobody() -> Verifier {
-        Verifier { keys: Keys::Named(HashMap::new()), rules: Rules::default() }
+        Verifier { keys: Keys::Named(HashMap::new()), rules: Rules::default(), issued: None }
     }
 
     /// Also accepts tokens signed with the keys of `other`, for key rotation.
@@ -211,13 +218,18 @@ impl Verifier {
             }
             (keys, _) => keys,
         };
-        Verifier { keys, rules: self.rules }
+        Verifier { keys, rules: self.rules, issued: self.issued }
     }
 
     /// Sets the rules for claims.
     #[must_use]
     pub fn by(self, rules: Rules) -> Verifier {
         Verifier { rules, ..self }
+    }
+
+    /// Marks the keys as those of a kind of token that Engage issues.
+    pub(crate) fn for_issued(self, kind: IssuedKind) -> Verifier {
+        Verifier { issued: Some(kind), ..self }
     }
 
     /// Returns the number of usable keys.
@@ -261,7 +273,7 @@ impl Verifier {
         if keys.is_empty() {
             return Err(KeyError::NoKey);
         }
-        Ok(Verifier { keys: Keys::Named(keys), rules: Rules::default() })
+        Ok(Verifier { keys: Keys::Named(keys), rules: Rules::default(), issued: None })
     }
 
     /// Verifies a token at `now_wall_ms` (wall-clock ms since the epoch) and returns its claims.
@@ -269,7 +281,15 @@ impl Verifier {
     /// # Errors
     /// [`TokenError`].
     pub fn verify(&self, token: &str, now_wall_ms: u64) -> Result<Claims, TokenError> {
-        claims::read(&self.verify_signature(token, now_wall_ms)?, &self.rules, now_wall_ms)
+        if self.issued == Some(IssuedKind::Visitor) && self.key_count() == 0 {
+            return Err(TokenError::VisitorsDisabled);
+        }
+        let payload = self.verify_signature(token, now_wall_ms)?;
+        let claims = claims::read(&payload, &self.rules, now_wall_ms)?;
+        match self.issued {
+            Some(kind) => kind.grant(claims, &payload),
+            None => Ok(claims),
+        }
     }
 
     /// Returns the payload of a correctly signed token. The caller must validate all claims, including the expiry.

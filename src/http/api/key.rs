@@ -20,6 +20,14 @@ pub struct KeyInfo {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub manual_url: Option<String>,
+    /// The node's `http.public_url` without a trailing slash, with which links begin. Absent if it is not set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub public_url: Option<String>,
+    /// The node's `visitors.enabled`. Absent if it is false.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub visitors_enabled: Option<bool>,
 }
 
 /// Get the caller's key name and role
@@ -28,6 +36,12 @@ pub struct KeyInfo {
     responses((status = 200, description = "The key that authenticated this request.", body = KeyInfo)),
 )]
 pub async fn get(api: web::Data<Api>, caller: Caller) -> HttpResponse {
-    let info = KeyInfo { name: caller.name, role: caller.role.as_str(), manual_url: api.manual_url.clone() };
+    let info = KeyInfo {
+        name: caller.name,
+        role: caller.role.as_str(),
+        manual_url: api.manual_url.clone(),
+        public_url: api.public_url.clone(),
+        visitors_enabled: api.visitors.is_some().then_some(true),
+    };
     HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(info)
 }

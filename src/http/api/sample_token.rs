@@ -7,10 +7,9 @@ use utoipa::ToSchema;
 
 use super::webhooks::NewSecret;
 use crate::config::Secret;
-use crate::edge::sample_tokens::SAMPLE_USER;
-use crate::http::clients::edge::ClientEdge;
+use crate::edge::issued_tokens::SAMPLE_USER;
 use crate::http::problem::Problem;
-use crate::protocol::code::Code;
+use crate::http::state::Api;
 use crate::util::clock;
 
 /// A client token for the sample user.
@@ -32,9 +31,8 @@ pub struct SampleToken {
     post, path = "/v1/sample-token", tag = "access", operation_id = "createSampleToken",
     responses((status = 200, description = "A new token.", body = SampleToken)),
 )]
-pub async fn create(clients: web::Data<ClientEdge>) -> Result<HttpResponse, Problem> {
-    let created = clients.edge.keys.sample.create(clock::cluster_ms());
-    let (token, expires_at) = created.ok_or_else(|| Problem::new(Code::Internal, "the node has no cluster secret"))?;
+pub async fn create(api: web::Data<Api>) -> Result<HttpResponse, Problem> {
+    let (token, expires_at) = api.signing_keys()?.sign_sample(clock::cluster_ms());
     let token = NewSecret(Secret::new(token));
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(SampleToken { user: SAMPLE_USER.to_owned(), token, expires_at }))
 }

@@ -6,6 +6,7 @@
 
 pub(super) mod access;
 pub(super) mod audit;
+pub(crate) mod address_rate;
 pub mod auth;
 pub(super) mod deadline;
 pub mod exchange;

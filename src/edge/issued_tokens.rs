@@ -1,0 +1,199 @@
+//! The client tokens that Engage issues itself: for the console's sample page, for links and for visitors.
+//!
+//! Each kind has its own key, derived from the cluster secret. The tokens therefore work with any `[auth]` setup, and
+//! neither an older node nor another service that shares the app's token key accepts them.
+
+use std::sync::Arc;
+
+use arc_swap::ArcSwapOption;
+use hmac::{Hmac, Mac as _};
+use jsonwebtoken::{Algorithm, EncodingKey, Header};
+use serde::Serialize;
+use sha2::Sha256;
+
+use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::model::time::Millis;
+use crate::protocol::token::{IssuedKind, Verifier};
+
+pub(crate) const SAMPLE_USER: &str = "engage-sample-user";
+const SAMPLE_LIFETIME: Millis = Millis(600_000);
+/// The longest time for which browsers keep a cookie.
+const VISITOR_LIFETIME: Millis = Millis(400 * 24 * 3_600_000);
+
+/// Signs with the first cluster secret, and verifies with any of them.
+#[derive(Default)]
+pub(crate) struct IssuedTokens {
+    keys: ArcSwapOption<Keys>,
+    /// `visitors.enabled`.
+    accepts_visitors: bool,
+}
+
+/// The keys of one list of cluster secrets.
+pub(crate) struct Keys {
+    sample: Key,
+    link: Key,
+    visitor: Key,
+}
+
+struct Key {
+    header: Header,
+    signing: EncodingKey,
+    verifier: Arc<Verifier>,
+}
+
+/// The campaign and the lifetime of a link.
+pub(crate) struct Invitation {
+    pub campaign: EngagementId,
+    pub campaign_number: u64,
+    pub lifetime: Millis,
+}
+
+#[derive(Serialize)]
+struct Payload<'a> {
+    sub: &'a str,
+    iat: u64,
+    exp: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    campaign: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    number: Option<u64>,
+}
+
+impl IssuedTokens {
+    /// Like the default, but also accepts visitors' tokens.
+    pub(crate) fn with_visitors() -> IssuedTokens {
+        IssuedTokens { accepts_visitors: true, ..IssuedTokens::default() }
+    }
+
+    pub(crate) fn replace_secrets<'a>(&self, cluster_secrets: impl Iterator<Item = &'a str>) {
+        let secrets: Vec<&str> = cluster_secrets.collect();
+        self.keys.store(Keys::derive(&secrets).map(Arc::new));
+    }
+
+    /// Returns the current keys, or `None` without a cluster secret.
+    pub(crate) fn keys(&self) -> Option<Arc<Keys>> {
+        self.keys.load_full()
+    }
+
+    /// Returns the verifier for a token whose header marks it as one of these.
+    pub(super) fn verifier_for(&self, token: &str) -> Option<Arc<Verifier>> {
+        let kind = IssuedKind::of(token)?;
+        let keys = self.keys()?;
+        Some(match kind {
+            IssuedKind::Sample => Arc::clone(&keys.sample.verifier),
+            IssuedKind::Link => Arc::clone(&keys.link.verifier),
+            IssuedKind::Visitor if self.accepts_visitors => Arc::clone(&keys.visitor.verifier),
+            IssuedKind::Visitor => Arc::new(Verifier::of_nobody().for_issued(kind)),
+        })
+    }
+}
+
+impl Keys {
+    fn derive(secrets: &[&str]) -> Option<Keys> {
+        let key = |kind| Key::derive(secrets, kind);
+        Some(Keys { sample: key(IssuedKind::Sample)?, link: key(IssuedKind::Link)?, visitor: key(IssuedKind::Visitor)? })
+    }
+
+    /// Returns a token for [`SAMPLE_USER`], and its expiry in ms since the epoch.
+    pub(crate) fn sign_sample(&self, now_ms: u64) -> (String, u64) {
+        let payload = Payload::new(SAMPLE_USER, now_ms, SAMPLE_LIFETIME);
+        (self.sample.sign(&payload), payload.exp * 1_000)
+    }
+
+    pub(crate) fn sign_link(&self, user: &UserId, invitation: &Invitation, now_ms: u64) -> String {
+        let payload = Payload::new(user.as_str(), now_ms, invitation.lifetime);
+        self.link.sign(&Payload { campaign: Some(invitation.campaign.as_str()), number: Some(invitation.campaign_number), ..payload })
+    }
+
+    pub(crate) fn sign_visitor(&self, user: &str, now_ms: u64) -> String {
+        self.visitor.sign(&Payload::new(user, now_ms, VISITOR_LIFETIME))
+    }
+}
+
+impl Key {
+    /// The token's type separates the key from the other kinds, and from other uses of the cluster secret.
+    fn derive(secrets: &[&str], kind: IssuedKind) -> Option<Key> {
+        let derive = |secret: &&str| -> [u8; 32] {
+            let hmac = Hmac::<Sha256>::new_from_slice(secret.as_bytes()).expect("HMAC accepts keys of any length");
+            hmac.chain_update(kind.token_type()).finalize().into_bytes().into()
+        };
+        let keys: Vec<[u8; 32]> = secrets.iter().map(derive).collect();
+        let verifier = keys.iter().map(|key| Verifier::from_secret(key).expect("32 bytes are enough")).reduce(Verifier::or)?;
+        let mut header = Header::new(Algorithm::HS256);
+        header.typ = Some(kind.token_type().to_owned());
+        Some(Key { header, signing: EncodingKey::from_secret(keys.first()?), verifier: Arc::new(verifier.for_issued(kind)) })
+    }
+
+    fn sign(&self, payload: &Payload<'_>) -> String {
+        jsonwebtoken::encode(&self.header, payload, &self.signing).expect("plain claims can be signed with a secret")
+    }
+}
+
+impl Payload<'_> {
+    fn new(user: &str, now_ms: u64, lifetime: Millis) -> Payload<'_> {
+        let now_s = now_ms / 1_000;
+        Payload { sub: user, iat: now_s, exp: now_s + lifetime.0.div_ceil(1_000), campaign: None, number: None }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::edge::token_keys::TokenKeys;
+    use crate::protocol::token::{Access, TokenError};
+
+    const NOW_MS: u64 = 1_800_000_000_000;
+
+    fn token_keys(issued: IssuedTokens) -> TokenKeys {
+        issued.replace_secrets(["old"].into_iter());
+        let mut keys = TokenKeys::new(Verifier::of_nobody());
+        keys.issued = Arc::new(issued);
+        keys
+    }
+
+    fn link(keys: &TokenKeys) -> String {
+        let invitation = Invitation { campaign: EngagementId::parse("nps").unwrap(), campaign_number: 7, lifetime: Millis(60_000) };
+        keys.issued.keys().unwrap().sign_link(&UserId::parse("ann").unwrap(), &invitation, NOW_MS)
+    }
+
+    #[test]
+    fn token_ends_with_its_lifetime_or_secret() {
+        let keys = token_keys(IssuedTokens::with_visitors());
+        let signer = keys.issued.keys().unwrap();
+        let tokens = [
+            (signer.sign_sample(NOW_MS).0, SAMPLE_USER, Access::User, SAMPLE_LIFETIME),
+            (link(&keys), "ann", Access::Link { campaign_number: 7 }, Millis(60_000)),
+            (signer.sign_visitor("v1", NOW_MS), "v1", Access::Visitor, VISITOR_LIFETIME),
+        ];
+        for (token, user, access, lifetime) in tokens {
+            keys.issued.replace_secrets(["new", "old"].into_iter());
+            let claims = keys.verify(&token, NOW_MS).unwrap();
+            assert_eq!((claims.user.as_str(), claims.access), (user, access));
+            assert_eq!(keys.verify(&token, NOW_MS + lifetime.0), Err(TokenError::Expired));
+            keys.issued.replace_secrets(["new"].into_iter());
+            assert_eq!(keys.verify(&token, NOW_MS), Err(TokenError::Invalid));
+        }
+    }
+
+    #[test]
+    fn each_kind_has_its_own_key() {
+        let keys = token_keys(IssuedTokens::with_visitors());
+        let signer = keys.issued.keys().unwrap();
+        for other in [&signer.sample, &signer.visitor] {
+            assert_eq!(other.verifier.verify(&link(&keys), NOW_MS), Err(TokenError::Invalid));
+        }
+    }
+
+    #[test]
+    fn link_keeps_its_issue_time_on_a_slower_clock() {
+        let keys = token_keys(IssuedTokens::default());
+        assert_eq!(keys.verify(&link(&keys), NOW_MS - 5_000).unwrap().issued_at, NOW_MS / 1_000);
+    }
+
+    #[test]
+    fn visitor_is_rejected_while_visitors_are_disabled() {
+        let keys = token_keys(IssuedTokens::default());
+        let token = keys.issued.keys().unwrap().sign_visitor("v1", NOW_MS);
+        assert_eq!(keys.verify(&token, NOW_MS), Err(TokenError::VisitorsDisabled));
+    }
+}
