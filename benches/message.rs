@@ -47,6 +47,7 @@ fn write(criterion: &mut Criterion) {
         values: None,
         ends_in: None,
         is_test: false,
+        is_requested: false,
         id,
         window,
         scope: Scope::User,

@@ -75,6 +75,7 @@ pub fn admit(verifier: &Verifier, hello: Hello, origin: &HelloOrigin<'_>) -> Res
         issued_at: claims.issued_at,
         revisions: hello.revisions,
         context: hello.context,
+        is_visitor: false,
     };
     Ok(Admitted { user: claims.user, attach, acks: hello_acks, expires_at_ms: claims.expires_at_ms, can_defer: hello.can_defer })
 }

@@ -7,7 +7,9 @@ use super::merge::{MergeStep, Stage};
 use super::model::command::{Ack, By, Command, Key};
 use super::model::effect::Effect;
 use super::model::ids::UserId;
-use super::model::reply::{AckReply, AttachReply, ExceededLimit, ListReply, MergeReply, PublishReply, Reply, State};
+use super::model::reply::{
+    AckReply, AttachReply, ExceededLimit, ListReply, MergeReply, PublishReply, Reply, RequestReply, State, TrackReply,
+};
 use super::outcomes::outcome::{NoticeOutcome, OutcomeKind};
 use super::outcomes::readers::Reader;
 use super::targeting::Identity;
@@ -74,6 +76,21 @@ impl Ledger {
                 }
                 Reply::Done
             }
+            Command::VisitorResponses { is_blocked } => {
+                match is_blocked {
+                    true => self.campaigns.collection.blocks_visitors = true,
+                    false => self.campaigns.unblock_visitors(),
+                }
+                Reply::Done
+            }
+            Command::Request { user, device, id } => {
+                let reply = self.with_user(&user, effects, |user, context| {
+                    // A merge in progress may bring the user's completion.
+                    let waits = user.merge_wait_until(context.settings) > Some(context.at);
+                    if waits { Reply::NotYet } else { Reply::Request(user.request(context, &device, &id)) }
+                });
+                reply.unwrap_or(Reply::Request(RequestReply::NotAttached))
+            }
             Command::Notice { user, id, device, outcome } => {
                 let what = if outcome == NoticeOutcome::Sent { OutcomeKind::NoticeSent } else { OutcomeKind::NoticeSeen };
                 let about = OutcomeSubject { device, ..OutcomeSubject::engagement(id, None) };
@@ -92,6 +109,7 @@ impl Ledger {
                 let waits = identify.identity == Identity::Merged && user.merge_wait_until(context.settings) > Some(context.at);
                 if waits { Reply::NotYet } else { Reply::Attributes(user.identify(context, &identify, capacity)) }
             }),
+            Command::Track { user, track } if track.is_visitor && !self.admits_visitor(&user, None) => Reply::Track(TrackReply::Full),
             Command::Track { user, track } => {
                 let capacity = self.targeting_capacity();
                 self.with_any_user(&user, effects, |user, context| {
@@ -212,6 +230,9 @@ impl Ledger {
                 self.with_user(id, effects, publish).expect("the user was just inserted")
             }
             Command::Attach { .. } if is_full => Reply::Attach(AttachReply::Full),
+            Command::Attach { attach, .. } if attach.is_visitor && !self.admits_visitor(id, Some(&attach.device)) => {
+                Reply::Attach(AttachReply::Full)
+            }
             Command::Attach { attach, .. } => {
                 self.users.get_or_insert(id);
                 let reply = self.with_user(id, effects, |user, context| user.attach(context, &attach));

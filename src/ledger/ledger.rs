@@ -141,6 +141,7 @@ impl Ledger {
     ) -> Option<R> {
         let user = self.users.get_mut(id)?;
         let before = UserTotals::of(user);
+        let bytes_left = user.ledger_bytes_max(&self.settings).saturating_sub(self.counts.ledger_bytes);
         let mut context = Context {
             at: self.now,
             user: id,
@@ -151,7 +152,7 @@ impl Ledger {
             campaigns: &mut self.campaigns,
             effects,
             responses: &mut self.storage_effects.responses,
-            bytes_left: self.settings.ledger_bytes_max.saturating_sub(self.counts.ledger_bytes),
+            bytes_left,
         };
         // Campaign changes come first, so that a withdrawn delivery ends as withdrawn rather than expired, and an end
         // time that moved earlier takes effect immediately.

@@ -8,6 +8,7 @@ use super::model::command::{Attach, Command, Greeting};
 use super::model::ids::UserId;
 use super::model::time::LedgerTime;
 use super::model::window::Window;
+use super::privacy::sign_outs::Revoked;
 use super::user::state::User;
 
 impl Ledger {
@@ -15,7 +16,7 @@ impl Ledger {
     /// `at` without offering or releasing anything.
     #[must_use]
     pub fn quiet_window(&self, command: &Command, at: LedgerTime) -> Option<Window> {
-        let id = command.user().filter(|_| self.settings.version.welcomes_early())?;
+        let id = command.user().filter(|_| self.settings.version.welcomes_early() && !command.is_from_link())?;
         let user = self.users.hot(id)?;
         let is_idle = user.has_nothing_to_show(&self.campaigns, at)
             && user.spreads.is_empty()
@@ -25,7 +26,10 @@ impl Ledger {
         let is_quiet = match command {
             Command::Attach { attach, .. } => {
                 let is_signed_out = !self.erased_sign_outs.is_empty()
-                    && self.erased_sign_outs.before(self.settings.hash_key, id, at).is_some_and(|before| attach.issued_at < before);
+                    && self
+                        .erased_sign_outs
+                        .before(self.settings.hash_key, id, Revoked::AllTokens, at)
+                        .is_some_and(|before| attach.issued_at < before);
                 is_idle && !is_signed_out && is_plain(user, attach, at) && !self.has_campaign_for((id, Some(user)), attach, at)
             }
             Command::Detach { .. } | Command::Visible { .. } => is_idle,
@@ -41,6 +45,7 @@ impl Ledger {
         let known = self.known(id);
         let user = known.as_deref();
         attach.greeting == Greeting::Hello
+            && !command.is_from_link()
             && attach.acks.is_empty()
             && attach.open.is_empty()
             && user.is_none_or(|user| user.has_nothing_to_show(&self.campaigns, at) && user.spreads.is_empty())
@@ -48,7 +53,7 @@ impl Ledger {
     }
 
     fn has_campaign_for(&self, (id, user): (&UserId, Option<&User>), attach: &Attach, at: LedgerTime) -> bool {
-        let subject = Subject::connecting((id, user), &attach.tags, &self.campaigns, (at, self.settings.version));
+        let subject = Subject::connecting((id, user), attach, &self.campaigns, (at, self.settings.version));
         let campaigns = self.campaigns.for_user(&subject);
         let is_new = |id| user.is_none_or(|user| !user.has_received(&self.campaigns, (at, self.settings.version), id));
         campaigns.iter().any(|id| is_new(id) && self.campaigns.device_filter(id, at, self.settings.version).accepts(&attach.context))
@@ -69,6 +74,7 @@ fn is_plain(user: &User, attach: &Attach, at: LedgerTime) -> bool {
     let has_newest_token = attach.issued_at >= user.tags_issued_at.max(known.map_or(0, |known| known.issued_at));
     is_accepted
         && has_newest_token
+        && attach.is_visitor == user.is_visitor()
         && user.devices.len() == usize::from(known.is_some())
         && attach.acks.is_empty()
         && attach.open.is_empty()

@@ -233,5 +233,5 @@ impl Events {
 fn new_track(event: &Event, issued_at: u64) -> Track {
     let key = event.key().unwrap_or_else(|| rng().random());
     let occurred_at = (event.age > Millis(0)).then(|| LedgerTime(clock::cluster_ms()).before(event.age));
-    Track { event: event.name.clone(), key, evaluations: Vec::new(), issued_at, is_anonymous: false, occurred_at }
+    Track { event: event.name.clone(), key, evaluations: Vec::new(), issued_at, is_anonymous: false, occurred_at, is_visitor: false }
 }

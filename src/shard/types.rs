@@ -163,6 +163,8 @@ pub fn command_bytes(command: &Command) -> u64 {
         | Command::Reader { .. }
         | Command::DropCampaign { .. }
         | Command::ResponseStore { .. }
+        | Command::VisitorResponses { .. }
+        | Command::Request { .. }
         | Command::List { .. }
         | Command::Test { .. }
         | Command::TestVariant { .. }

@@ -7,7 +7,7 @@ use engage::ledger::model::effect::{Action, CloseReason, Effect};
 use engage::ledger::model::engagement::{Engagement, Payload, SettleOn};
 use engage::ledger::model::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, UserId, WindowId};
 use engage::ledger::model::limits::Settings;
-use engage::ledger::model::reply::{AckReply, AttachReply, EndState, PublishReply};
+use engage::ledger::model::reply::{AckReply, AttachReply, EndState, PublishReply, RequestReply};
 use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
 use engage::ledger::responses::ResponseChange;
@@ -227,18 +227,25 @@ impl Harness {
     }
 
     pub fn defer(&mut self, device: &str, id: &str, request: u32) -> Vec<String> {
-        self.request(device, Defer::new(self.key(id), request))
+        self.send_defer(device, Defer::new(self.key(id), request))
     }
 
     pub fn resume(&mut self, device: &str, id: &str, request: u32) -> Vec<String> {
-        self.request(device, Defer { is_deferred: false, ..Defer::new(self.key(id), request) })
+        self.send_defer(device, Defer { is_deferred: false, ..Defer::new(self.key(id), request) })
     }
 
     pub fn report_missing(&mut self, device: &str, key: Key, missing_step: u8) -> Vec<String> {
-        self.request(device, Defer { missing_step, ..Defer::new(key, 1) })
+        self.send_defer(device, Defer { missing_step, ..Defer::new(key, 1) })
     }
 
-    fn request(&mut self, device: &str, defer: Defer) -> Vec<String> {
+    pub fn request(&mut self, device: &str, id: &str) -> (RequestReply, Vec<String>) {
+        let (device, id) = (DeviceId::parse(device).unwrap(), EngagementId::parse(id).unwrap());
+        let applied = self.apply(Command::Request { user: self.user.clone(), device, id });
+        let Reply::Request(reply) = applied.reply else { panic!("unexpected reply to request: {:?}", applied.reply) };
+        (reply, self.lines(&applied.effects))
+    }
+
+    fn send_defer(&mut self, device: &str, defer: Defer) -> Vec<String> {
         let (user, connection) = (self.user.clone(), self.current[device]);
         let applied = self.apply(Command::Defer { user, device: DeviceId::parse(device).unwrap(), connection, defer });
         self.lines(&applied.effects)

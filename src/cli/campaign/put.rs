@@ -24,7 +24,7 @@ pub(super) struct Put {
     #[arg(long, value_name = "FILE", conflicts_with_all = [
         "payload", "everyone", "listed", "tag", "steps", "window", "priority", "group", "spacing", "show_on", "starts_at", "ends_at", "stop_after", "again",
         "name", "draft", "condition", "percent", "trigger", "trigger_match", "trigger_count", "trigger_delay", "trigger_expires", "record",
-        "control", "goal", "goal_match", "goal_within", "remember", "personalize", "ignore_cap",
+        "control", "goal", "goal_match", "goal_within", "remember", "personalize", "ignore_cap", "on_request", "manual", "visitors",
     ])]
     file: Option<PathBuf>,
     /// Content to show, as any JSON value
@@ -52,6 +52,15 @@ pub(super) struct Put {
     /// Neither wait for the global cap nor count towards it
     #[arg(long)]
     ignore_cap: bool,
+    /// Let users open the campaign themselves, until they complete it or repeatedly
+    #[arg(long, value_name = "MODE", value_parser = ["once", "repeat"])]
+    on_request: Option<String>,
+    /// Do not offer the campaign automatically; only a request or a link opens it
+    #[arg(long)]
+    manual: bool,
+    /// Offer the campaign to signed-out visitors too
+    #[arg(long)]
+    visitors: bool,
     /// Number of steps [default: derived from a survey or tour payload, otherwise 1]
     #[arg(long, value_parser = input::whole::<u8>(1..=100))]
     steps: Option<u8>,
@@ -109,6 +118,12 @@ struct CampaignBody<'a> {
     draft: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     ignore_cap: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    on_request: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    automatic: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    visitors: Option<bool>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     record: Vec<String>,
     #[serde(flatten)]
@@ -170,6 +185,9 @@ impl Put {
             remember: self.remember.clone(),
             personalize: self.personalize.clone(),
             ignore_cap: self.ignore_cap.then_some(true),
+            on_request: self.on_request.as_deref(),
+            automatic: self.manual.then_some(false),
+            visitors: self.visitors.then_some(true),
             starts_at: self.starts_at,
             ends_at: self.ends_at,
             stop_after: self.stop_after.map(|count| json!({ "completed": count })),

@@ -162,6 +162,7 @@ pub fn offer(name: &str, scope: Scope, payload_bytes: usize) -> Action {
         values: None,
         ends_in: None,
         is_test: false,
+        is_requested: false,
     }))
 }
 

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::catalog::CatalogScope;
 use super::registry::{Campaigns, StoredCampaign};
+use super::selection::Subject;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::responses::record::Collector;
 use crate::ledger::storage::content::Content;
@@ -18,8 +19,11 @@ pub(crate) struct Collection {
     pub is_full: bool,
     /// The numbers of the campaigns that have stored a response. An app may send data for any engagement.
     answered: BTreeSet<u64>,
+    /// Whether the store is too full for the responses of visitors.
+    #[serde(default)]
+    pub blocks_visitors: bool,
 }
-impl_extensible!(Collection);
+impl_extensible!(Collection, released: 0, first: u64, as_released: |_| false, until 2: |collection| !collection.blocks_visitors);
 
 impl Collection {
     pub(super) fn forget(&mut self, campaign: u64) {
@@ -53,6 +57,19 @@ impl Campaigns {
     /// Returns whether a full store keeps the campaign from reaching more users.
     pub(super) fn is_blocked(&self, stored: &StoredCampaign) -> bool {
         self.collection.is_full && self.collects(stored)
+    }
+
+    /// Lets the campaigns that collect responses reach more visitors again.
+    pub fn unblock_visitors(&mut self) {
+        if std::mem::take(&mut self.collection.blocks_visitors) {
+            self.start_sweep();
+        }
+    }
+
+    /// Returns whether the store keeps the campaign from a user or visitor who has not been offered it.
+    pub(super) fn is_blocked_for(&self, id: &EngagementId, subject: &Subject<'_>) -> bool {
+        let is_full = self.collection.is_full || self.collection.blocks_visitors && subject.is_visitor;
+        is_full && self.by_id.get(id).is_some_and(|stored| self.collects(stored))
     }
 
     fn collects(&self, stored: &StoredCampaign) -> bool {

@@ -67,7 +67,7 @@ impl User {
     /// Returns whether a campaign change may affect the user and has not been applied yet.
     pub fn is_behind_campaigns(&self, campaigns: &Campaigns, settings: &Settings, at: LedgerTime) -> bool {
         let may_get_more = self.evaluated_change != campaigns.changes()
-            && (self.devices.attached_count() > 0 || self.has_pending_listing(campaigns, (at, settings.version)));
+            && (self.devices.is_present() || self.has_pending_listing(campaigns, (at, settings.version)));
         may_get_more || self.has_outdated_copies(campaigns, settings.window_length)
     }
 
@@ -109,7 +109,7 @@ impl User {
 
     /// Returns whether the user is connected or listed, and so can receive campaigns.
     pub fn may_get_campaigns(&self) -> bool {
-        self.devices.attached_count() > 0 || self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty())
+        self.devices.is_present() || self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty())
     }
 
     /// Creates a delivery for each running campaign that targets the user and has not been delivered yet.
@@ -148,19 +148,9 @@ impl User {
 
     /// Returns whether an open delivery, a record of this ID or the control group blocks the campaign.
     pub(crate) fn has_received(&self, campaigns: &Campaigns, (at, version): (LedgerTime, Version), id: &EngagementId) -> bool {
-        // A delivery that expired unseen before a postponed start does not count.
-        let is_void = |record: &Settled| version.postponed_campaign_redelivers() && campaigns.expired_prematurely(id, record, version);
-        // A campaign delivery has its own window, so no carry applies.
-        let is_over = |record: &Settled| {
-            let until =
-                |past: CampaignDelivery| if past.was_seen { campaigns.counts_until(record, version) } else { record.times.closes_at };
-            record.campaign_delivery.is_some_and(|past| until(past) <= at)
-        };
-        let is_blocking_campaign =
-            |record: &Settled| campaigns.is_blocked_by(id, record) && !is_void(record) && !is_over(record) && !mutant!(CampaignAsksAgain);
         self.spreads.iter().any(|spread| spread.is_of(id))
             || self.replay.of(id).next().is_some()
-            || self.settled.of(id).any(|record| is_blocking_campaign(&record))
+            || self.settled.of(id).any(|record| record.blocks_campaign(campaigns, (at, version)))
             || !self.participations.is_empty() && campaigns.get(id).is_some_and(|campaign| self.is_in_control(campaign))
     }
 
@@ -191,7 +181,7 @@ impl User {
     }
 
     /// Assigns the user and creates the delivery. Control users pass the same checks first, so the arms are comparable.
-    fn create_campaign_delivery(&mut self, context: &mut Context<'_>, id: &EngagementId) {
+    pub(super) fn create_campaign_delivery(&mut self, context: &mut Context<'_>, id: &EngagementId) {
         let experiment = context.campaigns.get(id).filter(|campaign| campaign.is_experiment()).cloned();
         let arm = experiment.and_then(|campaign| self.assign(context, &campaign));
         let Some(due) = context.campaigns.due(id, arm) else { return };
@@ -318,6 +308,18 @@ impl User {
         let tags = self.profile.as_ref().and_then(|profile| profile.tags.as_ref()).map(Attributes::from_tags);
         let value = |name: &str| tags.as_ref().and_then(|tags| tags.get(name)).or_else(|| self.targeting()?.attributes.get(name)).cloned();
         Some(PersonalValues(names.iter().map(|name| (name.clone(), value(name))).collect()))
+    }
+}
+
+impl Settled {
+    /// Returns whether the record keeps the campaign with its ID from being delivered again.
+    pub(super) fn blocks_campaign(&self, campaigns: &Campaigns, (at, version): (LedgerTime, Version)) -> bool {
+        // A delivery that expired unseen before a postponed start does not count.
+        let is_void = || version.postponed_campaign_redelivers() && campaigns.expired_prematurely(&self.id, self, version);
+        // A campaign delivery has its own window, so no carry applies.
+        let until = |past: CampaignDelivery| if past.was_seen { campaigns.counts_until(self, version) } else { self.times.closes_at };
+        let is_over = || self.campaign_delivery.is_some_and(|past| until(past) <= at);
+        campaigns.is_blocked_by(&self.id, self) && !is_void() && !is_over() && !mutant!(CampaignAsksAgain)
     }
 }
 

@@ -18,9 +18,9 @@ impl Delivery {
         if context.campaigns.is_surplus(self) { WithdrawReason::QuotaFilled } else { WithdrawReason::Moved }
     }
 
-    /// Returns whether this is a campaign delivery that the user has not seen.
+    /// Returns whether this is a campaign delivery that the user has neither seen nor requested.
     fn depends_on_eligibility(&self) -> bool {
-        self.is_of_campaign() && !self.is_seen()
+        self.is_of_campaign() && !self.is_seen() && !self.is_requested
     }
 }
 
@@ -79,7 +79,8 @@ impl User {
 }
 
 fn is_targeted(subject: &Subject<'_>, context: &Context<'_>, delivery: &Delivery) -> bool {
-    if context.campaigns.is_surplus(delivery) {
+    let is_manual = || context.campaigns.of(&delivery.content).is_some_and(|stored| stored.snapshot.campaign.spec().options.is_manual);
+    if context.campaigns.is_surplus(delivery) || delivery.was_snoozed && !delivery.is_requested && is_manual() {
         return false;
     }
     let ignores_edits = !context.settings.version.campaign_edit_affects_unseen() || !delivery.depends_on_eligibility();

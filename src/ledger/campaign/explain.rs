@@ -41,15 +41,16 @@ pub enum Cause {
     Device,
     Control,
     Cap,
+    OnRequest,
 }
 
 impl Cause {
     /// All variants.
-    pub const ALL: [Cause; 17] = {
+    pub const ALL: [Cause; 18] = {
         use Cause::*;
         [
             Draft, Scheduled, Paused, Ended, Storage, Audience, Percent, Trigger, Spacing, Group, Page, Offline, Open, Settled, Device,
-            Control, Cap,
+            Control, Cap, OnRequest,
         ]
     };
 }
@@ -69,6 +70,8 @@ type Finding = (Cause, Cow<'static, str>);
 const TAGS_UNKNOWN: &str = "Token tags are checked only while the user is connected";
 const NOT_CONNECTED: Finding = (Cause::Offline, Cow::Borrowed("the user is not connected"));
 const STORE_FULL: Finding = (Cause::Storage, Cow::Borrowed("the response store is full, so the campaign is not offered to more users"));
+const NO_ROOM_FOR_VISITORS: Finding =
+    (Cause::Storage, Cow::Borrowed("the user is a visitor, and the ledger or the response store is half full"));
 const LEDGER_FULL: Finding =
     (Cause::Storage, Cow::Borrowed("the ledger of the user's shard is full, so the campaign is not offered to more users"));
 const EVENTS_REJECTED: Finding =
@@ -116,6 +119,8 @@ impl Inquiry<'_> {
         let finding = finding.or_else(|| self.untriggered(campaign).filter(|_| !self.subject.has_unused_trigger(campaign)));
         finding.or_else(|| self.no_matching_device(campaign)).unwrap_or(match self.subject.presence {
             _ if self.ledger.capacity() == Capacity::Full => LEDGER_FULL,
+            _ if self.ledger.campaigns.is_blocked_for(campaign.id(), &self.subject) => NO_ROOM_FOR_VISITORS,
+            _ if self.subject.is_visitor && !self.ledger.has_room_for_visitor() => NO_ROOM_FOR_VISITORS,
             Presence::Offline => NOT_CONNECTED,
             Presence::Connected if !campaign.spec().options.variants.is_empty() => {
                 (Cause::Open, "the user matches and gets a variant by the next page view".into())
@@ -198,6 +203,7 @@ impl Inquiry<'_> {
     fn excluded(&self, campaign: &Campaign) -> Option<Finding> {
         self.subject.exclusions(Criteria::of(campaign)).find_map(|exclusion| match exclusion {
             Exclusion::Audience => self.outside_audience(campaign).map(|detail| (Cause::Audience, detail.into())),
+            Exclusion::Request => Some((Cause::OnRequest, "it opens only when the user requests it or follows a link".into())),
             Exclusion::Rollout => {
                 let percent = Number::parse(&format!("{}e-2", campaign.spec().options.rollout?))?;
                 Some((Cause::Percent, format!("the user is not among the selected {percent}% of users").into()))
@@ -209,7 +215,7 @@ impl Inquiry<'_> {
     /// Describes the requirement that keeps an open delivery from being shown.
     fn withheld(&self, campaign: &Campaign, delivery: &Delivery) -> Option<Finding> {
         let is_enforced = self.ledger.settings.version.requires_eligibility_until_shown();
-        let (cause, detail) = self.excluded(campaign).filter(|_| !delivery.is_seen())?;
+        let (cause, detail) = self.excluded(campaign).filter(|_| !delivery.is_seen() && !delivery.is_requested)?;
         // The tags that the user had when the delivery was created probably return with the next connection.
         let needs_tags = detail.ends_with(TAGS_UNKNOWN);
         (!needs_tags && (is_enforced || delivery.holders().is_empty() && cause != Cause::Trigger)).then_some((cause, detail))
@@ -218,6 +224,9 @@ impl Inquiry<'_> {
     fn outside_audience(&self, campaign: &Campaign) -> Option<String> {
         let is_offline = self.subject.presence == Presence::Offline;
         match &campaign.spec().audience {
+            _ if self.subject.is_visitor && !campaign.spec().options.is_for_visitors => {
+                Some("the user is a visitor, and the campaign is only for signed-in users".to_owned())
+            }
             Audience::Match(condition) => {
                 let detail = condition.mismatch(self.subject.inputs())?;
                 Some(if is_offline && detail.contains(" is not set;") { format!("{detail}. {TAGS_UNKNOWN}") } else { detail })
@@ -230,7 +239,7 @@ impl Inquiry<'_> {
 
     fn no_matching_device(&self, campaign: &Campaign) -> Option<Finding> {
         let filter = self.ledger.campaigns.device_filter(campaign.id(), self.subject.at, self.ledger.settings.version);
-        let device = self.user.devices.iter().find(|device| device.is_attached()).filter(|_| !filter.accepts_any(&self.user.devices))?;
+        let device = self.user.devices.iter().find(|device| device.is_present()).filter(|_| !filter.accepts_any(&self.user.devices))?;
         let mismatch = filter.show_on.as_ref()?.mismatch(&filter.inputs(&device.context))?;
         Some((Cause::Device, format!("no connected device can show it. On device {}, {mismatch}", device.id).into()))
     }

@@ -8,7 +8,7 @@
 //! `cleanup` frees the data that a withdrawn campaign leaves behind, and [`revisions`] keeps the history of edits.
 //! [`catalog`] lists the stored campaigns, and [`team`] has the settings that apply to all of them.
 //! [`experiment`] and `assignment` split users into variants, and [`follow_up`] lets an audience test earlier results.
-//! `participation` stores a user's data for both.
+//! `participation` stores a user's data for both. `request` opens a campaign that the user asks for.
 
 pub mod registry;
 pub mod catalog;
@@ -23,6 +23,7 @@ pub mod assignment_list;
 pub mod follow_up;
 pub(super) mod participation;
 pub mod options;
+mod request;
 pub mod revisions;
 pub(super) mod selection;
 pub mod explain;

@@ -15,6 +15,16 @@ use crate::ledger::targeting::trigger::Trigger;
 /// A rollout to all users, in hundredths of a percent.
 pub const ROLLOUT_ALL: u16 = 10_000;
 
+/// What a request does after the user has completed the campaign.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum OnRequest {
+    /// It reports the completion.
+    Once,
+    /// It begins a new delivery.
+    Repeat,
+}
+
 /// Optional campaign settings. CONTRIBUTING.md lists the steps for adding one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
@@ -41,6 +51,15 @@ pub struct CampaignOptions {
     /// Whether the campaign neither waits for the global cap nor counts towards it.
     #[serde(default)]
     pub ignores_cap: bool,
+    /// Set if users can open the campaign themselves.
+    #[serde(default)]
+    pub on_request: Option<OnRequest>,
+    /// Whether only a request or a link opens the campaign.
+    #[serde(default)]
+    pub is_manual: bool,
+    /// Whether visitors get the campaign too.
+    #[serde(default)]
+    pub is_for_visitors: bool,
 }
 impl_extensible!(
     CampaignOptions, released: 0, first: u64, as_released: |_| false,
@@ -51,8 +70,24 @@ impl_extensible!(
 impl CampaignOptions {
     /// Returns the lowest rule version that has every field in use. It also decides how many fields are stored.
     fn version(&self) -> Version {
-        let CampaignOptions { name, is_draft, rollout, trigger, record, variants, goal, remember, personalize, ignores_cap } = self;
-        if *ignores_cap {
+        let CampaignOptions {
+            name,
+            is_draft,
+            rollout,
+            trigger,
+            record,
+            variants,
+            goal,
+            remember,
+            personalize,
+            ignores_cap,
+            on_request,
+            is_manual,
+            is_for_visitors,
+        } = self;
+        if on_request.is_some() || *is_manual || *is_for_visitors {
+            Version::REQUESTS
+        } else if *ignores_cap {
             Version::CAP
         } else if !variants.is_empty() || goal.is_some() || !remember.is_empty() || !personalize.is_empty() {
             Version::EXPERIMENTS
@@ -92,8 +127,21 @@ impl CampaignSpec {
     /// Returns the size of the conditions and of the names in the options.
     #[must_use]
     pub fn targeting_bytes(&self) -> usize {
-        let CampaignOptions { name, is_draft: _, rollout: _, trigger: _, record, variants, goal: _, remember, personalize, ignores_cap: _ } =
-            &self.options;
+        let CampaignOptions {
+            name,
+            is_draft: _,
+            rollout: _,
+            trigger: _,
+            record,
+            variants,
+            goal: _,
+            remember,
+            personalize,
+            ignores_cap: _,
+            on_request: _,
+            is_manual: _,
+            is_for_visitors: _,
+        } = &self.options;
         let names = name.iter().chain(record).chain(remember).chain(personalize).map(String::len);
         names.chain(variants.iter().map(|variant| variant.id.as_bytes().len())).sum::<usize>()
             + self.conditions().map(|condition| condition.text().len()).sum::<usize>()

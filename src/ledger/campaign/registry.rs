@@ -467,14 +467,14 @@ impl Campaigns {
 
     /// Returns the running campaigns that target the user. An offline user gets only campaigns that list the user.
     pub fn for_user(&self, subject: &Subject<'_>) -> Vec<EngagementId> {
-        let is_blocked = |id| self.collection.is_full && self.by_id.get(id).is_some_and(|stored| self.is_blocked(stored));
+        let is_blocked = |id| self.is_blocked_for(id, subject);
         let running = self.active().filter(|campaign| campaign.state(subject.at) == CampaignState::Running && !is_blocked(campaign.id()));
         running.filter(|campaign| subject.is_selected_by(campaign)).map(|campaign| campaign.id().clone()).collect()
     }
 
     /// Returns the filter for the devices that may be offered a campaign.
     pub fn device_filter(&self, id: &EngagementId, at: LedgerTime, version: Version) -> DeviceFilter {
-        DeviceFilter { show_on: self.by_id.get(id).and_then(|stored| stored.show_on.clone()), at, version }
+        DeviceFilter { show_on: self.by_id.get(id).and_then(|stored| stored.show_on.clone()), link: None, at, version }
     }
 
     pub fn get(&self, id: &EngagementId) -> Option<&Arc<Campaign>> {

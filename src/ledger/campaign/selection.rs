@@ -15,6 +15,7 @@ use super::options::ROLLOUT_ALL;
 use super::registry::{Campaigns, Presence};
 use super::tags::Tags;
 use super::{Audience, Campaign, CampaignState};
+use crate::ledger::model::command::Attach;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
@@ -49,6 +50,8 @@ impl<'a> Criteria<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Exclusion {
     Audience,
+    /// The campaign is not automatic.
+    Request,
     Rollout,
     Trigger,
 }
@@ -59,6 +62,7 @@ pub(crate) struct Subject<'a> {
     pub at: LedgerTime,
     pub(super) version: Version,
     pub presence: Presence,
+    pub(super) is_visitor: bool,
     pub(super) tags: Option<&'a Tags>,
     profile: Option<&'a Profile>,
     user: Option<&'a User>,
@@ -69,21 +73,43 @@ pub(crate) struct Subject<'a> {
 
 impl<'a> Subject<'a> {
     pub fn of(id: &'a UserId, user: &'a User, campaigns: &'a Campaigns, (at, version): (LedgerTime, Version)) -> Subject<'a> {
-        let presence = if user.devices.attached_count() > 0 { Presence::Connected } else { Presence::Offline };
+        let presence = if user.devices.is_present() { Presence::Connected } else { Presence::Offline };
         let profile = user.profile.as_deref();
         let tags = profile.and_then(|profile| profile.tags.as_ref());
-        Subject { id, at, version, presence, tags, profile, user: Some(user), campaigns, inputs: OnceCell::new() }
+        Subject {
+            id,
+            at,
+            version,
+            presence,
+            is_visitor: user.is_visitor(),
+            tags,
+            profile,
+            user: Some(user),
+            campaigns,
+            inputs: OnceCell::new(),
+        }
     }
 
-    /// Describes the user as they will be once a device has connected with these tags.
+    /// Describes the user as they will be once a device has connected with this hello.
     pub fn connecting(
         (id, user): (&'a UserId, Option<&'a User>),
-        tags: &'a Tags,
+        attach: &'a Attach,
         campaigns: &'a Campaigns,
         (at, version): (LedgerTime, Version),
     ) -> Subject<'a> {
         let profile = user.and_then(|user| user.profile.as_deref());
-        Subject { id, at, version, presence: Presence::Connected, tags: Some(tags), profile, user, campaigns, inputs: OnceCell::new() }
+        Subject {
+            id,
+            at,
+            version,
+            presence: Presence::Connected,
+            is_visitor: attach.is_visitor,
+            tags: Some(&attach.tags),
+            profile,
+            user,
+            campaigns,
+            inputs: OnceCell::new(),
+        }
     }
 
     /// Prepares only these tags, attributes and histories, for a subject that is tested against a single audience.
@@ -113,10 +139,13 @@ impl<'a> Subject<'a> {
 
     /// Returns the requirements that the user does not meet. They are checked lazily, in the order of [`Exclusion`].
     pub fn exclusions(&self, criteria: Criteria<'_>) -> impl Iterator<Item = Exclusion> {
-        [Exclusion::Audience, Exclusion::Rollout, Exclusion::Trigger].into_iter().filter(move |exclusion| match exclusion {
-            Exclusion::Audience => !self.is_in_audience(criteria),
-            Exclusion::Rollout => criteria.campaign.is_some_and(|campaign| !self.is_in_rollout(campaign)),
-            Exclusion::Trigger => criteria.campaign.is_some_and(|campaign| !self.is_triggered(campaign)),
+        [Exclusion::Audience, Exclusion::Request, Exclusion::Rollout, Exclusion::Trigger].into_iter().filter(move |exclusion| {
+            match exclusion {
+                Exclusion::Audience => !self.is_in_audience(criteria),
+                Exclusion::Request => criteria.campaign.is_some_and(|campaign| campaign.spec().options.is_manual),
+                Exclusion::Rollout => criteria.campaign.is_some_and(|campaign| !self.is_in_rollout(campaign)),
+                Exclusion::Trigger => criteria.campaign.is_some_and(|campaign| !self.is_triggered(campaign)),
+            }
         })
     }
 
@@ -125,8 +154,9 @@ impl<'a> Subject<'a> {
         self.exclusions(criteria).next().is_none()
     }
 
-    fn is_in_audience(&self, Criteria { audience, campaign }: Criteria<'_>) -> bool {
+    pub(super) fn is_in_audience(&self, Criteria { audience, campaign }: Criteria<'_>) -> bool {
         match audience {
+            _ if self.is_visitor && !campaign.is_some_and(|campaign| campaign.spec().options.is_for_visitors) => false,
             Audience::Everyone => true,
             Audience::Listed => self.profile.zip(campaign).is_some_and(|(profile, campaign)| profile.is_listed(campaign.number)),
             Audience::Tags(required) => required.iter().all(|(key, values)| self.tags.is_some_and(|tags| tags.has_any(key, values))),
@@ -164,7 +194,7 @@ impl<'a> Subject<'a> {
     pub(super) fn stays_eligible(&self, campaign: &Campaign) -> bool {
         self.exclusions(Criteria::of(campaign)).all(|exclusion| match exclusion {
             Exclusion::Audience => !self.can_check(campaign),
-            Exclusion::Rollout => false,
+            Exclusion::Request | Exclusion::Rollout => false,
             Exclusion::Trigger => !self.version.requires_eligibility_until_shown(),
         })
     }

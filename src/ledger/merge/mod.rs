@@ -107,6 +107,7 @@ impl Part {
     #[must_use]
     pub fn version(&self) -> Version {
         let version_of = |item: &Moved| match item {
+            Moved::Delivery(delivery) if delivery.is_requested => Version::REQUESTS,
             Moved::Delivery(Delivery { content, .. }) | Moved::Spread(Spread { content, .. }) if content.has_show_on() => {
                 Version::DEVICE_CONDITIONS
             }

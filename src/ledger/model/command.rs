@@ -107,6 +107,10 @@ pub enum Command {
     SaveTeamSettings { settings: Arc<TeamSettings>, expected: Option<Vec<u64>> },
     /// Copies the team's settings to another shard. Returns [`super::reply::Reply::Done`].
     CopyTeamSettings(Arc<TeamSettings>),
+    /// Opens a campaign on the device that asks for it. Returns [`super::reply::Reply::Request`].
+    Request { user: UserId, device: DeviceId, id: EngagementId },
+    /// Like `ResponseStore`, for visitors only. Returns [`super::reply::Reply::Done`].
+    VisitorResponses { is_blocked: bool },
 }
 
 impl Command {
@@ -141,6 +145,7 @@ impl Command {
             | Command::TestVariant { user, .. }
             | Command::StartPicker { user }
             | Command::WithdrawPicker { user }
+            | Command::Request { user, .. }
             | Command::Reset { user, .. } => Some(user),
             Command::Advance
             | Command::Takeover { .. }
@@ -151,10 +156,31 @@ impl Command {
             | Command::CopyCampaign(_)
             | Command::DropCampaign { .. }
             | Command::ResponseStore { .. }
+            | Command::VisitorResponses { .. }
             | Command::Audit(_)
             | Command::SaveTeamSettings { .. }
             | Command::CopyTeamSettings(_)
             | Command::Note { .. } => None,
+        }
+    }
+
+    /// Returns whether the command was sent through a link.
+    pub(crate) fn is_from_link(&self) -> bool {
+        match self {
+            Command::Attach { attach: Attach { device, .. }, .. }
+            | Command::Ack { by: By { device, .. }, .. }
+            | Command::Dismiss { by: By { device, .. }, .. }
+            | Command::DismissWithData { by: By { device, .. }, .. } => device.link_campaign().is_some(),
+            _ => false,
+        }
+    }
+
+    /// Returns whether the sender has a link's or a visitor's token, which older rules would take for a user's.
+    fn has_limited_access(&self) -> bool {
+        match self {
+            Command::Attach { attach: Attach { is_visitor: true, .. }, .. }
+            | Command::Track { track: Track { is_visitor: true, .. }, .. } => true,
+            _ => self.is_from_link(),
         }
     }
 
@@ -163,6 +189,7 @@ impl Command {
     pub fn for_version(self, version: Version) -> Option<Command> {
         match self {
             _ if self.version() <= version => Some(self),
+            _ if self.has_limited_access() => None,
             Command::ChangeCampaign { id, change: Change::Edit(edit) } if edit.precondition == Precondition::None => {
                 Command::ChangeCampaign { id, change: edit.to_plain() }.for_version(version)
             }
@@ -199,7 +226,8 @@ impl Command {
     /// Readdresses the command to the merge target `user`. Returns `None` if it applies only to the old ID.
     pub(crate) fn redirected(&self, user: &UserId) -> Option<Command> {
         let user = user.clone();
-        let posted = |by: &By| By::posted(by.device.clone());
+        // A link acts for the target, so the target's sign-out revokes it too.
+        let posted = |by: &By| By { issued_at: if self.is_from_link() { by.issued_at } else { 0 }, ..By::posted(by.device.clone()) };
         Some(match self.clone() {
             Command::Publish { engagement, .. } => Command::Publish { user, engagement },
             Command::Attach { attach, .. } => Command::Attach { user, attach },
@@ -211,7 +239,9 @@ impl Command {
             Command::List { campaign, .. } => Command::List { user, campaign },
             Command::SetAttributes { patch, .. } => Command::SetAttributes { user, patch },
             Command::Identify { identify, .. } => Command::Identify { user, identify: Identify { identity: Identity::Merged, ..identify } },
-            Command::Track { track, .. } => Command::Track { user, track: Track { issued_at: 0, is_anonymous: false, ..track } },
+            Command::Track { track, .. } => {
+                Command::Track { user, track: Track { issued_at: 0, is_anonymous: false, is_visitor: false, ..track } }
+            }
             Command::Test { campaign, .. } => Command::Test { user, campaign },
             Command::TestVariant { campaign, variant, .. } => Command::TestVariant { user, campaign, variant },
             Command::StartPicker { .. } => Command::StartPicker { user },
@@ -224,6 +254,8 @@ impl Command {
     #[must_use]
     pub fn version(&self) -> Version {
         match self {
+            _ if self.has_limited_access() => Version::REQUESTS,
+            Command::Request { .. } | Command::VisitorResponses { .. } => Version::REQUESTS,
             Command::Publish { engagement, .. } => engagement.version(),
             Command::Attach { attach, .. } => attach.version(),
             Command::Ack { ack, .. } if !ack.is_as_released() => Version::OFFLINE_ANSWERS,
@@ -296,8 +328,18 @@ pub struct Attach {
     pub revisions: Vec<u64>,
     #[serde(default)]
     pub context: DeviceContext,
+    /// Whether the token is a visitor's.
+    #[serde(default)]
+    pub is_visitor: bool,
 }
-impl_extensible!(Attach, released: 7, first: &'de str, as_released: Attach::is_as_released, until 11: |attach| attach.context.is_default());
+impl_extensible!(
+    Attach,
+    released: 7,
+    first: &'de str,
+    as_released: Attach::is_as_released,
+    until 11: Attach::fits_11_fields,
+    until 12: |attach| !attach.is_visitor
+);
 
 impl Attach {
     /// Creates a hello with the protocol's default for every optional field.
@@ -316,12 +358,17 @@ impl Attach {
             issued_at: 0,
             revisions: Vec::new(),
             context: DeviceContext::default(),
+            is_visitor: false,
         }
+    }
+
+    fn fits_11_fields(&self) -> bool {
+        self.context.is_default() && !self.is_visitor
     }
 
     /// Returns whether rule version 1 can represent all fields.
     fn is_as_released(&self) -> bool {
-        self.waited == Millis(0) && self.tags.is_empty() && self.issued_at == 0 && self.revisions.is_empty() && self.context.is_default()
+        self.waited == Millis(0) && self.tags.is_empty() && self.issued_at == 0 && self.revisions.is_empty() && self.fits_11_fields()
     }
 
     /// Returns the lowest rule version that can decode the attach.

@@ -86,6 +86,9 @@ pub struct Offer {
     pub ends_in: Option<Millis>,
     #[serde(default)]
     pub is_test: bool,
+    /// Whether the user asked for it, so that the device must not wait for a page.
+    #[serde(default)]
+    pub is_requested: bool,
 }
 impl_extensible!(
     Offer,
@@ -103,7 +106,7 @@ impl Offer {
     }
 
     fn fits_16_fields(&self) -> bool {
-        self.ends_in.is_none() && !self.is_test
+        self.ends_in.is_none() && !self.is_test && !self.is_requested
     }
 }
 

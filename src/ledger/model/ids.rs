@@ -121,6 +121,23 @@ text_id!(
 text_id!(
     /// Identifies one installation of a client app. The client generates and stores it.
     DeviceId, 64);
+
+const LINK_DEVICE_PREFIX: &str = "engage.link:";
+
+impl DeviceId {
+    /// Returns the reserved device through which links reach the campaign with this number.
+    #[must_use]
+    pub fn of_link(campaign_number: u64) -> DeviceId {
+        DeviceId::checked(&format!("{LINK_DEVICE_PREFIX}{campaign_number}"))
+    }
+
+    /// Returns the campaign's number if this is the reserved device of a link.
+    #[must_use]
+    pub fn link_campaign(&self) -> Option<u64> {
+        self.as_str().strip_prefix(LINK_DEVICE_PREFIX)?.parse().ok()
+    }
+}
+
 text_id!(
     /// The publisher's ID for an engagement.
     EngagementId, 128);

@@ -53,6 +53,19 @@ pub enum Reply {
     Picker(Option<PickerView>),
     /// The stored settings, or `None` if they did not have the expected revision.
     TeamSettings(Option<Arc<TeamSettings>>),
+    Request(RequestReply),
+}
+
+/// The result of a user's request to open a campaign.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RequestReply {
+    /// The device has the delivery, or is offered it as soon as it can show it.
+    Offered,
+    /// The user has completed the campaign, and it does not repeat.
+    Completed,
+    Unavailable,
+    /// The device has no attached connection. The caller should retry once it has one.
+    NotAttached,
 }
 
 /// The result of changing a user's attributes.

@@ -605,6 +605,19 @@ impl Version {
         self >= Version::NINTH
     }
 
+    /// The first version that decodes requests, visitors and the campaign fields for them.
+    pub const REQUESTS: Version = Version::NINTH;
+
+    /// A link's reserved device is limited to its campaign, and an erasure revokes links.
+    pub(crate) fn has_links(self) -> bool {
+        self >= Version::REQUESTS
+    }
+
+    /// A record that a request or a merge has superseded still takes late answers.
+    pub(crate) fn superseded_record_takes_answers(self) -> bool {
+        self >= Version::REQUESTS
+    }
+
     /// The offer of a test is marked.
     pub(crate) fn marks_tests(self) -> bool {
         self >= Version::NINTH

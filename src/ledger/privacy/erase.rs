@@ -1,10 +1,12 @@
 //! The shard-wide part of erasing a user. `User::forget` erases the user's own state.
 
+use super::sign_outs::Revoked;
 use crate::ledger::ledger::{Ledger, UserTotals};
 use crate::ledger::model::command::{Command, Key};
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::{AckReply, AttachReply, Reply, TrackReply};
 use crate::ledger::responses::ResponseChange;
+use crate::ledger::user::profile::SignedOut;
 
 impl Ledger {
     /// Removes what remains of a user after `User::forget`: outcomes, responses and the ID in a sign-out.
@@ -19,13 +21,18 @@ impl Ledger {
         if self.settings.version.hashes_erased_sign_outs() {
             self.hash_sign_out(id);
         }
+        // Issuing a link stores nothing, so any campaign that can still run may have one for this user.
+        if self.settings.version.has_links() && self.campaigns.may_have_links() {
+            let signed_out = SignedOut { before: self.now.0 / 1_000 + 1, at: self.now };
+            self.erased_sign_outs.insert(self.settings.hash_key, id, Revoked::Links, signed_out);
+        }
     }
 
     fn hash_sign_out(&mut self, id: &UserId) {
         let Some(user) = self.users.get_mut(id) else { return };
         let before = UserTotals::of(user);
         let Some(signed_out) = user.profile.as_mut().and_then(|profile| profile.signed_out.take()) else { return };
-        self.erased_sign_outs.insert(self.settings.hash_key, id, signed_out);
+        self.erased_sign_outs.insert(self.settings.hash_key, id, Revoked::AllTokens, signed_out);
         user.drop_unused_state(self.settings.version);
         user.due = user.next_due(self.now, &self.settings);
         let after = UserTotals::of(user);
@@ -35,7 +42,8 @@ impl Ledger {
         self.update_indexes(id, before, after);
     }
 
-    /// Returns the rejection for a command whose token was signed out before its user was erased.
+    /// Returns the rejection for a command whose token was signed out before its user was erased, or is an erased
+    /// user's link.
     pub(crate) fn reject_erased_token(&mut self, command: &Command) -> Option<Reply> {
         if self.erased_sign_outs.is_empty() {
             return None;
@@ -49,7 +57,8 @@ impl Ledger {
             Command::Track { track, .. } if track.issued_at > 0 => (track.issued_at, Reply::Track(TrackReply::SignedOut)),
             _ => return None,
         };
-        let before = self.erased_sign_outs.before(self.settings.hash_key, command.user()?, self.now)?;
+        let before = |revoked| self.erased_sign_outs.before(self.settings.hash_key, command.user()?, revoked, self.now);
+        let before = before(Revoked::AllTokens).max(command.is_from_link().then(|| before(Revoked::Links)).flatten())?;
         // The rejected command has written the ID to the log again.
         self.storage_effects.has_erased |= issued_at < before;
         (issued_at < before).then_some(reply)

@@ -1,4 +1,4 @@
-//! The sign-outs of erased users, stored under a keyed hash of the ID.
+//! The sign-outs and revoked links of erased users, stored under a keyed hash of the ID.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -30,9 +30,20 @@ struct Entries {
     by_time: BTreeSet<(LedgerTime, HashedId)>,
 }
 
-fn hash(HashKey(key): HashKey, user: &UserId) -> HashedId {
+/// The tokens that an entry rejects.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Revoked {
+    AllTokens,
+    Links,
+}
+
+fn hash(HashKey(key): HashKey, user: &UserId, revoked: Revoked) -> HashedId {
     let mut mac = Hmac::<Sha256>::new_from_slice(&key).expect("HMAC accepts keys of any length");
     mac.update(user.as_bytes());
+    if revoked == Revoked::Links {
+        // No ID has this byte.
+        mac.update(&[0]);
+    }
     let digest = mac.finalize().into_bytes();
     std::array::from_fn(|index| digest[index])
 }
@@ -48,8 +59,8 @@ impl ErasedSignOuts {
     }
 
     /// Stores a sign-out, combining it with an earlier one of the same ID.
-    pub fn insert(&mut self, key: HashKey, user: &UserId, signed_out: SignedOut) {
-        self.restore(hash(key, user), signed_out);
+    pub fn insert(&mut self, key: HashKey, user: &UserId, revoked: Revoked, signed_out: SignedOut) {
+        self.restore(hash(key, user, revoked), signed_out);
     }
 
     /// Like [`ErasedSignOuts::insert`], for an ID that is already hashed.
@@ -64,8 +75,8 @@ impl ErasedSignOuts {
     }
 
     /// Returns the issue time before which the user's tokens are rejected.
-    pub fn before(&self, key: HashKey, user: &UserId, at: LedgerTime) -> Option<u64> {
-        let signed_out = self.0.by_id.get(&hash(key, user))?;
+    pub fn before(&self, key: HashKey, user: &UserId, revoked: Revoked, at: LedgerTime) -> Option<u64> {
+        let signed_out = self.0.by_id.get(&hash(key, user, revoked))?;
         (signed_out.at.plus(SIGN_OUT_RETENTION) > at).then_some(signed_out.before)
     }
 

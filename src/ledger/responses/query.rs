@@ -91,6 +91,8 @@ pub enum ResponseReply {
         digest: u64,
         next: Option<ResponseKey>,
     },
+    /// `Usage`, from a shard that blocks the responses of visitors.
+    UsageWithoutVisitors(StoreUsage),
 }
 
 /// The contents of one shard's store.

@@ -222,6 +222,12 @@ impl Ledger {
         self.campaigns.collection.is_full
     }
 
+    /// Returns whether the response store was reported as too full for visitors.
+    #[must_use]
+    pub fn blocks_visitor_responses(&self) -> bool {
+        self.campaigns.collection.blocks_visitors
+    }
+
     /// Returns the number of each stored campaign, and whether it collects responses.
     #[must_use]
     pub fn collecting_campaigns(&self, scope: CatalogScope) -> Vec<(u64, bool)> {

@@ -11,6 +11,7 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::storage::content::Content;
 use crate::ledger::user::context::Context;
+use crate::ledger::user::delivery::Delivery;
 use crate::ledger::user::device::{Device, Devices};
 
 /// Maximum number of keys in a device's context.
@@ -60,6 +61,8 @@ pub(crate) fn web_only() -> Condition {
 pub(crate) struct DeviceFilter {
     /// `None` selects all devices.
     pub show_on: Option<Condition>,
+    /// The number of the campaign whose link is selected too.
+    pub link: Option<u64>,
     pub at: LedgerTime,
     pub version: Version,
 }
@@ -68,8 +71,13 @@ impl DeviceFilter {
     pub fn of(content: &Content, context: &Context<'_>) -> DeviceFilter {
         match content.campaign() {
             Some(_) => context.campaigns.device_filter(&content.id(), context.at, context.settings.version),
-            None => DeviceFilter { show_on: content.show_on(), at: context.at, version: context.settings.version },
+            None => DeviceFilter { show_on: content.show_on(), link: None, at: context.at, version: context.settings.version },
         }
+    }
+
+    /// Like [`DeviceFilter::of`], and also selects the campaign's link once the delivery was requested.
+    pub fn of_delivery(delivery: &Delivery, context: &Context<'_>) -> DeviceFilter {
+        DeviceFilter { link: delivery.content.campaign().filter(|_| delivery.is_requested), ..DeviceFilter::of(&delivery.content, context) }
     }
 
     /// Returns the values that `show_on` tests.
@@ -82,13 +90,17 @@ impl DeviceFilter {
         mutant!(ShowOnIgnored) || self.show_on.as_ref().is_none_or(|show_on| show_on.matches(&self.inputs(device)))
     }
 
+    pub fn selects(&self, device: &Device) -> bool {
+        if device.is_link { device.id.link_campaign() == self.link } else { self.accepts(&device.context) }
+    }
+
     /// Returns whether any attached device matches.
     pub fn accepts_any(&self, devices: &Devices) -> bool {
-        devices.iter().any(|device| device.is_attached() && self.accepts(&device.context))
+        devices.iter().any(|device| device.is_attached() && self.selects(device))
     }
 
     /// Returns the matching device that is attached and became visible last.
     pub fn active<'a>(&self, devices: &'a Devices) -> Option<&'a Device> {
-        devices.iter().filter(|device| device.is_visible() && self.accepts(&device.context)).max_by_key(|device| device.visible_order)
+        devices.iter().filter(|device| device.is_visible() && self.selects(device)).max_by_key(|device| device.visible_order)
     }
 }

@@ -34,6 +34,7 @@ use super::user::cap::Showings;
 use super::user::context::Context;
 use super::user::settled::Settled;
 use super::user::state::User;
+use super::user::visitor::VISITOR_RETENTION;
 
 /// How long attributes are kept after their last update, and a trigger's count after its last event.
 const RETENTION: Millis = Millis(400 * 24 * 3_600_000);
@@ -70,6 +71,9 @@ pub(crate) struct Targeting {
     /// Set only while a cap counts them.
     #[serde(default)]
     pub showings: Option<Box<Showings>>,
+    /// When a visitor was last active. `None` for any other user. [`Targeting::is_empty`] ignores it.
+    #[serde(default)]
+    pub visited_at: Option<LedgerTime>,
 }
 impl_extensible!(
     Targeting,
@@ -77,7 +81,7 @@ impl_extensible!(
     first: u64,
     as_released: |_| false,
     until 5: |targeting| targeting.version() == Version::TARGETING,
-    until 8: |targeting| targeting.showings.is_none()
+    until 8: |targeting| targeting.showings.is_none() && targeting.visited_at.is_none()
 );
 
 impl Targeting {
@@ -87,7 +91,9 @@ impl Targeting {
 
     /// Returns the lowest rule version that can decode this state.
     pub fn version(&self) -> Version {
-        if self.showings.is_some() {
+        if self.visited_at.is_some() {
+            Version::REQUESTS
+        } else if self.showings.is_some() {
             Version::CAP
         } else if self.picker.is_some() {
             Version::PICKER
@@ -135,7 +141,8 @@ impl Targeting {
         let tests = self.tests.first().map(|record| record.times.settled_at.plus(TEST_LIFETIME));
         let progress = self.progress.iter().map(|progress| progress.due(self.retention()));
         let showings = self.showings.as_ref().map(|showings| showings.expires_at);
-        progress.chain(self.attributes_due()).chain(showings).chain(tests).chain(self.counted.next_due()).min()
+        let visitor = self.visited_at.map(|at| at.plus(VISITOR_RETENTION));
+        progress.chain(self.attributes_due()).chain(visitor).chain(showings).chain(tests).chain(self.counted.next_due()).min()
     }
 
     /// Adds the state of a merged ID. This user's attributes take precedence.

@@ -138,6 +138,9 @@ impl User {
         if track.issued_at > 0 && self.is_signed_out(track.issued_at) {
             return TrackReply::SignedOut;
         }
+        if track.is_visitor {
+            self.set_visited_at(Some(context.at));
+        }
         if self.targeting().is_some_and(|targeting| targeting.counted.contains(track.key)) && !mutant!(EventCountsTwice) {
             return TrackReply::Done;
         }
@@ -145,6 +148,7 @@ impl User {
             return TrackReply::Stale;
         }
         let Some(mut campaigns) = context.campaigns.triggered_by(track, context.at) else { return TrackReply::Stale };
+        campaigns.retain(|campaign| !self.is_visitor() || campaign.spec().options.is_for_visitors);
         if campaigns.is_empty() {
             return TrackReply::Done;
         }
@@ -214,7 +218,8 @@ impl User {
 
     fn expire_unseen(&mut self, context: &mut Context<'_>, campaign: u64) {
         let is_late = |delivery: &Delivery| {
-            delivery.content.campaign() == Some(campaign) && !delivery.is_seen() && context.campaigns.has_trigger(&delivery.content)
+            let is_unseen = !delivery.is_seen() && !delivery.is_requested;
+            delivery.content.campaign() == Some(campaign) && is_unseen && context.campaigns.has_trigger(&delivery.content)
         };
         if let Some(index) = self.replay.position(is_late) {
             self.settle(context, index, Ending::because(State::Expired, Reason::Ttl));

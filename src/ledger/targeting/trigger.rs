@@ -94,8 +94,11 @@ pub struct Track {
     /// The event's time, if its sender reported it. `None` means the time of the command.
     #[serde(default)]
     pub occurred_at: Option<LedgerTime>,
+    /// Whether the client's token is a visitor's.
+    #[serde(default)]
+    pub is_visitor: bool,
 }
-impl_extensible!(Track, released: 0, first: u64, as_released: |_| false, until 4: Track::fits_4_fields);
+impl_extensible!(Track, released: 0, first: u64, as_released: |_| false, until 4: Track::fits_4_fields, until 6: |track| !track.is_visitor);
 
 impl Track {
     /// Returns whether the event matches a trigger, or `None` if it was not tested against that trigger.
@@ -106,6 +109,6 @@ impl Track {
 
     /// Returns whether rule version 7 can represent the event.
     pub(crate) fn fits_4_fields(&self) -> bool {
-        !self.is_anonymous && self.occurred_at.is_none()
+        !self.is_anonymous && self.occurred_at.is_none() && !self.is_visitor
     }
 }

@@ -4,7 +4,7 @@ use super::context::{Context, OutcomeSubject};
 use super::delivery::{Delivery, Ending};
 use super::settled::Settled;
 use super::state::User;
-use crate::ledger::model::command::{Ack, By};
+use crate::ledger::model::command::{Ack, By, Key};
 use crate::ledger::model::effect::{Action, WithdrawReason};
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::DeviceId;
@@ -33,6 +33,9 @@ impl User {
         if checks_sign_out && by.issued_at > 0 && self.is_signed_out(by.issued_at) {
             return AckReply::SignedOut { id: key.id, window: key.window };
         }
+        if self.is_outside_link(context, device, &key) {
+            return AckReply::Unknown { id: key.id, window: key.window };
+        }
         let Some(index) = open else {
             return self.ack_settled(context, device, ack);
         };
@@ -46,6 +49,13 @@ impl User {
             false if step < delivery.step && !mutant!(StepFalls) => confirm(context, delivery, delivery.state, ack),
             false => self.advance(context, index, by, ack, step),
         })
+    }
+
+    /// Returns whether `device` is a link's, and `key` is not a delivery of the link's campaign.
+    pub(super) fn is_outside_link(&self, context: &Context<'_>, device: &DeviceId, key: &Key) -> bool {
+        let open = || self.replay.get(self.replay.find(key, device)?).content.campaign();
+        let settled = || Some(self.settled.find(key, device)?.campaign_delivery?.campaign_number);
+        context.link_campaign(device).is_some_and(|number| open().or_else(settled) != Some(number))
     }
 
     fn advance(&mut self, context: &mut Context<'_>, index: usize, by: &By, ack: &Ack, step: u8) -> Confirm {
@@ -64,7 +74,7 @@ impl User {
         if context.settings.version.tracks_advancing_device() && step > step_before {
             delivery.set_advanced_by(device);
         }
-        let (content, published_at) = (delivery.content.clone(), delivery.published_at);
+        let content = delivery.content.clone();
         context.campaigns.count(&content, |totals| {
             totals.moved(state_before, delivery.state);
             totals.shown += i64::from(!was_seen);
@@ -82,7 +92,7 @@ impl User {
         let mut reply = confirm(context, delivery, state, ack);
         // A snoozed delivery already counts as seen, and the group's spacing started then.
         if !was_seen {
-            self.record_shown(context, &content, published_at);
+            self.record_shown(context, index);
             self.count_shown(context, content.campaign(), self.replay.get(index).arm);
         }
         if state != state_before && content.campaign().is_some() {
@@ -134,11 +144,10 @@ impl User {
             self.record_progress(context, self.replay.get(index), cause);
         }
         if !self.replay.get(index).is_seen() {
-            let delivery = self.replay.get(index);
-            let (content, published_at) = (delivery.content.clone(), delivery.published_at);
+            let content = self.replay.get(index).content.clone();
             // A dismissal implies that the user saw the delivery.
             context.campaigns.count(&content, |totals| totals.shown += i64::from(context.settings.version.dismiss_counts_as_seen()));
-            self.record_shown(context, &content, published_at);
+            self.record_shown(context, index);
             self.count_shown(context, content.campaign(), self.replay.get(index).arm);
         }
         let delivery = self.replay.get(index);
@@ -159,6 +168,7 @@ impl User {
                 if !is_snoozed {
                     let delivery = self.replay.get_mut(index);
                     delivery.waits_until = context.at.plus(span);
+                    delivery.is_requested = false;
                     delivery.was_snoozed = context.settings.version.dismiss_counts_as_seen();
                     self.release_snoozed(context, index, by);
                 }

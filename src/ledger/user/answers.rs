@@ -105,11 +105,12 @@ impl Settled {
     }
 
     /// Returns whether late answers apply: the delivery was not completed or reset, nor its campaign deleted or archived.
-    fn takes_late_answers(&self, campaigns: &Campaigns) -> bool {
+    fn takes_late_answers(&self, campaigns: &Campaigns, version: Version) -> bool {
         let campaign = campaigns.get(&self.id).filter(|campaign| campaign.keeps_user_state());
         let has_campaign =
             campaign.is_some_and(|campaign| self.campaign_delivery.is_none_or(|past| past.campaign_number == campaign.number));
-        self.state != State::Completed && self.reason != Some(Reason::Reset) && (has_campaign || !self.is_of_campaign)
+        let is_reset = self.reason == Some(Reason::Reset) && !(self.is_superseded() && version.superseded_record_takes_answers());
+        self.state != State::Completed && !is_reset && (has_campaign || !self.is_of_campaign)
     }
 }
 
@@ -119,7 +120,8 @@ impl User {
     pub fn store_late_answer(&mut self, context: &mut Context<'_>, record: Settled, device: &DeviceId, ack: &Ack) -> Settled {
         let (Some(data), Ok(step)) = (&ack.data, u8::try_from(ack.step)) else { return record };
         let is_enabled = context.settings.version.keeps_offline_answers() && !mutant!(LateAnswerDropped);
-        if !is_enabled || step > record.steps || Some(step) <= record.data_step() || !record.takes_late_answers(context.campaigns) {
+        let is_newer = step <= record.steps && Some(step) > record.data_step();
+        if !is_enabled || !is_newer || !record.takes_late_answers(context.campaigns, context.settings.version) {
             return record;
         }
         let sent_revision = record.data.map_or(0, |data| data.sent_revision);

@@ -28,7 +28,10 @@ impl User {
         if self.is_signed_out(attach.issued_at) {
             return AttachReply::SignedOut;
         }
-        self.mark_identified();
+        if context.link_campaign(&attach.device).is_none() {
+            self.mark_identified();
+            self.set_visited_at(attach.is_visitor.then_some(context.at));
+        }
         let mut acks = if mutant!(OffersBeforeAcks) { Vec::new() } else { self.apply_acks(context, attach) };
         let known = self.devices.get(&attach.device).map(|device| device.connection);
         if self.has_reconnected_since(context, attach) && !mutant!(LateHelloReplaces) {
@@ -65,8 +68,18 @@ impl User {
 
     /// Takes the user's tags from the newest token. A token without an issue time counts as the newest.
     fn update_tags(&mut self, context: &Context<'_>, attach: &Attach) {
+        if context.link_campaign(&attach.device).is_some() {
+            return;
+        }
         self.evaluated_change = 0;
-        let newest = self.devices.iter().map(|device| device.issued_at).max().unwrap_or_default().max(self.tags_issued_at);
+        let newest = self
+            .devices
+            .iter()
+            .filter(|device| !device.is_link)
+            .map(|device| device.issued_at)
+            .max()
+            .unwrap_or_default()
+            .max(self.tags_issued_at);
         let is_older = attach.issued_at > 0 && newest > attach.issued_at;
         if is_older && context.settings.version.newest_token_sets_tags() && !mutant!(LastHelloTags) {
             return;
@@ -127,6 +140,7 @@ impl User {
             hidden_since: context.hidden_at().filter(|_| attach.visibility == Visibility::Hidden),
             issued_at: attach.issued_at,
             context: attach.context.clone(),
+            is_link: context.link_campaign(&attach.device).is_some(),
         };
         match arrival {
             // The device's lease has expired. A reattach is not user activity, so the device does not become the active

@@ -46,11 +46,12 @@ pub(crate) struct CapWait {
 impl User {
     /// Returns whether the cap prevents an offer or a grant at `at`.
     pub fn cap_wait(&self, campaigns: &Campaigns, delivery: &Delivery, at: LedgerTime) -> Option<CapWait> {
-        let cap = campaigns.cap_of(&delivery.content).filter(|_| !delivery.is_seen() && !delivery.may_be_on_screen())?;
+        let cap_of = |any: &Delivery| campaigns.cap_of(&any.content).filter(|_| !any.is_seen() && !any.is_requested);
+        let cap = cap_of(delivery).filter(|_| !delivery.may_be_on_screen())?;
         // An offer counts before its ack, or all offers would leave at once. A lost device may still show its offer.
         let is_pending = |other: &&Delivery| {
             let may_be_shown = other.may_be_on_screen() || !self.is_off_other_screens(other);
-            !other.is_seen() && may_be_shown && other.sequence != delivery.sequence && campaigns.cap_of(&other.content).is_some()
+            may_be_shown && other.sequence != delivery.sequence && cap_of(other).is_some()
         };
         let pending_count = if mutant!(CapIgnoresOffers) { 0 } else { self.replay.iter().filter(is_pending).count() };
         let Some(shown_max) = usize::from(cap.max).checked_sub(pending_count + 1) else { return Some(CapWait { until: None }) };

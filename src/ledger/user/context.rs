@@ -93,6 +93,11 @@ impl Context<'_> {
         (self.settings.version.shown_delivery_outlives_window()).then_some(self.at)
     }
 
+    /// Returns the number of the only campaign that `device` has access to, if it is a link's.
+    pub fn link_campaign(&self, device: &DeviceId) -> Option<u64> {
+        device.link_campaign().filter(|_| self.settings.version.has_links())
+    }
+
     /// Registers a window ID issued by another shard, so that this shard never issues the same ID.
     pub fn reserve_window_id(&mut self, window: WindowId) {
         *self.last_window = window.max(*self.last_window);

@@ -70,6 +70,9 @@ pub(crate) struct Delivery {
     /// The campaign's variant. It fits in the struct's padding.
     #[serde(default)]
     pub arm: Option<Arm>,
+    /// Whether the user has asked for it, and has not snoozed it since. It fits in the struct's padding.
+    #[serde(default)]
+    pub is_requested: bool,
 }
 impl_extensible!(
     Delivery,
@@ -78,7 +81,8 @@ impl_extensible!(
     as_released: |delivery| delivery.unseen_at == LedgerTime(0) && delivery.fits_12_fields(),
     until 12: Delivery::fits_12_fields,
     until 14: Delivery::fits_14_fields,
-    until 16: Delivery::fits_16_fields
+    until 16: Delivery::fits_16_fields,
+    until 20: |delivery| !delivery.is_requested
 );
 
 /// The parts of a delivery that are needed only once a device is involved.
@@ -144,7 +148,7 @@ impl Delivery {
 
     /// Returns whether rule version 7 can decode the delivery's own fields.
     pub fn fits_16_fields(&self) -> bool {
-        self.outdated_revision == 0 && self.source.is_none() && !self.is_target_missing && self.arm.is_none()
+        self.outdated_revision == 0 && self.source.is_none() && !self.is_target_missing && self.arm.is_none() && !self.is_requested
     }
 
     /// Returns the revision that was last sent to a holder.
@@ -333,7 +337,7 @@ impl Delivery {
     /// Returns whether another offer would exceed `max_offers`.
     pub fn has_reached_max_offers(&self) -> bool {
         let max = self.content.max_offers();
-        max > 0 && self.offers >= max
+        max > 0 && self.offers >= max && !self.is_requested
     }
 
     /// Records an offer to a device and returns the message.
@@ -401,7 +405,7 @@ impl Delivery {
     pub fn offer_message(&self, offer: u32, values: Option<PersonalValues>, context: &Context<'_>) -> Offer {
         let at = context.at;
         let needs_grant = self.content.group_bytes().is_some() || context.campaigns.cap_of(&self.content).is_some();
-        let resume = if needs_grant { Resume::AfterGrant } else { Resume::Immediately };
+        let resume = if needs_grant && !self.is_requested { Resume::AfterGrant } else { Resume::Immediately };
         Offer {
             id: self.id(),
             window: self.window,
@@ -421,6 +425,7 @@ impl Delivery {
             values,
             ends_in: context.campaigns.message_ends_at(&self.content, context.settings.version).map(|ends_at| ends_at.since(at)),
             is_test: self.is_test && context.settings.version.marks_tests(),
+            is_requested: self.is_requested,
         }
     }
 
@@ -464,12 +469,13 @@ impl Delivery {
             && self.expires_at == self.closes_at
             && self.closes_at <= context.at
             && context.campaigns.ends_at(&self.content) == Some(self.closes_at);
+        let ends_with_trigger = ending.state == State::Expired && context.campaigns.has_trigger(&self.content);
         let campaign_delivery = campaign_number.map(|campaign_number| CampaignDelivery {
             campaign_number,
             round: context.campaigns.round_of(&self.content),
             was_offered: self.state > State::Queued,
             was_seen: is_seen,
-            is_cut_off: ends_with_campaign || ending.state == State::Expired && context.campaigns.has_trigger(&self.content),
+            is_cut_off: (ends_with_campaign || ends_with_trigger) && !self.is_requested,
         });
         let closes_at = match campaign_delivery.and(self.content.window()) {
             _ if self.content.is_forever() => LedgerTime(u64::MAX),

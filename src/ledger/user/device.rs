@@ -30,16 +30,29 @@ pub(crate) struct Device {
     pub issued_at: u64,
     #[serde(default)]
     pub context: DeviceContext,
+    /// Whether this is the reserved device of a link. Before rule version 9, its ID is like any other.
+    #[serde(default)]
+    pub is_link: bool,
 }
 impl_extensible!(
     Device,
     released: 7,
     first: &'de str,
-    as_released: |device| device.hidden_since.is_none() && device.issued_at == 0 && device.context.is_default(),
-    until 9: |device| device.context.is_default()
+    as_released: |device| device.hidden_since.is_none() && device.issued_at == 0 && device.fits_9_fields(),
+    until 9: Device::fits_9_fields,
+    until 10: |device| !device.is_link
 );
 
 impl Device {
+    fn fits_9_fields(&self) -> bool {
+        self.context.is_default() && !self.is_link
+    }
+
+    /// Returns whether the device is attached and runs the app.
+    pub fn is_present(&self) -> bool {
+        self.is_attached() && !self.is_link
+    }
+
     /// Returns whether effects can reach the device.
     pub fn is_attached(&self) -> bool {
         self.lease_until.is_none()
@@ -86,6 +99,11 @@ impl Devices {
 
     pub fn attached_count(&self) -> usize {
         self.list.iter().filter(|device| device.is_attached()).count()
+    }
+
+    /// Returns whether the user is connected through the app.
+    pub fn is_present(&self) -> bool {
+        self.list.iter().any(Device::is_present)
     }
 
     /// Returns the device's connection, or `None` if it is not attached.

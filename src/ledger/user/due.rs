@@ -24,6 +24,7 @@ impl User {
         for device in &expired_devices {
             self.drop_device(device);
         }
+        self.expire_idle_visitor(context);
         let is_exempt = |delivery: &Delivery| mutant!(HeldNeverExpires) && !delivery.holders().is_empty();
         let has_ended = |user: &User, context: &Context<'_>, delivery: &Delivery| {
             let message_ends_at = || context.campaigns.message_ends_at(&delivery.content, context.settings.version);

@@ -1,10 +1,10 @@
 //! Groups and spacing: a user sees one engagement of a group at a time, with an optional minimum interval.
+//! A requested delivery never waits for its group.
 
 use super::context::Context;
 use super::delivery::Delivery;
 use super::state::User;
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::storage::content::Content;
 
 /// Why a delivery's group holds it back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,14 +26,14 @@ impl User {
 
     /// Returns whether another delivery of the same group has a holder that has not deferred it.
     pub fn is_group_on_screen(&self, delivery: &Delivery) -> bool {
-        let Some(group) = delivery.content.group_bytes() else { return false };
+        let Some(group) = delivery.content.group_bytes().filter(|_| !delivery.is_requested) else { return false };
         let is_other = |other: &Delivery| other.sequence != delivery.sequence && other.content.group_bytes() == Some(group);
         self.replay.iter().any(|other| other.may_be_on_screen() && is_other(other))
     }
 
     /// Returns when the spacing interval ends. Spacing no longer applies once the user has seen the delivery.
     pub fn spaced_until(&self, delivery: &Delivery) -> Option<LedgerTime> {
-        let spacing = delivery.content.spacing().filter(|_| !delivery.is_seen())?;
+        let spacing = delivery.content.spacing().filter(|_| !delivery.is_seen() && !delivery.is_requested)?;
         let group = delivery.content.group()?;
         let shown_at = self.profile.as_ref()?.other_shown_at(&group, &delivery.id())?;
         Some(shown_at.plus(spacing))
@@ -41,9 +41,13 @@ impl User {
 
     /// Records that the user saw a delivery for the first time, which starts the spacing interval of its group,
     /// counts towards the cap and resets its trigger.
-    pub fn record_shown(&mut self, context: &Context<'_>, content: &Content, published_at: LedgerTime) {
+    pub fn record_shown(&mut self, context: &Context<'_>, index: usize) {
+        let Delivery { ref content, published_at, is_requested, .. } = *self.replay.get(index);
+        let content = content.clone();
         self.finish_trigger(content.campaign());
-        self.count_towards_cap(context, content);
+        if !is_requested {
+            self.count_towards_cap(context, &content);
+        }
         let Some(group) = content.group() else { return };
         let (profile, id) = (self.profile.get_or_insert_default(), content.id());
         // Each device may have its own delivery. The interval starts when the first of them is shown.

@@ -13,6 +13,7 @@
 //! - `attach`, `screen`, `detach`: connections, and reconciling what they show.
 //! - `due`: expiry and other timed work.
 //! - `revise`: publishing a new revision.
+//! - `visitor`: the limits and expiry of users who have not signed in.
 //! - `view`: read-only copies for status queries.
 
 pub(super) mod state;
@@ -36,3 +37,4 @@ pub mod profile;
 pub(super) mod settled;
 pub(super) mod context;
 pub(super) mod view;
+pub(super) mod visitor;

@@ -109,11 +109,11 @@ impl User {
         if !is_due || !delivery.may_be_offered() || !candidates.iter().any(has_capacity) {
             return None;
         }
-        let filter = DeviceFilter::of(&delivery.content, context);
+        let filter = DeviceFilter::of_delivery(delivery, context);
         let active = delivery.is_single_holder().then(|| filter.active(&self.devices));
         let is_target = |candidate: &Candidate| match active {
             Some(active) => active.is_some_and(|active| active.id == candidate.device),
-            None => self.devices.get(&candidate.device).is_some_and(|device| filter.accepts(&device.context)),
+            None => self.devices.get(&candidate.device).is_some_and(|device| filter.selects(device)),
         };
         let found = candidates.iter().position(|candidate| has_capacity(candidate) && is_target(candidate))?;
         let may_start = self.is_off_other_screens(delivery)
@@ -148,7 +148,7 @@ impl User {
         let may_move = delivery.is_single_holder() && !delivery.is_overdue(context.at);
         let holder = self.devices.get(&delivery.holders().first().filter(|_| may_move)?.device)?;
         let is_hidden = holder.is_attached() && !holder.is_visible();
-        (is_hidden && DeviceFilter::of(&delivery.content, context).active(&self.devices).is_some()).then_some(holder)
+        (is_hidden && DeviceFilter::of_delivery(delivery, context).active(&self.devices).is_some()).then_some(holder)
     }
 }
 

@@ -86,6 +86,9 @@ impl User {
     /// Handles a key that the device reports as open. The device either holds it from now on or is sent a withdraw.
     fn reopen(&mut self, context: &mut Context<'_>, attach: &Attach, key: &Key, shown_step: ShownStep) {
         let device = &attach.device;
+        if self.is_outside_link(context, device, key) {
+            return withdraw(context, attach.connection, key, WithdrawReason::Expired);
+        }
         let Some(index) = self.replay.find(key, device) else {
             let state = self.settled.find(key, device).map_or(State::Expired, |record| record.state);
             return withdraw(context, attach.connection, key, withdraw_reason(state));
@@ -127,8 +130,8 @@ impl User {
         if self.cap_wait(context.campaigns, delivery, context.at).is_some() {
             return false;
         }
-        let filter = DeviceFilter::of(&delivery.content, context);
-        if !filter.accepts(&attach.context) || self.is_ineligible_for(context, delivery) {
+        let filter = DeviceFilter::of_delivery(delivery, context);
+        if !self.devices.get(&attach.device).is_some_and(|device| filter.selects(device)) || self.is_ineligible_for(context, delivery) {
             return false;
         }
         if !delivery.is_single_holder() {

@@ -113,6 +113,11 @@ impl Settled {
         self.window == key.window && self.id == key.id && is_device
     }
 
+    /// Returns whether a request or a merge has marked the record as no longer blocking. A real reset withdraws.
+    pub fn is_superseded(&self) -> bool {
+        self.reason == Some(Reason::Reset) && self.state != State::Withdrawn
+    }
+
     /// Returns whether this device's ack or dismiss settled the delivery.
     pub fn is_settled_by(&self, device: &DeviceId) -> bool {
         matches!(self.state, State::Completed | State::Dismissed) && self.device.as_ref() == Some(device)

@@ -76,6 +76,7 @@ impl Spread {
             source: None,
             is_target_missing: false,
             arm: None,
+            is_requested: false,
         }
     }
 

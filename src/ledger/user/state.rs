@@ -319,7 +319,7 @@ impl User {
                 continue;
             }
             let filter = DeviceFilter::of(&self.spreads[index].content, context);
-            let targeted = self.devices.iter().filter(|device| device.is_attached() && filter.accepts(&device.context));
+            let targeted = self.devices.iter().filter(|device| device.is_attached() && filter.selects(device));
             let devices: Vec<_> = targeted.map(|device| device.id.clone()).collect();
             for device in devices {
                 let spread = &self.spreads[index];
@@ -522,7 +522,11 @@ impl User {
                 if self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty()) { self.evaluated_change } else { 0 };
         }
         if let Some(profile) = &mut self.profile {
-            profile.targeting.take_if(|targeting| targeting.is_empty());
+            // A visitor stays marked for as long as there is other state that has to expire.
+            let is_active = !self.devices.is_empty() || self.window.is_some() || !self.replay.is_empty() || !self.spreads.is_empty();
+            let has_history = !self.settled.is_empty() || !self.participations.is_empty() || !profile.groups.is_empty();
+            let needs_mark = is_active || has_history || !profile.listed.is_empty();
+            profile.targeting.take_if(|targeting| targeting.is_empty() && !(needs_mark && targeting.visited_at.is_some()));
         }
         self.profile.take_if(|profile| profile.is_empty());
     }

@@ -15,7 +15,7 @@ use crate::ledger::storage::content::Content;
 
 impl User {
     pub fn view(&self) -> UserView {
-        let devices = self.devices.iter().map(|device| DeviceView {
+        let devices = self.devices.iter().filter(|device| !device.is_link).map(|device| DeviceView {
             device: device.id.clone(),
             connection: device.connection,
             visible: device.visibility == Visibility::Visible,
@@ -88,6 +88,7 @@ impl User {
 fn settled_view(record: Settled, campaigns: &Campaigns) -> DeliveryView {
     // A later campaign with the same ID has other variants.
     let variant = record.campaign_delivery.and_then(|past| campaigns.by_number(past.campaign_number)?.variant(record.arm));
+    let reason = record.reason.filter(|_| !record.is_superseded());
     DeliveryView {
         sequence: record.sequence,
         id: record.id,
@@ -95,7 +96,7 @@ fn settled_view(record: Settled, campaigns: &Campaigns) -> DeliveryView {
         device: record.device.filter(|_| record.scope == Scope::Device),
         scope: record.scope,
         state: record.state,
-        reason: record.reason,
+        reason,
         step: u32::from(record.step),
         steps: record.steps,
         open: None,

@@ -10,7 +10,7 @@ use super::fields::{BodyError, Fields, new_id, text_of};
 use super::fingerprint::fingerprint;
 use super::publish::{NOT_BEFORE, NOT_BEFORE_LEAST, Purpose, engagement_of, not_before};
 use super::{experiment, targeting};
-use crate::ledger::campaign::options::CampaignOptions;
+use crate::ledger::campaign::options::{CampaignOptions, OnRequest};
 use crate::ledger::campaign::{Audience, CampaignSpec, Change, Reached};
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{EngagementId, UserId, VariantId};
@@ -35,6 +35,9 @@ pub const FIELDS: &[&str] = &[
     "remember",
     "personalize",
     "ignore_cap",
+    "on_request",
+    "automatic",
+    "visitors",
 ];
 /// The fields of a campaign's engagement. `scope` and `mode` accept only their defaults.
 pub const ENGAGEMENT_FIELDS: &[&str] = &[
@@ -100,6 +103,12 @@ pub(crate) fn read_with_schemes(body: &[u8], id: &EngagementId, link_schemes: &[
     let audience = fields.raw("audience").filter(|audience| audience.get() != "null");
     let ((engagement, mut warnings), _) = engagement.map_err(|error| error.under("engagement"))?;
     let options = options(&fields)?;
+    if options.is_for_visitors && !options.variants.is_empty() {
+        return Err(BodyError::bad(
+            "visitors",
+            "cannot be combined with `variants`, because anyone can create visitors and decide the result",
+        ));
+    }
     for fault in &mut warnings {
         // A PUT can fix every other warning.
         if fault.field == "settle_on" && !options.is_draft {
@@ -137,6 +146,9 @@ fn options(fields: &Fields<'_>) -> Result<CampaignOptions, BodyError> {
         remember: experiment::remembered(fields)?,
         personalize: experiment::personalized(fields)?,
         ignores_cap: fields.flag("ignore_cap")?,
+        on_request: fields.word("on_request", &[("once", OnRequest::Once), ("repeat", OnRequest::Repeat)])?,
+        is_manual: fields.value("automatic").is_some() && !fields.flag("automatic")?,
+        is_for_visitors: fields.flag("visitors")?,
     })
 }
 
@@ -151,14 +163,30 @@ pub(crate) fn complete_launch(body: &[u8], spec: &CampaignSpec, draft: &Campaign
     let engagement_fields = Fields::read(fields.raw("engagement")?.get().as_bytes(), ENGAGEMENT_FIELDS).ok()?;
     let mut spec = spec.clone();
     // The pattern names every option, so that a new one is not forgotten here.
-    let CampaignOptions { name: _, is_draft: _, rollout: _, trigger: _, record: _, variants, goal, remember, personalize, ignores_cap } =
-        &mut spec.options;
+    let CampaignOptions {
+        name: _,
+        is_draft: _,
+        rollout: _,
+        trigger: _,
+        record: _,
+        variants,
+        goal,
+        remember,
+        personalize,
+        ignores_cap,
+        on_request,
+        is_manual,
+        is_for_visitors,
+    } = &mut spec.options;
     let kept = [
         keep(&fields, "variants", variants, &draft.options.variants),
         keep(&fields, "goal", goal, &draft.options.goal),
         keep(&fields, "remember", remember, &draft.options.remember),
         keep(&fields, "personalize", personalize, &draft.options.personalize),
         keep(&fields, "ignore_cap", ignores_cap, &draft.options.ignores_cap),
+        keep(&fields, "on_request", on_request, &draft.options.on_request),
+        keep(&fields, "automatic", is_manual, &draft.options.is_manual),
+        keep(&fields, "visitors", is_for_visitors, &draft.options.is_for_visitors),
         keep(&engagement_fields, "show_on", &mut spec.engagement.show_on, &draft.engagement.show_on),
     ];
     spec.engagement.fingerprint = fingerprint(&spec.engagement, &serde_json::from_slice(&spec.engagement.payload.0).ok()?);

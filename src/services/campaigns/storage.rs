@@ -24,6 +24,8 @@ const WARNING_PERCENT: u64 = 80;
 pub struct Storage {
     /// Indexed by shard, with the campaigns sorted by number. `None` for a shard that runs older rules and has no store.
     shards: Vec<Option<StoreUsage>>,
+    /// Indexed by shard: whether it keeps surveys from visitors.
+    blocks_visitors: Vec<bool>,
     pub max_bytes: u64,
     /// The capacity of the fullest ledger.
     pub ledger: Capacity,
@@ -100,7 +102,13 @@ impl Campaigns {
         let query = |shard: ShardId| if is_partial(shard) { ResponseQuery::UnarchivedUsage } else { ResponseQuery::Usage };
         let usage = try_join_all(self.shards().map(|shard| self.usage(shard, query(shard))));
         let (shards, ledgers) = try_join(usage, try_join_all(self.shards().map(|shard| self.capacity(shard)))).await?;
-        Ok(Storage { shards, max_bytes: self.parts.responses_max_bytes, ledger: ledgers.into_iter().max().unwrap_or_default() })
+        let (shards, blocks_visitors) = shards.into_iter().unzip();
+        Ok(Storage {
+            shards,
+            blocks_visitors,
+            max_bytes: self.parts.responses_max_bytes,
+            ledger: ledgers.into_iter().max().unwrap_or_default(),
+        })
     }
 
     async fn capacity(&self, shard: ShardId) -> Result<Capacity, ReadError> {
@@ -111,13 +119,16 @@ impl Campaigns {
         }
     }
 
-    async fn usage(&self, shard: ShardId, query: ResponseQuery) -> Result<Option<StoreUsage>, ReadError> {
-        match self.parts.read.responses(shard, &query).await? {
-            ResponseReply::Usage(mut usage) => {
+    /// Returns a shard's usage, and whether it blocks the responses of visitors.
+    async fn usage(&self, shard: ShardId, query: ResponseQuery) -> Result<(Option<StoreUsage>, bool), ReadError> {
+        let reply = self.parts.read.responses(shard, &query).await?;
+        let blocks_visitors = matches!(reply, ResponseReply::UsageWithoutVisitors(_));
+        match reply {
+            ResponseReply::Usage(mut usage) | ResponseReply::UsageWithoutVisitors(mut usage) => {
                 usage.campaigns.sort_unstable_by_key(|usage| usage.campaign);
-                Ok(Some(usage))
+                Ok((Some(usage), blocks_visitors))
             }
-            ResponseReply::NoStore => Ok(None),
+            ResponseReply::NoStore => Ok((None, false)),
             _ => Err(ReadError),
         }
     }
@@ -125,12 +136,12 @@ impl Campaigns {
     /// Returns each shard's usage, after upgrading the shards that have no store yet.
     pub(super) async fn upgraded_usage(&self) -> Result<Vec<StoreUsage>, CampaignError> {
         let usage = |shard: ShardId| async move {
-            if let Some(usage) = self.usage(shard, ResponseQuery::Usage).await? {
+            if let (Some(usage), _) = self.usage(shard, ResponseQuery::Usage).await? {
                 return Ok(usage);
             }
             // Any command that needs the new rules makes the shard upgrade.
             self.parts.users.call_shard(shard, Command::ResponseStore { is_full: false }).await?;
-            self.usage(shard, ResponseQuery::Usage).await?.ok_or(CampaignError::Read(ReadError))
+            self.usage(shard, ResponseQuery::Usage).await?.0.ok_or(CampaignError::Read(ReadError))
         };
         try_join_all(self.shards().map(usage)).await
     }
@@ -157,5 +168,9 @@ impl Campaigns {
         }
         let outdated = self.shards().zip(&storage.shards).filter(|(_, usage)| usage.as_ref().is_some_and(|usage| usage.is_full != is_full));
         join_all(outdated.map(|(shard, _)| self.parts.users.call_shard(shard, Command::ResponseStore { is_full }))).await;
+        // Anyone can create visitors, so the second half of the store is reserved for users.
+        let is_blocked = bytes >= max_bytes / 2;
+        let outdated = self.shards().zip(&storage.blocks_visitors).filter(|(_, blocks)| **blocks != is_blocked);
+        join_all(outdated.map(|(shard, _)| self.parts.users.call_shard(shard, Command::VisitorResponses { is_blocked }))).await;
     }
 }

@@ -491,7 +491,9 @@ impl Proposer {
             Command::Identify { .. } | Command::Track { .. } => version >= Version::TARGETING,
             // The campaign still ends, and it is filled after the upgrade.
             Command::ChangeCampaign { change: Change::Filled { .. }, .. } => true,
-            command => matches!(command, Command::Dismiss { .. } | Command::Defer { .. } | Command::Audit(_)),
+            command => {
+                matches!(command, Command::Dismiss { .. } | Command::Defer { .. } | Command::Audit(_) | Command::VisitorResponses { .. })
+            }
         };
         let is_needed = |command: &Command| command.version() > version && !is_optional(command);
         self.is_upgrading |= self.parts.ledger.read(|ledger| waiting.iter().any(|queued| ledger.needs_newest_rules(&queued.command)));

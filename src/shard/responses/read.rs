@@ -23,8 +23,8 @@ impl ResponseStore {
     pub fn query(&self, query: &ResponseQuery) -> io::Result<ResponseReply> {
         self.check()?;
         match query {
-            ResponseQuery::Usage => Ok(ResponseReply::Usage(self.usage(CatalogScope::All))),
-            ResponseQuery::UnarchivedUsage => Ok(ResponseReply::Usage(self.usage(CatalogScope::Unarchived))),
+            ResponseQuery::Usage => Ok(self.usage(CatalogScope::All)),
+            ResponseQuery::UnarchivedUsage => Ok(self.usage(CatalogScope::Unarchived)),
             ResponseQuery::Campaign { campaign, range, after } => {
                 page(self.responses(&campaign.to_be_bytes(), after.as_ref()), |record| range.contains(record.at))
             }
@@ -63,8 +63,10 @@ impl ResponseStore {
         self.totals().campaigns.values().map(|campaign| campaign.bytes).sum()
     }
 
-    fn usage(&self, scope: CatalogScope) -> StoreUsage {
+    fn usage(&self, scope: CatalogScope) -> ResponseReply {
         let (campaigns, is_full) = self.ledger.read(|ledger| (ledger.collecting_campaigns(scope), ledger.is_response_store_full()));
+        let reply =
+            if self.ledger.read(Ledger::blocks_visitor_responses) { ResponseReply::UsageWithoutVisitors } else { ResponseReply::Usage };
         let totals = self.totals();
         // The responses of deleted campaigns count until they are gone.
         let mut usage =
@@ -73,7 +75,7 @@ impl ResponseStore {
             let stored = totals.campaigns.get(&campaign).copied().unwrap_or_default();
             usage.campaigns.push(CampaignUsage { campaign, responses: stored.responses, digest: stored.digest, collects });
         }
-        usage
+        reply(usage)
     }
 
     fn page_of_user(&self, user: &UserId, after: Option<&ResponseKey>) -> io::Result<ResponseReply> {

@@ -62,6 +62,7 @@ pub fn event(key: u64) -> Track {
         issued_at: 0,
         is_anonymous: false,
         occurred_at: None,
+        is_visitor: false,
     }
 }
 

@@ -16,7 +16,7 @@ use crate::delivery::merges::{merge_between, user, visitor};
 use crate::harness::*;
 
 /// Saves a cap of `max` per hour. 0 turns it off.
-fn set_cap(harness: &mut Harness, max: u8) -> Vec<String> {
+pub fn set_cap(harness: &mut Harness, max: u8) -> Vec<String> {
     let settings = TeamSettings { cap: (max > 0).then_some(Cap { max, per: Millis(HOUR) }), ..TeamSettings::default() };
     harness.apply(Command::SaveTeamSettings { settings: Arc::new(settings), expected: None });
     harness.advance(0)

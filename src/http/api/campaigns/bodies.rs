@@ -7,7 +7,7 @@ use serde_json::value::RawValue;
 use serde_json::{Number, Value};
 use utoipa::ToSchema;
 
-use crate::ledger::campaign::options::CampaignOptions;
+use crate::ledger::campaign::options::{CampaignOptions, OnRequest};
 use crate::ledger::campaign::registry::CampaignView;
 use crate::ledger::campaign::totals::Totals;
 use crate::ledger::campaign::{Audience, CampaignEnd, CampaignSpec, CampaignState, Reached};
@@ -61,6 +61,15 @@ pub struct CampaignBody {
     /// Present if the campaign neither waits for the global cap nor counts towards it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ignore_cap: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(schema_with = enums::on_request)]
+    pub on_request: Option<OnRequest>,
+    /// If false, only a request or a link opens the campaign. Defaults to true.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub automatic: Option<bool>,
+    /// Whether signed-out visitors get the campaign too. It cannot have variants then.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub visitors: Option<bool>,
     pub draft: bool,
     /// The engagement delivered to each user. Omitted in lists.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -273,7 +282,21 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         _ if storage.blocks(&campaign) => Some("storage"),
         _ => storage.ledger.blocks(&campaign).then_some("ledger"),
     };
-    let CampaignOptions { name, is_draft, rollout, trigger, record, variants, goal, remember, personalize, ignores_cap } = &spec.options;
+    let CampaignOptions {
+        name,
+        is_draft,
+        rollout,
+        trigger,
+        record,
+        variants,
+        goal,
+        remember,
+        personalize,
+        ignores_cap,
+        on_request,
+        is_manual,
+        is_for_visitors,
+    } = &spec.options;
     CampaignBody {
         id: campaign.id().to_string(),
         name: name.clone(),
@@ -290,6 +313,9 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         remember: remember.clone(),
         personalize: personalize.clone(),
         ignore_cap: ignores_cap.then_some(true),
+        on_request: *on_request,
+        automatic: is_manual.then_some(false),
+        visitors: is_for_visitors.then_some(true),
         draft: *is_draft,
         engagement: (detail == Detail::Whole).then(|| CampaignEngagement::of(&spec.engagement)),
         starts_at: spec.starts_at.map(|at| at.0),

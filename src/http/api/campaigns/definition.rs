@@ -12,7 +12,7 @@ use utoipa::ToSchema;
 
 use crate::ledger::campaign::CampaignSpec;
 use crate::ledger::campaign::experiment::{Goal, Variant};
-use crate::ledger::campaign::options::CampaignOptions;
+use crate::ledger::campaign::options::{CampaignOptions, OnRequest};
 use crate::ledger::model::engagement::{SettleOn, Targets};
 use crate::protocol::api::publish::{FOREVER, campaign_defaults};
 use crate::protocol::duration;
@@ -72,6 +72,15 @@ pub struct Definition {
     #[serde(skip_serializing_if = "Option::is_none")]
     ignore_cap: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(schema_with = enums::on_request)]
+    on_request: Option<OnRequest>,
+    /// If false, only a request or a link opens the campaign. Defaults to true.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    automatic: Option<bool>,
+    /// Whether signed-out visitors get the campaign too. It cannot have variants then.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    visitors: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     goal: Option<GoalBody>,
     // Raw values keep the payload's text.
     #[schema(schema_with = enums::campaign_engagement)]
@@ -91,8 +100,21 @@ impl From<&CampaignSpec> for Definition {
             "steps": steps, "settle_on": settle_on, "targets": Targets::Active, "window": FOREVER, "priority": 0, "max_offers": 0,
         });
         engagement.retain(|name, value| name == "payload" || value.get() != Value::to_string(&defaults[name]));
-        let CampaignOptions { name, is_draft, rollout, trigger, record, variants, goal, remember, personalize, ignores_cap } =
-            &spec.options;
+        let CampaignOptions {
+            name,
+            is_draft,
+            rollout,
+            trigger,
+            record,
+            variants,
+            goal,
+            remember,
+            personalize,
+            ignores_cap,
+            on_request,
+            is_manual,
+            is_for_visitors,
+        } = &spec.options;
         Definition {
             name: name.clone(),
             draft: is_draft.then_some(true),
@@ -109,6 +131,9 @@ impl From<&CampaignSpec> for Definition {
             remember: remember.clone(),
             personalize: personalize.clone(),
             ignore_cap: ignores_cap.then_some(true),
+            on_request: *on_request,
+            automatic: is_manual.then_some(false),
+            visitors: is_for_visitors.then_some(true),
             engagement,
         }
     }
@@ -203,6 +228,9 @@ mod tests {
             json!({"remember": ["score"]}),
             json!({"personalize": ["company"]}),
             json!({"ignore_cap": true}),
+            json!({"on_request": "repeat"}),
+            json!({"automatic": false}),
+            json!({"visitors": true}),
         ];
         let payload = json!({"kind": "survey", "questions": [{"id": "score", "type": "rating", "score": "nps", "title": "How was it?"}]});
         let complete = |mut body: Value| {

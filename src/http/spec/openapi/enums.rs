@@ -10,6 +10,7 @@ use crate::interfaces::health::HealthState;
 use crate::interfaces::members::NodeState;
 use crate::ledger::campaign::CampaignState;
 use crate::ledger::campaign::explain::Cause;
+use crate::ledger::campaign::options::OnRequest;
 use crate::ledger::model::engagement::{Scope, SettleOn, Targets};
 use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
@@ -77,6 +78,7 @@ pub fn of_api() -> Vec<(&'static str, Object)> {
             ),
         ),
         ("ExplainReason", one_of("The main reason why a campaign is or is not shown to a user.", &Cause::ALL)),
+        ("OnRequest", one_of("What a request does after the user has completed the campaign.", &[OnRequest::Once, OnRequest::Repeat])),
         ("Condition", condition()),
         ("Verdict", one_of("How a variant compares with the baseline.", &[Verdict::Better, Verdict::Worse, Verdict::Undecided])),
         (
@@ -157,6 +159,11 @@ pub fn audience() -> OneOfBuilder {
     let about = "`everyone`: all users who connect while the campaign runs. `listed`: users added with POST …/users. `tags`: users who have one of the given values for every given tag. `match`: users whose tags and stored attributes match the condition.";
     let condition = ObjectBuilder::new().schema_type(Type::Object).property("match", Ref::from_schema_name("Condition")).required("match");
     OneOfBuilder::new().item(variants).item(tags).item(condition).description(Some(about))
+}
+
+/// Schema of a campaign's `on_request`.
+pub fn on_request() -> OneOfBuilder {
+    or_null("OnRequest", "Lets users open the campaign themselves. After a completion, only `repeat` opens it again.")
 }
 
 /// Schema of an optional condition.

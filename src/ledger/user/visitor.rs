@@ -1,0 +1,78 @@
+//! Visitors: users who have not signed in, and whose token Engage has issued to anyone who asked.
+//!
+//! Anyone can create visitors, so their state uses only the first half of a shard's limit, and expires.
+
+use super::context::{Context, OutcomeSubject};
+use super::delivery::Ending;
+use super::profile::Profile;
+use super::state::{USER_BYTES, User};
+use crate::ledger::ledger::Ledger;
+use crate::ledger::model::ids::{DeviceId, UserId};
+use crate::ledger::model::limits::Settings;
+use crate::ledger::model::reply::State;
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
+
+/// How long a visitor's state is kept after the last connection or event.
+pub(crate) const VISITOR_RETENTION: Millis = Millis(30 * 24 * 3_600_000);
+
+fn visitor_bytes_max(settings: &Settings) -> u64 {
+    settings.ledger_bytes_max / 2
+}
+
+impl User {
+    pub fn is_visitor(&self) -> bool {
+        self.visited_at().is_some()
+    }
+
+    fn visited_at(&self) -> Option<LedgerTime> {
+        self.targeting()?.visited_at
+    }
+
+    /// Marks the user as a visitor who was active at `at`, or as a signed-in user if `at` is `None`.
+    pub fn set_visited_at(&mut self, at: Option<LedgerTime>) {
+        if at.is_some() || self.is_visitor() {
+            self.ensure_targeting().visited_at = at;
+        }
+    }
+
+    /// Returns the size of the ledger up to which this user's state may grow.
+    pub fn ledger_bytes_max(&self, settings: &Settings) -> u64 {
+        if self.is_visitor() { visitor_bytes_max(settings) } else { settings.ledger_bytes_max }
+    }
+
+    /// Drops the state of a visitor who has been idle for too long. Responses, totals and conversions stay.
+    pub(super) fn expire_idle_visitor(&mut self, context: &mut Context<'_>) {
+        let Some(visited_at) = self.visited_at() else { return };
+        if !self.devices.is_empty() {
+            return self.set_visited_at(Some(context.at));
+        }
+        if visited_at.plus(VISITOR_RETENTION) > context.at {
+            return;
+        }
+        while !self.replay.is_empty() {
+            self.settle(context, 0, Ending::because(State::Expired, Reason::WindowClosed));
+        }
+        for spread in self.spreads.drain(..).filter(|spread| spread.is_waiting()) {
+            let about = OutcomeSubject::engagement(spread.id(), Some(spread.window));
+            context.report(OutcomeKind::Expired, OutcomeSubject { reason: Some(Reason::WindowClosed), ..about });
+        }
+        self.leave_lists(context);
+        // An erasure needs the merged IDs to find their responses.
+        let Profile { signed_out, merges, .. } = self.profile.take().map(|profile| *profile).unwrap_or_default();
+        *self = User { profile: Some(Box::new(Profile { signed_out, merges, ..Profile::default() })), ..User::default() };
+    }
+}
+
+impl Ledger {
+    pub(crate) fn has_room_for_visitor(&self) -> bool {
+        self.counts.ledger_bytes + USER_BYTES <= visitor_bytes_max(&self.settings)
+    }
+
+    /// Returns whether a visitor's hello from `device`, or an event without one, is accepted. A known visitor can always
+    /// use one device, to finish a delivery.
+    pub(crate) fn admits_visitor(&self, id: &UserId, device: Option<&DeviceId>) -> bool {
+        let has_slot = |user: &User| user.devices.is_empty() || device.is_none_or(|device| user.devices.get(device).is_some());
+        self.has_room_for_visitor() || self.users.hot(id).is_some_and(|user| user.is_visitor() && has_slot(user))
+    }
+}
