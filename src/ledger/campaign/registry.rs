@@ -16,7 +16,7 @@ use super::selection::Subject;
 use super::team::{Cap, TeamSettings};
 use super::totals::Totals;
 use super::{Audience, Campaign, CampaignEnd, CampaignReply, CampaignState, Change, changed};
-use crate::ledger::model::engagement::{Engagement, Payload};
+use crate::ledger::model::engagement::{CHECKLIST_KIND, Engagement, Payload};
 use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::{LedgerTime, Millis};
@@ -26,7 +26,7 @@ use crate::ledger::responses::layouts::Layouts;
 use crate::ledger::responses::questions::Question;
 use crate::ledger::storage::content::Content;
 use crate::ledger::targeting::condition::Condition;
-use crate::ledger::targeting::device::DeviceFilter;
+use crate::ledger::targeting::device::{DeviceFilter, web_only};
 use crate::ledger::user::delivery::Delivery;
 use crate::ledger::user::settled::Settled;
 
@@ -423,7 +423,7 @@ impl Campaigns {
         let stored = self.of(content)?;
         let options = &stored.snapshot.campaign.spec().options;
         let has_control = options.variants.iter().any(|variant| variant.is_control);
-        (!options.ignores_cap && !has_control && !stored.has_kind(&["engage.checklist"])).then_some(cap)
+        (!options.ignores_cap && !has_control && !stored.has_kind(&[CHECKLIST_KIND])).then_some(cap)
     }
 
     /// Returns when a banner, toast or modal leaves the screen because its campaign ends.
@@ -474,7 +474,10 @@ impl Campaigns {
 
     /// Returns the filter for the devices that may be offered a campaign.
     pub fn device_filter(&self, id: &EngagementId, at: LedgerTime, version: Version) -> DeviceFilter {
-        DeviceFilter { show_on: self.by_id.get(id).and_then(|stored| stored.show_on.clone()), link: None, at, version }
+        let show_on = self.by_id.get(id).and_then(|stored| {
+            stored.show_on.clone().or_else(|| (version.keeps_checklists_on_web() && stored.has_kind(&[CHECKLIST_KIND])).then(web_only))
+        });
+        DeviceFilter { show_on, link: None, at, version }
     }
 
     pub fn get(&self, id: &EngagementId) -> Option<&Arc<Campaign>> {

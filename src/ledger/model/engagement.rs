@@ -9,6 +9,9 @@ use super::version::Version;
 use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::targeting::condition::Condition;
 
+/// The `kind` of a checklist's payload. The prefix avoids the payloads that apps call `checklist`.
+pub const CHECKLIST_KIND: &str = "engage.checklist";
+
 /// Maximum number of steps in an engagement.
 pub const STEPS_MAX: u8 = 100;
 /// Maximum size of a payload, in bytes of JSON text.

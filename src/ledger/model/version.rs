@@ -628,6 +628,11 @@ impl Version {
         self >= Version::NINTH
     }
 
+    /// A checklist is for the web by default.
+    pub(crate) fn keeps_checklists_on_web(self) -> bool {
+        self >= Version::NINTH
+    }
+
     /// A goal takes events that arrive late, for some time after its last user has matured.
     pub(crate) fn takes_late_goal_events(self) -> bool {
         self >= Version::NINTH

@@ -6,7 +6,9 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
-const BUILT_IN_KINDS: [&str; 5] = ["banner", "toast", "modal", "survey", "tour"];
+use crate::ledger::model::engagement::CHECKLIST_KIND;
+
+const BUILT_IN_KINDS: [&str; 6] = ["banner", "toast", "modal", "survey", "tour", CHECKLIST_KIND];
 const TEXT_FIELDS: [&str; 7] = ["title", "text", "thanks", "low", "high", "button", "alt"];
 const LINK_SUFFIXES: [&str; 4] = ["href", "url", "link", "src"];
 
@@ -101,6 +103,8 @@ impl<'a> Templates<'a> {
             Usage::Setting
         } else if LINK_SUFFIXES.iter().any(|suffix| name.ends_with(suffix)) {
             Usage::Link
+        } else if self.is_built_in && is_under(&["items"]) && is_under(&["text", "done"]) {
+            Usage::Text
         } else if is_setting && !is_under(&TEXT_FIELDS) {
             // Under a text field, `id` is the language tag of Indonesian.
             Usage::Setting

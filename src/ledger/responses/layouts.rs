@@ -73,9 +73,16 @@ pub struct Layouts {
 
 impl Layouts {
     /// Adds the layout of a revision that was saved at `at`. Does nothing if a later revision is known. Returns whether
-    /// the layout differs from the previous one.
+    /// the layout differs from the previous one. As rule version 8 requires, a checklist has no questions here.
     pub fn record(&mut self, payload: &Payload, revision: u64, at: LedgerTime) -> bool {
-        let (layout, wording) = read(payload);
+        self.record_layout(read_questions(payload), revision, at)
+    }
+
+    fn record_layout(&mut self, (layout, wording): (Layout, Wording), revision: u64, at: LedgerTime) -> bool {
+        let (distinct, has_questions) = (&self.distinct, !layout.questions.is_empty());
+        // Replace the layout of a checklist that rule version 8 stored without its items.
+        let lacks_items = |last: &mut Span| has_questions && last.first_revision == revision && distinct[last.layout].questions.is_empty();
+        let at = self.spans.pop_if(lacks_items).map_or(at, |last| last.saved_at);
         let known = self.distinct.iter().position(|known| **known == layout);
         match self.spans.last_mut() {
             Some(last) if last.first_revision >= revision => return false,
@@ -97,9 +104,10 @@ impl Layouts {
         true
     }
 
-    /// Like [`Layouts::record`], and also adds the layouts of the variants. The result needs rule version 9.
+    /// Like [`Layouts::record`], and also adds the items of a checklist and the layouts of the variants. The result needs
+    /// rule version 9.
     pub fn record_spec(&mut self, spec: &CampaignSpec, revision: u64, at: LedgerTime) -> bool {
-        let is_new = self.record(&spec.engagement.payload, revision, at);
+        let is_new = self.record_layout(read(&spec.engagement.payload), revision, at);
         let Some(last) = self.spans.last().filter(|last| last.first_revision <= revision).cloned() else { return is_new };
         let payloads = spec.options.variants.iter().filter_map(|variant| Some((variant.id.clone(), variant.payload.as_ref()?)));
         let layouts = payloads.map(|(id, payload)| (id, self.index_of(read(payload).0)));
@@ -130,7 +138,7 @@ impl Layouts {
 
     /// Adds a campaign's current layout, which is missing if the campaign was saved under older rules.
     pub fn record_current(&mut self, campaign: &Campaign) {
-        self.record(&campaign.spec().engagement.payload, campaign.content_revision, campaign.created_at);
+        self.record_layout(read(&campaign.spec().engagement.payload), campaign.content_revision, campaign.created_at);
     }
 
     /// Returns whether the layouts exceed a limit of rule version 8, which rejects the edit.
@@ -162,10 +170,22 @@ impl Layouts {
 }
 
 fn read(payload: &Payload) -> (Layout, Wording) {
+    let json: Value = serde_json::from_slice(&payload.0).unwrap_or_default();
+    let questions = Question::items_of(&json);
+    if questions.is_empty() {
+        return read_questions(payload);
+    }
+    let language = json["lang"].as_str().unwrap_or("en");
+    let items = list(&json["items"]).filter(|item| item["id"].is_string());
+    let wording = items.map(|item| vec![hash_text(&item["text"], language)]).collect();
+    (Layout { questions, buttons: Vec::new() }, wording)
+}
+
+fn read_questions(payload: &Payload) -> (Layout, Wording) {
     let questions = Question::all_of(payload);
     let payload: Value = serde_json::from_slice(&payload.0).unwrap_or_default();
     let language = payload["lang"].as_str().unwrap_or("en");
-    let hash = |text: &Value| translations(text, language).first().map_or(0, |text| xxh3_64(text.as_bytes()) as u32);
+    let hash = |text: &Value| hash_text(text, language);
     let wording = |question: &Question| {
         let written = list(&payload["questions"]).find(|written| written["id"] == question.id).unwrap_or(&Value::Null);
         std::iter::once(hash(&written["title"])).chain(list(&written["choices"]).map(|choice| hash(&choice["text"]))).collect()
@@ -174,6 +194,10 @@ fn read(payload: &Payload) -> (Layout, Wording) {
     let button = |button: &Value| Button { id: button["id"].as_str().map(str::to_owned), texts: translations(&button["text"], language) };
     let buttons = list(&payload["buttons"]).filter(|_| questions.iter().any(Question::is_buttons)).map(button).collect();
     (Layout { questions, buttons }, wording)
+}
+
+fn hash_text(text: &Value, language: &str) -> u32 {
+    translations(text, language).first().map_or(0, |text| xxh3_64(text.as_bytes()) as u32)
 }
 
 /// Returns a text, or its translations with the one in `language` first.

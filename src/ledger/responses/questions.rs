@@ -10,10 +10,10 @@ use serde_json::value::RawValue;
 
 use super::json::{self, Text};
 use super::question_map::Answered;
-use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::engagement::{CHECKLIST_KIND, Payload};
 use crate::ledger::targeting::attributes;
 
-/// One question of a survey, or the buttons of a message.
+/// One question of a survey, one item of a checklist, or the buttons of a message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Question {
     /// The key of the answer in a response's data.
@@ -38,7 +38,7 @@ pub enum QuestionKind {
     Text {
         accepts_numbers: bool,
     },
-    /// A page without an answer.
+    /// A page without an answer, or an item of a checklist. Any value counts.
     Info,
 }
 
@@ -85,6 +85,13 @@ impl Question {
             }
             _ => Vec::new(),
         }
+    }
+
+    /// Returns one question for each item of a checklist.
+    pub(super) fn items_of(payload: &Value) -> Vec<Question> {
+        let items = list(&payload["items"]).filter(|_| payload["kind"] == CHECKLIST_KIND);
+        let ids = items.filter_map(|item| item["id"].as_str());
+        ids.map(|id| Question { id: id.to_owned(), kind: QuestionKind::Info, branches: Vec::new() }).collect()
     }
 
     fn of(question: &Value) -> Option<Question> {

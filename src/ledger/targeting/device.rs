@@ -21,7 +21,7 @@ pub const CONTEXT_MAX_BYTES: usize = 256;
 /// Maximum size of a `show_on` condition. It is small because that of a direct publish is parsed for every evaluation.
 pub const SHOW_ON_MAX_BYTES: usize = 1024;
 
-/// The default context. As a condition, it is the default `show_on` of a tour.
+/// The default context. As a condition, it is the default `show_on` of a tour or checklist.
 const WEB: &str = r#"{"platform":"web"}"#;
 static WEB_CONTEXT: LazyLock<Attributes> =
     LazyLock::new(|| Attributes::from_properties(&serde_json::from_str(WEB).expect("the default context is an object")));
@@ -52,9 +52,10 @@ impl DeviceContext {
     }
 }
 
-/// Returns the default `show_on` of a campaign whose payload is a tour.
+/// Returns the default `show_on` of a campaign whose payload is a tour or checklist.
 pub(crate) fn web_only() -> Condition {
-    Condition::parse(WEB).expect("the default context is a valid condition")
+    static WEB_ONLY: LazyLock<Condition> = LazyLock::new(|| Condition::parse(WEB).expect("the default context is a valid condition"));
+    Condition::clone(&WEB_ONLY)
 }
 
 /// Selects the devices that may be offered an engagement.

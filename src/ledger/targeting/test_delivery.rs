@@ -34,7 +34,8 @@ impl User {
             return TestReply::Unknown;
         }
         let payload = campaign.variant(arm).and_then(|variant| variant.payload.as_ref()).unwrap_or(payload);
-        let show_on = campaign.show_on().filter(|_| context.settings.version >= Version::DEVICE_CONDITIONS);
+        let filter = context.campaigns.device_filter(id, context.at, context.settings.version);
+        let show_on = filter.show_on.filter(|_| context.settings.version >= Version::DEVICE_CONDITIONS);
         let engagement = Engagement { steps, settle_on, targets, priority, show_on, ..Engagement::new(id.clone(), payload.clone()) };
         self.replace_test(context, engagement, arm).map_or_else(TestReply::Full, TestReply::Started)
     }

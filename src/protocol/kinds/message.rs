@@ -21,13 +21,14 @@ pub(super) fn read(message: &PayloadObject<'_>, link_schemes: &[String], faults:
     let buttons = message.list("buttons", 0..=2, faults);
     let mut first_id = None;
     for (path, button) in &buttons {
-        let Some(button) = PayloadObject::read(button, path, &["id", "text", "href", "does"], faults) else { continue };
+        let Some(button) = PayloadObject::read(button, path, &["id", "text", "href", "request", "does"], faults) else { continue };
         if button.id(faults).is_some_and(|id| first_id.replace(id) == Some(id)) {
             button.reject("id", "duplicates the ID of the other button", faults);
         }
         button.require(&["text"], faults);
         button.texts("text", Length::Label, faults);
         button.href(link_schemes, faults);
+        button.request(faults);
         button.word("does", &["complete", "dismiss"], faults);
     }
     // Clicks are recorded only if showing the message does not settle it.

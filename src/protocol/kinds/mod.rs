@@ -3,11 +3,12 @@
 //! The rules match `/schemas/engagement.json`, and add checks that a schema cannot express, such as that a branch
 //! targets a later question or an existing choice. All problems are reported together, each with its field path.
 //!
-//! Start with [`read`]. `message` validates banners, toasts and modals, and `survey` and `tour` validate their kinds.
-//! All three use the helpers in `object`. `appearance` validates themes, images and formatted text.
+//! Start with [`read`]. `message` validates banners, toasts and modals, and `survey`, `tour` and `checklist` validate
+//! their kinds. All use the helpers in `object`. `appearance` validates themes, images and formatted text.
 
 mod object;
 mod appearance;
+mod checklist;
 mod message;
 mod pages;
 mod survey;
@@ -18,8 +19,9 @@ mod tests;
 
 use serde_json::Value;
 
-use crate::ledger::model::engagement::SettleOn;
+use crate::ledger::model::engagement::{CHECKLIST_KIND, SettleOn};
 pub(crate) use appearance::theme_faults;
+pub(crate) use checklist::checklist_items;
 use object::{Faults, PayloadObject};
 pub use pages::unmatchable;
 
@@ -45,7 +47,7 @@ pub struct BuiltInView {
     pub steps: u8,
     /// The default for `settle_on`.
     pub settle_on: SettleOn,
-    /// Whether the payload has questions or stops, which `settle_on: "shown"` would cut short.
+    /// Whether the payload has questions, stops or items, which `settle_on: "shown"` would cut short.
     is_answered: bool,
 }
 
@@ -85,7 +87,7 @@ impl BuiltInView {
     }
 }
 
-const KINDS: [&str; 5] = ["banner", "toast", "modal", "survey", "tour"];
+const KINDS: [&str; 6] = ["banner", "toast", "modal", "survey", "tour", CHECKLIST_KIND];
 
 /// Warns if `kind` differs from a built-in kind only in case or whitespace. Such a payload goes to the app, which
 /// probably does not handle it.
@@ -131,8 +133,19 @@ pub fn answer_names(payload: &Value) -> Vec<String> {
     match payload.get("kind").and_then(Value::as_str) {
         Some("survey") => survey::answer_names(payload),
         Some("banner" | "toast" | "modal") => vec!["button".to_owned()],
-        _ => Vec::new(),
+        _ => checklist_items(payload).iter().filter_map(|item| item["id"].as_str()).map(str::to_owned).collect(),
     }
+}
+
+/// Returns the path and the campaign ID of each `request` of a message's buttons or a checklist's items.
+pub(crate) fn requests(payload: &Value) -> Vec<(String, &str)> {
+    let name = match payload["kind"].as_str() {
+        Some("banner" | "toast" | "modal") => "buttons",
+        Some(CHECKLIST_KIND) => "items",
+        _ => return Vec::new(),
+    };
+    let entries = payload[name].as_array().into_iter().flatten().enumerate();
+    entries.filter_map(|(index, entry)| Some((format!("payload.{name}[{index}].request"), entry["request"].as_str()?))).collect()
 }
 
 /// Validates a payload. Returns `None` if its kind is not built in, so that the app renders it.
@@ -151,6 +164,7 @@ pub(crate) fn read_with_schemes(payload: &Value, link_schemes: &[String]) -> Opt
         "banner" | "toast" | "modal" => (message::FIELDS, message::read),
         "survey" => (survey::FIELDS, survey::read),
         "tour" => (tour::FIELDS, tour::read),
+        CHECKLIST_KIND => (checklist::FIELDS, checklist::read),
         _ => return None,
     };
     let mut faults = Faults::default();

@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use serde_json::{Map, Value};
 
 use super::Fault;
+use crate::ledger::model::ids::EngagementId;
 use crate::protocol::links;
 
 /// Maximum number of problems reported per payload.
@@ -206,6 +207,13 @@ impl<'a> PayloadObject<'a> {
         let Some(target) = self.string("target", faults) else { return };
         if target.is_empty() || target.chars().count() > TARGET_MAX {
             self.reject("target", format!("must be a CSS selector of up to {TARGET_MAX} characters"), faults);
+        }
+    }
+
+    /// Validates `request`, the campaign to open.
+    pub(super) fn request(&self, faults: &mut Faults) {
+        if let Some(Err(error)) = self.string("request", faults).map(EngagementId::parse) {
+            self.reject("request", format!("is not a valid campaign ID: {error}"), faults);
         }
     }
 

@@ -226,3 +226,30 @@ fn images_and_markdown_links_obey_url_rules() {
     assert_eq!(fields(&invalid), ["payload.stops[0].text", "payload.stops[0].image.url"]);
     view_of(&json!({"kind": "toast", "text": "[literal](data:a)"}));
 }
+
+#[test]
+fn checklist_has_one_step_and_valid_items() {
+    let checklist = |items: Value| json!({"kind": "engage.checklist", "title": {"en": "Start", "de": "Los"}, "items": items});
+    let first = json!({"id": "a", "text": "A", "href": "/team", "request": "tour", "event": "invited", "done": "{{has_team|false}}"});
+    let valid = checklist(json!([first]));
+    assert_eq!((view_of(&valid).steps, view_of(&valid).settle_on), (1, SettleOn::Completed));
+    assert_eq!(answer_names(&valid), ["a"]);
+    for (name, value) in [("id", "a"), ("text", ""), ("href", "javascript:alert(1)"), ("request", ""), ("event", ""), ("done", "has_team")]
+    {
+        let mut second = json!({"id": "b", "text": "B"});
+        second[name] = json!(value);
+        assert_eq!(fields(&checklist(json!([first, second]))), [format!("payload.items[1].{name}")]);
+    }
+    for count in [0, 11] {
+        let items = (0..count).map(|index| json!({"id": format!("item{index}"), "text": "A"}));
+        assert_eq!(fields(&checklist(items.collect())), ["payload.items"]);
+    }
+    assert_eq!(read(&json!({"kind": "checklist"})), None);
+}
+
+#[test]
+fn button_can_request_a_campaign() {
+    let banner = |request: Value| json!({"kind": "banner", "title": "A", "buttons": [{"text": "Go", "request": request}]});
+    view_of(&banner(json!("feedback")));
+    assert_eq!(fields(&banner(json!(7))), ["payload.buttons[0].request"]);
+}

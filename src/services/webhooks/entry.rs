@@ -7,6 +7,7 @@ use crate::ledger::model::effect::PersonalValues;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::personalize;
+use crate::protocol::kinds::checklist_items;
 use crate::protocol::kinds::words::{choice_label, items, plain, translate};
 
 /// Further answers are only counted.
@@ -63,6 +64,10 @@ fn label_answers(mut data: Map<String, Value>, payload: &Value, button: Option<S
                 items(&answer).iter().map(label).collect::<Vec<_>>().join(", "),
             ));
         }
+    }
+    for item in checklist_items(payload) {
+        let Some((id, _)) = item["id"].as_str().and_then(|id| data.remove_entry(id)) else { continue };
+        answers.push((translate(payload, &item["text"]).unwrap_or(id), "Done".to_owned()));
     }
     if let Some(text) = button {
         data.remove("button");

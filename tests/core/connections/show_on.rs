@@ -103,3 +103,13 @@ fn tour_campaign_defaults_to_the_web() {
     let anywhere = Engagement { show_on: Condition::parse("{}").ok(), fingerprint: 2, ..tour };
     assert_eq!(put(&mut harness, CampaignSpec { engagement: anywhere, ..nps() }), ["ios: offer nps #1 step 1/3 of 2"]);
 }
+
+#[test]
+fn checklist_defaults_to_the_web_from_rule_version_9() {
+    for (version, line_count) in [(Version::EIGHTH, 2), (Version::NEWEST, 1)] {
+        let checklist = Engagement { payload: Payload(Bytes::from_static(br#"{"kind":"engage.checklist"}"#)), ..nps().engagement };
+        let mut harness = Harness::with_version(version, Settings::default());
+        put(&mut harness, CampaignSpec { engagement: checklist, ..nps() });
+        assert_eq!(connect(&mut harness, "ios").len(), line_count, "{version:?}");
+    }
+}

@@ -5,6 +5,7 @@ mod audiences;
 mod audit;
 mod batch;
 mod campaigns;
+mod checklists;
 mod drafts;
 mod edits;
 mod errors;

@@ -36,7 +36,10 @@ impl Comparison<'_> {
         let has_new_layout = layouts.record_spec(self.spec, campaign.revision + 1, campaign.created_at);
         let (new_map, changes) = layouts.pair();
         if has_new_layout && !campaign.spec().options.is_draft {
-            faults.extend(changes.into_iter().map(layout_warning));
+            let payload: Value = serde_json::from_slice(&self.spec.engagement.payload.0).unwrap_or_default();
+            let list = if kinds::checklist_items(&payload).is_empty() { "questions" } else { "items" };
+            let changes = changes.into_iter().map(|change| LayoutWarning { field: change.field.replace("questions", list), ..change });
+            faults.extend(changes.map(layout_warning));
             faults.extend(layouts.shrink().then(|| Fault { field: "payload".to_owned(), must: DROPPED_LAYOUT.to_owned() }));
         }
         for fault in &mut faults {

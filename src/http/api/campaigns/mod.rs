@@ -12,6 +12,7 @@ mod bodies;
 mod columns;
 mod spreadsheet;
 mod edit_warnings;
+mod view_warnings;
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use futures_util::future::try_join;

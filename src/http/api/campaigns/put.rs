@@ -17,6 +17,7 @@ use super::bodies::CampaignBody;
 use super::definition::Definition;
 use super::edit_warnings::Comparison;
 use super::history::{entity_tag, precondition};
+use super::view_warnings::view_warnings;
 use super::{Size, read, to_problem};
 use crate::http::api::webhooks::rights;
 use crate::http::middleware::auth::Caller;
@@ -74,6 +75,7 @@ pub async fn put(
         warnings::warn_in_header(&request, kept_warning(&kept));
     }
     faults.extend(personalize::warnings(&spec));
+    faults.extend(view_warnings(&campaigns, &spec).await?);
     match &before {
         Some(before) if before.campaign.is_deleted() => {
             warnings::warn_in_header(&request, replacement_warning(campaigns.storage().await?.responses_of(&before.campaign)));

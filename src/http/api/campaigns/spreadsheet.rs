@@ -10,6 +10,7 @@ use crate::http::export::table::{self, Cell};
 use crate::ledger::campaign::CampaignSpec;
 use crate::ledger::model::ids::VariantId;
 use crate::ledger::responses::Response;
+use crate::protocol::kinds::checklist_items;
 use crate::protocol::kinds::words::{choice_label, items, plain, translate};
 use crate::protocol::server_message;
 
@@ -66,7 +67,8 @@ impl Spreadsheet {
     fn title(&self, name: &str) -> String {
         let title = |id: &str| translate(&self.payload, &self.question(id)["title"]);
         let of_other = || name.strip_suffix(".other").and_then(title).map(|title| format!("{title} (other)"));
-        title(name).or_else(of_other).unwrap_or_else(|| match name {
+        let item = checklist_items(&self.payload).iter().find(|item| item["id"] == name);
+        title(name).or_else(of_other).or_else(|| translate(&self.payload, &item?["text"])).unwrap_or_else(|| match name {
             "button" => "Button".to_owned(),
             "$lang" => "Language".to_owned(),
             _ => name.to_owned(),

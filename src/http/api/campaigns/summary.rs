@@ -55,6 +55,7 @@ pub struct SummaryGroup {
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct QuestionSummary {
     /// Number of valid answers. For an `info` page, the number of clicks on its link or, without a link, on its button.
+    /// For an item of a checklist, the number of ticks.
     pub count: u64,
     /// Number of answers that do not fit the question. They affect no other count and no score.
     pub invalid: u64,

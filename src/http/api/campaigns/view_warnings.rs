@@ -1,0 +1,57 @@
+//! Warns about buttons and checklist items that cannot open their campaign, and about options that harm a checklist.
+
+use serde_json::Value;
+
+use crate::interfaces::ReadError;
+use crate::ledger::campaign::CampaignSpec;
+use crate::ledger::campaign::catalog::CatalogScope;
+use crate::protocol::kinds::{self, Fault};
+use crate::services::campaigns::Campaigns;
+
+pub(super) async fn view_warnings(campaigns: &Campaigns, spec: &CampaignSpec) -> Result<Vec<Fault>, ReadError> {
+    let mut faults = checklist_warnings(spec);
+    let requests = requests_of(spec);
+    if requests.is_empty() {
+        return Ok(faults);
+    }
+    let stored = campaigns.definitions(CatalogScope::Unarchived).await?;
+    let others = || stored.iter().map(|view| &view.campaign).filter(|campaign| !campaign.is_withdrawn()).map(|campaign| campaign.spec());
+    for (field, id) in requests {
+        let must = match std::iter::once(spec).chain(others()).find(|known| known.engagement.id.as_str() == id) {
+            None => format!("names the campaign `{id}`, which does not exist or has ended, so it opens nothing; hint: check the ID"),
+            Some(known) if known.options.on_request.is_none() => {
+                format!("names the campaign `{id}`, which users cannot request, so it opens nothing; hint: set its `on_request`")
+            }
+            Some(_) => continue,
+        };
+        faults.push(Fault { field, must });
+    }
+    Ok(faults)
+}
+
+/// Returns the path and the campaign ID of each `request` in the campaign's payloads.
+fn requests_of(spec: &CampaignSpec) -> Vec<(String, String)> {
+    let variants = spec.options.variants.iter().enumerate();
+    let variants = variants.filter_map(|(index, variant)| Some((format!("variants[{index}]"), variant.payload.as_ref()?)));
+    let mut requests = Vec::new();
+    for (path, payload) in std::iter::once(("engagement".to_owned(), &spec.engagement.payload)).chain(variants) {
+        let payload: Value = serde_json::from_slice(&payload.0).unwrap_or_default();
+        requests.extend(kinds::requests(&payload).into_iter().map(|(field, id)| (format!("{path}.{field}"), id.to_owned())));
+    }
+    requests
+}
+
+/// A checklist stays open for many page views, unlike the other built-in views.
+fn checklist_warnings(spec: &CampaignSpec) -> Vec<Fault> {
+    let engagement = &spec.engagement;
+    let payload: Value = serde_json::from_slice(&engagement.payload.0).unwrap_or_default();
+    if kinds::checklist_items(&payload).is_empty() {
+        return Vec::new();
+    }
+    let warnings = [
+        (engagement.group.is_some(), "group", "makes the group's other campaigns wait for as long as the checklist is on screen"),
+        (engagement.max_offers > 0, "max_offers", "can end the checklist early, because every page load counts as an offer"),
+    ];
+    let fault = |name: &str, must: &str| Fault { field: format!("engagement.{name}"), must: format!("{must}; hint: omit it") };
+    warnings.into_iter().filter(|(is_set, ..)| *is_set).map(|(_, name, must)| fault(name, must)).collect()
+}

@@ -1,0 +1,60 @@
+//! A checklist's ticks, summary and warnings.
+
+use serde_json::{Value, json};
+
+use super::responses::start_survey;
+use crate::support::fresh;
+use crate::support::survey::Survey;
+
+fn checklist(items: &Value) -> Value {
+    json!({"kind": "engage.checklist", "title": "Get started", "items": items})
+}
+
+async fn counts(campaign: &Survey) -> [Value; 2] {
+    let summary = campaign.get("/summary").await.ok(200);
+    ["team", "report"].map(|id| summary["groups"][0]["questions"][id]["count"].clone())
+}
+
+#[tokio::test]
+async fn ticks_follow_the_user_and_are_counted_by_item() {
+    let campaign = start_survey().await;
+    let mut spec = campaign.spec(1);
+    let (team, report) = (json!({"id": "team", "text": "Invite", "done": "{{has_team}}"}), json!({"id": "report", "text": "Report"}));
+    (spec["engagement"]["payload"], spec["personalize"]) = (checklist(&json!([team, report])), json!(["has_team"]));
+    campaign.put(&spec).await.ok(200);
+
+    let ann = campaign.user(&fresh("ann")).with("has_team", json!("true"));
+    assert_eq!(campaign.respond(&ann, 0, &json!({"team": true})).await["state"], "shown");
+    let (mut device, offer) = campaign.offer_to(&ann).await;
+    assert_eq!((&offer["data"], &offer["payload"]["items"][0]["done"]), (&json!({"team": true}), &json!("true")));
+    assert_eq!(device.ack_with_data(&offer, 1, &json!({"team": true, "report": true})).await["state"], "completed");
+    campaign.respond(&campaign.user(&fresh("bob")), 0, &json!({"report": true})).await;
+    assert_eq!(counts(&campaign).await, [json!(1), json!(2)]);
+
+    spec["engagement"]["payload"]["title"] = json!("Welcome");
+    campaign.put(&spec).await.ok(200);
+    campaign.respond(&campaign.user(&fresh("eve")), 0, &json!({"report": true})).await;
+    spec["engagement"]["payload"]["items"] = json!([report]);
+    campaign.put(&spec).await.ok(200);
+    assert_eq!(counts(&campaign).await, [json!(1), json!(3)], "a removed item keeps its ticks");
+    assert!(campaign.csv("/responses").await.contains(",at,report,team,"));
+}
+
+#[tokio::test]
+async fn items_that_cannot_be_ticked_warn() {
+    let (campaign, automatic, requestable) = (start_survey().await, start_survey().await, start_survey().await);
+    let mut spec = requestable.spec(1);
+    spec["on_request"] = json!("once");
+    requestable.put(&spec).await.ok(200);
+    let items = json!([
+        {"id": "a", "text": "A", "done": "{{has_team}}"},
+        {"id": "b", "text": "B", "request": requestable.id},
+        {"id": "c", "text": "C", "request": automatic.id},
+        {"id": "d", "text": "D", "request": fresh("missing")},
+    ]);
+    let warnings = campaign.put_payload(&checklist(&items)).await["warnings"].to_string();
+    for expected in ["items[0].done` has the placeholder", "items[2].request` names", "`on_request`", "items[3].request` names"] {
+        assert!(warnings.contains(expected), "{warnings}");
+    }
+    assert!(!warnings.contains("items[1]"), "{warnings}");
+}
