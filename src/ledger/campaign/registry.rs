@@ -426,6 +426,12 @@ impl Campaigns {
         (!options.ignores_cap && !has_control && !stored.has_kind(&[CHECKLIST_KIND])).then_some(cap)
     }
 
+    /// Returns whether the content is that of a checklist campaign, and the rules know checklists.
+    pub fn is_checklist(&self, content: &Content, version: Version) -> bool {
+        let stored = content.campaign().filter(|_| version.knows_checklists()).and_then(|_| self.of(content));
+        stored.is_some_and(|stored| stored.has_kind(&[CHECKLIST_KIND]))
+    }
+
     /// Returns when a banner, toast or modal leaves the screen because its campaign ends.
     pub fn message_ends_at(&self, content: &Content, version: Version) -> Option<LedgerTime> {
         let stored = content.campaign().filter(|_| version.messages_end_with_campaign()).and_then(|_| self.of(content))?;
@@ -475,7 +481,7 @@ impl Campaigns {
     /// Returns the filter for the devices that may be offered a campaign.
     pub fn device_filter(&self, id: &EngagementId, at: LedgerTime, version: Version) -> DeviceFilter {
         let show_on = self.by_id.get(id).and_then(|stored| {
-            stored.show_on.clone().or_else(|| (version.keeps_checklists_on_web() && stored.has_kind(&[CHECKLIST_KIND])).then(web_only))
+            stored.show_on.clone().or_else(|| (version.knows_checklists() && stored.has_kind(&[CHECKLIST_KIND])).then(web_only))
         });
         DeviceFilter { show_on, link: None, at, version }
     }

@@ -628,8 +628,8 @@ impl Version {
         self >= Version::NINTH
     }
 
-    /// A checklist is for the web by default.
-    pub(crate) fn keeps_checklists_on_web(self) -> bool {
+    /// A checklist is for the web by default, and a device that reconnects gets the ticks that it missed.
+    pub(crate) fn knows_checklists(self) -> bool {
         self >= Version::NINTH
     }
 

@@ -47,6 +47,11 @@ impl Delivery {
         self.step.max(self.source.as_ref().map_or(0, |source| source.step))
     }
 
+    /// Returns whether the data last came from a device other than `device`.
+    pub fn has_data_from_another(&self, device: &DeviceId) -> bool {
+        self.source.as_ref().is_some_and(|source| source.device != *device)
+    }
+
     /// Returns the revision that the data belongs to.
     pub fn data_revision(&self) -> u64 {
         self.source.as_ref().map_or_else(|| self.sent_revision(), |source| source.revision)

@@ -174,7 +174,8 @@ fn send_progress_if_behind(
         ShownStep::Unknown if delivery.is_single_holder() => delivery.is_advanced_by_another(device),
         ShownStep::Unknown => step > 0 && delivery.device().is_none(),
     };
-    if is_behind {
+    // A checklist's ticks never advance the step, and this device's next ack would replace those that it missed.
+    if is_behind || delivery.has_data_from_another(device) && context.campaigns.is_checklist(&delivery.content, context.settings.version) {
         let (id, data) = (delivery.id(), delivery.data().cloned());
         context.send(*connection, Action::Progress { id, window: delivery.window, step, data });
     }

@@ -113,3 +113,18 @@ fn checklist_defaults_to_the_web_from_rule_version_9() {
         assert_eq!(connect(&mut harness, "ios").len(), line_count, "{version:?}");
     }
 }
+
+#[test]
+fn reconnecting_device_receives_ticks_made_elsewhere() {
+    let payload = Payload(Bytes::from_static(br#"{"kind":"engage.checklist"}"#));
+    let mut harness = Harness::new();
+    put(&mut harness, CampaignSpec { engagement: Engagement { payload, targets: Targets::All, ..nps().engagement }, ..nps() });
+    harness.attach("laptop");
+    harness.attach("desktop");
+    harness.lose("laptop");
+    let tick = harness.build_ack("nps", 0, Some(r#"{"team":true}"#));
+    harness.ack_with("desktop", tick);
+    let hello = Attach { open: vec![harness.key("nps")], ..harness.hello("laptop") };
+    let lines = harness.attach_with(hello).1;
+    assert!(lines[0].starts_with("laptop: progress nps 0"), "{lines:?}");
+}
