@@ -6,6 +6,8 @@
 //!
 //! - `outcomes.keep` is the span of the run's options, and at least a minute. The default would keep every outcome.
 //! - Snapshots are frequent, so that both restarts replay a log of similar length.
+//!
+//! The log's journal and write buffers still fill and empty in cycles, so restart time and memory vary between runs.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -32,6 +34,8 @@ const EARLY_COUNT: usize = 50;
 const BATCH_COUNT: usize = 10;
 /// The list of campaigns is timed this often, and the median is reported.
 const LIST_COUNT: usize = 21;
+/// Likewise for restarts.
+const RESTART_COUNT: usize = 3;
 /// The smallest valid `outcomes.keep`.
 const KEEP_MIN: Duration = Duration::from_secs(60);
 /// Each batch takes at least this long, which keeps a user's acks below `limits.messages_per_second`.
@@ -103,10 +107,7 @@ impl HistoryRun<'_> {
             ("list_ms", "time to list campaigns, ms", list_ms(&api).await?),
         ];
         show(Stage::step("restarting n1"));
-        nodes.kill(0);
-        let killed = clock::monotonic();
-        nodes.restart(0).await?;
-        figures.push(("restart_s", "restart time, s", (clock::monotonic() - killed).as_secs_f64()));
+        figures.push(("restart_s", "restart time, s", restart_s(nodes).await?));
         self.broken.extend(views.failure());
         self.tally.merge(views.tally);
         Ok(figures)
@@ -157,6 +158,19 @@ impl HistoryRun<'_> {
         }
         Ok(sum as u64)
     }
+}
+
+/// Returns the median time that the first node takes to restart after a kill.
+async fn restart_s(nodes: &TargetNodes) -> Result<f64, BenchError> {
+    let mut times = Vec::new();
+    for _ in 0..RESTART_COUNT {
+        nodes.kill(0);
+        let killed = clock::monotonic();
+        nodes.restart(0).await?;
+        times.push(clock::monotonic() - killed);
+    }
+    times.sort_unstable();
+    Ok(times[RESTART_COUNT / 2].as_secs_f64())
 }
 
 /// Returns the median time of the request that the console's list of campaigns sends.
