@@ -4,7 +4,7 @@
 //!   a delivery was acked cannot begin the next one.
 //! - With `once`, no delivery is offered after a completion. With `repeat`, a request never returns `completed`.
 //! - A user's requests begin at most 20 deliveries of a campaign per day.
-//! - A link's connection receives only its own campaign, and only after its device has requested it.
+//! - A link's connection receives only its own campaign, and only after the user has requested it.
 //!
 //! G1 ensures that each new delivery has a new key.
 
@@ -22,7 +22,6 @@ const DAY_MS: u64 = 24 * 3_600_000;
 /// A request, with the indexes of its entries.
 pub(super) struct Request<'a> {
     pub id: &'a str,
-    device: &'a str,
     pub sent: usize,
     /// The first response, which may be an error.
     pub answered: Option<usize>,
@@ -86,7 +85,7 @@ pub(super) fn of_connection<'a>(facts: &Facts<'a>, connection: &Connection<'a>) 
         let (reference, result) = match &facts.entries[position].what {
             Event::Request { id, reference, .. } => {
                 by_reference.insert(*reference, requests.len());
-                requests.push(Request { id, device: connection.device, sent: position, answered: None, result: None });
+                requests.push(Request { id, sent: position, answered: None, result: None });
                 continue;
             }
             Event::Requested { reference, result, .. } => (reference, Some((position, result.as_str()))),
@@ -214,9 +213,7 @@ fn beyond_link(facts: &Facts<'_>, connection: &Connection<'_>, requests: &[Reque
         let Entry { t, what: Event::Offer { key, .. } | Event::Confirm { key, .. }, .. } = &facts.entries[position] else {
             continue;
         };
-        let is_cause = |request: &Request<'_>| {
-            request.id == key.id && request.device == connection.device && !is_before(facts, position, request.sent)
-        };
+        let is_cause = |request: &Request<'_>| request.id == key.id && !is_before(facts, position, request.sent);
         if !requests.iter().any(is_cause) {
             let text = format!("link session {} received {key}, which is not its requested campaign", connection.session);
             found.push(Violation::new(RULE, *t, text).of(key).on(connection.session));
