@@ -2,8 +2,10 @@
 
 use engage::ledger::Command;
 use engage::ledger::campaign::experiment::ArmCounts;
+use engage::ledger::campaign::options::OnRequest;
 use engage::ledger::campaign::{Audience, CampaignSpec};
 use engage::ledger::model::limits::Settings;
+use engage::ledger::model::reply::RequestReply;
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
 use engage::ledger::targeting::trigger::Track;
@@ -20,12 +22,27 @@ use crate::harness::*;
 const PEOPLE: u64 = 500;
 const MINUTE: u64 = 60_000;
 
+/// Requests the campaign, and sometimes dismisses it. Only users outside the control group get it.
+fn request(harness: &mut Harness, name: &str, rng: &mut StdRng) {
+    harness.user = user(name);
+    harness.attach("phone");
+    if harness.request("phone", "nps").0 == RequestReply::Offered && rng.random_bool(0.5) {
+        harness.dismiss("phone", "nps");
+    }
+    harness.close("phone");
+}
+
 /// Runs an experiment whose variant has no effect, and reads the verdict after every person. Half of the people sign in,
 /// and they convert far more often. Their events come before or after the merge, on time or hours late.
+///
+/// Where the rules allow it, those people also request the campaign, and odd seeds assign users only on request.
 fn ever_has_verdict(version: Version, seed: u64) -> bool {
     let (mut harness, mut rng) = (Harness::with_version(version, Settings::default()), StdRng::seed_from_u64(seed));
     harness.skip_checks();
-    put(&mut harness, CampaignSpec { audience: Audience::Listed, ..experiment([1, 0, 1]) });
+    let (has_requests, mut spec) = (version >= Version::REQUESTS, experiment([1, 0, 1]));
+    let is_manual = has_requests && seed % 2 == 1;
+    (spec.options.on_request, spec.options.is_manual) = (has_requests.then_some(OnRequest::Repeat), is_manual);
+    put(&mut harness, CampaignSpec { audience: Audience::Listed, ..spec });
     let mut late = Vec::new();
     (0..PEOPLE).any(|person| {
         let (visitor, member) = (format!("visitor-{seed}-{person}"), format!("member-{seed}-{person}"));
@@ -33,6 +50,9 @@ fn ever_has_verdict(version: Version, seed: u64) -> bool {
         let ids = if signs_in { vec![&visitor, &member] } else { vec![&visitor] };
         for name in &ids {
             harness.apply(Command::List { user: user(name), campaign: id() });
+            if is_manual || has_requests && signs_in && rng.random_bool(0.3) {
+                request(&mut harness, name, &mut rng);
+            }
             harness.now += MINUTE;
         }
         if rng.random_bool(if signs_in { 0.9 } else { 0.1 }) {
@@ -44,6 +64,9 @@ fn ever_has_verdict(version: Version, seed: u64) -> bool {
         }
         if signs_in {
             merge_into(&mut harness, &member, &visitor);
+            if has_requests && rng.random_bool(0.3) {
+                request(&mut harness, &member, &mut rng);
+            }
         }
         if person % 100 == 99 {
             late.drain(..).for_each(|command| drop(harness.apply(command)));
