@@ -167,6 +167,10 @@ mutants! {
     EndedCampaignFreed,
     /// The cap counts only showings, so that all offers leave before the first ack.
     CapIgnoresOffers,
+    /// A request begins a new delivery after a completion, although the campaign does not repeat.
+    RequestIgnoresCompletion,
+    /// A campaign that is not automatic is offered without a request.
+    ManualCampaignOffered,
 }
 
 /// Environment variable that holds the name of the active mutant, or [`NONE`].

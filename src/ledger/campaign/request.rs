@@ -12,7 +12,7 @@ use super::{Campaign, CampaignState};
 use crate::ledger::model::effect::{Action, WithdrawReason};
 use crate::ledger::model::ids::{DeviceId, EngagementId};
 use crate::ledger::model::reply::{RequestReply, State};
-use crate::ledger::model::time::Millis;
+use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::context::Context;
 use crate::ledger::user::delivery::{Delivery, Ending};
@@ -29,6 +29,25 @@ impl Campaigns {
     /// Returns whether any campaign can still be opened through a link.
     pub(crate) fn may_have_links(&self) -> bool {
         self.active().any(|campaign| !campaign.is_withdrawn())
+    }
+}
+
+impl Campaign {
+    fn repeats_on_request(&self) -> bool {
+        self.spec().options.on_request == Some(OnRequest::Repeat)
+    }
+}
+
+impl Settled {
+    /// Returns whether the user settled the delivery in a way that lets a request begin another.
+    pub(crate) fn yields_to_request(&self, campaigns: &Campaigns) -> bool {
+        let repeats = || campaigns.get(&self.id).is_some_and(|campaign| campaign.repeats_on_request());
+        self.campaign_delivery.is_some() && (self.state == State::Dismissed || self.state == State::Completed && repeats())
+    }
+
+    /// Returns a copy that blocks nothing and expires after a day. Until then it confirms acks and takes late answers.
+    pub(crate) fn superseded(&self, at: LedgerTime) -> Settled {
+        Settled { times: Times { closes_at: at.plus(DAY), ..self.times }, reason: Some(Reason::Reset), ..self.clone() }
     }
 }
 
@@ -80,7 +99,8 @@ impl User {
         let id = campaign.id();
         let records: Vec<Settled> = self.settled.of(id).collect();
         let blocking = || records.iter().filter(|record| record.blocks_campaign(context.campaigns, (context.at, context.settings.version)));
-        if campaign.spec().options.on_request != Some(OnRequest::Repeat) && blocking().any(|record| record.state == State::Completed) {
+        let is_completed = blocking().any(|record| record.state == State::Completed) && !mutant!(RequestIgnoresCompletion);
+        if is_completed && !campaign.repeats_on_request() {
             return Err(RequestReply::Completed);
         }
         let is_withdrawn = blocking().any(|record| record.reason == Some(Reason::Publisher));
@@ -104,12 +124,12 @@ impl User {
         Ok(())
     }
 
-    /// Makes a record block nothing and expire after a day. Until then it confirms acks and takes late answers.
-    fn supersede(&mut self, context: &Context<'_>, record: &Settled) {
-        let times = Times { closes_at: context.at.plus(DAY), ..record.times };
-        if record.reason != Some(Reason::Reset) || record.times.closes_at > times.closes_at {
+    /// Supersedes a stored record. One that was superseded earlier keeps its expiry.
+    pub(crate) fn supersede(&mut self, context: &Context<'_>, record: &Settled) {
+        let superseded = record.superseded(context.at);
+        if record.reason != Some(Reason::Reset) || record.times.closes_at > superseded.times.closes_at {
             self.remove_record(context, record);
-            self.remember(&Settled { times, reason: Some(Reason::Reset), ..record.clone() }, context);
+            self.remember(&superseded, context);
         }
     }
 

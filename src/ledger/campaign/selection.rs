@@ -142,7 +142,9 @@ impl<'a> Subject<'a> {
         [Exclusion::Audience, Exclusion::Request, Exclusion::Rollout, Exclusion::Trigger].into_iter().filter(move |exclusion| {
             match exclusion {
                 Exclusion::Audience => !self.is_in_audience(criteria),
-                Exclusion::Request => criteria.campaign.is_some_and(|campaign| campaign.spec().options.is_manual),
+                Exclusion::Request => {
+                    criteria.campaign.is_some_and(|campaign| campaign.spec().options.is_manual) && !mutant!(ManualCampaignOffered)
+                }
                 Exclusion::Rollout => criteria.campaign.is_some_and(|campaign| !self.is_in_rollout(campaign)),
                 Exclusion::Trigger => criteria.campaign.is_some_and(|campaign| !self.is_triggered(campaign)),
             }

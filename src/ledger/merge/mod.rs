@@ -428,6 +428,9 @@ impl User {
             if !is_final(context, &record) {
                 return self.add_key_alias(context, &id, (window, own));
             }
+            if self.replay.get(index).is_requested && record.yields_to_request(context.campaigns) {
+                return self.keep_record(context, &record.superseded(context.at));
+            }
             let own_copy = self.replay.remove(index);
             extend_record(context, &mut record, own_copy.closes_at);
             record.inherit_data(&own_copy.to_settled(&discarded_by_merge(), context));
@@ -466,7 +469,7 @@ impl User {
     }
 
     /// Receives an open delivery. If both copies are open, the more advanced one stays. A final record takes precedence
-    /// over any open copy.
+    /// over an open copy, unless the user requested that copy and could do so again.
     fn receive_delivery(&mut self, context: &mut Context<'_>, mut delivery: Delivery) {
         context.reserve_window_id(delivery.window);
         let (id, window, device) = (delivery.id(), delivery.window, delivery.device().cloned());
@@ -505,6 +508,10 @@ impl User {
             self.end(context, &own_copy, &discarded_by_merge());
             self.add_key_alias(context, &id, (own, window));
         } else if let Some(own) = self.blocking_record(context, &id, (scope, device.as_ref())) {
+            if delivery.is_requested && own.yields_to_request(context.campaigns) {
+                self.supersede(context, &own);
+                return self.receive_delivery(context, delivery);
+            }
             if is_final(context, &own) {
                 self.extend_stored_record(context, &own, delivery.closes_at);
                 self.add_key_alias(context, &id, (window, own.window));

@@ -146,6 +146,31 @@ fn request_assigns_a_control_user() {
 }
 
 #[test]
+fn merge_keeps_a_requested_delivery_unless_once_was_completed() {
+    let cases = [(OnRequest::Once, false, true), (OnRequest::Once, true, false), (OnRequest::Repeat, true, true)];
+    for (mode, is_completed, continues) in cases {
+        for (settled, open) in [("ann", "anon"), ("anon", "ann")] {
+            let mut harness = Harness::new();
+            put(&mut harness, manual(mode));
+            for name in [settled, open] {
+                harness.user = user(name);
+                harness.attach(name);
+                harness.request(name, "nps");
+                match (name == open, is_completed) {
+                    (true, _) => harness.ack(name, "nps", 1),
+                    (false, true) => harness.ack(name, "nps", 3),
+                    (false, false) => harness.dismiss(name, "nps"),
+                };
+                harness.close(name);
+            }
+            merge(&mut harness);
+            let is_offered = harness.attach("phone")[0] == "phone: offer nps #2 step 2/3";
+            assert_eq!(is_offered, continues, "{mode:?}, settled by {settled}, completed: {is_completed}");
+        }
+    }
+}
+
+#[test]
 fn merge_keeps_the_delivery_that_superseded_a_completion() {
     let mut harness = visitor();
     put(&mut harness, manual(OnRequest::Repeat));
