@@ -11,6 +11,7 @@ import { minify } from "terser";
 import uglify from "uglify-js";
 import { TARGETS } from "./browsers.mjs";
 import { internalNames } from "./mangle.mjs";
+import { pageFiles } from "./page.mjs";
 import { externalPicker, pickerScript } from "./picker.mjs";
 import { rendererHtml } from "./webview.mjs";
 
@@ -99,6 +100,9 @@ async function bundled(format, external, literalsPlugin = styles, mangleProps = 
   return `${code}\n`;
 }
 
+/** Returns the files of the survey page, which is not part of the npm package. */
+export const surveyPage = () => pageFiles(styles);
+
 /** `isDistOnly`: leaves what the binary carries as it was committed. */
 export async function buildUi({ isDistOnly = false } = {}) {
   if (!existsSync(`${root}dist/index.js`)) throw new Error("dist/index.js is missing; hint: npm run build");
@@ -111,6 +115,7 @@ export async function buildUi({ isDistOnly = false } = {}) {
   const renderer = await rendererHtml(styles);
   writeFileSync(`${root}dist/engage-webview.html`, renderer);
   if (!isDistOnly) writeFileSync(`${root}../webview/engage-webview.html`, renderer);
+  if (!isDistOnly) for (const [name, text] of Object.entries(await surveyPage())) writeFileSync(`${dirname(BUNDLE)}/survey/${name}`, text);
   const whole = `${HEADER}"use strict";var engageUi={};${await script()}${START}`;
   writeFileSync(`${root}dist/engage-ui.js`, whole);
   if (!isDistOnly) writeFileSync(BUNDLE, whole);

@@ -226,6 +226,13 @@ test("the committed WebView renderer is up to date", () => {
   assert.ok(read("../webview/engage-webview.html") === read("dist/engage-webview.html"), "hint: npm run build, and commit clients/webview");
 });
 
+test("the committed survey page is up to date", async () => {
+  const { surveyPage } = (await import(`${root}/scripts/ui.mjs`)) as { surveyPage(): Promise<Record<string, string>> };
+  for (const [name, text] of Object.entries(await surveyPage())) {
+    assert.ok(read(`../../web/generated/survey/${name}`) === text, "hint: npm run build, and commit web/generated/survey");
+  }
+});
+
 test("it can be installed from the git repository, and is all there", () => {
   const app = `${root}/build/installed`;
   const repository = freshCheckout("repository");
