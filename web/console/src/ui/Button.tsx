@@ -35,7 +35,10 @@ export function CopyableText({ text, label }: { text: string; label: string }): 
   }
   return (
     <>
-      <pre className="copyable">{text}</pre>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a long text scrolls, which needs the keyboard's focus */}
+      <pre className="copyable" tabIndex={0}>
+        {text}
+      </pre>
       <div className="row">
         <Button onClick={copy}>
           <Copy /> {label}

@@ -10,6 +10,7 @@ import { downloadCampaign } from "@/features/history/campaignFile";
 import { isEditable } from "@/features/history/stored";
 import { UploadDialog } from "@/features/history/UploadDialog";
 import { isFilterable, pastOutcomesPath } from "@/features/outcomes/filter";
+import { ShareDialog } from "@/features/sharing/ShareDialog";
 import { AddUsersDialog } from "@/features/targeting/AddUsersDialog";
 import { campaignPath } from "@/lib/paths";
 import { Button } from "@/ui/Button";
@@ -20,13 +21,16 @@ import { ArchiveDialog, DeleteDialog, EndDialog } from "./RemovalDialogs";
 export function CampaignActions({ campaign }: { campaign: Campaign }): ReactNode {
   const { id, state, audience, archived_at, deleted_at } = campaign;
   const navigate = useNavigate();
-  const [dialog, setDialog] = useState<"test" | "users" | "upload" | "end" | "archive" | "delete" | null>(null);
+  const [dialog, setDialog] = useState<"test" | "share" | "users" | "upload" | "end" | "archive" | "delete" | null>(
+    null,
+  );
   const close = (): void => setDialog(null);
   const download = useMutation({ mutationFn: () => downloadCampaign(id) });
   const caller = useCaller();
   const canManage = caller.canEdit && !deleted_at;
   const canEdit = canManage && isEditable(campaign);
   const isDraft = state === "draft";
+  const canShare = canEdit && !isDraft && campaign.kind === "survey";
   const items = [
     canManage && !archived_at && { label: "Send a test", run: () => setDialog("test") },
     canManage && audience === "listed" && state !== "ended" && { label: "Add users", run: () => setDialog("users") },
@@ -42,6 +46,7 @@ export function CampaignActions({ campaign }: { campaign: Campaign }): ReactNode
     <>
       <ErrorNotice error={download.error} />
       {canManage && !isDraft && state !== "ended" && <PauseButton id={id} isPaused={state === "paused"} />}
+      {canShare && <Button onClick={() => setDialog("share")}>Share</Button>}
       {canEdit && (
         <Link className="button" to={`${campaignPath(id)}/edit`}>
           Edit
@@ -54,6 +59,7 @@ export function CampaignActions({ campaign }: { campaign: Campaign }): ReactNode
       )}
       {items.some(Boolean) && <Menu label="More" items={items} />}
       {dialog === "test" && <TestDialog campaignId={id} variants={campaign.variants} onClose={close} />}
+      {dialog === "share" && <ShareDialog campaign={campaign} onClose={close} />}
       {dialog === "users" && <AddUsersDialog campaignId={id} onClose={close} />}
       {dialog === "upload" && <UploadDialog campaignId={id} onClose={close} />}
       {dialog === "end" && <EndDialog campaign={campaign} onClose={close} />}

@@ -4,6 +4,7 @@ import { fetchDefinition } from "@/api/campaigns";
 import type { Campaign, Definition } from "@/api/types";
 import { Preview } from "@/features/content/Preview";
 import { describeCampaign } from "@/features/targeting/describe";
+import { RequestSnippet } from "@/features/targeting/OpeningCard";
 import { useFollowed } from "@/features/targeting/rules/useFollowed";
 import { formatDateTime, formatNumber } from "@/lib/format";
 import { Card, Facts, Loaded } from "@/ui/Page";
@@ -39,6 +40,7 @@ export function CampaignSettings({ campaign }: { campaign: Campaign }): ReactNod
             <summary>Details for developers</summary>
             <div className="stack">
               <Facts items={{ ID: <code>{id}</code>, Revision: revision, Created: formatDateTime(created_at) }} />
+              {definition.on_request && <RequestSnippet id={id} />}
               <InstallCheck />
               <pre>{JSON.stringify(definition, null, 2)}</pre>
             </div>

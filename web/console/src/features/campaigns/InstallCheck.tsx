@@ -1,15 +1,13 @@
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
-import { api, bodyOf, NODE_URL } from "@/api/client";
+import { api, bodyOf } from "@/api/client";
 import { REFRESH_MS } from "@/api/queryClient";
 import { SampleLink } from "@/features/sample/SampleLink";
 import { plural } from "@/lib/format";
+import { scriptTag } from "@/lib/snippets";
 import { CopyableText } from "@/ui/Button";
 import { Notice } from "@/ui/Notice";
 import { Loaded } from "@/ui/Page";
-
-const URL_ATTRIBUTE = NODE_URL.pathname === "/" ? "" : ` data-url="${NODE_URL.href.slice(0, -1)}"`;
-const SCRIPT_TAG = `<script type="module" src="${NODE_URL.href}engage-ui.js"${URL_ATTRIBUTE} data-token-url="/engage-token"></script>`;
 
 /** Shows the script tag, and whether any device is connected. */
 export function InstallCheck(): ReactNode {
@@ -36,7 +34,7 @@ export function InstallCheck(): ReactNode {
         add your site's origin to <code>http.allowed_origins</code>. If users reach Engage at another URL, change it in
         the tag.
       </p>
-      <CopyableText text={SCRIPT_TAG} label="Copy script tag" />
+      <CopyableText text={scriptTag('data-token-url="/engage-token"')} label="Copy script tag" />
       <SampleLink />
     </div>
   );

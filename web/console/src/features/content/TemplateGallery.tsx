@@ -1,5 +1,17 @@
 import "./content.css";
-import { AppWindow, Bell, Braces, Feather, Gauge, Megaphone, Signpost, Star, Vote, Wrench } from "lucide-react";
+import {
+  AppWindow,
+  Bell,
+  Braces,
+  Feather,
+  Gauge,
+  Megaphone,
+  MessageSquare,
+  Signpost,
+  Star,
+  Vote,
+  Wrench,
+} from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
 import { TEMPLATE_GROUPS } from "./templates";
@@ -9,6 +21,7 @@ const ICONS: Record<string, ReactNode> = {
   csat: <Star />,
   ces: <Feather />,
   poll: <Vote />,
+  feedback: <MessageSquare />,
   banner: <Megaphone />,
   maintenance: <Wrench />,
   toast: <Bell />,

@@ -16,6 +16,10 @@ function ignoringCap({ definition, ...rest }: Template): Template {
   return { ...rest, definition: { ...definition, ignore_cap: true } };
 }
 
+function openedByUser({ definition, ...rest }: Template): Template {
+  return { ...rest, definition: { ...definition, on_request: "repeat", automatic: false } };
+}
+
 function view(payload: Payload, options?: Partial<Engagement>): Engagement {
   return { payload: { ...payload, lang: "en" }, ...options };
 }
@@ -41,6 +45,7 @@ const ces = survey(
 );
 const choices = ["Dark mode", "Exports", "A mobile app"].map((text, index) => ({ id: `choice_${index + 1}`, text }));
 const poll = survey({ id: "poll", type: "one", title: "What should we build next?", choices, other: true });
+const feedback = survey({ id: "feedback", type: "text", title: "What would you like to tell us?", max: 1000 });
 
 const tryButton = { id: "primary", text: "Try it", href: "/settings" };
 const banner = view({ kind: "banner", title: "Dark mode is here", push: true, buttons: [tryButton] });
@@ -76,6 +81,7 @@ export const TEMPLATE_GROUPS = {
     template("csat", "CSAT survey", "Rate satisfaction with five stars.", csat),
     template("ces", "Effort survey (CES)", "Find out how easy a task was.", ces),
     template("poll", "Poll", "Ask one question with a few choices.", poll),
+    openedByUser(template("feedback", "Feedback button", "Opens whenever a user clicks your button.", feedback)),
   ],
   Messages: [
     template("banner", "Banner", "Announce news across the page.", banner),

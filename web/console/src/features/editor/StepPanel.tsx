@@ -44,7 +44,7 @@ export function StepPanel({ editor, onAddUsers }: { editor: EditorState; onAddUs
           </>
         )}
         {steps.current === "audience" && <AudienceStep {...props} campaign={editor.campaign} onAddUsers={onAddUsers} />}
-        {steps.current === "timing" && <TimingStep {...props} />}
+        {steps.current === "timing" && <TimingStep {...props} id={editor.id} />}
         {steps.current === "experiment" && (
           <ExperimentStep
             form={form.experiment}

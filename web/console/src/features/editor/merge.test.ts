@@ -34,6 +34,11 @@ test("the content is one setting, which includes variants that have their own", 
   }
 });
 
+test("how a campaign opens is one setting", () => {
+  const { definition, conflicts } = merge({ on_request: "once" }, { on_request: "repeat", automatic: false });
+  expect([definition, conflicts]).toEqual([{ ...BASE, on_request: "once" }, ["Opening"]]);
+});
+
 test("the node's normalization is not their change", () => {
   const before = { ...BASE, ...withEngagement({ snooze: "24h" }) };
   const mine = { before, after: { ...BASE, ...withEngagement({ snooze: "2d" }) } };

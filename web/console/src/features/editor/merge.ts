@@ -21,6 +21,8 @@ export interface Merge {
 const NESTED = "engagement.";
 /** These fields depend on the payload's steps, IDs and placeholders, so together they are one setting. */
 const CONTENT = ["engagement.payload", "engagement.steps", "engagement.settle_on", "remember", "personalize"];
+/** Combining these from two edits could give a campaign that nothing opens. */
+const OPENING = ["automatic", "on_request"];
 const NOT_SETTINGS = ["draft", "again", "warnings"];
 
 /** Returns the fields that have a value, by path. */
@@ -43,8 +45,10 @@ function unflatten(fields: [string, unknown][]): Definition {
 export function mergeEdits(mine: Edit, theirs: Edit): Merge {
   const versions = [mine.before, mine.after, theirs.after];
   const hasVariantContent = versions.some(({ variants }) => variants?.some(({ payload }) => payload != null));
-  const settingOf = (path: string): string =>
-    CONTENT.includes(path) || (path === "variants" && hasVariantContent) ? "content" : path;
+  function settingOf(path: string): string {
+    if (OPENING.includes(path)) return "opening";
+    return CONTENT.includes(path) || (path === "variants" && hasVariantContent) ? "content" : path;
+  }
   function changedSettings({ before, after }: Edit): Set<string> {
     const [old, current] = [flatten(before), flatten(after)];
     const paths = [...old.keys(), ...current.keys()].filter((path) => !NOT_SETTINGS.includes(path));

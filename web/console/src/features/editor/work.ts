@@ -79,6 +79,10 @@ export function applyForm(work: Work, isLocked = false): { definition: Definitio
   );
   const targeted = applyTargeting(form.targeting, { ...base, name: form.name.trim() || undefined, engagement });
   const result = applyExperiment(form.experiment, form.content, targeted.definition);
+  if (result.definition.visitors && result.definition.variants?.length) {
+    const message = "A campaign for signed-out visitors cannot have variants. Remove them, or leave out visitors.";
+    problems.push({ path: "visitors", message });
+  }
   return {
     definition: applyUserData(form.userData, form.content, result.definition),
     problems: [...problems, ...targeted.problems, ...result.problems],

@@ -35,6 +35,9 @@ const LABELS = new Map(
     closable: "Close button",
     settle_on: "Counts as done",
     push: "Pushes the page down",
+    on_request: "Requests",
+    automatic: "Opens automatically",
+    visitors: "Signed-out visitors",
     ignore_cap: "Ignore the global cap",
   }),
 );

@@ -3,6 +3,7 @@ import type { ReactNode } from "react";
 import { api, bodyOf } from "@/api/client";
 import type { Campaign } from "@/api/types";
 import { eventsQuery } from "@/features/targeting/events";
+import { VisitorsDisabled } from "@/features/targeting/VisitorsCard";
 import { Notice, Warnings } from "@/ui/Notice";
 import { explainEmpty } from "./explainEmpty";
 
@@ -26,6 +27,7 @@ export function EmptyResults({ campaign }: { campaign: Campaign }): ReactNode {
   const error = checks.find((check) => check.error)?.error;
   return (
     <>
+      {campaign.visitors && <VisitorsDisabled />}
       {explainEmpty(campaign, estimate.data, events.data).map(({ title, text, isMistake }) => (
         <Notice key={title} tone={isMistake ? "warning" : "info"}>
           <strong>{title}.</strong> <span className="user-text">{text}</span>

@@ -67,9 +67,19 @@ function explainUnshown({ engagement, totals }: Campaign): Reason {
   return { title: "Not shown yet", text: `${reached}. ${cause}` };
 }
 
+function explainManual({ id, on_request }: Campaign): Reason {
+  const element = `an element with data-engage-request="${id}"`;
+  const way = on_request ? `clicks ${element}, or follows a link to it` : "follows a personal link";
+  return { title: "Waiting for a request", text: `It never opens automatically, only when a user ${way}.` };
+}
+
 export function explainEmpty(campaign: Campaign, estimate?: Estimate, events?: Events): Reason[] {
   if (campaign.totals.offered > 0) return [explainUnshown(campaign)];
-  const reasons = [explainAudience(campaign, estimate), explainTrigger(campaign, events)].filter((one) => one !== null);
+  const isManual = campaign.automatic === false;
+  // A link needs no audience.
+  if (isManual && !campaign.on_request) return [explainManual(campaign)];
+  const opening = isManual ? explainManual(campaign) : explainTrigger(campaign, events);
+  const reasons = [explainAudience(campaign, estimate), opening].filter((one) => one !== null);
   // The page's own notices explain these two.
   if (reasons.length > 0 || campaign.blocked_by || campaign.held_by_cap) return reasons;
   const text = "Users in the audience get it when they are in the app on a matching device, and it is their turn.";

@@ -17,6 +17,7 @@ import { RecordCard } from "./RecordCard";
 import { MATCH_NOTHING } from "./rules/condition";
 import { RuleBuilder } from "./rules/RuleBuilder";
 import { useFollowed } from "./rules/useFollowed";
+import { VisitorsCard } from "./VisitorsCard";
 
 interface AudienceStepProps extends TargetingStepProps {
   /** Missing until the first save. */
@@ -95,6 +96,7 @@ export function AudienceStep({ campaign, onAddUsers, ...step }: AudienceStepProp
           <AudienceEstimate definition={definition} />
         )}
       </Card>
+      <VisitorsCard {...step} />
       <DevicesCard {...step} />
       <RecordCard {...step} />
       {isCopying && (

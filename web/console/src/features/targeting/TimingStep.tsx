@@ -7,16 +7,18 @@ import { describeTrigger, QUOTAS } from "./describe";
 import { EventField } from "./events";
 import { buildTrigger, REPEAT_PRESETS, type TargetingStepProps } from "./form";
 import { bindFields, CheckedField, DurationField } from "./inputs";
+import { OpeningCard } from "./OpeningCard";
 import { RuleBuilder } from "./rules/RuleBuilder";
 
-export function TimingStep(step: TargetingStepProps): ReactNode {
+export function TimingStep({ id, ...step }: TargetingStepProps & { id: string }): ReactNode {
   const { form, onChange } = step;
   const bind = bindFields(form, onChange);
   const bindQuota = bindFields(form.stop_after, bind("stop_after").onChange, "stop_after.");
   const zone = new Intl.DateTimeFormat().resolvedOptions().timeZone.replaceAll("_", " ");
   return (
     <div className="stack">
-      <TriggerCard {...step} />
+      <OpeningCard id={id} {...step} />
+      {(form.automatic !== false || form.trigger.kind === "event") && <TriggerCard {...step} />}
       <Card title="Schedule" description={`Times are in your time zone, ${zone}.`}>
         <div className="fields">
           <CheckedField

@@ -24,7 +24,8 @@ export function describeCampaign(definition: Definition, followed: Campaign[] = 
 
 /** Describes every setting except name, draft and payload, by label. Lists are never shortened. */
 export function describeSettings(definition: Definition, followed: Campaign[] = []): Record<string, string> {
-  const { name, draft, engagement, audience, percent, trigger, ignore_cap, ...rest } = definition;
+  const { name, draft, engagement, audience, percent, trigger, ignore_cap, visitors, automatic, on_request, ...rest } =
+    definition;
   const { starts_at, ends_at, stop_after, record, again, variants, goal, remember, personalize, ...unknown } = rest;
   const numbers = new Map(
     questionsOf(engagement.payload).map(({ id, type, title }, index) => [
@@ -38,10 +39,14 @@ export function describeSettings(definition: Definition, followed: Campaign[] = 
   );
   const sentences: Sentences = {
     Audience: describeAudience(audience, followed),
+    "Signed-out visitors": visitors && "Included",
     Percentage: (percent ?? 100) !== 100 && `${percent}% of the audience`,
     Devices: findDevicePreset(devices) ?? `Devices where ${describeCondition(devices)}`,
     "Recorded attributes": record && formatList(record.map(describeValue), "and", Infinity),
-    Trigger: trigger ? `Shown ${describeTrigger(trigger)}` : "Shown without waiting for an event",
+    Opening: describeOpening(definition),
+    Trigger: trigger
+      ? `Shown ${describeTrigger(trigger)}`
+      : automatic !== false && "Shown without waiting for an event",
     "Trigger expiry":
       trigger && `Waits for the next event if not shown within ${describeDuration(trigger.expires ?? "1h")}`,
     Start: starts_at ? describeTime(starts_at) : "At launch",
@@ -57,6 +62,12 @@ export function describeSettings(definition: Definition, followed: Campaign[] = 
     ...describeUnknown(unknown),
   };
   return Object.fromEntries(Object.entries(sentences).flatMap(([label, text]) => (text ? [[label, text]] : [])));
+}
+
+function describeOpening({ automatic, on_request }: Definition): string | false {
+  if (!on_request) return automatic === false && "Only through personal links";
+  const limit = on_request === "repeat" ? "any number of times" : "until the user has completed it";
+  return `${automatic === false ? "Only" : "Automatically and"} on request, ${limit}`;
 }
 
 export function describeAudience(audience: Definition["audience"], followed: Campaign[] = []): string {

@@ -22,6 +22,10 @@ import { parseDuration, parseInteger, parseLocalTime, parsePercent, toLocalTime,
 export interface TargetingForm {
   audience: { kind: "everyone" | "rules" | "listed" | "tags"; match: ConditionForm; tags: ConditionForm };
   percent: string;
+  visitors?: boolean;
+  /** False, or undefined for the default. */
+  automatic?: boolean;
+  on_request?: NonNullable<Definition["on_request"]>;
   /** `preset` is a key of `DEVICE_PRESETS`, `custom`, or null for the payload's default. */
   show_on: { preset: string | null; custom: ConditionForm };
   /** The attributes of the audience's rules are recorded too, unless they are `excluded`. */
@@ -88,6 +92,9 @@ export function toTargetingForm(definition: Definition): TargetingForm {
   return {
     audience,
     percent: String(definition.percent ?? ""),
+    visitors: definition.visitors || undefined,
+    automatic: definition.automatic === false ? false : undefined,
+    on_request: definition.on_request ?? undefined,
     show_on: { preset, custom: preset === "custom" ? toConditionForm(engagement.show_on ?? {}) : APP_VERSION_RULES },
     record: { included, excluded: namesIn(audience.match).filter((name) => !included.includes(name)) },
     trigger: {
@@ -131,6 +138,9 @@ export function applyTargeting(form: TargetingForm, base: Definition): { definit
 
   edit("audience", (audience) => buildAudience(audience, problems));
   edit("percent", parsePercent);
+  edit("visitors", (isOn) => isOn || undefined);
+  edit("automatic", (isOn) => isOn);
+  edit("on_request", (mode) => mode);
   editEngagement("show_on", (devices) => buildDevices(devices, engagement, problems));
   edit("trigger", (trigger) => buildTrigger(trigger, base.trigger, problems));
   edit("starts_at", parseLocalTime);
@@ -157,8 +167,8 @@ export function applyTargeting(form: TargetingForm, base: Definition): { definit
 
 /** Returns the step that has the field at `path`, or null if it is in neither. */
 export function targetingStepOf(path: string): "audience" | "timing" | null {
-  if (/^(audience|percent|record|engagement\.show_on)\b/.test(path)) return "audience";
-  if (/^(trigger|starts_at|ends_at|stop_after|ignore_cap)\b/.test(path)) return "timing";
+  if (/^(audience|percent|visitors|record|engagement\.show_on)\b/.test(path)) return "audience";
+  if (/^(automatic|on_request|trigger|starts_at|ends_at|stop_after|ignore_cap)\b/.test(path)) return "timing";
   return /^engagement\.(window|snooze|priority|group|spacing|unseen_after)\b/.test(path) ? "timing" : null;
 }
 

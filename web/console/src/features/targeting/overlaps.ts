@@ -45,10 +45,12 @@ function waitsBehind(definition: Definition, other: Campaign): boolean {
 
 /** Returns a warning about the campaigns that go first in the same position. */
 export function useOverlapWarnings(id: string, definition: Definition, isWanted: boolean): Problem[] {
-  const enabled = isWanted && asBuiltIn(definition.engagement.payload) !== null;
+  // A campaign that only the user opens is not compared, because the user chooses the moment.
+  const enabled = isWanted && definition.automatic !== false && asBuiltIn(definition.engagement.payload) !== null;
   const list = useQuery({ ...campaignsQuery, enabled });
   const isCandidate = (other: Campaign): boolean =>
     other.id !== id &&
+    other.automatic !== false &&
     ["running", "scheduled"].includes(other.state) &&
     isKind(other.kind) &&
     runTogether(definition, other);

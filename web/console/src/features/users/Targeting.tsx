@@ -22,6 +22,7 @@ const REASONS: Record<Schemas["ExplainReason"], { label: string; tone?: Tone }> 
   audience: { label: "Not in audience" },
   percent: { label: "Not in rollout" },
   control: { label: "In control group" },
+  on_request: { label: "Waiting for request" },
   trigger: { label: "Waiting for event", tone: "warning" },
   spacing: { label: "Waiting for spacing", tone: "warning" },
   group: { label: "Waiting for group", tone: "warning" },

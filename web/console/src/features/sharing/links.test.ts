@@ -1,0 +1,25 @@
+import { expect, test } from "vitest";
+import { type Layout, readList } from "@/features/targeting/list/parse";
+import { toMailMerge } from "./links";
+
+function lines(text: string, choices?: Partial<Layout>): string[] {
+  const list = readList(text, choices);
+  const tokens = new Map(list.ids.map((id, index) => [id, `t${index}`]));
+  return toMailMerge(list, tokens, "/s").trim().split("\r\n");
+}
+
+test("the file has each user once, with the list's other columns and no earlier link", () => {
+  expect(lines("email,user,survey_token\na@x,ann,old\nb@x,ann,old\nc@x,,old")).toEqual([
+    "email,user,survey_link,survey_token",
+    "a@x,ann,/s#t0,t0",
+  ]);
+  expect(lines("ann,bob", { column: "all" })).toEqual([
+    "user,survey_link,survey_token",
+    "ann,/s#t0,t0",
+    "bob,/s#t1,t1",
+  ]);
+});
+
+test("no cell can become a formula", () => {
+  expect(lines("user;name\n=1+1;x,@y")[1]).toBe(`'=1+1;"x,'@y";/s#t0;t0`);
+});

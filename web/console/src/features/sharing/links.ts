@@ -1,0 +1,49 @@
+// Creates personal links, and writes them as CSV for a mail merge.
+
+import Papa from "papaparse";
+import { api, bodyOf } from "@/api/client";
+import { escapeAfterCommas, escapeText } from "@/features/results/export/escape";
+import type { UserList } from "@/features/targeting/list/parse";
+
+const BATCH_SIZE = 10_000;
+export const LINK_COLUMN = "survey_link";
+export const TOKEN_COLUMN = "survey_token";
+
+/** Returns each user's token. */
+export async function createTokens(id: string, users: string[], expires: string): Promise<Map<string, string>> {
+  const tokens = new Map<string, string>();
+  for (let start = 0; start < users.length; start += BATCH_SIZE) {
+    const body = { users: users.slice(start, start + BATCH_SIZE), expires };
+    const { links } = await bodyOf(api.POST("/v1/campaigns/{id}/links", { params: { path: { id } }, body }));
+    for (const { user, token } of links) tokens.set(user, token);
+  }
+  return tokens;
+}
+
+/** Returns one row per token. It has the cells of the user's first row in the list, then the link and the token. */
+export function toMailMerge({ layout, columns, rows }: UserList, tokens: Map<string, string>, pageUrl: string): string {
+  const isTable = layout.column !== "all";
+  const idIndex = isTable ? Number(layout.column) : 0;
+  const rowsByUser = new Map(isTable ? rows.toReversed().map((row) => [row[idIndex], row]) : []);
+  const names = isTable
+    ? columns.map((name, index) => (index === idIndex && !layout.hasHeader ? "user" : name))
+    : ["user"];
+  // The list may be the file of an earlier mailing.
+  const kept = [...names.entries()].filter(([, name]) => name !== LINK_COLUMN && name !== TOKEN_COLUMN);
+  const table = [
+    [...kept.map(([, name]) => name), LINK_COLUMN, TOKEN_COLUMN],
+    ...[...tokens].map(([user, token]) => {
+      const row = rowsByUser.get(user) ?? [user];
+      return [...kept.map(([index]) => row[index] ?? ""), `${pageUrl}#${token}`, token];
+    }),
+  ];
+  // A list with semicolons comes from a spreadsheet that also expects them.
+  const delimiter = layout.separator === ";" ? ";" : ",";
+  const protect = (cell: string): string =>
+    delimiter === ";" ? escapeAfterCommas(escapeText(cell), false) : escapeText(cell);
+  const format = { delimiter, quotes: (cell: string) => /[,;]/.test(cell) };
+  return `\ufeff${Papa.unparse(
+    table.map((row) => row.map(protect)),
+    format,
+  )}\r\n`;
+}

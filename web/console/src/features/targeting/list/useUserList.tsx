@@ -1,0 +1,70 @@
+import { useMutation } from "@tanstack/react-query";
+import { type ReactNode, useMemo, useState } from "react";
+import { readTextFile } from "@/lib/files";
+import { Checkbox, Field, Segmented, TextArea } from "@/ui/Field";
+import { Notice } from "@/ui/Notice";
+import { ListPreview } from "./ListPreview";
+import { type Layout, readList, type UserList } from "./parse";
+
+const FILE_MAX_BYTES = 20_000_000;
+
+/** Returns the fields for a pasted or uploaded list, and the users that it has. */
+export function useUserList(): { fields: ReactNode; list: UserList; users: string[] } {
+  const [text, setText] = useState("");
+  const [choices, setChoices] = useState<Partial<Layout>>({});
+  const [skipsFlagged, setSkipsFlagged] = useState(false);
+  const list = useMemo(() => readList(text, choices), [text, choices]);
+  const flagged = new Set(list.warnings.flatMap(({ ids }) => ids));
+  function changeText(next: string): void {
+    if (next.split("\n", 1)[0] !== text.split("\n", 1)[0]) setChoices({});
+    setText(next);
+  }
+  const fields = (
+    <>
+      <ListSource text={text} onChange={changeText} />
+      {text.trim() !== "" && <ListPreview list={list} onChoose={(choice) => setChoices({ ...choices, ...choice })} />}
+      {flagged.size > 0 && (
+        <Checkbox label="Leave out IDs with a warning" value={skipsFlagged} onChange={setSkipsFlagged} />
+      )}
+    </>
+  );
+  return { fields, list, users: skipsFlagged ? list.ids.filter((id) => !flagged.has(id)) : list.ids };
+}
+
+function ListSource({ text, onChange }: { text: string; onChange: (text: string) => void }): ReactNode {
+  const [source, setSource] = useState("paste");
+  const read = useMutation({ mutationFn: (file: File) => readTextFile(file, FILE_MAX_BYTES), gcTime: 0 });
+  function load(file?: File): void {
+    onChange("");
+    read.reset();
+    if (file) read.mutate(file, { onSuccess: onChange });
+  }
+  function changeSource(next: string): void {
+    setSource(next);
+    load();
+  }
+  return (
+    <>
+      <Segmented
+        label="Source"
+        options={{ paste: "Paste", file: "Upload a file" }}
+        value={source}
+        onChange={changeSource}
+      />
+      {source === "paste" ? (
+        <TextArea
+          label="User IDs"
+          hint="One per line, or rows from a spreadsheet."
+          rows={4}
+          value={text}
+          onChange={onChange}
+        />
+      ) : (
+        <Field label="File" hint="CSV or text, up to 20 MB. Save an Excel workbook as CSV first.">
+          {(control) => <input {...control} type="file" onChange={(event) => load(event.target.files?.[0])} />}
+        </Field>
+      )}
+      {read.error && <Notice tone="danger">{read.error.message}</Notice>}
+    </>
+  );
+}
