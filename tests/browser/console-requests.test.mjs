@@ -1,0 +1,102 @@
+// Feedback buttons, email links and visitors, with nothing but the console and a page that has the script tag.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { openBrowser } from "./lib/browser.mjs";
+import { button, checkPage, download, expectText, field, link, openConsole, region } from "./lib/console.mjs";
+import { startNode } from "./lib/node.mjs";
+import { ADMIN_KEY, token } from "./lib/tokens.mjs";
+import { startPages } from "./lib/ui-site.mjs";
+
+let browser;
+let site;
+let node;
+before(async () => {
+  [browser, site] = await Promise.all([openBrowser(), startPages()]);
+  node = await startNode({ origins: [site.origin], settings: { "visitors.enabled": true } });
+});
+after(() => Promise.all([browser.close(), site.close(), node.remove()]));
+
+const tagFor = (user) => `<script type="module" src="${node.url}/engage-ui.js" data-token="${token(user)}"></script>`;
+const snippet = (scope) => scope.locator("pre").innerText();
+
+async function openSite(t, content) {
+  const page = await browser.newPage({ reducedMotion: "reduce" });
+  t.after(() => page.close());
+  await page.goto(site.add({ policy: "", ...content }));
+  return page;
+}
+
+async function launch(page, summary) {
+  await link(page, "Review").click();
+  await expectText(region(page, "Summary"), summary);
+  await button(page, "Launch").click();
+  await button(page, "Pause").waitFor();
+}
+
+test("a feedback button is used twice", async (t) => {
+  const page = await openConsole(t, browser, node, { path: "/new?template=feedback&step=timing" });
+  const html = await snippet(region(page, "Opening"));
+  await checkPage(page, "opening");
+  await launch(page, "Only on request, any number of times");
+  await page.getByText("Waiting for a request").waitFor();
+
+  const app = await openSite(t, { html, tag: tagFor("ann") });
+  for (const text of ["The export is slow", "Dark mode, please"]) {
+    await button(app, "Feedback").click();
+    await app.getByRole("textbox").fill(text);
+    await button(app, "Send").click();
+    await app.getByRole("heading", { name: "Thank you!" }).waitFor();
+  }
+  await link(page, "Responses").click();
+  await expectText(page.getByRole("main"), /Dark mode, please.*The export is slow/);
+});
+
+test("an NPS survey is begun from an email and finished in the app", async (t) => {
+  const page = await openConsole(t, browser, node, { path: "/new?template=nps", key: ADMIN_KEY });
+  await launch(page, "NPS survey");
+  await button(page, "Share").click();
+  await field(page, "User IDs").fill("email,user\nbob@example.com,bob\neve@example.com,eve");
+  const { text } = await download(page, () => button(page, "Download 2 links").click());
+  const [header, row] = text.trim().split("\r\n").map((line) => line.split(","));
+  assert.deepEqual(header, ["email", "user", "survey_link", "survey_token"]);
+  assert.deepEqual(row.slice(0, 3), ["bob@example.com", "bob", `${node.url}/s#${row[3]}`]);
+  await checkPage(page, "share");
+  await page.getByText("Rating in an email").click();
+  const html = (await snippet(page.getByRole("dialog"))).replaceAll("{{survey_token}}", row[3]);
+  await checkPage(page, "share-email");
+  await button(page, "Close").click();
+
+  const email = await openSite(t, { html, tag: "" });
+  await link(email, "9").click();
+  await button(email, "Confirm and continue").click();
+  await email.getByRole("heading", { name: "What is the main reason" }).waitFor();
+  await email.close();
+
+  const app = await openSite(t, { tag: tagFor("bob") });
+  await app.getByRole("textbox", { name: "What is the main reason" }).fill("It is fast");
+  await button(app, "Send").click();
+  await link(page, "Responses").click();
+  await expectText(page.getByRole("row").filter({ hasText: "bob" }), /\b9\b.*It is fast/);
+
+  await app.goto(row[2]);
+  await button(app, "Open the survey").click();
+  await app.getByRole("heading", { name: "You have already answered this survey." }).waitFor();
+});
+
+test("signed-out visitors see a maintenance banner until they close it", async (t) => {
+  const page = await openConsole(t, browser, node, { path: "/new?template=maintenance&step=audience" });
+  await field(page, "Also show to signed-out visitors").check();
+  const tag = await snippet(region(page, "Visitors"));
+  await checkPage(page, "visitors");
+  await launch(page, "Signed-out visitors Included");
+
+  const visitor = await openSite(t, { tag });
+  const banner = region(visitor, "Scheduled maintenance");
+  await expectText(region(page, "Funnel"), "Shown 1");
+  await visitor.reload();
+  await button(banner, "Close").click();
+  await expectText(page.getByRole("main"), /Dismissed 1/);
+  await region(await openSite(t, { tag }), "Scheduled maintenance").waitFor();
+  await expectText(region(page, "Funnel"), "Shown 2");
+});
