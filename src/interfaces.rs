@@ -24,6 +24,7 @@ pub mod testing;
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
 use crate::ledger::model::view::Counts;
 use crate::ledger::model::window::Window;
 use crate::ledger::{Applied, Command};
@@ -71,6 +72,11 @@ pub trait Propose: Send + Sync {
 
     /// Ends the wait of the user's quiet commands.
     fn flush_quiet(&self, _user: &UserId) {}
+
+    /// Returns the highest rule version among this node's ledgers. Every member supports it.
+    fn rule_version(&self) -> Version {
+        Version::RELEASED
+    }
 }
 
 /// Receives, in order, the effects that no caller waits for (those of `Advance` and `Takeover`) and ownership changes.

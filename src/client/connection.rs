@@ -242,6 +242,15 @@ impl Connection {
         self.send(&ClientMessage::Dismiss { id: id.to_owned(), window: window.to_owned(), reference: None }).await
     }
 
+    /// Requests a campaign that has `on_request`. The server responds with an error, or with a message that
+    /// [`Received::requested`] reads. Both echo `reference`.
+    ///
+    /// # Errors
+    /// See [`Connection::send`].
+    pub async fn request(&mut self, campaign: &str, reference: u64) -> Result<(), Left> {
+        self.send_json(&json!({"type": "request", "id": campaign, "ref": reference})).await
+    }
+
     /// Reports that the device is visible.
     ///
     /// # Errors

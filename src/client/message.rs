@@ -20,6 +20,32 @@ impl Received {
     pub fn variant(&self) -> Option<String> {
         serde_json::from_str::<Value>(&self.json).ok()?["variant"].as_str().map(str::to_owned)
     }
+
+    /// Returns whether the message is an [`Offer`] of a delivery that the user requested.
+    #[must_use]
+    pub fn is_requested(&self) -> bool {
+        serde_json::from_str::<Value>(&self.json).is_ok_and(|message| message["requested"] == true)
+    }
+
+    /// Returns the message if it is the response to [`Connection::request`](super::Connection::request).
+    ///
+    /// It is parsed as [`ServerMessage::Unknown`], because a new variant would break programs that match all of them.
+    #[must_use]
+    pub fn requested(&self) -> Option<Requested> {
+        let is_response = matches!(&self.message, ServerMessage::Unknown(kind) if kind == "requested");
+        if is_response { serde_json::from_str(&self.json).ok() } else { None }
+    }
+}
+
+/// The response to a request for a campaign.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[non_exhaustive]
+pub struct Requested {
+    pub id: String,
+    /// `offered`, `completed` or `unavailable`.
+    pub result: String,
+    #[serde(rename = "ref", default)]
+    pub reference: Option<u64>,
 }
 
 /// A message from the server.
@@ -68,7 +94,7 @@ pub struct Welcome {
     pub acks: Vec<ServerMessage>,
 }
 
-/// A delivery for this device to show. See also [`Received::variant`].
+/// A delivery for this device to show. See also [`Received::variant`] and [`Received::is_requested`].
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 pub struct Offer {
     pub id: String,

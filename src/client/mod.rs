@@ -68,7 +68,7 @@ pub use experiment::{CampaignGoal, CampaignVariant, Experiment, VariantResult};
 pub use health::{ClusterHealth, HealthProblem, HealthState};
 pub use hello::{Ack, ClientMessage, Hello, Key};
 pub use members::Copied;
-pub use message::{Bye, Confirm, Notice, Offer, Progress, Received, Refusal, ServerMessage, Update, Welcome, Window, Withdraw};
+pub use message::{Bye, Confirm, Notice, Offer, Progress, Received, Refusal, Requested, ServerMessage, Update, Welcome, Window, Withdraw};
 pub use outbox::{Outbox, OutboxFull};
 pub use pieces::Pieces;
 pub use publish::{IntoPayload, ManyItem, Publish, Published};

@@ -1,12 +1,13 @@
-//! Authenticates a hello by its token. Has no side effects.
+//! Authenticates a hello by its token, and decides what each kind of token may do. Has no side effects.
 
 use crate::ledger::model::command::{Attach, Greeting};
-use crate::ledger::model::ids::{ConnectionId, UserId};
+use crate::ledger::model::ids::{ConnectionId, DeviceId, UserId};
 use crate::ledger::model::time::Millis;
+use crate::protocol::client_message::ClientMessage;
 use crate::protocol::code::Code;
 use crate::protocol::hello::{Hello, HelloAck};
 use crate::protocol::rejection::Rejection;
-use crate::protocol::token::{Claims, TokenError, Verifier};
+use crate::protocol::token::{Access, Claims, TokenError, Verifier};
 
 /// An authenticated hello, ready to be attached.
 #[derive(Clone, Debug)]
@@ -18,6 +19,9 @@ pub struct Admitted {
     pub expires_at_ms: u64,
     /// Whether the client supports deferring deliveries.
     pub can_defer: bool,
+    pub access: Access,
+    /// The claims of a visitor that must be merged into the user before the attach.
+    pub visitor: Option<Box<Claims>>,
 }
 
 /// The data needed, besides the ledger's replies, to respond to a hello's acks, followed by its dismissals.
@@ -50,8 +54,9 @@ pub fn admit(verifier: &Verifier, hello: Hello, origin: &HelloOrigin<'_>) -> Res
         (None, Some(claims)) => claims.clone(),
         (None, None) => return Err(Rejection::new(Code::Unauthorized, "the token is missing; hint: include it in the hello")),
     };
-    if claims.device.as_ref().is_some_and(|device| *device != hello.device) {
-        return Err(Rejection::new(Code::Forbidden, "the token is for another device"));
+    let device = device_for(&claims, hello.device)?;
+    if hello.visitor_token.is_some() && matches!(claims.access, Access::Link { .. }) {
+        return Err(Rejection::new(Code::Forbidden, "a link's token cannot merge a visitor"));
     }
     let mut acks = Vec::with_capacity(hello.acks.len() + hello.dismissals.len());
     let mut hello_acks = HelloAcks { dismissal_count: hello.dismissals.len(), ..HelloAcks::default() };
@@ -63,7 +68,7 @@ pub fn admit(verifier: &Verifier, hello: Hello, origin: &HelloOrigin<'_>) -> Res
         }
     }
     let attach = Attach {
-        device: hello.device,
+        device,
         connection: origin.connection,
         visibility: hello.visibility,
         max_in_flight: hello.max_in_flight,
@@ -75,9 +80,61 @@ pub fn admit(verifier: &Verifier, hello: Hello, origin: &HelloOrigin<'_>) -> Res
         issued_at: claims.issued_at,
         revisions: hello.revisions,
         context: hello.context,
-        is_visitor: false,
+        is_visitor: claims.access == Access::Visitor,
     };
-    Ok(Admitted { user: claims.user, attach, acks: hello_acks, expires_at_ms: claims.expires_at_ms, can_defer: hello.can_defer })
+    Ok(Admitted {
+        user: claims.user,
+        attach,
+        acks: hello_acks,
+        expires_at_ms: claims.expires_at_ms,
+        can_defer: hello.can_defer,
+        access: claims.access,
+        visitor: None,
+    })
+}
+
+/// Returns the device that a client acts as: the one that it named, or the reserved device of its link.
+///
+/// # Errors
+/// [`Code::Forbidden`] if the token may not use the named device.
+pub fn device_for(claims: &Claims, named: DeviceId) -> Result<DeviceId, Rejection> {
+    if let Access::Link { campaign_number } = claims.access {
+        return Ok(DeviceId::of_link(campaign_number));
+    }
+    if named.link_campaign().is_some() {
+        return Err(Rejection::new(Code::Forbidden, "this device ID is reserved for links; hint: use another one"));
+    }
+    if claims.device.as_ref().is_some_and(|allowed| *allowed != named) {
+        return Err(Rejection::new(Code::Forbidden, "the token is for another device"));
+    }
+    Ok(named)
+}
+
+/// Checks that a client with this access may send the message.
+///
+/// # Errors
+/// [`Code::Forbidden`], which rejects only this message.
+pub fn permit(access: Access, message: &ClientMessage) -> Result<(), Rejection> {
+    match (access, message) {
+        (Access::Link { .. }, ClientMessage::Track { .. } | ClientMessage::Token(_) | ClientMessage::Seen(_)) => {
+            Err(message.refuse(Code::Forbidden, "a link's token does not allow this message"))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Checks that `claims` may replace the token of a client.
+///
+/// # Errors
+/// [`Code::Forbidden`].
+pub fn check_renewal(claims: &Claims, user: &UserId, device: &DeviceId, access: Access) -> Result<(), Rejection> {
+    if claims.user != *user || claims.device.as_ref().is_some_and(|allowed| allowed != device) {
+        return Err(Rejection::new(Code::Forbidden, "the token is for another user or device"));
+    }
+    if claims.access != access {
+        return Err(Rejection::new(Code::Forbidden, "the token is of another kind than the one that it would replace"));
+    }
+    Ok(())
 }
 
 /// Converts a token error into a protocol `error`.

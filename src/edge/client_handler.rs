@@ -27,7 +27,7 @@ use crate::protocol::frame::{self, FRAME_MESSAGES_MAX};
 use crate::protocol::hello::Hello;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::ServerMessage;
-use crate::protocol::token::Claims;
+use crate::protocol::token::{Access, Claims};
 use crate::telemetry::names;
 use crate::util::clock;
 
@@ -209,16 +209,15 @@ impl ClientHandler {
     fn handle_hello(&mut self, hello: Hello) {
         let origin = HelloOrigin { connection: self.queue().id, bearer: self.bearer.as_ref(), wall_ms: clock::cluster_ms() };
         counter!(names::MESSAGES_RECEIVED_TOTAL, "type" => "hello").increment(1);
-        let verifier = self.edge.keys.verifier_for(hello.token.as_ref().map(|token| token.0.as_str()));
-        let admitted = match admission::admit(&verifier, hello, &origin) {
-            Ok(admitted) => admitted,
+        let session = match self.edge.open_session(self.queue(), hello, &origin) {
+            Ok(session) => session,
             Err(refusal) => {
                 counter!(names::REFUSED_CREDENTIALS_TOTAL, "kind" => "token").increment(1);
                 return self.close_with_error(&refusal);
             }
         };
         self.bearer = None;
-        self.session = Some(OpenSession::attach(&self.edge.sessions, self.queue(), admitted));
+        self.session = Some(session);
     }
 
     /// Whether to respond to a ping. Pings count against the message rate limit.
@@ -247,9 +246,15 @@ impl ClientHandler {
     /// Handles a message locally, or returns it if it must go to the owner.
     fn handle_message(&mut self, message: ClientMessage, responses: &mut Batch) -> Result<Option<ClientRequest>, Rejection> {
         counter!(names::MESSAGES_RECEIVED_TOTAL, "type" => message.kind()).increment(1);
+        if let Some(session) = &self.session {
+            admission::permit(session.access, &message)?;
+        }
         match message {
             ClientMessage::Hello(_) => Err(Rejection::new(Code::BadMessage, "hello was already sent on this connection")),
             ClientMessage::Ack { ack, reference } => Ok(Some(ClientRequest { said: DeviceMessage::Ack { ack, number: 0 }, reference })),
+            ClientMessage::Request { id, reference } => {
+                Ok(Some(ClientRequest { said: DeviceMessage::Request { id, number: 0 }, reference }))
+            }
             ClientMessage::Visible(visibility) => Ok(Some(DeviceMessage::Visible(visibility).into())),
             ClientMessage::Defer(defer) => Ok(Some(DeviceMessage::Defer(defer).into())),
             ClientMessage::Seen(id) => Ok(Some(DeviceMessage::Seen(id).into())),
@@ -262,8 +267,14 @@ impl ClientHandler {
                 Ok(None)
             }
             ClientMessage::Track { event, reference } => {
-                let Some(OpenSession { user, issued_at, .. }) = &self.session else { return Ok(None) };
-                let event = ClientEvent { user: user.clone(), event: *event, issued_at: *issued_at, reference };
+                let Some(OpenSession { user, issued_at, access, .. }) = &self.session else { return Ok(None) };
+                let event = ClientEvent {
+                    user: user.clone(),
+                    event: *event,
+                    issued_at: *issued_at,
+                    is_visitor: *access == Access::Visitor,
+                    reference,
+                };
                 self.tracking.start(&self.edge.events, &self.open.queue, event).map(|()| None)
             }
             ClientMessage::Ping { reference } => {
@@ -282,9 +293,8 @@ impl ClientHandler {
                 return self.close_with_error(&admission::refusal(error));
             }
         };
-        let is_same_device = claims.device.as_ref().is_none_or(|device| *device == session.device);
-        if claims.user != session.user || !is_same_device {
-            return self.close_with_error(&Rejection::new(Code::Forbidden, "the token is for another user or device"));
+        if let Err(refusal) = admission::check_renewal(&claims, &session.user, &session.device, session.access) {
+            return self.close_with_error(&refusal);
         }
         self.open.queue.renew(claims.expires_at_ms);
         session.issued_at = claims.issued_at;
@@ -298,7 +308,10 @@ impl ClientHandler {
         }
         for refusal in session.handle.submit(requests) {
             counter!(names::LIMITED_TOTAL, "limit" => "user_queue").increment(1);
-            counter!(names::ACKS_TOTAL, "result" => refusal.code.name()).increment(1);
+            // A request for a campaign has no window.
+            if refusal.window.is_some() {
+                counter!(names::ACKS_TOTAL, "result" => refusal.code.name()).increment(1);
+            }
             responses.push(&ServerMessage::Error(&refusal));
         }
     }

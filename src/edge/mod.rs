@@ -18,6 +18,7 @@ pub(crate) mod testing;
 use std::sync::Arc;
 
 use crate::owner::limits::Limits;
+use crate::services::merges::Merges;
 use crate::services::tracking::Events;
 
 pub mod outbox;
@@ -37,6 +38,7 @@ pub mod schedule;
 pub mod session_handle;
 pub mod sessions;
 pub mod shed;
+mod sign_in;
 pub mod client_handler;
 pub mod tracking;
 pub mod connection;
@@ -55,6 +57,7 @@ pub struct Edge {
     pub keys: token_keys::TokenKeys,
     pub limits: Arc<Limits>,
     pub events: Arc<Events>,
+    pub merges: Arc<Merges>,
 }
 
 // Names of released versions.

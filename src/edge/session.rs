@@ -8,9 +8,11 @@
 //! - `maintenance` handles timeouts and owner changes.
 //! - `probe` starts the lease of a holder that does not respond to a ping.
 //! - `late_requests` handles requests left over after a merge.
+//! - `link` moves a link's connection to the target of a merge.
 
 pub mod held;
 mod late_requests;
+mod link;
 pub mod pending;
 mod maintenance;
 mod owner_messages;
@@ -47,6 +49,9 @@ pub struct Session {
     context: DeviceContext,
     /// Whether the client supports deferring deliveries. Otherwise its offers have no `resume`.
     can_defer: bool,
+    is_visitor: bool,
+    /// The IDs that a link has passed on its way to `user`, because they were merged.
+    merged_ids: Vec<UserId>,
     /// The `tags` and `iat` claims of the latest token.
     tags: Tags,
     issued_at: u64,
@@ -94,6 +99,8 @@ struct Hello {
 /// The session's relation to its owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
+    /// The first attach waits until the hello's visitor is merged into the user.
+    AwaitingMerge,
     /// Not attached to a valid owner. Attaches at `retry_at`, or as soon as the owner changes.
     Detached { retry_at: Instant },
     /// An attach was sent and awaits a response.
@@ -124,18 +131,32 @@ impl From<DeviceMessage> for ClientRequest {
 /// The result of [`Session::say`].
 #[derive(Debug, Default)]
 pub struct RequestOutcome {
-    /// The message to send now. Without an owner, acks and dismisses wait for the next attach.
+    /// The message to send now. Without an owner, acks, dismisses and requests wait for the next attach.
     pub to_owner: Option<(Owner, ToOwner)>,
     /// Errors to send to the client immediately.
     pub refusals: Vec<Rejection>,
 }
 
 impl Session {
-    /// Creates a session for an admitted hello. Its first attach is due immediately.
+    /// Creates a session for an admitted hello. Its first attach is due immediately, unless a visitor must be merged.
     #[must_use]
     pub fn new(admitted: Admitted, now: Instant) -> Session {
-        let Admitted { user, attach, acks: hello_acks, can_defer, .. } = admitted;
-        let Attach { device, connection, visibility, max_in_flight, acks, open, revisions, tags, issued_at, waited, context, .. } = attach;
+        let Admitted { user, attach, acks: hello_acks, can_defer, visitor, .. } = admitted;
+        let Attach {
+            device,
+            connection,
+            visibility,
+            max_in_flight,
+            acks,
+            open,
+            revisions,
+            tags,
+            issued_at,
+            waited,
+            context,
+            is_visitor,
+            ..
+        } = attach;
         Session {
             user,
             device,
@@ -143,12 +164,14 @@ impl Session {
             max_in_flight,
             context,
             can_defer,
+            is_visitor,
+            merged_ids: Vec::new(),
             tags,
             issued_at,
             visibility,
             hello: Some(Box::new(Hello { acks, open, revisions, hello_acks, received_at: now, is_welcomed: false })),
             attempt: 0,
-            stage: Stage::Detached { retry_at: now },
+            stage: if visitor.is_some() { Stage::AwaitingMerge } else { Stage::Detached { retry_at: now } },
             requested_owner: None,
             vouched: None,
             tries: 0,
@@ -166,6 +189,14 @@ impl Session {
     #[must_use]
     pub fn user(&self) -> &UserId {
         &self.user
+    }
+
+    /// Makes the first attach due. The merge does not count against the hello's timeout.
+    pub(super) fn end_merge_wait(&mut self, now: Instant) {
+        if let (Stage::AwaitingMerge, Some(hello)) = (self.stage, &mut self.hello) {
+            hello.received_at = now;
+            self.drift(now);
+        }
     }
 
     /// Whether the owner has responded to the hello. No other message may be sent to the client before that.
@@ -188,7 +219,7 @@ impl Session {
     fn owner(&self) -> Option<Owner> {
         match self.stage {
             Stage::Attaching { owner, .. } | Stage::Attached(owner) => Some(owner),
-            Stage::Detached { .. } | Stage::Suspended | Stage::Ended | Stage::Merged => None,
+            Stage::AwaitingMerge | Stage::Detached { .. } | Stage::Suspended | Stage::Ended | Stage::Merged => None,
         }
     }
 
@@ -224,6 +255,7 @@ impl Session {
             context: self.context.clone(),
             tags: self.tags.clone(),
             issued_at: self.issued_at,
+            is_visitor: self.is_visitor,
             waited: Millis::from(now.saturating_duration_since(self.opened_at)),
             ..Attach::new(self.device.clone(), self.connection)
         };
@@ -255,13 +287,7 @@ impl Session {
             }
             match self.pending.ask(message, reference, now, pending_max) {
                 Ok(numbered) => messages.push(numbered),
-                Err(rejected) => {
-                    let refusal = too_many_pending().with_reference(reference);
-                    outcome.refusals.push(match rejected.key() {
-                        Some(key) => refusal.with_key(&key.id, key.window),
-                        None => refusal,
-                    });
-                }
+                Err(rejected) => outcome.refusals.push(pending::identify(too_many_pending().with_reference(reference), &rejected)),
             }
         }
         if let Some(owner) = self.owner().filter(|_| !messages.is_empty()) {

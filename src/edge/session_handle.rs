@@ -4,7 +4,7 @@
 //! never calls back into the handle.
 
 use metrics::counter;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Instant;
 
@@ -26,7 +26,8 @@ use crate::util::clock;
 /// A shared handle to a [`Session`].
 pub struct SessionHandle {
     pub connection: ConnectionId,
-    pub shard: ShardId,
+    /// The user's shard. It changes, under the session's lock, only when a link follows a merge.
+    shard: AtomicU16,
     routes: Arc<Routes>,
     outbox: Arc<dyn Outbox>,
     session: Mutex<Session>,
@@ -46,7 +47,7 @@ impl SessionHandle {
         let session = Mutex::new(Session::new(admitted, clock::monotonic()));
         Arc::new_cyclic(|me| SessionHandle {
             connection,
-            shard,
+            shard: AtomicU16::new(shard.0),
             routes,
             outbox,
             session,
@@ -55,6 +56,18 @@ impl SessionHandle {
             waits_for_slot: AtomicBool::new(false),
             me: me.clone(),
         })
+    }
+
+    /// Returns the shard of the session's user.
+    #[must_use]
+    pub fn shard(&self) -> ShardId {
+        ShardId(self.shard.load(Relaxed))
+    }
+
+    /// Attaches a session that has waited for the merge of its visitor.
+    pub(super) fn end_merge_wait(self: &Arc<Self>) {
+        self.session().end_merge_wait(clock::monotonic());
+        self.maintain_now();
     }
 
     /// Handles the messages of one client frame. Returns the errors to send immediately.
@@ -134,7 +147,7 @@ impl SessionHandle {
             self.send(&mut session, gone, now);
             session.suspend();
         }
-        let lease_of = |accepted_by: Owner| self.routes.owners.lease_left(self.shard, accepted_by.term);
+        let lease_of = |accepted_by: Owner| self.routes.owners.lease_left(self.shard(), accepted_by.term);
         let lease_left = session.vouched().filter(|_| session.is_on_lease()).map(lease_of).unwrap_or_default();
         let mut output = Output::default();
         // Until its turn, a session behaves as if the shard had no owner.
@@ -151,7 +164,7 @@ impl SessionHandle {
 
     /// Looks up the current owner and calls [`SessionHandle::maintain`].
     pub(super) fn maintain_now(self: &Arc<Self>) {
-        self.maintain(self.routes.owners.owner_of(self.shard));
+        self.maintain(self.routes.owners.owner_of(self.shard()));
     }
 
     /// Closes the session and notifies the owner.
@@ -177,12 +190,18 @@ impl SessionHandle {
 
     /// Takes a re-attach slot, or else queues for one.
     fn take_slot(&self) -> bool {
-        let has_slot = self.has_slot.load(Relaxed) || self.routes.schedule.take_slot(self.shard);
+        let has_slot = self.has_slot.load(Relaxed) || self.routes.schedule.take_slot(self.shard());
         self.has_slot.store(has_slot, Relaxed);
         if !has_slot && !self.waits_for_slot.swap(true, Relaxed) {
-            self.routes.schedule.wait_for_slot(self.shard, self.connection);
+            self.routes.schedule.wait_for_slot(self.shard(), self.connection);
         }
         has_slot
+    }
+
+    fn release_slot(&self) {
+        if self.has_slot.swap(false, Relaxed) {
+            self.routes.schedule.release_slot(self.shard());
+        }
     }
 
     fn send(self: &Arc<Self>, session: &mut Session, (owner, message): (Owner, ToOwner), now: Instant) {
@@ -196,13 +215,18 @@ impl SessionHandle {
 
     fn send_detach(&self, detach: Option<(Owner, ToOwner)>) {
         if let Some((owner, gone)) = detach {
-            self.routes.send_detach(self.shard, owner, gone);
+            self.routes.send_detach(self.shard(), owner, gone);
         }
     }
 
     fn handle_items(&self, session: &mut Session, items: Vec<Item>, now: Instant) -> ConnectionState {
         let mut output = Output::default();
-        session.take(items, &EdgeContext { node: &self.routes.node, limits: &self.routes.limits, now }, &mut output);
+        let accepts_requests = !session.is_welcomed() && self.routes.accepts_requests();
+        session.take(items, &EdgeContext { node: &self.routes.node, limits: &self.routes.limits, now, accepts_requests }, &mut output);
+        if session.has_followed_merge() && session.is_adrift() {
+            self.release_slot();
+            self.shard.store(self.routes.owners.shard_of(session.user()).0, Relaxed);
+        }
         if session.has_late() {
             self.forward_late();
         }
@@ -254,8 +278,8 @@ impl SessionHandle {
 
     /// Updates the schedule after a change. A postponed deadline stays in it, and is renewed when it fires.
     fn update_schedule(&self, session: &Session) {
-        if !session.is_attaching() && self.has_slot.swap(false, Relaxed) {
-            self.routes.schedule.release_slot(self.shard);
+        if !session.is_attaching() {
+            self.release_slot();
         }
         let due_ms = session.due(&self.routes.limits).map_or(u64::MAX, |due| self.routes.ms(due));
         if due_ms < self.scheduled_ms.load(Relaxed) {

@@ -17,6 +17,7 @@ use crate::interfaces::owners::Owner;
 use crate::interfaces::session::{ToEdge, ToOwner};
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, ShardId, UserId};
+use crate::protocol::token::Access;
 use crate::telemetry::names;
 use crate::util::clock;
 
@@ -62,7 +63,7 @@ impl Sessions {
     /// # Errors
     /// [`CallError::Unavailable`] if no owner is reachable.
     pub fn post(&self, message: ToOwner) -> Result<(), CallError> {
-        debug_assert!(matches!(message, ToOwner::Posted { .. } | ToOwner::NewToken { .. }));
+        debug_assert!(matches!(message, ToOwner::Posted { .. } | ToOwner::NewToken { .. } | ToOwner::RevokeLinks { .. }));
         let owner = self.routes.owners.owner_of(self.routes.owners.shard_of(message.user())).ok_or(CallError::Unavailable)?;
         let sent = self.routes.send(owner.node, &|| unreachable!("posted messages need no sender"), message);
         sent.map_err(|_| CallError::Unavailable)
@@ -101,15 +102,16 @@ impl Sessions {
     /// Processes the sessions whose owner changed or whose deadline passed. Returns the delay until the next pass.
     pub async fn maintain_once(&self) -> Duration {
         let (schedule, now_ms) = (&self.routes.schedule, self.routes.ms(clock::monotonic()));
+        self.routes.poll_rule_version();
         let (owners, has_changed) = self.poll_owners();
         let mut due: Vec<_> = schedule.take_waiting().into_iter().filter_map(|id| self.get(id)).collect();
         due.iter().for_each(|handle| handle.stop_waiting());
         due.extend(schedule.take_due(now_ms).into_iter().filter_map(|(ms, id)| self.get(id).filter(|handle| handle.take_deadline(ms))));
         if has_changed.contains(&true) {
-            due.extend(self.handles.iter().filter(|handle| has_changed[usize::from(handle.shard.0)]).map(|handle| Arc::clone(&handle)));
+            due.extend(self.handles.iter().filter(|handle| has_changed[usize::from(handle.shard().0)]).map(|handle| Arc::clone(&handle)));
         }
         for chunk in due.chunks(SESSIONS_PER_YIELD) {
-            chunk.iter().for_each(|handle| handle.maintain(owners[usize::from(handle.shard.0)]));
+            chunk.iter().for_each(|handle| handle.maintain(owners[usize::from(handle.shard().0)]));
             tokio::task::yield_now().await;
         }
         self.routes.send_queued_detaches();
@@ -151,6 +153,7 @@ pub struct OpenSession {
     pub device: DeviceId,
     /// The `iat` claim of the connection's current token, or 0 if it has none.
     pub issued_at: u64,
+    pub access: Access,
     /// The departure to report on drop.
     pub departure: Departure,
     pub handle: Arc<SessionHandle>,
@@ -167,9 +170,10 @@ impl OpenSession {
         queue.greeted();
         counter!(names::CONNECTIONS_OPENED_TOTAL, "kind" => queue.kind.word()).increment(1);
         let (user, device, issued_at) = (admitted.user.clone(), admitted.attach.device.clone(), admitted.attach.issued_at);
+        let access = admitted.access;
         let outbox: Arc<dyn Outbox> = queue.clone();
         let handle = sessions.open(outbox, admitted);
-        OpenSession { user, device, issued_at, departure: Departure::Lost, handle, sessions: Arc::clone(sessions) }
+        OpenSession { user, device, issued_at, access, departure: Departure::Lost, handle, sessions: Arc::clone(sessions) }
     }
 }
 

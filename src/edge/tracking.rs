@@ -24,6 +24,7 @@ pub struct ClientEvent {
     pub event: Event,
     /// The `iat` claim of the client's token, or 0 if it has none.
     pub issued_at: u64,
+    pub is_visitor: bool,
     pub reference: Option<i64>,
 }
 
@@ -31,7 +32,11 @@ impl ClientEvent {
     /// Submits the event and returns the response for the client.
     pub async fn submit(self, events: &Events) -> Batch {
         // A token without `iat` gets 1, which is earlier than any sign-out time.
-        let result = events.track(&self.user, &self.event, self.issued_at.max(1)).await;
+        let issued_at = self.issued_at.max(1);
+        let result = match self.is_visitor {
+            true => events.track_visitor(&self.user, &self.event, issued_at).await,
+            false => events.track(&self.user, &self.event, issued_at).await,
+        };
         let mut response = Batch::default();
         match result {
             Ok(()) => response.push(&ServerMessage::Tracked { reference: self.reference }),

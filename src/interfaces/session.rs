@@ -13,7 +13,7 @@ use crate::ledger::model::command::{Ack, Attach, By, Defer, Departure, Key, Visi
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, ShardId, UserId};
-use crate::ledger::model::reply::AckReply;
+use crate::ledger::model::reply::{AckReply, RequestReply};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::model::window::Window;
@@ -48,6 +48,11 @@ pub enum DeviceMessage {
     },
     /// Not retried by the edge or the owner. The client repeats it until the grant arrives.
     Defer(Defer),
+    /// A request for a campaign. Numbered like `Ack`.
+    Request {
+        id: EngagementId,
+        number: u64,
+    },
 }
 
 impl DeviceMessage {
@@ -73,24 +78,33 @@ impl DeviceMessage {
         }
     }
 
-    /// Returns the number of an ack or dismiss.
+    /// Returns the number of a message that expects a response.
     #[must_use]
     pub fn number(&self) -> Option<u64> {
         match self {
-            DeviceMessage::Ack { number, .. } | DeviceMessage::Dismiss { number, .. } | DeviceMessage::DismissWithData { number, .. } => {
-                Some(*number)
-            }
+            DeviceMessage::Ack { number, .. }
+            | DeviceMessage::Dismiss { number, .. }
+            | DeviceMessage::DismissWithData { number, .. }
+            | DeviceMessage::Request { number, .. } => Some(*number),
             DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) => None,
         }
     }
 
-    /// Sets the number of an ack or dismiss. Other messages are unchanged.
+    /// Sets the number of a message that expects a response. Other messages are unchanged.
     pub fn set_number(&mut self, new: u64) {
-        if let DeviceMessage::Ack { number, .. } | DeviceMessage::Dismiss { number, .. } | DeviceMessage::DismissWithData { number, .. } =
-            self
+        if let DeviceMessage::Ack { number, .. }
+        | DeviceMessage::Dismiss { number, .. }
+        | DeviceMessage::DismissWithData { number, .. }
+        | DeviceMessage::Request { number, .. } = self
         {
             *number = new;
         }
+    }
+
+    /// Whether this is a request for a campaign.
+    #[must_use]
+    pub fn is_request(&self) -> bool {
+        matches!(self, DeviceMessage::Request { .. })
     }
 
     /// Returns the delivery that is acked or dismissed.
@@ -99,7 +113,7 @@ impl DeviceMessage {
         match self {
             DeviceMessage::Ack { ack, .. } => Some(ack.key()),
             DeviceMessage::Dismiss { key, .. } | DeviceMessage::DismissWithData { key, .. } => Some(key.clone()),
-            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) => None,
+            DeviceMessage::Request { .. } | DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) => None,
         }
     }
 
@@ -110,7 +124,7 @@ impl DeviceMessage {
             DeviceMessage::Ack { ack, .. } => Command::Ack { user, by, ack },
             DeviceMessage::Dismiss { key: Key { id, window }, .. } => Command::Dismiss { user, by, id, window },
             DeviceMessage::DismissWithData { key, data, .. } => Command::DismissWithData { user, by, key, data },
-            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) => return None,
+            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) | DeviceMessage::Request { .. } => return None,
         })
     }
 
@@ -120,7 +134,11 @@ impl DeviceMessage {
         match self {
             DeviceMessage::Ack { ack, .. } => ack.data.as_ref().map_or(0, |data| data.0.len()),
             DeviceMessage::DismissWithData { data, .. } => data.0.len(),
-            DeviceMessage::Dismiss { .. } | DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) => 0,
+            DeviceMessage::Dismiss { .. }
+            | DeviceMessage::Visible(_)
+            | DeviceMessage::Seen(_)
+            | DeviceMessage::Defer(_)
+            | DeviceMessage::Request { .. } => 0,
         }
     }
 }
@@ -128,8 +146,8 @@ impl DeviceMessage {
 /// From an edge to an owner.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ToOwner {
-    /// Attaches a connection. `said` holds its pending messages. They are applied after a first hello, but before a
-    /// re-attach, so that acks are committed before the ledger decides what to offer.
+    /// Attaches a connection. `said` holds its pending messages. They are applied after a first hello. On a re-attach,
+    /// acks come first, so that they are committed before the ledger decides what to offer.
     Attach { user: UserId, attempt: Attempt, attach: Box<Attach>, said: Vec<DeviceMessage> },
     /// Messages from a connected device, in order.
     Said { user: UserId, attempt: Attempt, said: Vec<DeviceMessage> },
@@ -143,6 +161,17 @@ pub enum ToOwner {
     Renew { user: UserId, device: DeviceId, expires_at_ms: u64 },
     /// Like `Renew`, with all of the token's claims.
     NewToken { user: UserId, device: DeviceId, token: NewToken },
+    /// Passes a revocation to the connections of `user`'s links.
+    RevokeLinks { user: UserId, revocation: LinkRevocation },
+}
+
+/// The sign-out or erasure of a merged ID. Its ledger cannot close its links' connections, which have moved to the
+/// merge target.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LinkRevocation {
+    pub merged_id: UserId,
+    /// Links that were issued before this time, in Unix seconds, are revoked.
+    pub before: u64,
 }
 
 /// The claims of a renewed token.
@@ -163,7 +192,19 @@ impl ToOwner {
             | ToOwner::Gone { user, .. }
             | ToOwner::Posted { user, .. }
             | ToOwner::Renew { user, .. }
-            | ToOwner::NewToken { user, .. } => user,
+            | ToOwner::NewToken { user, .. }
+            | ToOwner::RevokeLinks { user, .. } => user,
+        }
+    }
+
+    /// Returns the device's messages.
+    #[must_use]
+    pub fn messages(&self) -> &[DeviceMessage] {
+        match self {
+            ToOwner::Attach { said: messages, .. } | ToOwner::Said { said: messages, .. } | ToOwner::Posted { said: messages, .. } => {
+                messages
+            }
+            ToOwner::Gone { .. } | ToOwner::Renew { .. } | ToOwner::NewToken { .. } | ToOwner::RevokeLinks { .. } => &[],
         }
     }
 }
@@ -179,6 +220,7 @@ impl ToOwner {
             &mut self
         {
             messages.retain(|message| version.defers_deliveries() || !matches!(message, DeviceMessage::Defer(_)));
+            messages.retain(|message| version >= Version::REQUESTS || !message.is_request());
             messages.iter_mut().filter(|_| version < Version::OFFLINE_ANSWERS).for_each(|message| message.downgrade(version));
         }
         match self {
@@ -226,7 +268,7 @@ pub enum Item {
     NotNow,
     /// The response to an ack or dismiss.
     Answer { number: u64, reply: AckReply },
-    /// An ack or dismiss was rejected because the user's queue is full.
+    /// An ack, dismiss or request was rejected because the user's queue is full.
     NotTaken { number: u64 },
     /// The device posted an ack or dismiss outside its connection and already has the response. The edge only updates
     /// its record of held deliveries.
@@ -245,6 +287,12 @@ pub enum Item {
     EarlyWelcome { window: Window, at: LedgerTime },
     /// Another device has connected or become visible. If this one holds a delivery, it must prove that it is still there.
     Probe,
+    /// The response to a request for a campaign.
+    Requested { number: u64, reply: RequestReply },
+    /// The ID of this link was merged into the given user. The edge attaches the connection to that user.
+    FollowMerge(UserId),
+    /// Closes the connection if its link is revoked.
+    RevokeLink(LinkRevocation),
 }
 
 /// Whether a device still holds a delivery after its ack or dismiss.

@@ -132,6 +132,12 @@ impl Ledger {
             }
             Command::Forget { user } => self.forget(&user, effects),
             Command::Merge { user, other, step } => Reply::Merge(self.merge(&user, (&other, &step), effects)),
+            // A link that has followed a merge must find its delivery.
+            Command::Attach { ref user, .. }
+                if self.settings.version.has_links() && command.is_from_link() && self.waits_for_merge(user) =>
+            {
+                Reply::NotYet
+            }
             Command::Publish { ref user, .. }
             | Command::Attach { ref user, .. }
             | Command::List { ref user, .. }
@@ -148,17 +154,19 @@ impl Ledger {
             | Command::Visible { ref user, .. } => {
                 let user = user.clone();
                 let expects_reply = !matches!(&command, Command::Detach { .. } | Command::Visible { .. });
-                // A message on one of the user's connections refers to a delivery that this ledger already has.
+                // A message on one of the user's connections refers to a delivery that this ledger already has,
+                // unless it is a link's connection that has followed a merge.
                 let is_posted = !matches!(
                     &command,
                     Command::Ack { by, .. } | Command::Dismiss { by, .. } | Command::DismissWithData { by, .. } if by.connection.is_some()
                 );
-                let may_arrive_by_merge = expects_reply && is_posted && self.merging.contains(&user);
+                let is_link = self.settings.version.has_links() && command.is_from_link();
+                let may_arrive_by_merge = expects_reply && (is_posted || is_link) && self.merging.contains(&user);
                 let is_withdraw =
                     may_arrive_by_merge && matches!(command, Command::Withdraw { .. }) && self.settings.version.withdraw_waits_for_merge();
                 // A withdrawal must also end a copy that a merge has yet to transfer. The wait is limited, so that an
                 // unresponsive source shard cannot keep a delivery on screen for long.
-                let waits = is_withdraw && self.users.hot(&user).and_then(|user| user.merge_wait_until(&self.settings)) > Some(self.now);
+                let waits = is_withdraw && self.waits_for_merge(&user);
                 if waits || may_arrive_by_merge && matches!(command, Command::Reset { .. }) {
                     return Reply::NotYet;
                 }
@@ -171,6 +179,10 @@ impl Ledger {
                 }
             }
         }
+    }
+
+    fn waits_for_merge(&self, id: &UserId) -> bool {
+        self.users.hot(id).and_then(|user| user.merge_wait_until(&self.settings)) > Some(self.now)
     }
 
     fn write_attributes(

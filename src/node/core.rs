@@ -153,14 +153,14 @@ impl NodeCore {
         let own = Box::new(move || events.recent.list());
         let event_names = Arc::new(EventNameCollector { directory: Arc::clone(&clustered.directory), peers: clustered.links.clone(), own });
         clustered.links.serve(Service::Events, event_names.clone());
-        let edge = Arc::new(Edge { sessions, connections, keys, limits, events: Arc::clone(&api.events) });
+        let merges = wiring::merges(&clustered);
+        let edge = Arc::new(Edge { sessions, connections, keys, limits, events: Arc::clone(&api.events), merges: Arc::clone(&merges) });
         let clients = ClientEdge::new(Arc::clone(&edge), clustered.router.clone(), config.http.client_origins());
         let cluster =
             Cluster::new(clustered.status.clone(), clustered.metrics.clone(), shards.clone(), config.http.request_timeout.duration());
         let cluster = cluster.with_advice(config.token_advice()).with_scheme(config.http.scheme());
         let cluster = cluster.with_exports(clustered.fetcher.clone(), Arc::clone(&clustered.export_permits));
         let campaigns = wiring::campaigns(config, &clustered);
-        let merges = wiring::merges(&clustered);
         let users: Arc<dyn Users> = clustered.router.clone();
         registry.lead_to(&users);
         let data_dir = config.node.written_dir().map(Path::to_owned);

@@ -62,6 +62,11 @@ impl AttachedConnection {
         Attempt { connection: self.connection, number: self.attempt }
     }
 
+    /// Whether the connection uses a link's token. Such a connection is not presence.
+    pub fn is_link(&self) -> bool {
+        self.device.link_campaign().is_some()
+    }
+
     /// Returns the author of this connection's acks and dismisses. The ledger checks the token for sign-out on attach,
     /// and on each ack until the attach is accepted.
     pub fn by(&self) -> By {
@@ -207,6 +212,11 @@ impl AttachedConnections {
         self.all.iter().filter(move |other| other.is_attached && Some(&other.device) != device).map(|other| other.connection)
     }
 
+    /// Returns the connections of links.
+    pub fn links(&self) -> impl Iterator<Item = ConnectionId> {
+        self.all.iter().filter(|attached| attached.is_link()).map(|attached| attached.connection)
+    }
+
     /// Records a device's visibility. Returns whether a `Visible` command must be proposed now.
     pub fn show(&mut self, connection: ConnectionId, visibility: Visibility) -> bool {
         let order = self.order + 1;
@@ -225,7 +235,7 @@ impl AttachedConnections {
     /// Returns the recipients of a notice. For `active`, that is the device that most recently became visible or, if
     /// none is visible, the one that most recently connected.
     pub fn targets(&self, targets: Targets) -> Vec<ConnectionId> {
-        let attached = || self.all.iter().filter(|attached| attached.is_attached);
+        let attached = || self.all.iter().filter(|attached| attached.is_attached && !attached.is_link());
         match targets {
             Targets::All => attached().map(|attached| attached.connection).collect(),
             Targets::Active => {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::payload_cache::PayloadCache;
 use super::session_message::SessionMessage;
 use crate::interfaces::peers::{Lane, NodeId, Peers, Service};
-use crate::interfaces::session::{Item, ToEdge};
+use crate::interfaces::session::{AttachRefused, Item, ToEdge};
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::version::Version;
 use crate::ledger::personalize;
@@ -88,6 +88,9 @@ fn for_version(item: Item, version: Version) -> Option<Item> {
         Item::NewToken(token) if !version.forwards_whole_token() => Some(Item::Renew { expires_at_ms: token.expires_at_ms }),
         Item::Visible(_) if !version.edge_accepts_visibility() => None,
         Item::Probe if !version.edge_probes_holders() => None,
+        // An older edge has no links, but lets a user's device have a reserved name.
+        Item::FollowMerge(_) if version < Version::REQUESTS => Some(Item::Refused { why: AttachRefused::Merged, acks: Vec::new() }),
+        Item::RevokeLink(_) if version < Version::REQUESTS => None,
         Item::Do(Action::Grant { .. }) if !version.defers_deliveries() => None,
         Item::Do(mut action) if version < Version::EXPERIMENTS => {
             if let Action::Offer(offer) = &mut action {

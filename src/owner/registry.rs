@@ -30,6 +30,7 @@ use crate::interfaces::{EffectSink, Propose, ProposeError, Read};
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
+use crate::ledger::model::version::Version;
 use crate::ledger::{Applied, Command, Reply};
 use crate::telemetry::names;
 use crate::util::clock;
@@ -148,6 +149,7 @@ impl Registry {
                 self.send_if_running(&user, ToUser::Renew { device, item: Item::Renew { expires_at_ms } })
             }
             ToOwner::NewToken { user, device, token } => self.send_if_running(&user, ToUser::Renew { device, item: Item::NewToken(token) }),
+            ToOwner::RevokeLinks { user, revocation } => self.send_if_running(&user, ToUser::RevokeLinks(Box::new(revocation))),
         }
     }
 
@@ -169,6 +171,12 @@ impl Registry {
     #[must_use]
     pub fn limits(&self) -> Arc<Limits> {
         Arc::clone(&self.shared.limits)
+    }
+
+    /// See [`Propose::rule_version`].
+    #[must_use]
+    pub fn rule_version(&self) -> Version {
+        self.shared.propose.rule_version()
     }
 
     /// Whether the user's mailbox is empty.
@@ -199,7 +207,8 @@ impl Registry {
             return Ok(false);
         }
         let view = self.shared.read.user(user).await.map_err(|_| CallError::Unavailable)?;
-        Ok(view.is_some_and(|view| view.devices.iter().any(|device| device.lease_until.is_some())))
+        Ok(view
+            .is_some_and(|view| view.devices.iter().any(|device| device.lease_until.is_some() && device.device.link_campaign().is_none())))
     }
 
     /// Submits a user's command without waiting for its result.

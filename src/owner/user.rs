@@ -5,10 +5,12 @@
 //! the effects, before it handles another message.
 //!
 //! `requests` handles edges and callers, `results` handles ledger results, and `effects` sends to connections.
+//! `campaign_requests` handles a device's requests for campaigns.
 
 mod requests;
 mod results;
 mod effects;
+mod campaign_requests;
 
 use actix::{Actor, ActorContext as _, AsyncContext as _, Context, Handler};
 use std::collections::VecDeque;
@@ -96,6 +98,7 @@ impl Handler<ToUser> for User {
             ToUser::Renew { device, item } => self.handle_renewal(&device, item),
             ToUser::Disowned => self.handle_shard_lost(),
             ToUser::EdgeLost(node) => self.handle_edge_lost(node),
+            ToUser::RevokeLinks(revocation) => self.handle_link_revocation(&revocation),
         }
         self.retry_reattaches(context);
         self.propose_queued();
@@ -168,7 +171,7 @@ impl User {
             ReplyTo::Attach { attempt, .. } => self.attached.len() == 1 && self.attached.of_attempt(*attempt).is_some(),
             ReplyTo::Visible { .. } => self.attached.len() == 1,
             ReplyTo::Gone { .. } => self.attached.is_empty(),
-            ReplyTo::Device { .. } | ReplyTo::Call { .. } | ReplyTo::Nobody => false,
+            ReplyTo::Device { .. } | ReplyTo::Call { .. } | ReplyTo::Nobody | ReplyTo::Request(_) => false,
         };
         if is_alone && self.urgent_results_left == 0 { self.shared.propose.preview_quiet(command) } else { None }
     }

@@ -9,7 +9,7 @@ use super::mailbox::Mailbox;
 use crate::interfaces::ProposeError;
 use crate::interfaces::calls::CallError;
 use crate::interfaces::peers::NodeId;
-use crate::interfaces::session::{Attempt, DeviceMessage, Item};
+use crate::interfaces::session::{Attempt, DeviceMessage, Item, LinkRevocation};
 use crate::ledger::model::command::{Attach, Departure, Visibility};
 use crate::ledger::model::effect::{Action, Effect};
 use crate::ledger::model::engagement::{Payload, Targets};
@@ -42,6 +42,8 @@ pub enum ToUser {
     Disowned,
     /// The link to a node broke. That node's connections start their lease.
     EdgeLost(NodeId),
+    /// An ID that was merged into this user was signed out or erased.
+    RevokeLinks(Box<LinkRevocation>),
 }
 
 /// A request to attach a connection.
@@ -130,6 +132,17 @@ pub enum ReplyTo {
         tries: u32,
     },
     Nobody,
+    /// A connected device that waits for the response to a request for a campaign.
+    Request(CampaignRequest),
+}
+
+/// A connection's request for a campaign. Retried while the ledger waits for a merge.
+#[derive(Debug)]
+pub struct CampaignRequest {
+    pub attempt: Attempt,
+    pub number: u64,
+    pub id: EngagementId,
+    pub tries: u32,
 }
 
 /// The response that an edge gets for an accepted attach.
@@ -214,7 +227,7 @@ impl StepOutput {
 }
 
 fn is_end(item: &Item) -> bool {
-    matches!(item, Item::Refused { .. } | Item::NotNow | Item::Do(Action::Close(_)))
+    matches!(item, Item::Refused { .. } | Item::NotNow | Item::FollowMerge(_) | Item::Do(Action::Close(_)))
 }
 
 // Names of released versions.

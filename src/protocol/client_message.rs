@@ -38,6 +38,11 @@ pub enum ClientMessage {
         event: Box<Event>,
         reference: Option<i64>,
     },
+    /// Asks for a campaign.
+    Request {
+        id: EngagementId,
+        reference: Option<i64>,
+    },
 }
 
 /// An unverified token. Its `Debug` output is redacted.
@@ -64,6 +69,7 @@ impl ClientMessage {
             ClientMessage::Ping { .. } => "ping",
             ClientMessage::Defer(_) => "defer",
             ClientMessage::Track { .. } => "track",
+            ClientMessage::Request { .. } => "request",
         }
     }
 }
@@ -76,6 +82,7 @@ impl ClientMessage {
         match self {
             ClientMessage::Ack { ack, reference } => rejection.with_reference(*reference).with_key(&ack.id, ack.window),
             ClientMessage::Ping { reference } | ClientMessage::Track { reference, .. } => rejection.with_reference(*reference),
+            ClientMessage::Request { id, reference } => rejection.with_reference(*reference).with_id(id),
             ClientMessage::Defer(defer) => rejection.with_key(&defer.id, defer.window),
             _ => rejection,
         }
@@ -102,6 +109,8 @@ pub(super) struct MessageFields<'a> {
     pub(super) visible: Option<&'a RawValue>,
     #[serde(borrow)]
     pub(super) token: Option<&'a RawValue>,
+    #[serde(borrow)]
+    pub(super) visitor_token: Option<&'a RawValue>,
     #[serde(borrow)]
     pub(super) device: Option<&'a RawValue>,
     #[serde(borrow)]
@@ -150,7 +159,10 @@ pub fn parse(text: &str) -> Result<Result<ClientMessage, Rejection>, NotJson> {
 /// Whether the message's type is valid only after a hello. Other errors in the message are ignored.
 pub(super) fn comes_after_hello(message: &str) -> bool {
     let Ok(Ok(fields)) = fields(message) else { return false };
-    matches!(fields.kind.and_then(text).as_deref(), Some("ack" | "dismiss" | "defer" | "ping" | "visible" | "seen" | "token" | "track"))
+    matches!(
+        fields.kind.and_then(text).as_deref(),
+        Some("ack" | "dismiss" | "defer" | "ping" | "visible" | "seen" | "token" | "track" | "request")
+    )
 }
 
 /// Splits an object into its fields. Rejects arrays, which serde would accept as positional fields.
@@ -179,6 +191,7 @@ impl MessageFields<'_> {
             Some(kind @ ("ack" | "dismiss")) => self.ack(kind).map(|ack| ClientMessage::Ack { ack, reference }),
             Some("defer") => self.defer().map(ClientMessage::Defer),
             Some("track") => self.event().map(|event| ClientMessage::Track { event: Box::new(event), reference }),
+            Some("request") => self.engagement_id().map(|id| ClientMessage::Request { id, reference }),
             Some("ping") => Ok(ClientMessage::Ping { reference }),
             Some("visible") => self.visibility().map(ClientMessage::Visible),
             Some("seen") => self.engagement_id().map(ClientMessage::Seen),

@@ -36,6 +36,8 @@ pub struct Hello {
     /// Whether the client supports deferring deliveries.
     pub can_defer: bool,
     pub context: DeviceContext,
+    /// The token of a visitor to merge into the user.
+    pub visitor_token: Option<Token>,
 }
 
 /// An ack or dismiss for which the client has no confirm.
@@ -67,7 +69,9 @@ pub(super) fn read(fields: &MessageFields<'_>) -> Result<Hello, Rejection> {
     let (max_in_flight, context) = (max_in_flight(fields)?, context(fields)?);
     let dismissals = acks(list(fields.dismissals, "dismissals must be an array of at most 256 dismissals")?, "dismiss");
     let acks = acks(list(fields.acks, "acks must be an array of at most 256 acks")?, "ack");
-    Ok(Hello { token, device, visibility, max_in_flight, acks, dismissals, open, revisions, can_defer, context })
+    // A bad visitor's token never fails the hello, so a value of another type counts as an invalid token.
+    let visitor_token = fields.visitor_token.map(|raw| Token(text(raw).unwrap_or_default().into_owned()));
+    Ok(Hello { token, device, visibility, max_in_flight, acks, dismissals, open, revisions, can_defer, context, visitor_token })
 }
 
 fn context(fields: &MessageFields<'_>) -> Result<DeviceContext, Rejection> {

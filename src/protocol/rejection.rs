@@ -31,6 +31,13 @@ impl Rejection {
         self
     }
 
+    /// Sets the ID of the requested campaign.
+    #[must_use]
+    pub fn with_id(mut self, id: impl ToString) -> Rejection {
+        self.id = Some(id.to_string());
+        self
+    }
+
     /// Sets the delivery's key.
     #[must_use]
     pub fn with_key(mut self, id: impl ToString, window: impl ToString) -> Rejection {

@@ -7,7 +7,7 @@ use super::rejection::Rejection;
 use crate::ledger::model::effect::{Offer, Resume, WithdrawReason};
 use crate::ledger::model::engagement::{Payload, Scope, SettleOn};
 use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, UserId, WindowId};
-use crate::ledger::model::reply::{AckReply, Confirm, State};
+use crate::ledger::model::reply::{AckReply, Confirm, RequestReply, State};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::window::Window;
 
@@ -28,6 +28,7 @@ pub enum ServerMessage<'a> {
     Update { id: &'a EngagementId, window: WindowId, payload: &'a Payload, revision: u64 },
     Grant { id: &'a EngagementId, window: WindowId, request: u32 },
     Tracked { reference: Option<i64> },
+    Requested { id: &'a EngagementId, result: &'static str, reference: Option<i64> },
 }
 
 /// The response to a hello.
@@ -48,6 +49,8 @@ pub struct Welcome<'a> {
     pub dismissals: Option<&'a [(AckResponse, Option<i64>)]>,
     /// `views.link_schemes`. The configuration admits no character that needs escaping.
     pub link_schemes: &'a [String],
+    /// Whether every node supports `request`.
+    pub accepts_requests: bool,
 }
 
 /// The response to an ack.
@@ -94,6 +97,20 @@ impl From<AckReply> for AckResponse {
     }
 }
 
+/// Calls `send` with the response to a request for campaign `id`.
+pub fn respond_to_request(id: &EngagementId, reply: RequestReply, reference: Option<i64>, send: impl FnOnce(&ServerMessage<'_>)) {
+    let result = match reply {
+        RequestReply::Offered => "offered",
+        RequestReply::Completed => "completed",
+        RequestReply::Unavailable => "unavailable",
+        RequestReply::NotAttached => {
+            let rejection = Rejection::new(Code::Unavailable, "the device has no connection; hint: connect, then send the request again");
+            return send(&ServerMessage::Error(&rejection.with_reference(reference).with_id(id)));
+        }
+    };
+    send(&ServerMessage::Requested { id, result, reference });
+}
+
 /// The last message before the server closes a connection through no fault of the client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bye {
@@ -123,6 +140,7 @@ impl ServerMessage<'_> {
             ServerMessage::Update { .. } => "update",
             ServerMessage::Grant { .. } => "grant",
             ServerMessage::Tracked { .. } => "tracked",
+            ServerMessage::Requested { .. } => "requested",
         }
     }
 
@@ -174,6 +192,11 @@ impl ServerMessage<'_> {
                 object.number("server_time", server_time.0);
             }
             ServerMessage::Tracked { reference } => object.reference(*reference),
+            ServerMessage::Requested { id, result, reference } => {
+                object.text("id", id.as_str());
+                object.word("result", result);
+                object.reference(*reference);
+            }
             ServerMessage::Bye(bye) => write_bye(&mut object, bye),
             ServerMessage::Update { id, window, payload, revision } => {
                 object.key(id, *window);
@@ -202,7 +225,12 @@ fn write_welcome(object: &mut Object<'_>, welcome: &Welcome<'_>) {
         object.list("link_schemes", welcome.link_schemes, |scheme, out| out.extend(["\"", scheme, "\""]));
     }
     let write = |(response, reference): &(AckResponse, Option<i64>), out: &mut String| response.message(*reference).write(out);
-    object.list("features", welcome.dismissals.map(|_| r#""dismissals""#).as_slice(), |feature, out| out.push_str(feature));
+    let features: &[&str] = match welcome.dismissals {
+        Some(_) if welcome.accepts_requests => &["dismissals", "request"],
+        Some(_) => &["dismissals"],
+        None => &[],
+    };
+    object.list("features", features, |feature, out| out.extend(["\"", feature, "\""]));
     object.list("dismissals", welcome.dismissals.unwrap_or_default(), write);
     object.list("acks", welcome.acks, write);
 }
@@ -224,6 +252,9 @@ fn write_offer(object: &mut Object<'_>, offer: &Offer) {
     }
     if offer.is_test {
         object.number("test", true);
+    }
+    if offer.is_requested {
+        object.number("requested", true);
     }
     if let Some(ends_in) = offer.ends_in {
         object.number("ends_in_ms", ends_in.0);

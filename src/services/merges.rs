@@ -12,8 +12,9 @@ use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::Command;
 use crate::ledger::merge::{MERGES_MAX, MergeStep, Part};
-use crate::ledger::model::ids::{ShardId, UserId};
-use crate::ledger::model::reply::{MergeReply, Reply};
+use crate::ledger::model::command::{Ack, By};
+use crate::ledger::model::ids::{EngagementId, ShardId, UserId, WindowId};
+use crate::ledger::model::reply::{AckReply, MergeReply, Reply};
 use crate::ledger::model::view::MergeView;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ledger::responses::{Response, ResponseRecord};
@@ -39,6 +40,14 @@ pub enum MergeError {
     Call(#[from] CallError),
     #[error(transparent)]
     Read(#[from] ReadError),
+}
+
+/// An ID that a client has a token for.
+#[derive(Debug)]
+pub struct TokenHolder {
+    pub user: UserId,
+    /// The client's device and the token's issue time.
+    pub by: By,
 }
 
 /// Coordinates user merges across shards.
@@ -77,6 +86,60 @@ impl Merges {
         Err(MergeError::Same)
     }
 
+    /// Merges a visitor into the user who signed in. Does nothing if the visitor is already merged, or if either token
+    /// was revoked.
+    ///
+    /// # Errors
+    /// See [`Merges::merge`].
+    pub async fn merge_visitor(&self, user: &TokenHolder, visitor: &TokenHolder) -> Result<(), MergeError> {
+        if let Some(into) = self.read.merged_into(&visitor.user).await? {
+            // Another tab may have begun the merge. This hello's acks need it to be complete.
+            let open = self.read.merges(self.read.shard_of(&into)).await?;
+            return match open.iter().find(|merge| merge.into == user.user && merge.from == visitor.user) {
+                Some(merge) => self.resume(merge).await,
+                None => Ok(()),
+            };
+        }
+        let (is_user_revoked, is_visitor_revoked) = tokio::try_join!(self.is_revoked(user), self.is_revoked(visitor))?;
+        if !is_user_revoked && !is_visitor_revoked {
+            self.merge(user.user.clone(), visitor.user.clone()).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether a sign-out has revoked the token. No query can tell, because an erased user's sign-out is stored as a
+    /// hash. An ack can: the ledger checks its token first, and no delivery has the default window.
+    async fn is_revoked(&self, holder: &TokenHolder) -> Result<bool, CallError> {
+        let id = EngagementId::parse("engage.token-check").expect("the ID is valid");
+        let ack = Ack::new(id, WindowId::default(), 0, None);
+        let applied = self.users.call(Command::Ack { user: holder.user.clone(), by: holder.by.clone(), ack }).await?;
+        Ok(matches!(applied.reply, Reply::Ack(AckReply::SignedOut { .. })))
+    }
+
+    /// Applies acks to an ID, or to the user that it was merged into, and discards the replies.
+    ///
+    /// # Errors
+    /// The first [`CallError`]. The remaining acks are not applied.
+    pub async fn forward_acks(&self, holder: &TokenHolder, acks: Vec<Ack>) -> Result<(), CallError> {
+        for ack in acks {
+            self.users.call(Command::Ack { user: holder.user.clone(), by: holder.by.clone(), ack }).await?;
+        }
+        Ok(())
+    }
+
+    /// Follows merges to the user's current ID.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub async fn current_id(&self, user: &UserId) -> Result<UserId, ReadError> {
+        let mut current = user.clone();
+        for _ in 0..CHAIN_LENGTH_MAX {
+            let Some(next) = self.read.merged_into(&current).await? else { break };
+            current = next;
+        }
+        Ok(current)
+    }
+
     /// Erases a user and all IDs merged into that user.
     ///
     /// # Errors
@@ -100,11 +163,7 @@ impl Merges {
 
     /// Removes a merged ID from the user that it was merged into.
     async fn unlink(&self, user: &UserId) -> Result<(), MergeError> {
-        let mut target = user.clone();
-        for _ in 0..CHAIN_LENGTH_MAX {
-            let Some(next) = self.read.merged_into(&target).await? else { break };
-            target = next;
-        }
+        let target = self.current_id(user).await?;
         if target == *user {
             return Ok(());
         }

@@ -174,8 +174,20 @@ impl Events {
     /// # Errors
     /// [`EventError`]. Retrying is safe if the event has an ID.
     pub async fn track(&self, user: &UserId, event: &Event, issued_at: u64) -> Result<(), EventError> {
+        self.submit(user, event, new_track(event, issued_at)).await
+    }
+
+    /// Like [`Events::track`], for a visitor's token.
+    ///
+    /// # Errors
+    /// [`EventError`].
+    pub async fn track_visitor(&self, user: &UserId, event: &Event, issued_at: u64) -> Result<(), EventError> {
+        self.submit(user, event, Track { is_visitor: true, ..new_track(event, issued_at) }).await
+    }
+
+    async fn submit(&self, user: &UserId, event: &Event, track: Track) -> Result<(), EventError> {
         self.recent.record(event.name.as_str());
-        let (track, cache) = (new_track(event, issued_at), self.cache.load_full());
+        let cache = self.cache.load_full();
         let is_recent = cache.checked_at.is_some_and(|at| clock::monotonic() < at + CACHE_LIFETIME);
         let evaluations = match is_recent.then(|| cache.triggers.evaluate(event)).flatten() {
             Some(evaluations) => Some(evaluations),

@@ -222,6 +222,10 @@ impl Propose for Shards {
         }
     }
 
+    fn rule_version(&self) -> Version {
+        self.version()
+    }
+
     fn propose_to(&self, shard: ShardId, command: Command, done: Done) {
         match self.groups.peek(shard) {
             Some(group) if command.user().is_none() => group.queue.push(command, done),

@@ -21,7 +21,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("shard", "ledger interfaces telemetry util/clock util/rng util/blocking util/in_flight"),
     ("cluster", "shard protocol ledger interfaces telemetry util/clock util/rng util/backoff"),
     ("owner", "ledger interfaces telemetry telemetry/traces util/clock util/rng util/in_flight"),
-    ("edge", "owner services/tracking ledger protocol interfaces telemetry telemetry/traces util/clock util/rng"),
+    ("edge", "owner services/merges services/tracking ledger protocol interfaces telemetry telemetry/traces util/clock util/rng"),
     ("services", ""),
     ("services/outcome_feed", "ledger interfaces protocol"),
     (

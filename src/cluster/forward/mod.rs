@@ -83,9 +83,11 @@ impl RetryPolicy {
             }
             // A retry would show the test a second time.
             Command::Test { .. } | Command::TestVariant { .. } | Command::StartPicker { .. } => RetryPolicy::UnlessUnknown,
-            Command::Ack { .. } | Command::Dismiss { .. } | Command::DismissWithData { .. } | Command::Track { .. } => {
-                RetryPolicy::UnlessFull
-            }
+            Command::Ack { .. }
+            | Command::Dismiss { .. }
+            | Command::DismissWithData { .. }
+            | Command::Track { .. }
+            | Command::Request { .. } => RetryPolicy::UnlessFull,
             // A retry would find its own change and mistake it for a concurrent one.
             Command::Note { .. } => RetryPolicy::IfNotDone,
             _ => RetryPolicy::Always,

@@ -32,7 +32,12 @@ impl Session {
         if let Some(cutoff) = now.checked_sub(timeout) {
             while self.pending.expired(cutoff).is_some() {}
         }
-        let message = self.pending.first()?;
+        let mut message = self.pending.first()?;
+        // A request for a campaign needs a connection.
+        while message.is_request() {
+            self.pending.answered(message.number()?);
+            message = self.pending.first()?;
+        }
         // A token without `iat` gets 1, which predates every sign-out.
         let by = By { issued_at: self.issued_at.max(1), ..By::posted(self.device.clone()) };
         Some((message.number()?, message.command(self.user.clone(), by)?))

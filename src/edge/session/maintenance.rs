@@ -75,7 +75,7 @@ impl Session {
         let request_timeout = Duration::from_millis(limits.request_timeout_ms);
         let stage = match self.stage {
             Stage::Ended | Stage::Merged => return None,
-            Stage::Attached(_) | Stage::Suspended => None,
+            Stage::AwaitingMerge | Stage::Attached(_) | Stage::Suspended => None,
             Stage::Attaching { since, .. } => Some(since + request_timeout),
             Stage::Detached { retry_at } => Some(retry_at),
         };
@@ -130,12 +130,13 @@ impl Session {
     fn expire_requests(&mut self, observed: &ShardObservation<'_>, output: &mut Output) {
         let Some(cutoff) = observed.now.checked_sub(observed.request_timeout()) else { return };
         while let Some(request) = self.pending.expired(cutoff) {
-            let key = request.key();
-            let refusal = Rejection::new(Code::Unavailable, "the user's shard did not respond; hint: keep the ack and send it again")
-                .with_reference(request.reference)
-                .with_key(&key.id, key.window);
-            counter!(names::ACKS_TOTAL, "result" => refusal.code.name()).increment(1);
-            output.send(&ServerMessage::Error(&refusal));
+            let message = if request.campaign().is_some() {
+                "the user's shard did not respond; hint: send the request again"
+            } else {
+                counter!(names::ACKS_TOTAL, "result" => Code::Unavailable.name()).increment(1);
+                "the user's shard did not respond; hint: keep the ack and send it again"
+            };
+            output.send(&ServerMessage::Error(&request.identify(Rejection::new(Code::Unavailable, message))));
         }
     }
 

@@ -10,14 +10,14 @@ use crate::edge::outbox::Output;
 use crate::interfaces::session::{AttachRefused, Hold, Item};
 use crate::ledger::model::command::Key;
 use crate::ledger::model::effect::{Action, CloseReason};
-use crate::ledger::model::reply::AckReply;
+use crate::ledger::model::reply::{AckReply, RequestReply};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::window::Window;
 use crate::ledger::personalize;
 use crate::owner::limits::Limits;
 use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
-use crate::protocol::server_message::{AckResponse, Bye, ServerMessage, Welcome};
+use crate::protocol::server_message::{AckResponse, Bye, ServerMessage, Welcome, respond_to_request};
 use crate::telemetry::names;
 use crate::telemetry::traces;
 
@@ -28,6 +28,8 @@ pub struct EdgeContext<'a> {
     pub node: &'a str,
     pub limits: &'a Limits,
     pub now: Instant,
+    /// Whether a welcome lists the feature `request`.
+    pub accepts_requests: bool,
 }
 
 impl Session {
@@ -79,6 +81,8 @@ impl Session {
                 self.handle_action(&personalize::resolve(action), context, output);
             }
             Item::Notice { id, payload, at } => output.send(&ServerMessage::Notice { id: &id, payload: &payload, at }),
+            // Only a user's token can be posted as a renewal.
+            Item::Renew { .. } | Item::NewToken(_) if self.is_visitor || self.is_link() => {}
             Item::Renew { expires_at_ms } => output.expires_at_ms = Some(expires_at_ms),
             Item::NewToken(token) => {
                 output.expires_at_ms = Some(token.expires_at_ms);
@@ -86,6 +90,14 @@ impl Session {
             }
             Item::Visible(visibility) => self.visibility = visibility,
             Item::Probe => output.needs_probe |= self.held.is_holding(),
+            Item::Requested { number, reply } => self.handle_requested(number, reply, output),
+            Item::FollowMerge(target) => self.follow_merge(target, context.now, output),
+            Item::RevokeLink(revocation) => {
+                // The session stays open until the connection ends, so that the owner is then told to detach it.
+                if self.is_revoked_by(&revocation) {
+                    output.end(Ending::bye(bye(CloseReason::SignedOut)));
+                }
+            }
         }
     }
 
@@ -136,6 +148,7 @@ impl Session {
             acks: &acks,
             dismissals: dismissals.as_deref(),
             link_schemes: &context.limits.link_schemes,
+            accepts_requests: context.accepts_requests,
         };
         output.send(&ServerMessage::Welcome(welcome));
     }
@@ -194,12 +207,21 @@ impl Session {
         histogram!(names::ACK_SECONDS).record(context.now.saturating_duration_since(request.taken_at).as_secs_f64());
     }
 
+    fn handle_requested(&mut self, number: u64, reply: RequestReply, output: &mut Output) {
+        // A request that is no longer pending has timed out.
+        let Some(request) = self.pending.answered(number) else { return };
+        if let Some(id) = request.campaign() {
+            respond_to_request(id, reply, request.reference, |message| output.send(message));
+        }
+    }
+
     fn handle_rejected_request(&mut self, number: u64, output: &mut Output) {
         let Some(request) = self.pending.answered(number) else { return };
-        let key = request.key();
-        let refusal = too_many_pending().with_reference(request.reference).with_key(&key.id, key.window);
+        let refusal = request.identify(too_many_pending());
         counter!(names::LIMITED_TOTAL, "limit" => "user_queue").increment(1);
-        counter!(names::ACKS_TOTAL, "result" => refusal.code.name()).increment(1);
+        if request.campaign().is_none() {
+            counter!(names::ACKS_TOTAL, "result" => refusal.code.name()).increment(1);
+        }
         output.send(&ServerMessage::Error(&refusal));
     }
 
@@ -245,6 +267,8 @@ impl Session {
                     output.send(&ServerMessage::CaughtUp);
                 }
             }
+            // The response to the next attach names the merge target.
+            Action::Close(CloseReason::Merged) if self.is_link() => self.drift(context.now),
             Action::Close(reason) => {
                 self.stage = if *reason == CloseReason::Merged { Stage::Merged } else { Stage::Ended };
                 output.end(Ending::bye(bye(*reason)));

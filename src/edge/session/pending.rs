@@ -1,10 +1,13 @@
-//! A connection's acks and dismisses that await a response. They are numbered, ordered, limited and time out.
+//! A connection's acks, dismisses and requests for campaigns that await a response. They are numbered, ordered, limited
+//! and time out.
 
 use std::collections::VecDeque;
 use std::time::Instant;
 
 use crate::interfaces::session::DeviceMessage;
-use crate::ledger::model::command::{Attach, Greeting, Key};
+use crate::ledger::model::command::{Attach, Greeting};
+use crate::ledger::model::ids::EngagementId;
+use crate::protocol::rejection::Rejection;
 
 /// Maximum total size of pending data, chosen so that an attach fits into one message to the owner.
 const BYTES_MAX: usize = 256 * 1024;
@@ -20,7 +23,7 @@ pub struct Pending {
 #[derive(Debug)]
 pub struct PendingRequest {
     pub number: u64,
-    /// Invariant: an ack or a dismiss, with this number.
+    /// Invariant: it has this number.
     message: DeviceMessage,
     /// The client's `ref`.
     pub reference: Option<i64>,
@@ -28,8 +31,14 @@ pub struct PendingRequest {
 }
 
 impl PendingRequest {
-    pub fn key(&self) -> Key {
-        self.message.key().expect("invariant: an ack or a dismiss")
+    /// Returns the requested campaign, or `None` for an ack or dismiss.
+    pub fn campaign(&self) -> Option<&EngagementId> {
+        if let DeviceMessage::Request { id, .. } = &self.message { Some(id) } else { None }
+    }
+
+    /// Makes an error refer to this request.
+    pub fn identify(&self, rejection: Rejection) -> Rejection {
+        identify(rejection.with_reference(self.reference), &self.message)
     }
 
     pub fn is_dismiss(&self) -> bool {
@@ -37,8 +46,17 @@ impl PendingRequest {
     }
 }
 
+/// Adds the message's delivery or campaign to an error.
+pub(super) fn identify(rejection: Rejection, message: &DeviceMessage) -> Rejection {
+    match (message, message.key()) {
+        (DeviceMessage::Request { id, .. }, _) => rejection.with_id(id),
+        (_, Some(key)) => rejection.with_key(&key.id, key.window),
+        (_, None) => rejection,
+    }
+}
+
 impl Pending {
-    /// Numbers and queues an ack or dismiss.
+    /// Numbers and queues a message.
     ///
     /// # Errors
     /// Returns the message if `count_max` requests are pending or the data limit would be exceeded.

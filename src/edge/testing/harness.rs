@@ -28,6 +28,7 @@ use crate::owner::registry::{ClusterUsers, Registry, Shared};
 use crate::owner::session_message::SessionMessage;
 use crate::protocol::batch::Batch;
 use crate::protocol::rejection::Rejection;
+use crate::protocol::token::Access;
 
 /// The local node.
 pub const ME: NodeId = NodeId(1);
@@ -252,6 +253,8 @@ pub fn admitted(attach: Attach, refused: Vec<(usize, Rejection)>) -> Admitted {
         acks: HelloAcks { dismissal_count: 0, refused, references },
         expires_at_ms: u64::MAX,
         can_defer: false,
+        access: Access::User,
+        visitor: None,
     }
 }
 

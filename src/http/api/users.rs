@@ -5,7 +5,9 @@ use actix_web::{HttpRequest, HttpResponse, web};
 
 use super::delivery_responses::raw_json;
 use super::responses::{WasReset, WasSignedOut};
+use crate::http::clients::edge::ClientEdge;
 use crate::http::request::body;
+use crate::interfaces::session::LinkRevocation;
 use crate::ledger::Command;
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::UserId;
@@ -98,8 +100,15 @@ pub async fn forget(api: web::Data<Api>, merges: web::Data<Merges>, request: Htt
         let warning =
             format!("this ID was merged into user `{target}`, who was not erased; hint: erase that user to remove all of their data");
         warnings::warn_in_header(&request, warning);
+        revoke_links(&api, &request, target, LinkRevocation { merged_id: user, before: u64::MAX })?;
     }
     Ok(HttpResponse::NoContent().finish())
+}
+
+/// Closes the connections of a merged ID's links, which have moved to `target`.
+fn revoke_links(api: &Api, request: &HttpRequest, target: UserId, revocation: LinkRevocation) -> Result<(), Problem> {
+    let Some(clients) = request.app_data::<web::Data<ClientEdge>>() else { return Ok(()) };
+    clients.revoke_links(target, revocation).map_err(|error| api.unavailable(error))
 }
 
 /// List a user's deliveries
@@ -255,7 +264,13 @@ pub async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::P
     }
     let before = if fields.given().next().is_none() { before / 1_000 } else { before.div_ceil(1_000) };
     match api.call(Command::SignOut { user: user.clone(), before }).await?.reply {
-        Reply::Done => Ok(HttpResponse::Ok().json(WasSignedOut { user, status: "signed_out", before: before * 1_000 })),
+        Reply::Done => {
+            let target = api.now_known_as(&user).await?;
+            if target != user {
+                revoke_links(&api, &request, target, LinkRevocation { merged_id: user.clone(), before })?;
+            }
+            Ok(HttpResponse::Ok().json(WasSignedOut { user, status: "signed_out", before: before * 1_000 }))
+        }
         Reply::Full => Err(Problem::new(
             Code::BufferFull,
             "the ledger of this user's shard is full; hint: archive ended campaigns, or raise limits.ledger_bytes_per_shard",

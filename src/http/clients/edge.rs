@@ -15,7 +15,9 @@ use crate::http::middleware::origin;
 use crate::http::middleware::origin::Allowed;
 use crate::http::problem::{self, Problem};
 use crate::http::request::body;
-use crate::interfaces::calls::Users;
+use crate::interfaces::calls::{CallError, Users};
+use crate::interfaces::session::{LinkRevocation, ToOwner};
+use crate::ledger::model::ids::UserId;
 use crate::protocol::code::Code;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::token::{Claims, TokenError};
@@ -26,7 +28,7 @@ use crate::util::clock;
 pub struct ClientEdge {
     pub(crate) edge: Arc<Edge>,
     pub(crate) allowed_origins: Allowed,
-    /// Receives acks posted to `/v1/messages`.
+    /// Receives acks and requests posted to `/v1/messages`.
     pub(crate) users: Arc<dyn Users>,
     pub(crate) posts: Buckets,
 }
@@ -58,6 +60,11 @@ impl ClientEdge {
             refreshed.await;
         }
         self.edge.keys.verify(token, clock::cluster_ms())
+    }
+
+    /// Closes the connections of links that have followed a merge to `user`.
+    pub(crate) fn revoke_links(&self, user: UserId, revocation: LinkRevocation) -> Result<(), CallError> {
+        self.edge.sessions.post(ToOwner::RevokeLinks { user, revocation })
     }
 
     /// Reads a request body, up to the frame size limit.

@@ -21,8 +21,8 @@ use crate::http::request::input::Run;
 use crate::interfaces::calls::CallError;
 use crate::interfaces::session::{DeviceMessage, NewToken, ToOwner};
 use crate::ledger::model::command::{By, Key};
-use crate::ledger::model::ids::{DeviceId, UserId};
-use crate::ledger::model::reply::Reply;
+use crate::ledger::model::ids::{DeviceId, EngagementId, UserId};
+use crate::ledger::model::reply::{Reply, RequestReply};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::{Applied, Command};
 use crate::protocol::batch::Batch;
@@ -30,7 +30,8 @@ use crate::protocol::client_message::{ClientMessage, Token};
 use crate::protocol::code::Code;
 use crate::protocol::post::{self, Post};
 use crate::protocol::rejection::Rejection;
-use crate::protocol::server_message::{AckResponse, ServerMessage};
+use crate::protocol::server_message::{AckResponse, ServerMessage, respond_to_request};
+use crate::protocol::token::Access;
 use crate::telemetry::names;
 use crate::util::clock;
 
@@ -56,11 +57,9 @@ async fn handle(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge)
             return Err(reject(Rejection::new(Code::Unauthorized, "the token is missing; hint: send it in the `token` field of the body")));
         }
     };
-    if claims.device.as_ref().is_some_and(|allowed| *allowed != device) {
-        return Err(reject(Rejection::new(Code::Forbidden, "the token is for another device")));
-    }
+    let device = admission::device_for(&claims, device).map_err(reject)?;
     // A token without `iat` gets 1, which is earlier than any sign-out time.
-    let poster = Poster { edge, user: claims.user, device, issued_at: claims.issued_at.max(1) };
+    let poster = Poster { edge, user: claims.user, device, issued_at: claims.issued_at.max(1), access: claims.access };
     // Submit every message before awaiting any response. The user's actor processes them in this order.
     let mut pending_responses = Vec::with_capacity(messages.len());
     for message in messages {
@@ -88,6 +87,11 @@ enum PendingResponse<'a> {
         reply: ReplyFuture<'a>,
     },
     Tracked(JoinHandle<Batch>),
+    Request {
+        id: EngagementId,
+        reference: Option<i64>,
+        reply: ReplyFuture<'a>,
+    },
 }
 
 type ReplyFuture<'a> = Pin<Box<dyn Future<Output = Result<Applied, CallError>> + Send + 'a>>;
@@ -104,6 +108,10 @@ impl PendingResponse<'_> {
                 Ok(response) => responses.append(&response),
                 Err(_) => responses.push(&ServerMessage::Error(&Rejection::new(Code::Internal, "internal server error"))),
             },
+            PendingResponse::Request { id, reference, reply } => match to_request_reply(reply.await) {
+                Ok(reply) => respond_to_request(&id, reply, reference, |message| responses.push(message)),
+                Err(rejection) => responses.push(&ServerMessage::Error(&rejection.with_reference(reference).with_id(&id))),
+            },
             PendingResponse::Ack { key, reference, received_at, reply } => {
                 let ack_response = to_ack_response(reply.await, &key, reference);
                 let result = if let AckResponse::Error(rejection) = &ack_response { rejection.code.name() } else { "confirm" };
@@ -113,6 +121,20 @@ impl PendingResponse<'_> {
             }
         }
     }
+}
+
+fn to_request_reply(result: Result<Applied, CallError>) -> Result<RequestReply, Rejection> {
+    match result {
+        Ok(Applied { reply: Reply::Request(reply), .. }) => Ok(reply),
+        // No campaign can be requested until the upgrade is complete.
+        Err(CallError::TooNew) => Ok(RequestReply::Unavailable),
+        Err(CallError::Overloaded) => Err(Rejection::new(Code::RateLimited, "too many requests are queued for this user")),
+        Ok(_) | Err(_) => Err(unreachable_shard()),
+    }
+}
+
+fn unreachable_shard() -> Rejection {
+    Rejection::new(Code::Unavailable, "the user's shard is unreachable; hint: send it again in a second")
 }
 
 fn to_ack_response(result: Result<Applied, CallError>, key: &Key, reference: Option<i64>) -> AckResponse {
@@ -141,6 +163,7 @@ struct Poster<'a> {
     device: DeviceId,
     /// When the token was issued, in seconds since the Unix epoch.
     issued_at: u64,
+    access: Access,
 }
 
 impl<'a> Poster<'a> {
@@ -159,19 +182,30 @@ impl<'a> Poster<'a> {
             Err(rejection) => return PendingResponse::Rejected(rejection),
         };
         counter!(names::MESSAGES_RECEIVED_TOTAL, "type" => message.kind()).increment(1);
-        let (user, device) = (self.user.clone(), self.device.clone());
+        let user = match self.recipient_of(&message).await {
+            Ok(user) => user,
+            Err(rejection) => return PendingResponse::Rejected(rejection),
+        };
+        let device = self.device.clone();
         match message {
             ClientMessage::Ack { ack, reference } => {
-                let key = ack.key();
-                self.submit_ack(Command::Ack { user, by: self.by(device), ack }, key, reference).await
+                let (key, received_at) = (ack.key(), clock::monotonic());
+                let reply = self.submit(Command::Ack { user, by: self.by(device), ack }).await;
+                PendingResponse::Ack { key, reference, received_at, reply }
             }
-            ClientMessage::Visible(visibility) => self.send_device_message(DeviceMessage::Visible(visibility)),
-            ClientMessage::Defer(defer) => self.send_device_message(DeviceMessage::Defer(defer)),
-            ClientMessage::Seen(id) => self.send_device_message(DeviceMessage::Seen(id)),
+            ClientMessage::Request { id, reference } => {
+                let reply = self.submit(Command::Request { user, device, id: id.clone() }).await;
+                PendingResponse::Request { id, reference, reply }
+            }
+            ClientMessage::Visible(visibility) => self.send_device_message(user, DeviceMessage::Visible(visibility)),
+            ClientMessage::Defer(defer) => self.send_device_message(user, DeviceMessage::Defer(defer)),
+            ClientMessage::Seen(id) => self.send_device_message(user, DeviceMessage::Seen(id)),
             ClientMessage::Token(token) => self.renew(&token).await,
             ClientMessage::Track { event, reference } => {
-                let (events, event) =
-                    (Arc::clone(&self.edge.edge.events), ClientEvent { user, event: *event, issued_at: self.issued_at, reference });
+                let (events, event) = (
+                    Arc::clone(&self.edge.edge.events),
+                    ClientEvent { user, event: *event, issued_at: self.issued_at, is_visitor: self.access == Access::Visitor, reference },
+                );
                 // A task of its own, because the page that sent a beacon does not wait for the response.
                 PendingResponse::Tracked(tokio::spawn(async move { event.submit(&events).await }))
             }
@@ -183,32 +217,39 @@ impl<'a> Poster<'a> {
         }
     }
 
+    /// Checks that the token allows the message, and returns the user that it goes to.
+    async fn recipient_of(&self, message: &ClientMessage) -> Result<UserId, Rejection> {
+        admission::permit(self.access, message)?;
+        let concerns_connection = matches!(message, ClientMessage::Request { .. } | ClientMessage::Visible(_) | ClientMessage::Defer(_));
+        if !concerns_connection || !matches!(self.access, Access::Link { .. }) {
+            return Ok(self.user.clone());
+        }
+        // A link's connection follows merges. The ledgers redirect its acks themselves, and each checks the token.
+        let current_id = self.edge.edge.merges.current_id(&self.user).await;
+        current_id.map_err(|_| Rejection { message: unreachable_shard().message, ..message.refuse(Code::Unavailable, "") })
+    }
+
     fn by(&self, device: DeviceId) -> By {
         By { issued_at: self.issued_at, ..By::posted(device) }
     }
 
-    async fn submit_ack(&self, command: Command, key: Key, reference: Option<i64>) -> PendingResponse<'a> {
-        let received_at = clock::monotonic();
+    async fn submit(&self, command: Command) -> ReplyFuture<'a> {
         let mut reply = self.edge.users.call(command);
         // Poll once to submit the command now. The result is awaited later.
         if let Poll::Ready(result) = poll!(&mut reply) {
             reply = Box::pin(std::future::ready(result));
         }
-        PendingResponse::Ack { key, reference, received_at, reply }
+        reply
     }
 
-    fn send_device_message(&self, message: DeviceMessage) -> PendingResponse<'a> {
-        let (user, device) = (self.user.clone(), self.device.clone());
-        self.send_to_owner(ToOwner::Posted { user, device, said: vec![message] })
+    fn send_device_message(&self, user: UserId, message: DeviceMessage) -> PendingResponse<'a> {
+        self.send_to_owner(ToOwner::Posted { user, device: self.device.clone(), said: vec![message] })
     }
 
     fn send_to_owner(&self, message: ToOwner) -> PendingResponse<'a> {
         match self.edge.edge.sessions.post(message) {
             Ok(()) => PendingResponse::Done,
-            Err(_) => PendingResponse::Rejected(Rejection::new(
-                Code::Unavailable,
-                "the user's shard is unreachable; hint: send it again in a second",
-            )),
+            Err(_) => PendingResponse::Rejected(unreachable_shard()),
         }
     }
 
@@ -217,9 +258,12 @@ impl<'a> Poster<'a> {
             Ok(claims) => claims,
             Err(error) => return PendingResponse::Rejected(admission::refusal(error)),
         };
-        let is_same_device = claims.device.as_ref().is_none_or(|device| *device == self.device);
-        if claims.user != self.user || !is_same_device {
-            return PendingResponse::Rejected(Rejection::new(Code::Forbidden, "the token is for another user or device"));
+        if let Err(rejection) = admission::check_renewal(&claims, &self.user, &self.device, self.access) {
+            return PendingResponse::Rejected(rejection);
+        }
+        // A visitor has only one token, and it must not extend a connection that was opened with a user's token.
+        if self.access == Access::Visitor {
+            return PendingResponse::Done;
         }
         let token = NewToken { expires_at_ms: claims.expires_at_ms, tags: claims.tags, issued_at: claims.issued_at };
         self.send_to_owner(ToOwner::NewToken { user: claims.user, device: self.device.clone(), token })

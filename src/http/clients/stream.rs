@@ -5,9 +5,8 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use std::sync::Arc;
 
 use super::edge::{ClientEdge, reject};
-use crate::edge::admission::{self, HelloOrigin};
+use crate::edge::admission::HelloOrigin;
 use crate::edge::client_queue::Kind;
-use crate::edge::sessions::OpenSession;
 use crate::edge::socket_handle::SocketHandle;
 use crate::edge::stream::Events;
 use crate::http::api::outcome_streams::EVENTS_CACHE;
@@ -49,8 +48,7 @@ async fn open(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -
         open.queue.greeted();
         refreshed.await;
     }
-    let admitted = admission::admit(&edge.edge.keys.now(), hello, &arrival).map_err(reject)?;
-    let attached = OpenSession::attach(&edge.edge.sessions, &open.queue, admitted);
+    let attached = edge.edge.open_session(&open.queue, hello, &arrival).map_err(reject)?;
     Ok(Events::new(open, attached))
 }
 

@@ -5,7 +5,7 @@ use metrics::counter;
 use super::User;
 use crate::interfaces::calls::CallError;
 use crate::interfaces::peers::NodeId;
-use crate::interfaces::session::{AttachRefused, Attempt, DeviceMessage, Item};
+use crate::interfaces::session::{AttachRefused, Attempt, DeviceMessage, Item, LinkRevocation};
 use crate::ledger::model::command::{Defer, Departure, Greeting, Visibility};
 use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId};
 use crate::ledger::model::reply::{EndState, Reply, State};
@@ -14,7 +14,7 @@ use crate::ledger::outcomes::outcome::{NoticeOutcome, Reason};
 use crate::ledger::{Applied, Command};
 use crate::owner::attached::{AttachedConnection, reattach_request};
 use crate::owner::work::StepOutput;
-use crate::owner::work::{AttachRequest, AttachResponse, Call, Notice, PostingDevice, QueuedCommand, ReplyTo};
+use crate::owner::work::{AttachRequest, AttachResponse, Call, CampaignRequest, Notice, PostingDevice, QueuedCommand, ReplyTo};
 use crate::telemetry::names;
 use crate::util::clock;
 
@@ -44,9 +44,12 @@ impl User {
             }
             AttachResponse::Resumed if free_slots <= messages.len() => self.request_reattach(attempt.connection),
             AttachResponse::Resumed => {
-                // Apply the client's acks first, so that it is not offered deliveries that it has finished.
-                self.handle_messages(attempt, messages);
+                // Apply the client's acks first, so that it is not offered deliveries that it has finished. A request
+                // needs the attached connection.
+                let (requests, acks): (Vec<_>, Vec<_>) = messages.into_iter().partition(DeviceMessage::is_request);
+                self.handle_messages(attempt, acks);
                 self.queue.push_back(attach);
+                self.handle_messages(attempt, requests);
             }
         }
     }
@@ -60,6 +63,7 @@ impl User {
                 DeviceMessage::Visible(visibility) => self.set_visibility(attempt.connection, visibility),
                 DeviceMessage::Seen(id) => self.handle_seen(&device, id),
                 DeviceMessage::Defer(defer) => self.queue_defer(&device, attempt.connection, defer),
+                DeviceMessage::Request { id, number } => self.queue_request(&mut output, CampaignRequest { attempt, number, id, tries: 0 }),
                 request => {
                     let (Some(number), Some(command)) = (request.number(), request.command(self.user.clone(), by.clone())) else {
                         continue;
@@ -175,10 +179,16 @@ impl User {
         }
     }
 
+    pub(super) fn handle_link_revocation(&mut self, revocation: &LinkRevocation) {
+        let mut output = StepOutput::default();
+        self.attached.links().for_each(|connection| output.send(connection, Item::RevokeLink(revocation.clone())));
+        self.send_output(output);
+    }
+
     pub(super) fn handle_notice(&mut self, notice: Notice) {
         let Notice { id, payload, targets, answer: responder } = notice;
         let targets = self.attached.targets(targets);
-        if targets.is_empty() && !self.attached.is_empty() {
+        if targets.is_empty() && self.attached.len() > self.attached.links().count() {
             // All connections are still attaching, so a retry will succeed shortly.
             self.shared.propose.flush_quiet(&self.user);
             let _ = responder.send(Err(CallError::Unavailable));

@@ -10,7 +10,7 @@ use crate::interfaces::calls::CallError;
 use crate::interfaces::session::{AttachRefused, Attempt, Hold, Item};
 use crate::ledger::model::command::{By, Departure, Key, Visibility};
 use crate::ledger::model::ids::{ConnectionId, DeviceId};
-use crate::ledger::model::reply::{AckReply, AttachReply, Reply};
+use crate::ledger::model::reply::{AckReply, AttachReply, Reply, RequestReply};
 use crate::ledger::{Applied, Command};
 use crate::owner::work::StepOutput;
 use crate::owner::work::{AttachResponse, CommandResult, PostingDevice, ReplyTo};
@@ -33,6 +33,10 @@ impl User {
         self.last_at = applied.at;
         let mut output = StepOutput::default();
         match (reply_to, applied.reply) {
+            (ReplyTo::Request(request), Reply::Request(reply)) => self.respond_to_request(&mut output, &request, reply),
+            (ReplyTo::Request(request), Reply::NotYet) => self.retry_request(request, context),
+            // A link has followed a merge that is still in progress. Its edge repeats everything after a backoff.
+            (ReplyTo::Attach { attempt, .. } | ReplyTo::Device { attempt, .. }, Reply::NotYet) => self.reattach_if_current(attempt),
             (ReplyTo::Attach { attempt, .. }, Reply::Merged(forwarded)) => self.forward_hello(attempt, *forwarded, context),
             (ReplyTo::Device { .. }, Reply::Merged(forwarded)) => self.forward_command(*forwarded),
             (ReplyTo::Attach { attempt, word: response }, Reply::Attach(reply)) => {
@@ -58,7 +62,7 @@ impl User {
             }
             (ReplyTo::Visible { connection, visibility, .. }, _) => self.handle_visibility_applied(&mut output, connection, visibility),
             (ReplyTo::Gone { .. } | ReplyTo::Nobody, _) => {}
-            (ReplyTo::Attach { .. } | ReplyTo::Device { .. }, reply) => {
+            (ReplyTo::Attach { .. } | ReplyTo::Device { .. } | ReplyTo::Request(_), reply) => {
                 unreachable!("reply does not match the command: {reply:?}")
             }
         }
@@ -66,9 +70,16 @@ impl User {
         self.send_output(output);
     }
 
-    /// Handles a hello for a merged ID: forwards its acks to the new ID, then ends the connection.
+    /// Handles a hello for a merged ID: forwards its acks to the new ID, then ends the connection. A link moves to
+    /// the new ID instead.
     fn forward_hello(&mut self, attempt: Attempt, forwarded: Command, context: &mut Context<Self>) {
         let Command::Attach { user, attach } = forwarded else { unreachable!("a forwarded attach is an attach") };
+        if attach.device.link_campaign().is_some() {
+            if self.attached.of_attempt(attempt).is_some() {
+                self.send_item(attempt, Item::FollowMerge(user));
+            }
+            return;
+        }
         let (users, epoch) = (self.shared.everyone.users(), self.epoch);
         let by = By::posted(attach.device);
         let forward_acks = async move {
@@ -179,11 +190,14 @@ impl User {
     fn handle_failure(&mut self, reply_to: ReplyTo, error: ProposeError, context: &mut Context<Self>) {
         match reply_to {
             // The edge keeps the request and resends it with the next attach, until it times out.
-            ReplyTo::Attach { attempt, .. } | ReplyTo::Device { attempt, .. } => {
-                if self.attached.of_attempt(attempt).is_some() {
-                    self.request_reattach(attempt.connection);
-                }
+            ReplyTo::Attach { attempt, .. } | ReplyTo::Device { attempt, .. } => self.reattach_if_current(attempt),
+            // No campaign can be requested until the upgrade is complete.
+            ReplyTo::Request(request) if error == ProposeError::TooNew => {
+                let mut output = StepOutput::default();
+                self.respond_to_request(&mut output, &request, RequestReply::Unavailable);
+                self.send_output(output);
             }
+            ReplyTo::Request(request) => self.reattach_if_current(request.attempt),
             ReplyTo::Call { answer: responder, .. } => {
                 let _ = responder.send(Err(error.into()));
             }
@@ -192,6 +206,12 @@ impl User {
         }
         if error == ProposeError::Unknown {
             self.reattach_all();
+        }
+    }
+
+    fn reattach_if_current(&mut self, attempt: Attempt) {
+        if self.attached.of_attempt(attempt).is_some() {
+            self.request_reattach(attempt.connection);
         }
     }
 

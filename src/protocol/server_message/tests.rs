@@ -91,10 +91,11 @@ fn welcome_keeps_ack_order() {
         acks: &acks,
         dismissals: Some(&[]),
         link_schemes: &["acme".to_owned()],
+        accepts_requests: true,
     };
     let value: Value = serde_json::from_str(&written(&ServerMessage::Welcome(welcome))).unwrap();
     let expected = json!({"type":"welcome","user":"ü\"1","device":"d1","connection":"ff-1","node":"n1","window":{"id":"w1a","opened_at":1,"closes_at":2},"server_time":1,
-        "heartbeat_ms":25000,"max_in_flight":16,"dismissals":[],"features":["dismissals"],"link_schemes":["acme"],"acks":[
+        "heartbeat_ms":25000,"max_in_flight":16,"dismissals":[],"features":["dismissals","request"],"link_schemes":["acme"],"acks":[
             {"type":"confirm","id":"nps","window":"w1a","step":2,"steps":5,"state":"in_progress","yours":true,"settled":false,"at":9,"ref":41},
             {"type":"error","code":"unknown_delivery","message":"x","retry":false,"id":"b","window":"no"}]});
     assert_eq!(value, expected);

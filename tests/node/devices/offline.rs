@@ -51,7 +51,7 @@ async fn hello_dismissals_are_confirmed_in_order_before_any_offer() {
     let results = |list: &str| columns(phone.welcome[list].as_array().unwrap(), &["code", "state", "ref"]);
     assert_eq!(results("acks"), json!([[null, "in_progress", null]]));
     assert_eq!(results("dismissals"), json!([["bad_message", null, null], ["step_out_of_range", null, null], [null, "dismissed", 7]]));
-    assert_eq!(phone.welcome["features"], json!(["dismissals"]));
+    assert_eq!(phone.welcome["features"], json!(["dismissals", "request"]));
     phone.expect("caught_up").await;
 }
 

@@ -30,6 +30,7 @@ use crate::ledger::model::ids::{DeviceId, EdgeId};
 use crate::owner::limits::Limits;
 use crate::owner::registry::Registry;
 use crate::protocol::token::{Verifier, mint_hs256};
+use crate::services::merges::Merges;
 use crate::services::tracking::Events;
 
 const SECRET: &[u8] = b"0123456789abcdef0123456789abcdef";
@@ -57,7 +58,8 @@ fn node(ledger: Arc<FakeLedger>, limits: Limits) -> Node {
     let connections = Connections::new(EdgeId(1), Arc::clone(&limits));
     let keys = TokenKeys::new(Verifier::from_secret(SECRET).unwrap());
     let events = Events::new(registry.clone(), Arc::new(LoneLedger::default()), Duration::from_secs(5));
-    let edge = Edge { sessions, connections: Arc::clone(&connections), keys, limits: Arc::clone(&limits), events };
+    let merges = Merges::new(registry.clone(), Arc::new(LoneLedger::default()));
+    let edge = Edge { sessions, connections: Arc::clone(&connections), keys, limits: Arc::clone(&limits), events, merges };
     let origins = vec!["https://app.example.com".to_owned()];
     let data = web::Data::new(ClientEdge::new(Arc::new(edge), Arc::clone(&registry) as Arc<dyn Users>, origins));
     let registry_slot = Arc::clone(&registry);

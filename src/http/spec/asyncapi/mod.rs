@@ -19,7 +19,8 @@ const ABOUT: &str = "The protocol between client apps and Engage nodes. Once a c
     `/v1/stream`, receives server-sent events, and posts further messages to `/v1/messages`. Each text frame or event contains one \
     message or an array of messages. Clients ignore unknown message types and fields.\n\n\
     The server responds to every ack with one `confirm` or `error`. Until then, the client keeps the ack and resends it in its next \
-    hello. It responds to every `track` with `tracked` or `error`. Timestamps are milliseconds since the Unix epoch.";
+    hello. It responds to every `track` with `tracked` or `error`, and to every `request` with `requested` or `error`. \
+    Timestamps are milliseconds since the Unix epoch.";
 
 /// Extension for WebSocket close codes, which AsyncAPI cannot express.
 const CLOSES: &str = "x-close-codes";
@@ -51,7 +52,7 @@ fn document() -> Value {
         "components": {
             "messages": all_messages(),
             "schemas": schemas::all(),
-            "securitySchemes": {"token": {"type": "http", "scheme": "bearer", "bearerFormat": "JWT", "description": "A user token. It can also be sent in the hello or in the body of a POST, but never in the URL."}},
+            "securitySchemes": {"token": {"type": "http", "scheme": "bearer", "bearerFormat": "JWT", "description": "A user's, visitor's or link's token. It can also be sent in the hello or in the body of a POST, but never in the URL."}},
         },
     })
 }

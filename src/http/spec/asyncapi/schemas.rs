@@ -44,6 +44,7 @@ pub fn from_client() -> Vec<(&'static str, Value)> {
             ),
         ),
         ("Track", track()),
+        ("Request", message("request", &["id"], json!({"id": about(id(), "The campaign to open."), "ref": optional(number_of_client())}))),
         ("Visible", message("visible", &["visible"], json!({"visible": {"type": "boolean"}}))),
         ("Seen", message("seen", &["id"], json!({"id": id()}))),
         ("Token", message("token", &["token"], json!({"token": token()}))),
@@ -90,6 +91,7 @@ pub fn from_server() -> Vec<(&'static str, Value)> {
         ("Notice", message("notice", &["id", "payload", "at"], json!({"id": id(), "payload": payload(), "at": time()}))),
         ("WindowOpened", message("window", &["window"], json!({"window": window()}))),
         ("Tracked", message("tracked", &[], json!({"ref": number_of_client()}))),
+        ("Requested", requested()),
         ("Error", error()),
         ("Pong", message("pong", &["server_time"], json!({"ref": number_of_client(), "server_time": time()}))),
         ("Bye", bye()),
@@ -123,7 +125,7 @@ fn parts() -> Vec<(&'static str, Value)> {
         ("Post", post()),
         (
             "Answers",
-            json!({"description": "One `confirm`, `tracked`, `error` or `pong` for each message that needs a response, in order.", "type": "array", "items": answer(&["Confirm", "Tracked", "Error", "Pong"])}),
+            json!({"description": "One `confirm`, `tracked`, `requested`, `error` or `pong` for each message that needs a response, in order.", "type": "array", "items": answer(&["Confirm", "Tracked", "Requested", "Error", "Pong"])}),
         ),
         ("ClientFrame", frame("ClientMessage")),
         ("ServerFrame", frame("ServerMessage")),
@@ -135,7 +137,8 @@ fn parts() -> Vec<(&'static str, Value)> {
 fn hello() -> Value {
     let fields = json!({
         "token": optional(token()),
-        "device": about(enums::device_id(), "Device ID, generated and stored by the client."),
+        "visitor_token": {"type": ["string", "null"], "description": "A visitor's token. That visitor is merged into the signed-in user before any offer. An invalid token or a failed merge does not fail the hello."},
+        "device": about(enums::device_id(), "Device ID, generated and stored by the client. With a link's token, the server replaces it with a reserved ID."),
         "visible": {"type": ["boolean", "null"], "description": "Whether the app is visible. Defaults to `true`."},
         "max_in_flight": {"type": ["integer", "null"], "minimum": 1, "maximum": MAX_IN_FLIGHT_MAX, "description": format!("Maximum number of unsettled offers on the connection. Defaults to {MAX_IN_FLIGHT_DEFAULT}.")},
         "acks": {"type": ["array", "null"], "maxItems": HELLO_KEYS_MAX, "items": reference("HelloAck"), "description": "Acks that have not been confirmed yet. A rejected ack gets an `error` at the same position in the welcome."},
@@ -157,6 +160,15 @@ fn track() -> Value {
         "ref": optional(number_of_client()),
     });
     message("track", &["event"], fields)
+}
+
+fn requested() -> Value {
+    let result = json!({
+        "type": "string",
+        "enum": ["offered", "completed", "unavailable"],
+        "description": "`offered`: an offer follows, unless the device already holds the delivery. `completed`: the user has completed the campaign. `unavailable`: the user cannot open it now.",
+    });
+    message("requested", &["id", "result"], json!({"id": id(), "result": result, "ref": number_of_client()}))
 }
 
 fn ack_fields(step: Value) -> Value {
@@ -190,7 +202,7 @@ fn welcome() -> Value {
         "max_in_flight": {"type": "integer", "minimum": 1, "maximum": MAX_IN_FLIGHT_MAX},
         "acks": {"type": "array", "items": answer(&["Confirm", "Error"]), "description": "One result per ack in the hello, in order."},
         "dismissals": {"type": "array", "items": answer(&["Confirm", "Error"]), "description": "One result per dismissal in the hello, in order."},
-        "features": {"type": "array", "items": {"type": "string"}, "description": "Unless this lists `dismissals`, the hello's dismissals were ignored and must be sent as messages."},
+        "features": {"type": "array", "items": {"type": "string"}, "description": "Unless this lists `dismissals`, the hello's dismissals were ignored and must be sent as messages. It lists `request` once every node supports that message."},
         "link_schemes": {"type": "array", "items": {"type": "string"}, "description": "URL schemes that a payload's links may have, in addition to https, http, mailto and tel. Missing if there are none."},
     });
     message("welcome", &["user", "device", "connection", "node", "window", "server_time", "heartbeat_ms", "max_in_flight", "acks"], fields)
@@ -213,6 +225,7 @@ fn offer() -> Value {
         "revision": revision(),
         "resume": reference("Resume"),
         "test": {"const": true, "description": "Present if this is a test of a campaign."},
+        "requested": {"const": true, "description": "Present if the user requested this delivery. The client then ignores the payload's `where`."},
         "ends_in_ms": {"type": "integer", "minimum": 0, "description": "Time until a banner, toast or modal must leave the screen, even if it has settled."},
         "variant": {"type": "string", "description": "ID of the user's variant. Absent unless the campaign has variants."},
     });

@@ -24,11 +24,12 @@ pub fn stream() {}
 
 /// Send client messages
 ///
-/// Works with or without an open connection.
+/// Works with or without an open connection, except that a `request` needs one for its offer. A link's token cannot
+/// send `track`, `token` or `seen`.
 #[utoipa::path(
     post, path = "/v1/messages", tag = "clients", operation_id = "messages",
     request_body(content = ref("#/components/schemas/Post")),
-    responses((status = 200, description = "The resulting confirms, errors and pongs, in order.", body = ref("#/components/schemas/Answers"))),
+    responses((status = 200, description = "The responses to the messages, in order.", body = ref("#/components/schemas/Answers"))),
 )]
 pub fn messages() {}
 
