@@ -1,8 +1,8 @@
 /**
  * The survey page at `/s`. Mail scanners open every link, so it sends nothing until the user clicks.
  */
-import { readInvitation } from "./invitation.ts";
-import { createScreen } from "./screen.ts";
+import { type Invitation, readInvitation } from "./invitation.ts";
+import { createScreen, type Message, type Screen } from "./screen.ts";
 import { startVisit } from "./visit.ts";
 
 const ANSWER = "answer";
@@ -22,19 +22,18 @@ function isNotFound(): boolean {
   return navigation?.responseStatus === 404;
 }
 
-function start(): void {
-  const screen = createScreen(document.querySelector("main") as HTMLElement);
-  const invitation = readInvitation(new URL("../..", (document.currentScript as HTMLScriptElement).src));
-  if (isNotFound()) return screen.showMessage({ title: "unavailable" });
-  if (!invitation) return screen.showMessage({ title: "invalid" });
-  const begin = (): void => startVisit(invitation, screen, takeAnswer);
+function firstMessage(invitation: Invitation | undefined, screen: Screen): Message {
+  if (isNotFound()) return { title: "unavailable" };
+  if (!invitation) return { title: "invalid" };
+  const start = (): void => startVisit(invitation, screen, takeAnswer);
   const answer = new URLSearchParams(location.search).get(ANSWER);
-  if (!answer) return screen.showMessage({ title: "welcome", action: ["start", begin] });
+  if (!answer) return { title: "welcome", action: ["start", start] };
   // Only a rating is shown. A choice's ID means nothing to the user, and anyone can put text in a URL.
-  const detail = /^\d\d?$/.test(answer) ? answer : undefined;
-  screen.showMessage({ title: "chosen", detail, action: ["confirm", begin] });
+  return { title: "chosen", detail: /^\d\d?$/.test(answer) ? answer : undefined, action: ["confirm", start] };
 }
 
+const root = new URL("../..", (document.currentScript as HTMLScriptElement).src);
+const screen = createScreen(document.querySelector("main") as HTMLElement);
+screen.showMessage(firstMessage(readInvitation(root), screen));
 // Opening another link in this tab changes only the fragment.
 addEventListener("hashchange", () => location.reload());
-start();

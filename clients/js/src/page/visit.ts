@@ -68,8 +68,8 @@ export function startVisit(invitation: Invitation, screen: Screen, takeAnswer: (
   };
 
   const onState = (state: State): void => {
+    if (state.name === "closed") end(explainClose(state.code, invitation));
     if (phase === "ended" || state.name === "connecting") return;
-    if (state.name === "closed") return end(explainClose(state.code, invitation));
     screen.setOffline(state.name === "waiting" && state.code !== "hidden");
     if (state.name !== "open") return;
     for (const scheme of state.linkSchemes ?? []) linkSchemes.add(scheme);
@@ -84,8 +84,8 @@ export function startVisit(invitation: Invitation, screen: Screen, takeAnswer: (
   };
 
   const onOffer = (delivery: Delivery): void => {
+    if (!isSurvey(delivery)) end("unavailable");
     if (phase !== "requesting") return;
-    if (!isSurvey(delivery)) return end("unavailable");
     phase = "answering";
     delivery.on("update", () => isSurvey(delivery) || end("unavailable"));
     delivery.on("withdraw", (reason) => {
