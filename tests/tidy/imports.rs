@@ -11,6 +11,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("util/rng", ""),
     ("util/backoff", "util/rng"),
     ("util/blocking", "util/clock"),
+    ("util/export", ""),
     ("util/in_flight", ""),
     ("util/outbound", "util/clock"),
     ("interfaces", "ledger"),
@@ -36,7 +37,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "http",
         "services/campaigns services/merges services/tracking services/outcome_feed services/webhooks edge owner protocol \
-         services/audiences interfaces ledger config telemetry telemetry/traces util/clock util/rng",
+         services/audiences interfaces ledger config telemetry telemetry/traces util/blocking util/clock util/export util/rng",
     ),
     (
         "node",
@@ -51,7 +52,11 @@ const ALLOWED: &[(&str, &str)] = &[
     ("tools/demo", "client tools/local_cluster util/clock util/rng"),
     // The `commit` job bypasses sockets and clients, so it needs the node's internals.
     ("tools/bench", "client config tools/local_cluster ledger node interfaces shard telemetry util/backoff util/clock"),
-    ("cli", "tools/bench tools/demo tools/history tools/local_cluster backup client config node telemetry mutant util/backoff util/clock"),
+    (
+        "cli",
+        "tools/bench tools/demo tools/history tools/local_cluster backup client config node telemetry mutant util/backoff util/clock \
+         util/export",
+    ),
     ("lib", ""),
     ("main", "cli"),
 ];

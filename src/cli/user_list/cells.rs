@@ -45,7 +45,7 @@ const LABEL_WORDS: [&str; 20] = [
     "report",
 ];
 const PLACEHOLDERS: [&str; 9] = ["#N/A", "#NV", "#REF!", "#VALUE!", "#NAME?", "N/A", "NULL", "\\N", "(blank)"];
-/// The characters that start a formula, as in `src/http/export/table.rs`.
+/// The characters that start a formula, as in `src/util/export/table.rs`.
 const FORMULA_SIGNS: [char; 12] =
     ['=', '+', '-', '@', '\u{ff1d}', '\u{ff0b}', '\u{ff0d}', '\u{ff20}', '\u{fe66}', '\u{fe62}', '\u{fe63}', '\u{fe6b}'];
 

@@ -1,8 +1,4 @@
-//! Shared parts of the routes that export user data. [`table`] writes CSV and [`json`] writes JSON, so that text from
-//! respondents is harmless in a spreadsheet and in a terminal.
-
-pub(super) mod json;
-pub(super) mod table;
+//! Shared parts of the routes that export user data.
 
 use std::time::Duration;
 
@@ -13,9 +9,11 @@ use futures_util::{Stream, StreamExt as _};
 
 use super::middleware::limits::Permit;
 use super::problem::Problem;
+
 use super::request::accept;
 use crate::interfaces::ReadError;
 use crate::protocol::code::Code;
+pub(super) use crate::util::export::{json, table};
 
 /// Deadline for all reads that precede the first byte of a response. `http.request_timeout` limits each single read.
 const SCAN_TIMEOUT: Duration = Duration::from_secs(300);
