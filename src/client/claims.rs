@@ -82,7 +82,7 @@ impl Claims {
 }
 
 /// A token or API key. Its `Debug` output is redacted.
-#[derive(Clone, PartialEq, Eq, Serialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, serde::Deserialize)]
 #[serde(transparent)]
 pub struct Credential(String);
 

@@ -50,6 +50,7 @@ pub mod claims;
 pub mod credential;
 mod address;
 mod settings;
+mod links;
 
 pub use address::AddressError;
 pub use answer::{
@@ -67,6 +68,7 @@ pub use error::{ApiError, ConnectError, NOBODY_THERE, Problem};
 pub use experiment::{CampaignGoal, CampaignVariant, Experiment, VariantResult};
 pub use health::{ClusterHealth, HealthProblem, HealthState};
 pub use hello::{Ack, ClientMessage, Hello, Key};
+pub use links::{Link, Links, Visitor};
 pub use members::Copied;
 pub use message::{Bye, Confirm, Notice, Offer, Progress, Received, Refusal, Requested, ServerMessage, Update, Welcome, Window, Withdraw};
 pub use outbox::{Outbox, OutboxFull};

@@ -19,6 +19,8 @@ pub mod asset;
 pub mod console;
 pub(crate) mod sso;
 pub mod views;
+pub(crate) mod survey_page;
+pub(crate) mod visitors;
 pub mod routes;
 pub mod state;
 pub mod problem;

@@ -61,7 +61,7 @@ const WRITE_KEY_ROUTE: &str = "/v1/batch";
 const WRITE_KEY_PATHS: [&str; 3] = [WRITE_KEY_ROUTE, "/v1/import", "/v1/import/"];
 
 /// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
-const AUDITED_ROUTES: [(Method, &str, Action, Target); 24] = [
+const AUDITED_ROUTES: [(Method, &str, Action, Target); 25] = [
     (Method::POST, "/v1/sso/sign-out", Action::Always("sso.sign_out"), Target::SetByHandler),
     (Method::PUT, "/v1/settings", Action::Always("settings.update"), Target::Path),
     (Method::DELETE, "/v1/users/{user}", Action::Always("user.erase"), Target::User),
@@ -72,6 +72,7 @@ const AUDITED_ROUTES: [(Method, &str, Action, Target); 24] = [
     (Method::DELETE, "/v1/campaigns/{id}", Action::Always("campaign.delete"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/launch", Action::Always("campaign.launch"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/users", Action::Always("campaign.add_users"), Target::Path),
+    (Method::POST, "/v1/campaigns/{id}/links", Action::Always("campaign.links"), Target::Path),
     (Method::POST, "/v1/campaigns/{id}/test", Action::Always("campaign.test"), Target::Path),
     (Method::GET, "/v1/campaigns/{id}/answers", Action::Always("campaign.export"), Target::Path),
     (Method::GET, "/v1/campaigns/{id}/assignments", Action::Always("campaign.export"), Target::Path),
@@ -228,6 +229,12 @@ pub static ROUTES: &[ApiRoute] = &[
         method: Method::POST,
         access: PUBLISHERS_AND_EDITORS,
         handler: || web::post().to(campaigns::users),
+    },
+    ApiRoute {
+        path: "/v1/campaigns/{id}/links",
+        method: Method::POST,
+        access: PUBLISHERS_AND_EDITORS,
+        handler: || web::post().to(campaigns::links::create),
     },
     ApiRoute {
         path: "/v1/campaigns/{id}/test",

@@ -13,7 +13,7 @@ use super::storage::extensible::impl_extensible;
 pub const AUDIT_ENTRIES_MAX: usize = 10_000;
 
 /// Actions that scripts and dashboards repeat so often that they would evict all other entries.
-const ROUTINE_ACTIONS: [&str; 2] = ["campaign.export", "campaign.add_users"];
+const ROUTINE_ACTIONS: [&str; 3] = ["campaign.export", "campaign.add_users", "campaign.links"];
 /// How long after an entry a repeat of its routine action is added to it.
 const REPEAT_PERIOD: Millis = Millis(3_600_000);
 /// The number of an entry's newest repeats whose retried commands are recognized.

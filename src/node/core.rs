@@ -40,7 +40,7 @@ use crate::http::middleware::address_rate::AddressRate;
 use crate::http::sso::Sso;
 use crate::http::sso::key_sessions::KeySessions;
 use crate::http::state::Api;
-use crate::http::{console, routes, views};
+use crate::http::{console, routes, survey_page, views, visitors};
 use crate::interfaces::calls::Users;
 use crate::interfaces::events::ClusterEvents;
 use crate::interfaces::network::{IdentityRejection, Network};
@@ -214,9 +214,11 @@ impl NodeCore {
             app.app_data(event_names.clone());
             // Routes are tried in order. The clients' are the most frequent, and need no pattern matching.
             app.configure(edge::routes)
+                .configure(visitors::routes)
                 .configure(routes::routes)
                 .configure(health::routes)
                 .configure(console::routes)
+                .configure(survey_page::routes)
                 .configure(views::routes);
         }
     }

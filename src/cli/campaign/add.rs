@@ -15,7 +15,7 @@ use crate::client::{Api, ApiError, ManyItem};
 use crate::config::Span;
 
 /// The maximum number of users per request.
-const BATCH_USERS_MAX: usize = 10_000;
+pub(super) const BATCH_USERS_MAX: usize = 10_000;
 /// How long to retry an unavailable node while adding users.
 const RETRY_TIMEOUT: Span = Span::from_secs(60);
 

@@ -4,6 +4,7 @@ mod put;
 mod targeting;
 mod experiment;
 mod add;
+mod links;
 mod ending;
 mod display;
 mod history;
@@ -23,6 +24,7 @@ use self::display::{rows, sentences, storage_warning};
 use self::ending::{Archive, End};
 use self::experiment::Winner;
 use self::history::Definition;
+use self::links::Links;
 use self::put::Put;
 use self::sync::{Diff, Directory};
 pub(super) use self::targeting::{AudienceOptions, tag};
@@ -61,6 +63,8 @@ enum CampaignVerb {
     Apply(Directory),
     /// Add users to a campaign created with --listed
     Add(Add),
+    /// Print a survey link for each user, as CSV for a mail merge
+    Links(Links),
     /// Pause a campaign, stopping all offers
     Pause(CampaignArgs),
     /// Resume a paused campaign
@@ -141,6 +145,7 @@ impl Campaigns {
             CampaignVerb::Diff(diff) => diff.run().await,
             CampaignVerb::Apply(directory) => directory.apply().await,
             CampaignVerb::Add(add) => add.run().await,
+            CampaignVerb::Links(links) => links.run().await,
             CampaignVerb::Answers(download) => download.answers().await,
             CampaignVerb::Responses(responses) => responses.run().await,
             CampaignVerb::Summary(summary) => summary.run().await,

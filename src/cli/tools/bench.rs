@@ -14,7 +14,7 @@ use crate::cli::target::{Permission, Target};
 use crate::cli::{input, output};
 use crate::config::{COMMIT_DELAY_MAX_MS, Secret, Span};
 use crate::tools::bench::options::{HISTORY_CAMPAIGN_COUNT, Job, LoadTarget, Options, Own, PAGE_VIEW_RATE};
-use crate::tools::bench::{self, BenchError, Report, Stage};
+use crate::tools::bench::{self, BenchError, Crowd, Report, Stage};
 use crate::tools::local_cluster::Progress;
 
 #[derive(Debug, Args)]
@@ -23,7 +23,7 @@ pub(in crate::cli) struct Bench {
     /// Benchmark to run
     #[arg(value_enum)]
     job: JobName,
-    /// Number of users, each with one device [default: deliver 1000; idle, recover, commit and failover 10000; absent
+    /// Number of users, each with one device [default: deliver and visitors 1000; idle, recover, commit and failover 10000; absent
     /// and answers 100000; growth up to 1000000; campaign 15000; page-views twice the rate; events 10000; triggers 2000;
     /// attributes and estimates 1000000; history 5000, or 1000000 with --freeing]
     #[arg(long, value_parser = input::whole::<usize>(1..=10_000_000))]
@@ -46,7 +46,13 @@ pub(in crate::cli) struct Bench {
     /// Run `history` with one large campaign, and compare the latency of deliveries before and while it is freed
     #[arg(long, conflicts_with = "campaigns")]
     freeing: bool,
-    /// Number of nodes to start [default: 3; absent, answers, events, attributes, estimates and history 1; growth up to 5]
+    /// Number of visitors that arrive in `visitors` [default: 1000000]
+    #[arg(long, value_name = "COUNT", value_parser = input::whole::<usize>(1..=4_000_000))]
+    visitors: Option<usize>,
+    /// Visitors that arrive per second in `visitors` [default: 1000]
+    #[arg(long, value_name = "COUNT", value_parser = input::whole::<usize>(10..=1_000_000))]
+    arrivals: Option<usize>,
+    /// Number of nodes to start [default: 3; absent, answers, events, attributes, estimates, history and visitors 1; growth up to 5]
     #[arg(long, value_parser = input::whole::<usize>(1..=9))]
     nodes: Option<usize>,
     /// Number of shards in the started cluster [default: 16; growth up to 64]
@@ -75,7 +81,7 @@ pub(in crate::cli) struct Bench {
     #[arg(long, default_value = "3s", value_parser = input::span())]
     warm_up: Span,
     /// Fixed rate in deliveries or page views per second (open loop) [default: closed loop; failover 1000; page-views
-    /// 400; estimates and history 400; triggers 100; campaign no deliveries]
+    /// 400; estimates, history and visitors 400; triggers 100; campaign no deliveries]
     #[arg(long, value_parser = input::rate())]
     rate: Option<f64>,
     /// Payload size in bytes
@@ -145,6 +151,8 @@ enum JobName {
     Estimates,
     /// Growth of memory, CPU per page view, restart time and list time with the number of archived campaigns
     History,
+    /// Rate and latency of deliveries to users, before and while a million visitors arrive
+    Visitors,
 }
 
 /// The default node count for jobs that run nodes as separate processes.
@@ -153,6 +161,7 @@ const RESPONSES: usize = 100_000;
 /// The default batch size of Segment's Python SDK.
 const SEGMENT_BATCH: usize = 100;
 const FAILOVER_RATE: f64 = 1_000.0;
+const BESIDE_VISITORS_RATE: f64 = 400.0;
 /// A page stays open for a second, and must be closed before the same user's next view.
 const PAGE_VIEW_GAP_MIN_S: f64 = 1.2;
 /// With slower syncs than this, a node cannot keep up with its cluster.
@@ -173,6 +182,7 @@ impl Bench {
             (Job::Answers, _) => bench::run_answers(&options, self.responses.unwrap_or(RESPONSES), &progress).await?,
             (Job::History, _) if self.freeing => bench::run_freeing(&options, &progress).await?,
             (Job::History, _) => bench::run_history(&options, self.campaigns.unwrap_or(HISTORY_CAMPAIGN_COUNT), &progress).await?,
+            (Job::Visitors, _) => bench::run_visitors(&options, self.crowd(), &progress).await?,
             _ => bench::run(&options, &progress).await?,
         };
         display.borrow().end();
@@ -185,6 +195,11 @@ impl Bench {
             }
         }
         verdict(&report)
+    }
+
+    fn crowd(&self) -> Crowd {
+        let default = Crowd::default();
+        Crowd { count: self.visitors.unwrap_or(default.count), rate: self.arrivals.map_or(default.rate, |count| count as f64) }
     }
 
     fn options(&self) -> anyhow::Result<Options> {
@@ -204,6 +219,7 @@ impl Bench {
             JobName::Attributes => Job::Attributes,
             JobName::Estimates => Job::Estimates,
             JobName::History => Job::History,
+            JobName::Visitors => Job::Visitors,
         };
         if self.rate.is_some_and(|rate| !(0.1..=1_000_000.0).contains(&rate)) {
             bail!("--rate is out of range; hint: 0.1 to 1000000 per second");
@@ -223,6 +239,9 @@ impl Bench {
         if (self.campaigns.is_some() || self.freeing) && job != Job::History {
             bail!("{} does not support --campaigns or --freeing; hint: use them with history", job.name());
         }
+        if (self.visitors.is_some() || self.arrivals.is_some()) && job != Job::Visitors {
+            bail!("{} does not support --visitors or --arrivals; hint: use them with visitors", job.name());
+        }
         if self.memory && job == Job::History && !self.freeing {
             bail!("history does not support --memory, because it restarts a node");
         }
@@ -231,7 +250,7 @@ impl Bench {
         }
         let view_rate = self.rate.unwrap_or(PAGE_VIEW_RATE);
         let user_count = self.users.unwrap_or(match job {
-            Job::Deliver => 1_000,
+            Job::Deliver | Job::Visitors => 1_000,
             Job::Absent | Job::Answers => 100_000,
             Job::Growth | Job::Attributes | Job::Estimates => 1_000_000,
             Job::Idle | Job::Recover | Job::Commit | Job::Failover | Job::Events => 10_000,
@@ -255,7 +274,7 @@ impl Bench {
             user_count,
             span: self.span.duration(),
             warm_up: self.warm_up.duration(),
-            rate: self.rate.or((job == Job::Failover).then_some(FAILOVER_RATE)),
+            rate: self.rate.or((job == Job::Failover).then_some(FAILOVER_RATE)).or((job == Job::Visitors).then_some(BESIDE_VISITORS_RATE)),
             payload_bytes: self.payload,
             batch_count: self.batch.unwrap_or(if matches!(job, Job::Events | Job::Attributes | Job::Estimates) {
                 SEGMENT_BATCH
@@ -273,7 +292,7 @@ impl Bench {
     fn place(&self, job: Job) -> anyhow::Result<LoadTarget> {
         if !self.target.is_given() {
             let (nodes, shards) = match job {
-                Job::Absent | Job::Answers | Job::Events | Job::Attributes | Job::Estimates | Job::History => (1, 16),
+                Job::Absent | Job::Answers | Job::Events | Job::Attributes | Job::Estimates | Job::History | Job::Visitors => (1, 16),
                 Job::Growth => (5, 64),
                 Job::Idle | Job::Deliver | Job::Recover | Job::Commit | Job::Failover | Job::PageViews | Job::Campaign | Job::Triggers => {
                     (NODES, 16)

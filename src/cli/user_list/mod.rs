@@ -1,4 +1,4 @@
-//! Reads the user IDs for `engage campaign add --file` from a plain list or a table, and asks about what is unclear.
+//! Reads the user IDs for `engage campaign add` and `links` from a plain list or a table, and asks about what is unclear.
 
 mod headings;
 mod cells;
@@ -63,8 +63,8 @@ impl ListOptions {
 
     fn read_unattended(&self, text: &str) -> anyhow::Result<UserList> {
         match list::read(text, self.column.as_deref(), self.unclear_rows) {
-            Err(error @ ListError::Column(_)) => bail!("{error}\nno users were added; hint: pass --column with a header or a number"),
-            Err(error @ ListError::Rows(_)) => bail!("{error}\nno users were added; hint: pass --unclear-rows skip or --unclear-rows keep"),
+            Err(error @ ListError::Column(_)) => bail!("{error}\nnothing was done; hint: pass --column with a header or a number"),
+            Err(error @ ListError::Rows(_)) => bail!("{error}\nnothing was done; hint: pass --unclear-rows skip or --unclear-rows keep"),
             list => Ok(list?),
         }
     }
@@ -105,5 +105,5 @@ fn prompt<T>(question: &str, answers: &mut impl BufRead, validate: impl Fn(&str)
             Err(cause) => output::note(format_args!("{cause}")),
         }
     }
-    bail!("cancelled; no users were added")
+    bail!("cancelled; nothing was done")
 }

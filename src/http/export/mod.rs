@@ -9,7 +9,6 @@ use futures_util::{Stream, StreamExt as _};
 
 use super::middleware::limits::Permit;
 use super::problem::Problem;
-
 use super::request::accept;
 use crate::interfaces::ReadError;
 use crate::protocol::code::Code;

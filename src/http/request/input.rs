@@ -25,6 +25,8 @@ const NAME_SEGMENT: usize = 4;
 const WEBHOOK_SEGMENT: usize = 3;
 /// Segment index of `{id}` in `/v1/campaigns/{id}/users`.
 const CAMPAIGN_SEGMENT: usize = 3;
+/// Segment index of `{id}` in `/s/{id}`.
+const PUBLIC_CAMPAIGN_SEGMENT: usize = 2;
 /// The largest time in a query, which is the largest integer that JavaScript represents exactly.
 const TIME_MAX_MS: u64 = (1 << 53) - 1;
 /// Times in seconds, from 2001 to 2286. As milliseconds, these would be in early 1970.
@@ -86,6 +88,11 @@ pub fn webhook(request: &HttpRequest) -> Result<NoteName, Problem> {
 /// [`Code::BadRequest`] if the ID is invalid.
 pub fn campaign(request: &HttpRequest) -> Result<EngagementId, Problem> {
     id(request, CAMPAIGN_SEGMENT, "id", |text| new_id(text, EngagementId::parse))
+}
+
+/// Parses the campaign ID in `/s/{id}`.
+pub(crate) fn public_campaign(request: &HttpRequest) -> Result<EngagementId, Problem> {
+    id(request, PUBLIC_CAMPAIGN_SEGMENT, "id", with_error_text(EngagementId::parse))
 }
 
 /// Parses a segment of the raw path. The router's copy replaces invalid UTF-8, which could make two IDs collide.

@@ -73,6 +73,7 @@ async fn role_permissions_match_documentation() {
         "DELETE /v1/campaigns/{id}",
         "POST /v1/campaigns/{id}/launch",
         "POST /v1/campaigns/{id}/users",
+        "POST /v1/campaigns/{id}/links",
         "POST /v1/campaigns/{id}/test",
         "POST /v1/users/{user}/picker",
         "GET /v1/users/{user}/picker",

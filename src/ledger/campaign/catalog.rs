@@ -1,15 +1,17 @@
 //! Lists a shard's campaigns in replies that fit into one message between nodes, however many have ended.
 
 use std::cmp::Reverse;
+use std::sync::Arc;
 
 use postcard::ser_flavors::Size;
 use serde::{Deserialize, Serialize};
 
-use super::Campaign;
 use super::registry::{CampaignView, Campaigns, StoredCampaign};
 use super::totals::Totals;
+use super::{Campaign, CampaignState};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::time::LedgerTime;
 use crate::ledger::user::state::SETTLED_BYTES;
 
 /// A page ends with the definition that takes it past this size.
@@ -78,6 +80,15 @@ impl Ledger {
             views.push(view);
         }
         DefinitionPage { views, has_more: included.next().is_some() }
+    }
+
+    /// Returns the launched campaigns for visitors that have not ended. Each payload is reduced to its `kind`.
+    pub(crate) fn campaigns_for_visitors(&self, at: LedgerTime) -> Vec<Campaign> {
+        let is_listed = |campaign: &Campaign| {
+            campaign.spec().options.is_for_visitors && !matches!(campaign.state(at), CampaignState::Draft | CampaignState::Ended)
+        };
+        let listed = self.campaigns.by_id.values().filter(|stored| is_listed(&stored.snapshot.campaign));
+        listed.map(|stored| Arc::unwrap_or_clone(stored.brief_view().campaign)).collect()
     }
 
     /// Returns the edition and the totals of each campaign.

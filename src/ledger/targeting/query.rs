@@ -12,6 +12,7 @@ use super::condition::Comparison;
 use super::picker::PickerView;
 use super::trigger::Trigger;
 use crate::ledger::audit::AuditEntry;
+use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::catalog::{CampaignCopy, CatalogScope, DefinitionPage};
 use crate::ledger::campaign::experiment::ArmCounts;
 use crate::ledger::campaign::explain::Explanation;
@@ -56,6 +57,9 @@ pub enum TargetingQuery {
     /// An estimate of the connected users whom the cap keeps from seeing this campaign.
     HeldByCap(EngagementId),
     Members(MemberQuery),
+    /// The launched campaigns for visitors that have not ended.
+    ForVisitors,
+    RuleVersion,
 }
 
 /// The result of a [`TargetingQuery`].
@@ -97,6 +101,9 @@ pub enum TargetingReply {
     TeamSettings(Arc<TeamSettings>),
     HeldByCap(u64),
     Members(MemberPage),
+    /// Each payload is reduced to its `kind`.
+    ForVisitors(Vec<Campaign>),
+    RuleVersion(Version),
 }
 
 impl TargetingQuery {
@@ -115,6 +122,8 @@ impl TargetingQuery {
             | TargetingQuery::TeamSettings
             | TargetingQuery::HeldByCap(_)
             | TargetingQuery::Members(_)
+            | TargetingQuery::ForVisitors
+            | TargetingQuery::RuleVersion
             | TargetingQuery::History(_)
             | TargetingQuery::Sample(_) => None,
         }
@@ -133,6 +142,7 @@ impl TargetingQuery {
             TargetingQuery::Crossed(_) => Version::WINNERS,
             TargetingQuery::TeamSettings | TargetingQuery::HeldByCap(_) => Version::CAP,
             TargetingQuery::Members(_) => Version::AUDIENCE_USERS,
+            TargetingQuery::ForVisitors | TargetingQuery::RuleVersion => Version::REQUESTS,
             _ => Version::TARGETING,
         }
     }
@@ -169,6 +179,8 @@ impl Ledger {
             TargetingQuery::Crossed(number) => TargetingReply::Crossed(self.campaigns.crossed.get(number).copied().unwrap_or(0)),
             TargetingQuery::TeamSettings => TargetingReply::TeamSettings(Arc::clone(&self.campaigns.team)),
             TargetingQuery::HeldByCap(campaign) => TargetingReply::HeldByCap(self.held_by_cap(campaign, at)),
+            TargetingQuery::ForVisitors => TargetingReply::ForVisitors(self.campaigns_for_visitors(at)),
+            TargetingQuery::RuleVersion => TargetingReply::RuleVersion(self.settings.version),
             TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
             TargetingQuery::History(query) => TargetingReply::History(self.query_history(query, at)),
             TargetingQuery::Members(query) => TargetingReply::Members(self.population(at).members(query)),

@@ -40,6 +40,7 @@ const LABELED_COUNTERS: [(&str, &str, &[&str]); 8] = [
             "event_batches",
             "logins",
             "unauthenticated_batches",
+            "visitors_per_address",
             "feeds",
             "publishes",
             "connects_per_second",

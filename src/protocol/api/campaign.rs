@@ -14,7 +14,7 @@ use crate::ledger::campaign::options::{CampaignOptions, OnRequest};
 use crate::ledger::campaign::{Audience, CampaignSpec, Change, Reached};
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{EngagementId, UserId, VariantId};
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::protocol::kinds::Fault;
 
 /// The fields of a campaign.
@@ -294,7 +294,18 @@ pub fn patch(body: &[u8]) -> Result<Change, BodyError> {
 /// # Errors
 /// [`BodyError`] if the body as a whole is invalid.
 pub fn users(body: &[u8]) -> Result<Vec<Result<UserId, BodyError>>, BodyError> {
-    let fields = Fields::read(body, &["users"])?;
+    users_of(&Fields::read(body, &["users"])?)
+}
+
+/// Parses a request for links: the users, and how long the links are valid.
+pub(crate) fn links(body: &[u8]) -> Result<(Vec<UserId>, Millis), BodyError> {
+    const DAY_MS: u64 = 24 * 3_600_000;
+    let fields = Fields::read(body, &["users", "expires"])?;
+    let users = users_of(&fields)?.into_iter().collect::<Result<_, _>>()?;
+    Ok((users, fields.duration("expires", Millis(1_000)..=Millis(90 * DAY_MS))?.unwrap_or(Millis(30 * DAY_MS))))
+}
+
+fn users_of(fields: &Fields<'_>) -> Result<Vec<Result<UserId, BodyError>>, BodyError> {
     let users = fields.list("users", USERS_MAX)?.ok_or_else(|| BodyError::bad("users", "is required"))?;
     let user = |(index, user): (usize, &RawValue)| {
         let text = text_of(user).ok_or_else(|| "must be a string".to_owned());

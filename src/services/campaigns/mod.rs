@@ -20,6 +20,7 @@ pub mod statistics;
 mod storage;
 mod summary;
 mod team;
+mod visitors;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -31,9 +32,11 @@ pub use answers::{Answer, Answers};
 pub use responses::Responses;
 pub use storage::Storage;
 pub use summary::{GROUPS_MAX, Page, Selection, VALUES_MAX};
+pub(crate) use visitors::is_survey;
 
 use self::history::Mode;
 use self::summary::TallyCache;
+use self::visitors::VisitorCache;
 use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::Owners;
 use crate::interfaces::{Read, ReadError};
@@ -153,6 +156,7 @@ pub struct CampaignsParts {
 pub struct Campaigns {
     parts: CampaignsParts,
     tallies: TallyCache,
+    visitors: VisitorCache,
     is_store_nearly_full: AtomicBool,
 }
 
@@ -162,7 +166,12 @@ impl Campaigns {
     pub fn new(parts: CampaignsParts) -> Arc<Campaigns> {
         gauge!(names::RESPONSES_MAX_BYTES).set(parts.responses_max_bytes as f64);
         gauge!(names::RESPONSES_BYTES).set(0.0);
-        Arc::new(Campaigns { parts, tallies: TallyCache::default(), is_store_nearly_full: AtomicBool::new(false) })
+        Arc::new(Campaigns {
+            parts,
+            tallies: TallyCache::default(),
+            visitors: VisitorCache::default(),
+            is_store_nearly_full: AtomicBool::new(false),
+        })
     }
 
     /// Whether the response store was full or nearly full at the last check. Only the owner of shard 0 checks it.
@@ -182,6 +191,7 @@ impl Campaigns {
     /// Like [`Campaigns::change`], and also reports an eviction.
     pub(crate) async fn commit(&self, id: &EngagementId, change: Change) -> Result<Saved, CampaignError> {
         let mut saved = self.decide(id, change, Mode::Commit).await?;
+        self.visitors.invalidate();
         self.replicate(&saved.view.campaign).await.map_err(map_partial_failure)?;
         saved.view.totals = self.totals(&saved.view.campaign).await?;
         Ok(saved)

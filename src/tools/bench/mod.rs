@@ -35,5 +35,6 @@ pub use jobs::campaign::run_personalized;
 pub use jobs::experiment::run_experiment;
 pub use jobs::freeing::run_freeing;
 pub use jobs::history::run_history;
+pub use jobs::visitors::{Crowd, run_visitors};
 pub use report::Report;
 pub use run::{Show, Stage, draw, run, run_answers, run_conditions};

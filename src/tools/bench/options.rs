@@ -46,6 +46,8 @@ pub enum Job {
     Estimates,
     /// The growth of costs with the number of archived campaigns.
     History,
+    /// The effect of a crowd of visitors on deliveries to users.
+    Visitors,
 }
 
 impl Job {
@@ -68,6 +70,7 @@ impl Job {
             Job::Attributes => "attributes",
             Job::Estimates => "estimates",
             Job::History => "history",
+            Job::Visitors => "visitors",
         }
     }
 }

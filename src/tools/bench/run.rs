@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::LazyLock;
 
 use super::jobs::targeting::{attributes, conditions, estimates, events, triggers};
-use super::jobs::{absent, answers, campaign, commit, deliver, failover, growth, history, idle, page_views, recover};
+use super::jobs::{absent, answers, campaign, commit, deliver, failover, growth, history, idle, page_views, recover, visitors};
 use super::options::{HISTORY_CAMPAIGN_COUNT, Job, LoadTarget, Options};
 use super::report::Report;
 use super::target_nodes::TargetNodes;
@@ -64,6 +64,7 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
         Job::Attributes => return attributes::run(options, show).await,
         Job::Estimates => return estimates::run(options, show).await,
         Job::History => return history::run_history(options, HISTORY_CAMPAIGN_COUNT, show).await,
+        Job::Visitors => return visitors::run_visitors(options, visitors::Crowd::default(), show).await,
         Job::Idle | Job::Deliver | Job::Recover | Job::Failover | Job::PageViews | Job::Campaign => {}
     }
     let nodes = TargetNodes::prepare(options, &|progress| show(Stage::Nodes(progress))).await?;
@@ -82,7 +83,8 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
         | Job::Triggers
         | Job::Attributes
         | Job::Estimates
-        | Job::History => {
+        | Job::History
+        | Job::Visitors => {
             unreachable!("these jobs return above")
         }
     }

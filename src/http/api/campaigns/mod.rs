@@ -8,6 +8,7 @@ pub(crate) mod responses;
 pub(crate) mod summary;
 pub(crate) mod experiment;
 pub(crate) mod assignments;
+pub(crate) mod links;
 mod bodies;
 mod columns;
 mod spreadsheet;

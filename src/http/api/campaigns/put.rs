@@ -29,6 +29,7 @@ use crate::http::state::Api;
 
 /// The number of stored campaigns from which a PUT warns about evictions.
 const EVICTION_WARNING_COUNT: usize = 900;
+const VISITORS_DISABLED: &str = "`visitors` has no effect, because visitors are disabled; hint: set visitors.enabled on every node";
 
 /// Create or edit a campaign
 ///
@@ -87,7 +88,8 @@ pub async fn put(
         None => {}
     }
     let follow_ups = campaigns.follow_up_warnings(&spec.audience).await?;
-    warnings::warn(&request, faults.iter().map(ToString::to_string).chain(follow_ups).collect());
+    let no_visitors = (spec.options.is_for_visitors && api.visitors.is_none()).then(|| VISITORS_DISABLED.to_owned());
+    warnings::warn(&request, faults.iter().map(ToString::to_string).chain(follow_ups).chain(no_visitors).collect());
     let change = Change::Edit(Box::new(Edit { id: rng().random(), spec, author: author(&request), precondition, is_replacement: false }));
     let Saved { outcome, view, evicted } = match run {
         Run::Real => campaigns.commit(&id, change).await.map_err(|error| to_problem(&api, error))?,

@@ -23,7 +23,7 @@ use crate::http::api::{
     audiences, audit, batch, bulk, campaigns, connections, delivery_responses, events, key, merge, outcomes, picker, publish, readers,
     sample_token, settings, targeting, user_export, user_search, users, webhooks,
 };
-use crate::http::{problem, sso};
+use crate::http::{problem, sso, survey_page, visitors};
 
 #[derive(OpenApi)]
 #[openapi(
@@ -55,6 +55,7 @@ use crate::http::{problem, sso};
         campaigns::patch,
         campaigns::delete,
         campaigns::users,
+        campaigns::links::create,
         campaigns::answers::answers,
         campaigns::responses::list,
         campaigns::summary::summary,
@@ -107,6 +108,10 @@ use crate::http::{problem, sso};
         extra_routes::connect,
         extra_routes::stream,
         extra_routes::messages,
+        visitors::status,
+        visitors::create,
+        survey_page::link_page,
+        survey_page::public_page,
         extra_routes::healthz,
         extra_routes::readyz,
         extra_routes::metrics,
@@ -130,6 +135,7 @@ use crate::http::{problem, sso};
         (name = "access", description = "Inspect the caller's API key, read the audit log, and create a token for the sample user."),
         (name = "sso", description = "Sessions for the console. Other programs use API keys."),
         (name = "clients", description = "The client protocol. Requires a user token."),
+        (name = "visitors", description = "Tokens for people who are not signed in. These routes need no authentication."),
         (name = "node", description = "Health, metrics and static files. These routes need no authentication and expose no user data."),
     ),
 )]
@@ -234,7 +240,7 @@ fn never(operation: &Operation) -> &'static [&'static str] {
     NEVER.iter().find(|(id, _)| operation.operation_id.as_deref() == Some(*id)).map_or(&[], |(_, statuses)| *statuses)
 }
 
-/// Sets the problem document as the body of every error response.
+/// Sets the problem document as the body of every error response that is not a page.
 struct Problems;
 
 impl Modify for Problems {
@@ -244,6 +250,7 @@ impl Modify for Problems {
                 let is_error = status.starts_with('4') || status.starts_with('5');
                 if let RefOr::T(response) = response
                     && is_error
+                    && !response.content.contains_key("text/html")
                 {
                     let content = ContentBuilder::new().schema(Some(Ref::from_schema_name("Problem"))).build();
                     response.content.insert(problem::CONTENT_TYPE.to_owned(), content.into());
@@ -314,11 +321,15 @@ mod tests {
     use crate::protocol::api::publish::{FIELDS, ITEM_FIELDS};
 
     /// Routes outside `ROUTES`: the client protocol, health checks and static files.
-    const OTHERS: [(&str, &str); 15] = [
+    const OTHERS: [(&str, &str); 19] = [
         ("/session", "post"),
         ("/v1/connect", "get"),
         ("/v1/stream", "post"),
         ("/v1/messages", "post"),
+        ("/v1/visitors", "get"),
+        ("/v1/visitors", "post"),
+        ("/s", "get"),
+        ("/s/{id}", "get"),
         ("/healthz", "get"),
         ("/readyz", "get"),
         ("/metrics", "get"),

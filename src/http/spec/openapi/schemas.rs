@@ -182,6 +182,17 @@ pub struct CampaignUsers {
     users: Vec<String>,
 }
 
+/// The users who get a link.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CampaignLinks {
+    #[schema(max_items = 10_000)]
+    users: Vec<String>,
+    /// How long the links are valid, from `1s` to `90d`. Defaults to `30d`.
+    #[schema(example = "30d")]
+    expires: Option<String>,
+}
+
 /// Sign-out options.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

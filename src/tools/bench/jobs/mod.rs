@@ -5,6 +5,7 @@ pub(super) mod recover;
 pub(super) mod failover;
 pub(super) mod idle;
 pub(super) mod page_views;
+pub(super) mod visitors;
 pub(super) mod campaign;
 pub(super) mod targeting;
 pub(super) mod absent;

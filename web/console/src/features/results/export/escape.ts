@@ -1,4 +1,4 @@
-// Keeps users' text from becoming a spreadsheet formula. The rules match those in src/http/export/table.rs.
+// Keeps users' text from becoming a spreadsheet formula. The rules match those in src/util/export/table.rs.
 
 const SIGN = "[=+\\-@\uff1d\uff0b\uff0d\uff20\ufe66\ufe62\ufe63\ufe6b]";
 const PADDING = '[\\s"\\u200b-\\u200f\\u2060]*';

@@ -30,7 +30,7 @@ export interface UserList {
 /** Excel's way to declare the separator. */
 const SEPARATOR_LINE = /^"?sep=([,;\t|])"?[,;\t]*\n/i;
 const OTHER_FORMAT = /^\s*(<[?!a-z]|\{\\rtf|[[{]\s*["{]|\[\s*\d+\s*,|%PDF-)/i;
-/** The apostrophe that our exports put before a possible formula. See src/http/export/table.rs. */
+/** The apostrophe that our exports put before a possible formula. See src/util/export/table.rs. */
 const FORMULA_GUARD = /(?<=^|[,;])'(?=[\s"\u200b-\u200f\u2060]*[=+\-@＝＋－＠﹦﹢﹣﹫])/g;
 const ID_HEADER = /^user([ _-]?id)?$/i;
 const SUSPICIOUS_IDS: [RegExp, string][] = [

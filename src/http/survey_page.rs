@@ -1,0 +1,78 @@
+//! Serves the survey page: `/s` for links, whose token is in the fragment, and `/s/{id}` for visitors. The page has the
+//! console's content security policy.
+
+use actix_web::http::StatusCode;
+use actix_web::http::header::ContentType;
+use actix_web::middleware::Compress;
+use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
+
+use super::asset::{self, Asset};
+use super::request::input;
+use super::state::Api;
+use super::{console, problem};
+use crate::services::campaigns::Campaigns;
+
+const PAGE: &str = include_str!("../../web/generated/survey/index.html");
+/// Stands for the path of the assets. That path is relative, so that a proxy can serve the node under a prefix.
+const ASSETS_PLACEHOLDER: &str = "%ASSETS%";
+static SCRIPT: Asset = Asset::new("survey.js", include_str!("../../web/generated/survey/survey.js"));
+static STYLES: Asset = Asset::new("survey.css", include_str!("../../web/generated/survey/survey.css"));
+
+/// Registers the routes.
+pub fn routes(app: &mut web::ServiceConfig) {
+    let only_get = |path: &str| web::resource(path).wrap(Compress::default()).default_service(problem::other_methods("GET"));
+    app.service(only_get("/s").route(web::get().to(link_page)))
+        .service(only_get("/s/{id}").route(web::get().to(public_page)))
+        .service(only_get("/s/assets/survey.js").route(web::get().to(async |request: HttpRequest| file(&SCRIPT, &request))))
+        .service(only_get("/s/assets/survey.css").route(web::get().to(async |request: HttpRequest| file(&STYLES, &request))));
+}
+
+/// Open a survey link
+///
+/// The page reads the link's token from the URL's fragment, and connects only after a click.
+#[utoipa::path(
+    get, path = "/s", tag = "node", operation_id = "linkPage",
+    params(("answer" = Option<String>, Query, description = "Preselects the answer to the first question.")),
+    responses((status = 200, description = "The survey page. Its assets are under `/s/assets/`.", body = String, content_type = "text/html")),
+)]
+pub async fn link_page(request: HttpRequest) -> HttpResponse {
+    page(&request, StatusCode::OK, "s/assets")
+}
+
+/// Open a public survey
+#[utoipa::path(
+    get, path = "/s/{id}", tag = "node", operation_id = "publicPage",
+    params(
+        ("id" = String, Path, description = "The ID of a launched survey with `visitors` and `on_request`."),
+        ("answer" = Option<String>, Query, description = "Preselects the answer to the first question."),
+    ),
+    responses(
+        (status = 200, description = "The survey page.", body = String, content_type = "text/html"),
+        (status = 404, description = "Visitors are disabled, or the campaign is not such a survey or has ended.", body = String, content_type = "text/html"),
+    ),
+)]
+pub async fn public_page(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> HttpResponse {
+    let is_public = match input::public_campaign(&request) {
+        // During an outage the page is served, because it can report the failure and retry.
+        Ok(id) if api.visitors.is_some() => campaigns.is_public_survey(&id).await.unwrap_or(true),
+        _ => false,
+    };
+    page(&request, if is_public { StatusCode::OK } else { StatusCode::NOT_FOUND }, "assets")
+}
+
+fn page(request: &HttpRequest, status: StatusCode, assets_path: &str) -> HttpResponse {
+    request.extensions_mut().insert(input::RouteParameters(&["answer"]));
+    let mut response = HttpResponse::build(status);
+    for header in headers() {
+        response.insert_header(header);
+    }
+    response.insert_header(ContentType::html()).body(PAGE.replace(ASSETS_PLACEHOLDER, assets_path))
+}
+
+fn file(asset: &Asset, request: &HttpRequest) -> HttpResponse {
+    asset::respond(asset, request.headers(), &headers())
+}
+
+fn headers() -> Vec<(&'static str, &'static str)> {
+    [console::HEADERS, &[("x-robots-tag", "noindex"), ("cache-control", "no-cache")]].concat()
+}

@@ -1,0 +1,124 @@
+//! `/v1/visitors`: tokens for people who are not signed in. These routes need no key and write nothing. Like the
+//! client routes, they check the origin and take none of the slots of API requests.
+
+use std::net::Ipv4Addr;
+
+use actix_web::http::Method;
+use actix_web::http::header::{ACCESS_CONTROL_EXPOSE_HEADERS, CACHE_CONTROL, HeaderValue};
+use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
+use metrics::counter;
+use rand::RngExt as _;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::api::campaigns::to_problem;
+use super::clients::edge::ClientEdge;
+use super::middleware::exchange::Exchange;
+use super::middleware::origin::{self, Origin};
+use super::problem::{self, Problem};
+use super::state::Api;
+use crate::protocol::code::Code;
+use crate::services::campaigns::Campaigns;
+use crate::telemetry::names;
+use crate::util::clock;
+use crate::util::rng::rng;
+
+/// A new campaign reaches a returning browser after at most this time.
+const STATUS_CACHING: &str = "public, max-age=10";
+
+/// Whether a visitor could get anything.
+#[derive(Serialize, ToSchema)]
+pub struct VisitorStatus {
+    /// Whether visitors are enabled and a campaign for them is running.
+    pub active: bool,
+}
+
+/// A new visitor.
+#[derive(Serialize, ToSchema)]
+pub struct Visitor {
+    /// A random user ID.
+    pub user: String,
+    /// A client token for that user, valid for 400 days.
+    pub token: String,
+}
+
+/// Registers the routes.
+pub fn routes(app: &mut web::ServiceConfig) {
+    let resource = web::resource("/v1/visitors").default_service(problem::other_methods("GET, POST, OPTIONS"));
+    app.service(
+        resource.route(web::get().to(status)).route(web::post().to(create)).route(web::method(Method::OPTIONS).to(origin::preflight)),
+    );
+}
+
+/// Check for campaigns for visitors
+///
+/// A client asks for a token, and connects, only if `active` is true. The response may be cached for 10 seconds.
+#[utoipa::path(
+    get, path = "/v1/visitors", tag = "visitors", operation_id = "getVisitorStatus",
+    responses(
+        (status = 200, description = "Whether a campaign for visitors is running.", body = VisitorStatus),
+        (status = 403, description = "`forbidden`: the origin is not allowed."),
+        (status = 503, description = "`unavailable`: the campaigns cannot be read."),
+    ),
+)]
+pub async fn status(
+    api: web::Data<Api>,
+    campaigns: web::Data<Campaigns>,
+    clients: web::Data<ClientEdge>,
+    request: HttpRequest,
+) -> Result<HttpResponse, Problem> {
+    let origin = origin::check(&request, &clients.allowed_origins)?;
+    let is_active = if api.visitors.is_some() { campaigns.is_any_for_visitors().await } else { Ok(false) };
+    Ok(respond(&origin, STATUS_CACHING, is_active.map(|active| VisitorStatus { active }).map_err(Problem::from)))
+}
+
+/// Create a visitor
+///
+/// Returns a token for a random user ID. Nothing is stored until the visitor connects.
+#[utoipa::path(
+    post, path = "/v1/visitors", tag = "visitors", operation_id = "createVisitor",
+    responses(
+        (status = 200, description = "A new visitor.", body = Visitor),
+        (status = 403, description = "`forbidden`: the origin is not allowed."),
+        (status = 404, description = "`not_found`: `visitors.enabled` is false."),
+        (status = 429, description = "`rate_limited`: the address has reached `visitors.per_address`. Retry after `Retry-After`."),
+        (status = 503, description = "`unavailable`: an upgrade is not finished, or a shard has no leader."),
+    ),
+)]
+pub async fn create(
+    api: web::Data<Api>,
+    campaigns: web::Data<Campaigns>,
+    clients: web::Data<ClientEdge>,
+    request: HttpRequest,
+) -> Result<HttpResponse, Problem> {
+    let origin = origin::check(&request, &clients.allowed_origins)?;
+    Ok(respond(&origin, "no-store", issue(&api, &campaigns, &request).await))
+}
+
+async fn issue(api: &Api, campaigns: &Campaigns, request: &HttpRequest) -> Result<Visitor, Problem> {
+    let rate = api.visitors.as_ref().ok_or_else(|| Problem::new(Code::NotFound, "visitors are disabled; hint: set visitors.enabled"))?;
+    let address = request.extensions().get::<Exchange>().and_then(|exchange| exchange.sender.address);
+    if let Err(wait) = rate.take(address.unwrap_or(Ipv4Addr::UNSPECIFIED.into()), clock::monotonic()) {
+        counter!(names::LIMITED_TOTAL, "limit" => "visitors_per_address").increment(1);
+        let detail = "this address has reached visitors.per_address; hint: behind a proxy, set http.trusted_proxies";
+        return Err(Problem::new(Code::RateLimited, detail).retry_after(wait));
+    }
+    campaigns.require_request_rules().await.map_err(|error| to_problem(api, error))?;
+    let user = format!("visitor-{:032x}", rng().random::<u128>());
+    Ok(Visitor { token: api.signing_keys()?.sign_visitor(&user, clock::cluster_ms()), user })
+}
+
+fn respond(origin: &Origin, caching: &'static str, result: Result<impl Serialize, Problem>) -> HttpResponse {
+    match result {
+        Ok(body) => {
+            let mut response = HttpResponse::Ok();
+            origin.allow(&mut response);
+            response.insert_header((CACHE_CONTROL, caching)).json(body)
+        }
+        Err(problem) => {
+            let mut response = origin.allow_error(&problem);
+            response.headers_mut().insert(ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static("retry-after"));
+            response
+        }
+    }
+}

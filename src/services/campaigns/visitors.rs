@@ -1,0 +1,96 @@
+//! Reads for links and visitors. Anyone can cause them, so each node caches their results.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use futures_util::FutureExt as _;
+use futures_util::future::{BoxFuture, Shared};
+
+use super::{CampaignError, Campaigns, HOME, now};
+use crate::interfaces::calls::CallError;
+use crate::interfaces::{Read, ReadError};
+use crate::ledger::campaign::{Campaign, CampaignState};
+use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::version::Version;
+use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use crate::util::clock;
+
+/// How long a node reuses its list of the campaigns for visitors.
+const LIST_MAX_AGE: Duration = Duration::from_secs(1);
+
+type List = Result<Arc<[Campaign]>, ReadError>;
+type SharedRead = Shared<BoxFuture<'static, List>>;
+
+#[derive(Default)]
+pub(super) struct VisitorCache {
+    /// The latest read of the list, and when it began.
+    list: Mutex<Option<(SharedRead, Instant)>>,
+    /// Every shard has had rules with links and visitors. A rule version never decreases.
+    has_rules: AtomicBool,
+}
+
+impl VisitorCache {
+    /// Discards the list, so that a change through this node shows immediately.
+    pub(super) fn invalidate(&self) {
+        *self.list.lock().unwrap_or_else(PoisonError::into_inner) = None;
+    }
+
+    /// Returns a read that is recent or in flight, or starts one.
+    fn list(&self, read: &Arc<dyn Read>) -> SharedRead {
+        let now = clock::monotonic();
+        let mut cached = self.list.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((list, begun)) = cached.as_ref()
+            && (now < *begun + LIST_MAX_AGE || list.peek().is_none())
+        {
+            return list.clone();
+        }
+        let list = read_list(Arc::clone(read)).boxed().shared();
+        // The task finishes the read even if all of its callers disconnect.
+        tokio::spawn(list.clone());
+        *cached = Some((list.clone(), now));
+        list
+    }
+}
+
+async fn read_list(read: Arc<dyn Read>) -> List {
+    match read.targeting(HOME, &TargetingQuery::ForVisitors).await? {
+        TargetingReply::ForVisitors(campaigns) => Ok(campaigns.into()),
+        // No campaign is for visitors while an older node owns a shard.
+        TargetingReply::Unsupported => Ok(Vec::new().into()),
+        _ => Err(ReadError),
+    }
+}
+
+impl Campaigns {
+    /// Fails until every shard has rules with links and visitors. No token for them may be issued before.
+    pub(crate) async fn require_request_rules(&self) -> Result<(), CampaignError> {
+        if self.visitors.has_rules.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+        let replies = self.ask_all(TargetingQuery::RuleVersion).await?;
+        if !replies.iter().all(|reply| matches!(reply, TargetingReply::RuleVersion(version) if *version >= Version::REQUESTS)) {
+            return Err(CallError::TooNew.into());
+        }
+        self.visitors.has_rules.store(true, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Returns whether a campaign for visitors is running.
+    pub(crate) async fn is_any_for_visitors(&self) -> Result<bool, ReadError> {
+        let campaigns = self.visitors.list(&self.parts.read).await?;
+        Ok(campaigns.iter().any(|campaign| campaign.state(now()) == CampaignState::Running))
+    }
+
+    /// Returns whether a campaign is a launched survey that visitors can request.
+    pub(crate) async fn is_public_survey(&self, id: &EngagementId) -> Result<bool, ReadError> {
+        let campaigns = self.visitors.list(&self.parts.read).await?;
+        let campaign = campaigns.iter().find(|campaign| campaign.id() == id);
+        Ok(campaign.is_some_and(|campaign| campaign.spec().options.on_request.is_some() && is_survey(campaign)))
+    }
+}
+
+/// Returns whether a campaign's payload is a built-in survey.
+pub(crate) fn is_survey(campaign: &Campaign) -> bool {
+    serde_json::from_slice::<serde_json::Value>(&campaign.spec().engagement.payload.0).is_ok_and(|payload| payload["kind"] == "survey")
+}
