@@ -52,6 +52,7 @@ pub struct Tuning {
     pub snapshot_interval_ms: u64,
     /// Maximum number of entries kept after a snapshot, for lagging replicas. `keep_log_bytes` limits their size.
     pub keep_log_entries: u64,
+    /// A group with a smaller snapshot keeps this much only while a replica lacks the entries.
     pub keep_log_bytes: u64,
     /// Interval at which a group is checked for failure and for a due snapshot.
     pub maintenance_interval_ms: u64,
