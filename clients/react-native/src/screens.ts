@@ -2,12 +2,12 @@
  * Matches a payload's `where` against the app's current screen.
  */
 import type { Engage } from "../../js/src/types.ts";
-import { canDraw } from "../../js/src/ui/payload.ts";
+import { canDraw, isChecklist } from "../../js/src/ui/payload.ts";
 import { matchesPath } from "../../js/src/ui/where.ts";
 
 /** A screen's name counts as a path, so `Settings` matches `/Settings`. Custom payloads belong on every screen. */
 export function belongsOn(payload: unknown, screen = "/"): boolean {
-  if (!canDraw(payload)) return true;
+  if (!canDraw(payload) || isChecklist(payload)) return true;
   if (payload.kind === "tour") return false;
   return typeof payload.where !== "string" || matchesPath(payload.where, screen.startsWith("/") ? screen : `/${screen}`);
 }

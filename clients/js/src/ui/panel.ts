@@ -44,7 +44,7 @@ export function createHost(): readonly [HTMLElement, ShadowRoot] {
 }
 
 /** Only what stands in the center blocks the page; a tour goes around in it. `isInline`: it stands where it is put, and is on top of nothing. `drawn` is called when it becomes visible. */
-export function createPanel(slot: Slot | "tour", { lang, dir }: Speech, isInline: boolean, escaped: () => void, drawn = (): void => {}): Panel {
+export function createPanel(slot: Slot | "tour" | "checklist", { lang, dir }: Speech, isInline: boolean, escaped: () => void, drawn = (): void => {}): Panel {
   const [host, root] = createHost();
   const isModal = slot === "center" && !isInline;
   const names = slot === "tour" ? { class: "layer", role: "dialog" } : { class: `panel ${slot}`, part: `panel ${slot}` };

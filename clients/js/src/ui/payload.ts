@@ -110,7 +110,27 @@ export interface Tour extends Common {
   readonly stops: readonly Stop[];
 }
 
-export type Payload = Message | Survey | Tour;
+export interface ChecklistItem {
+  readonly id: string;
+  readonly text: Texts;
+  readonly href?: string;
+  /** The campaign that a click opens. Completing it ticks the item. */
+  readonly request?: string;
+  /** The event that ticks the item. */
+  readonly event?: string;
+  /** A placeholder's result. `"true"` ticks the item. */
+  readonly done?: string;
+}
+
+export interface Checklist extends Common {
+  readonly kind: "engage.checklist";
+  readonly items: readonly ChecklistItem[];
+  readonly thanks?: Texts;
+}
+
+export type Payload = Message | Survey | Tour | Checklist;
+
+export const isChecklist = (payload: unknown): payload is Checklist => (payload as Payload | null)?.kind === "engage.checklist";
 
 const SLOTS: readonly Slot[] = ["top", "bottom", "corner", "center"];
 /** Where each kind stands unless it says otherwise. */
@@ -119,8 +139,11 @@ const USUAL: Readonly<Record<string, Slot>> = { banner: "top", toast: "corner", 
 /** Where it stands. */
 export const slotOf = ({ kind, slot }: Payload): Slot => (kind !== "tour" && SLOTS.find((known) => known === slot)) || (USUAL[kind] ?? "center");
 
+/** Returns the slot that a view occupies. A checklist has its own, so that no other view waits for it. */
+export const placeOf = (payload: Payload): Slot | "checklist" => (isChecklist(payload) ? "checklist" : slotOf(payload));
+
 /** Whether the view moves the page down instead of covering it. */
-export const pushesPage = (payload: Payload): boolean => (payload as Message).push === true && slotOf(payload) === "top";
+export const pushesPage = (payload: Payload): boolean => (payload as Message).push === true && placeOf(payload) === "top";
 
 const textsOf = (value: unknown): unknown[] => (value && typeof value === "object" ? Object.values(value) : [value]).filter((text) => typeof text === "string");
 
@@ -128,11 +151,14 @@ const isText = (value: unknown): boolean => textsOf(value).length > 0;
 
 const isList = (value: unknown, fits: (item: never) => unknown): boolean => Array.isArray(value) && value.length > 0 && value.every((item) => item && fits(item as never));
 
+const isOption = ({ id, text }: ChecklistItem): boolean => typeof id === "string" && isText(text);
+
 const isQuestion = ({ id, type, title, choices }: Question): unknown =>
-  typeof id === "string" && isText(title) && (/^(rating|text|info)$/.test(type) || (/^(one|some)$/.test(type) && isList(choices, ({ id, text }: Button & Question) => typeof id === "string" && isText(text))));
+  typeof id === "string" && isText(title) && (/^(rating|text|info)$/.test(type) || (/^(one|some)$/.test(type) && isList(choices, isOption)));
 
 /** Whether the views can draw it. Fields that they don't know do no harm. */
 export function canDraw(payload: unknown): payload is Payload {
+  if (isChecklist(payload)) return isList(payload.items, isOption);
   const { kind, title, text, questions, stops } = (payload ?? {}) as Message & Survey & Tour;
   if (!Object.keys(USUAL).includes(kind)) return false;
   if ((kind as string) === "survey") return isList(questions, isQuestion);

@@ -2,7 +2,7 @@
  * Draws a payload where it is put, as a person would see it: for those who write one. It tells no server, takes no focus, and begins again at its end.
  */
 import { createPanel } from "./panel.ts";
-import { canDraw, slotOf } from "./payload.ts";
+import { canDraw, placeOf } from "./payload.ts";
 import { createSpeech, languages } from "./speech.ts";
 import { createView } from "./views.ts";
 import type { Subject } from "./view.ts";
@@ -27,7 +27,7 @@ export function preview(element: Element, payload: unknown, options: PreviewOpti
     };
     const subject: Subject = { payload, data: null, nextStep: 1, steps: 100, settleOn: "completed", step: (_, data) => said(data), complete: said, dismiss: said };
     const speech = createSpeech(payload, languages(options.lang));
-    const panel = createPanel(payload.kind === "tour" ? "tour" : slotOf(payload), speech, true, () => {});
+    const panel = createPanel(payload.kind === "tour" ? "tour" : placeOf(payload), speech, true, () => {});
     // A link must not take the author away from their work.
     panel.element.addEventListener("click", (event) => (event.target as Element).closest("a") && event.preventDefault());
     const over = (): void => {

@@ -2,6 +2,7 @@
  * Shows what a client is offered: one thing in each slot, on the pages where it belongs. A view that waits for its page does not block its group.
  */
 import type { Delivery, Engage, Notice } from "../types.ts";
+import { watchActivity } from "./activity.ts";
 import type { Answers } from "./answers.ts";
 import { linkSchemes, make } from "./dom.ts";
 import { isolateViews } from "./events.ts";
@@ -9,7 +10,7 @@ import { isPicker, loadPicker } from "./load-picker.ts";
 import { asDelivery, NOTICE_WAIT_MS } from "./notice.ts";
 import { containerFor, mustYield } from "./overlays.ts";
 import { createHost, createPanel, type Panel } from "./panel.ts";
-import { canDraw, type Payload, pushesPage, type Slot, slotOf } from "./payload.ts";
+import { canDraw, isChecklist, type Payload, placeOf, pushesPage } from "./payload.ts";
 import { createSpeech, languages } from "./speech.ts";
 import { isBarred, openModal } from "./target.ts";
 import { displaces, hasEnded, inTurn, isAwaited } from "./turns.ts";
@@ -59,7 +60,7 @@ const LOADED_AFTER_MS = 3000;
 const DEFER_AFTER_MS = 2000;
 
 /** What stays the same in this is the same view, drawn anew. */
-const formOf = (payload: unknown): string | false => canDraw(payload) && `${payload.kind} ${slotOf(payload)}`;
+const formOf = (payload: unknown): string | false => canDraw(payload) && `${payload.kind} ${placeOf(payload)}`;
 
 /** Draws what `engage` is offered, until it is stopped. */
 export function show(engage: Engage, { lang, path = () => location.pathname, other }: ShowOptions = {}): { stop(): void } {
@@ -74,7 +75,11 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
   let typedAt = 0;
   root.append(status);
 
-  const slotAt = ({ delivery }: Item): Slot => slotOf(delivery.payload as Payload);
+  const slotAt = ({ delivery }: Item): string => placeOf(delivery.payload as Payload);
+
+  const refresh = (): void => items.forEach(({ view, wasSeen }) => view.refresh?.(!!wasSeen));
+  /** These views collect data, which is lost if showing them settles the delivery. */
+  const collectsData = (payload: unknown): boolean => (payload as Payload).kind === "survey" || isChecklist(payload);
 
   /** Something that appears beside what the person does is said, and takes no focus. */
   const announce = ({ element }: Panel): void => {
@@ -105,7 +110,7 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
     item.wasSeen = true;
     delivery.setVisible(true);
     // A survey that ends by being shown would end without answers: it is over when it is answered or closed.
-    if ((delivery.payload as Payload).kind !== "survey" || delivery.settleOn === "completed") void delivery.shown();
+    if (!collectsData(delivery.payload) || delivery.settleOn === "completed") void delivery.shown();
     if (slotAt(item) !== "center") announce(panel);
   };
 
@@ -149,7 +154,7 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
     const read = all.find((item) => item.view.isDone && Date.now() - (item.doneAt ??= Date.now()) >= THANKED_MS && isWaitedFor(item));
     // That looks again.
     if (read) return remove(read.delivery);
-    const isAnswering = all.some(({ panel, view }) => panel.isOpen && !view.isDone && panel.element.matches(":focus-within"));
+    const isAnswering = all.some(({ panel, view }) => panel.isOpen && !view.isDone && panel.element.matches(":focus-within:not(.checklist)"));
     // Nothing can be used beside a view in the center.
     const blocks = (one: Item, other: Item): boolean => slotAt(one) === "center" || slotAt(one) === slotAt(other);
     const hides = (one: Item, other: Item): boolean => blocks(other, one) && displaces(order, one.delivery, other.delivery);
@@ -221,14 +226,15 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
     let drawnIn: readonly string[];
     const speech = (of: Payload) => createSpeech(of, (drawnIn = languages(lang)));
     const isOutdated = (): boolean => `${drawnIn}` !== `${languages(lang)}`;
-    const panel = createPanel(payload.kind === "tour" ? "tour" : slotOf(payload), speech(payload), false, () => view.close(), look);
+    const panel = createPanel(payload.kind === "tour" ? "tour" : placeOf(payload), speech(payload), false, () => view.close(), look);
     const draft = kept?.key === keyOf(delivery) ? kept.draft : undefined;
-    const view = createView({ subject: delivery, panel, isPreview: false, draft, speech, request: (id) => engage.request(id).catch(() => "error"), over: () => remove(delivery), look, announce: () => announce(panel) });
+    const view = createView({ subject: delivery, panel, isPreview: false, draft, activity, speech, request: (id) => engage.request(id).catch(() => "error"), over: () => remove(delivery), look, announce: () => announce(panel) });
     view.draw();
     items.set(delivery, (item = { delivery, panel, view, isOutdated }));
     delivery.on("resume", look);
     delivery.on("progress", () => items.get(delivery) === item && view.progress?.());
     delivery.signal.addEventListener("abort", () => view.isDone || remove(delivery), { once: true });
+    view.refresh?.(false);
     look();
     // What waits here may stand in another window.
     if (!item.wasSeen) delivery.setVisible(false);
@@ -236,7 +242,7 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
 
   /** It has ended by being shown, and nothing else is told of it: a survey's answers would reach nobody. */
   const takeNotice = (notice: Notice): void => {
-    if (!canDraw(notice.payload) || notice.payload.kind === "survey") return;
+    if (!canDraw(notice.payload) || collectsData(notice.payload)) return;
     const delivery = asDelivery(notice, () => {});
     take(delivery);
     setTimeout(() => items.get(delivery)?.wasSeen || remove(delivery), NOTICE_WAIT_MS);
@@ -254,8 +260,9 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
   const listening = new AbortController();
   const { signal } = listening;
   isolateViews(signal);
+  const activity = watchActivity(engage, refresh, signal);
   engage.deliveries.forEach(take);
-  const stops = [engage.on("offer", take), engage.on("notice", takeNotice)];
+  const stops = [engage.on("offer", take), engage.on("notice", takeNotice), engage.on("change", refresh)];
   // Frameworks that take over a page that came from the server trip over elements that they don't know.
   const waiting = setTimeout(begin, LOADED_AFTER_MS);
   if (document.readyState === "complete") begin();

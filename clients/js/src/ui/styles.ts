@@ -41,9 +41,9 @@ dialog::backdrop { background: rgb(14 17 30 / .5); }
 :host([inline]) .panel { position: relative; inset: auto; z-index: auto; margin: 0 auto; max-width: 100%; max-height: none; }
 
 /* Guards against slips. A blocked click lands on the panel and has no effect. */
-.arriving :is(.button, .close, label, a) { pointer-events: none; }
+.arriving :is(.button, .close, .item, label, a) { pointer-events: none; }
 .shielded::after { content: ""; position: fixed; z-index: 2147483001; left: var(--click-x); top: var(--click-y); width: 48px; height: 48px; margin: -24px; pointer-events: auto; }
-.yielding, .yielding *, :host([inert]) section { visibility: hidden !important; }
+.yielding, .yielding *, .aside, .aside *, :host([inert]) section { visibility: hidden !important; }
 @media print { :host(:not([inline])) { display: none !important; } }
 
 /* A tour: a card and a frame on a layer that lets everything through. */
@@ -154,9 +154,37 @@ h2:focus-visible { outline: 0; }
 .bar i { display: block; height: 100%; background: var(--accent); }
 .status { position: fixed; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
 
+/* A checklist takes the corner that the other views leave free. */
+.checklist {
+  --below: max(var(--bottom-banner, 0px), env(safe-area-inset-bottom));
+  bottom: calc(var(--gap) + var(--below)); inset-inline-start: var(--gap); width: 340px;
+  max-height: calc(100dvh - 2 * var(--gap) - var(--below) - var(--top-banner, 0px));
+}
+.checklist.collapsed { inset-inline-end: auto; width: fit-content; max-width: min(340px, 100vw - 2 * var(--gap)); border: 0; overflow: visible; }
+.launcher { gap: 8px; min-height: 44px; border-radius: inherit; }
+.launcher span { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
+.launcher svg, .checklist .count { flex: none; }
+.launcher .count, h2 .count { color: inherit; font-size: inherit; font-weight: 400; }
+.checklist .meter { display: flex; align-items: center; gap: 12px; margin-top: 12px; }
+.meter .bar { flex: 1; height: 6px; border-radius: 3px; overflow: hidden; }
+.items { margin: 8px -10px 0; padding: 0; list-style: none; }
+.item {
+  display: flex; gap: 12px; width: 100%; min-height: 44px; padding: 11px 10px; border: 0; border-radius: var(--small); background: none; color: inherit;
+  font: inherit; line-height: 22px; text-align: start; text-decoration: none; overflow-wrap: anywhere; outline-offset: -2px;
+}
+:is(a, button).item { cursor: pointer; }
+:is(a, button).item:hover { background: var(--soft); }
+.mark { flex: none; width: 22px; height: 22px; border: 1px solid var(--field); border-radius: 50%; }
+.mark svg { stroke-width: 2.25; }
+.ticked { color: var(--muted); text-decoration: line-through; }
+.ticked .mark { border-color: var(--accent); background: var(--accent); color: var(--on-accent); }
+.items .fault { padding-inline-start: 44px; }
+.checklist .foot { padding: 0 10px 10px; }
+.checklist .bare { font-size: 13px; font-weight: 400; }
+
 @media (max-width: 640px) {
   .panel { --gap: 12px; }
-  .corner { inset-inline: var(--gap); width: auto; }
+  .corner, .checklist { inset-inline: var(--gap); width: auto; }
   .top > .line, .bottom > .line { flex-direction: column; align-items: flex-start; padding: 14px 20px; gap: 10px; }
   .top > .line .body, .bottom > .line .body { padding-inline-end: 32px !important; }
   .top > .line .close, .bottom > .line .close { top: 10px; transform: none; }

@@ -2,7 +2,7 @@
  * Decides which view goes first, which one makes room for another, and when a message's time is over.
  */
 import type { Delivery, Engage } from "../types.ts";
-import type { Payload } from "./payload.ts";
+import { isChecklist, type Payload } from "./payload.ts";
 
 const isBanner = ({ payload }: Delivery): boolean => (payload as Payload).kind === "banner";
 
@@ -21,7 +21,9 @@ export const inTurn = (deliveries: readonly Delivery[], current = deliveries): D
 
 /** Whether `one` hides `other` if both need the same place. `order` is a result of {@link inTurn} that has both. */
 export const displaces = (order: readonly Delivery[], one: Delivery, other: Delivery): boolean =>
-  order.indexOf(one) < order.indexOf(other) && (isAwaited(one) || (isBanner(one) && isBanner(other) && one.priority > other.priority));
+  order.indexOf(one) < order.indexOf(other) &&
+  (!isChecklist(one.payload) || isChecklist(other.payload)) &&
+  (isAwaited(one) || (isBanner(one) && isBanner(other) && one.priority > other.priority));
 
 /**
  * Whether a message must be off the screen because its campaign has ended. While the server can still withdraw the

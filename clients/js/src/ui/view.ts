@@ -2,6 +2,7 @@
  * What all views have in common: what they know of what they show, and their frame of heading, buttons and cross.
  */
 import type { Delivery, RequestResult } from "../types.ts";
+import type { Activity } from "./activity.ts";
 import type { Answers } from "./answers.ts";
 import { icon, link, make } from "./dom.ts";
 import { markdown } from "./markdown.ts";
@@ -12,6 +13,8 @@ import type { Speech } from "./speech.ts";
 
 /** What a view says about what it shows. A delivery is one, and so is what a preview makes. */
 export type Subject = Pick<Delivery, "payload" | "data" | "nextStep" | "steps" | "settleOn" | "step" | "complete" | "dismiss"> & {
+  readonly id?: string;
+  readonly window?: string;
   /** A subject without these counts as always saved. */
   readonly saved?: boolean;
   on?(name: "saved", listener: () => void): unknown;
@@ -26,6 +29,8 @@ export interface Stage {
   readonly isPreview: boolean;
   /** What was chosen or typed in it, and not sent, before it was taken away. */
   readonly draft?: Answers | undefined;
+  /** Missing where there is no page to watch, as in a preview. */
+  readonly activity?: Activity;
   speech(payload: Payload): Speech;
   /**
    * Opens a campaign, and tells the user if that is not possible. Resolves with `error` if there was no response. Absent
@@ -55,6 +60,8 @@ export interface View {
   lead?(path: string): void;
   /** Another device went on with it. */
   progress?(): void;
+  /** Called when the delivery or the page's activity may have changed. */
+  refresh?(wasSeen: boolean): void;
   /** What is chosen or typed, and not sent. */
   draft?(): Answers;
   /** The person wants it gone. Does nothing where it may not be closed. */

@@ -1,12 +1,13 @@
 /**
  * Which view draws which kind.
  */
+import { createChecklist } from "./checklist.ts";
 import { createMessage } from "./message.ts";
 import { createSurvey } from "./survey.ts";
 import { createTour } from "./tour.ts";
 import type { Stage, View } from "./view.ts";
 
-const KINDS: Readonly<Record<string, (stage: Stage) => View>> = { survey: createSurvey, tour: createTour };
+const KINDS: Readonly<Record<string, (stage: Stage) => View>> = { survey: createSurvey, tour: createTour, "engage.checklist": createChecklist };
 
 export function createView(stage: Stage): View {
   const { subject, panel } = stage;

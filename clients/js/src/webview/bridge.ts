@@ -3,7 +3,7 @@
  * Both sides ignore unknown types and fields, so the version changes only if a message changes its meaning.
  */
 import type { Answers } from "../ui/answers.ts";
-import { canDraw, type Message, type Slot, type Survey } from "../ui/payload.ts";
+import { canDraw, isChecklist, type Message, type Slot, type Survey } from "../ui/payload.ts";
 import type { Key, OfferMessage, ProgressMessage, Revised, UpdateMessage, WithdrawMessage } from "../wire.ts";
 
 export const BRIDGE_VERSION = 1;
@@ -11,8 +11,8 @@ export const BRIDGE_VERSION = 1;
 /** A payload that the renderer can show. */
 export type RenderablePayload = Message | Survey;
 
-/** Returns whether the renderer can show a payload. Tours need the app's own page, so they are web only. */
-export const isRenderable = (payload: unknown): payload is RenderablePayload => canDraw(payload) && payload.kind !== "tour";
+/** Returns whether the renderer can show a payload. Tours and checklists need the app's own page, so they are web only. */
+export const isRenderable = (payload: unknown): payload is RenderablePayload => canDraw(payload) && payload.kind !== "tour" && !isChecklist(payload);
 
 /** A survey's state, including input that the server does not have. The host treats it as opaque. */
 export interface Draft {

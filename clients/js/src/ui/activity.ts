@@ -1,0 +1,46 @@
+/**
+ * Records the events that this page tracks and the campaigns that it completes. A checklist may be offered only later.
+ */
+import type { Engage } from "../types.ts";
+
+/** An app may build its event names from data, so only the latest are kept. */
+const NAMES_MAX = 1000;
+
+export interface Activity {
+  readonly events: ReadonlySet<string>;
+  readonly completed: ReadonlySet<string>;
+  /** Returns the ID of the connected user. */
+  owner(): string | undefined;
+}
+
+/** Calls `onChange` after each new entry, until `signal` aborts. */
+export function watchActivity(engage: Engage, onChange: () => void, signal: AbortSignal): Activity {
+  const events = new Set<string>();
+  const completed = new Set<string>();
+
+  const add = (names: Set<string>, name: string): void => {
+    if (signal.aborted) return;
+    names.delete(name);
+    names.add(name);
+    if (names.size > NAMES_MAX) names.delete(names.values().next().value as string);
+    onChange();
+  };
+
+  // The call is observed directly, because the page may be offline or about to unload.
+  const { track } = engage;
+  engage.track = (event, properties) => {
+    const tracked = track(event, properties);
+    add(events, event);
+    return tracked;
+  };
+  const stops = [
+    // In the tab that has the connection, this adds the events that were queued before the views started.
+    engage.on("message", ({ message }) => message.type === "track" && add(events, message.event as string)),
+    engage.on("confirm", ({ id, state }) => state === "completed" && add(completed, id)),
+  ];
+  signal.addEventListener("abort", () => {
+    engage.track = track;
+    for (const stop of stops) stop();
+  });
+  return { events, completed, owner: () => engage.user };
+}

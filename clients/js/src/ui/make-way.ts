@@ -1,0 +1,23 @@
+/**
+ * Keeps a checklist clear of the other views. It fits between banners, and hides for a tour and for a view that it
+ * would overlap.
+ */
+
+const overlaps = (one: DOMRect, other: DOMRect): boolean =>
+  one.left < other.right && other.left < one.right && one.top < other.bottom && other.top < one.bottom;
+
+/** Call it regularly while `element` is open. */
+export function makeWay(element: HTMLElement): void {
+  const hosts = [...document.querySelectorAll("engage-view:not([inline])")];
+  const others = hosts.flatMap((host) => [
+    ...(host.shadowRoot?.querySelectorAll<HTMLElement>(":is(.layer,.panel):not(.checklist)") ?? []),
+  ]);
+  for (const slot of ["top", "bottom"]) {
+    const banner = others.find((other) => other.classList.contains(slot));
+    element.style.setProperty(`--${slot}-banner`, `${banner?.offsetHeight ?? 0}px`);
+  }
+  const box = element.getBoundingClientRect();
+  // A tour's layer covers the whole window.
+  const isInTheWay = others.some((other) => !other.matches(".top,.bottom") && overlaps(box, other.getBoundingClientRect()));
+  element.classList.toggle("aside", isInTheWay);
+}
