@@ -5,6 +5,7 @@ import {
   Braces,
   Feather,
   Gauge,
+  ListChecks,
   Megaphone,
   MessageSquare,
   Signpost,
@@ -27,6 +28,7 @@ const ICONS: Record<string, ReactNode> = {
   toast: <Bell />,
   modal: <AppWindow />,
   tour: <Signpost />,
+  checklist: <ListChecks />,
   custom: <Braces />,
 };
 

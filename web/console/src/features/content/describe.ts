@@ -6,6 +6,8 @@ import { isObject } from "@/lib/json";
 import { languagesOf } from "./languages";
 import { asBuiltIn, kindLabel, languageName, type Payload, SLOT_LABELS, slotOf, type Texts, textOf } from "./payload";
 
+const POSITIONS = { ...SLOT_LABELS, checklist: "The other bottom corner, beside surveys and toasts" };
+
 export const ALL_PAGES = "All pages";
 
 /** Describes what kind of view users get, and where. */
@@ -21,7 +23,7 @@ export function describePlacement(payload: unknown): Record<string, string> {
   return {
     Type: kindLabel(view.kind),
     Pages: hasStopPages ? [...(where || !firstPage ? [pages] : []), stopPages].join(". ") : pages,
-    ...(view.kind !== "tour" && { Position: SLOT_LABELS[slotOf(view)] }),
+    ...(view.kind !== "tour" && { Position: POSITIONS[slotOf(view)] }),
     ...((view.lang || translations.length > 0) && {
       Language:
         translations.length > 0

@@ -9,7 +9,7 @@ import { completeIds } from "./ids";
 import { inspectView } from "./kinds";
 import { checkTexts, languagesOf } from "./languages";
 import type { Sources } from "./outdated";
-import { asBuiltIn, isKind, type MessageButton, type Payload, stepsOf } from "./payload";
+import { asBuiltIn, isKind, isMessage, type MessageButton, type Payload } from "./payload";
 import { defaultSettleOn, defaultSteps, type SettleOn } from "./settling";
 
 /** The state of the Content step. It is JSON, and opaque to the editor except for `lang`. */
@@ -77,7 +77,7 @@ export function applyContent(
 /** Returns the `steps` and `settle_on` that apply, including defaults. */
 export function resolveSettling(form: ContentForm, view: Payload | null): { steps: number; settleOn: SettleOn } {
   const steps = view ? defaultSteps(view) : form.steps;
-  return { steps, settleOn: stepsOf(view).length > 0 ? "completed" : (form.settleOn ?? defaultSettleOn(view, steps)) };
+  return { steps, settleOn: view && !isMessage(view) ? "completed" : (form.settleOn ?? defaultSettleOn(view, steps)) };
 }
 
 function omitDefault<T>(value: T, fallback: T, saved: T | null | undefined): T | null | undefined {
@@ -86,7 +86,7 @@ function omitDefault<T>(value: T, fallback: T, saved: T | null | undefined): T |
 }
 
 function buttonsOf(view: Payload | null): MessageButton[] {
-  return !view || view.kind === "survey" || view.kind === "tour" ? [] : (view.buttons ?? []);
+  return view && isMessage(view) ? (view.buttons ?? []) : [];
 }
 
 function checkClickCounts(buttons: MessageButton[], offered: MessageButton[], settleOn: SettleOn): Problem[] {

@@ -1,6 +1,6 @@
 // An ID such as `dark_mode_k3j9x` is readable in exports, and its random suffix keeps it from being reused.
 
-import { type Payload, type Texts, textOf } from "./payload";
+import { CHECKLIST, type Payload, type Texts, textOf } from "./payload";
 
 const SUFFIX = /^_[a-z0-9]{5}$/;
 const SLUG_MAX = 26;
@@ -12,6 +12,7 @@ export function newId(): string {
 
 function identifiedItems(payload: Payload | null): { id?: string; text: Texts }[] {
   if (!payload || payload.kind === "tour") return [];
+  if (payload.kind === CHECKLIST) return payload.items;
   if (payload.kind !== "survey") return payload.buttons ?? [];
   return payload.questions.flatMap((question) => [
     { id: question.id, text: question.title },

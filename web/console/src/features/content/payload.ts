@@ -36,6 +36,7 @@ export interface MessageButton {
   id?: string;
   text: Texts;
   href?: string;
+  request?: string;
   does?: "complete" | "dismiss";
 }
 
@@ -128,11 +129,31 @@ export interface Tour extends View {
   stops: Stop[];
 }
 
-export type Payload = Message | Survey | Tour;
+export interface ChecklistItem {
+  id: string;
+  text: Texts;
+  href?: string;
+  request?: string;
+  event?: string;
+  /** A placeholder. */
+  done?: string;
+}
+
+export const CHECKLIST = "engage.checklist";
+
+export interface Checklist extends View {
+  kind: typeof CHECKLIST;
+  text?: Texts;
+  items: ChecklistItem[];
+  thanks?: Texts;
+}
+
+export type Payload = Message | Survey | Tour | Checklist;
 
 const KIND_LABELS: Record<Payload["kind"], string> = {
   survey: "Survey",
   tour: "Tour",
+  [CHECKLIST]: "Checklist",
   banner: "Banner",
   toast: "Toast",
   modal: "Modal",
@@ -142,6 +163,8 @@ const SCALES: Record<Score, [number, number]> = { nps: [0, 10], csat: [1, 5], ce
 
 export const isKind = (kind: unknown): kind is Payload["kind"] =>
   typeof kind === "string" && Object.hasOwn(KIND_LABELS, kind);
+
+export const isMessage = (view: Payload): view is Message => ["banner", "toast", "modal"].includes(view.kind);
 
 export const kindLabel = (kind: unknown): string => (isKind(kind) ? KIND_LABELS[kind] : "Custom");
 
@@ -159,9 +182,13 @@ export function stepsOf(payload: Payload | null): (Question | Stop)[] {
 }
 
 export const defaultSlot = (kind: Payload["kind"]): Slot =>
-  (({ banner: "top", toast: "corner", modal: "center", survey: "corner", tour: "center" }) as const)[kind];
+  kind === "banner" ? "top" : kind === "modal" || kind === "tour" ? "center" : "corner";
 
-export const slotOf = (view: Payload): Slot => (view.kind !== "tour" && view.slot) || defaultSlot(view.kind);
+/** A checklist has a position of its own. */
+export function slotOf(view: Payload): Slot | "checklist" {
+  if (view.kind === CHECKLIST) return "checklist";
+  return (view.kind !== "tour" && view.slot) || defaultSlot(view.kind);
+}
 
 /** Returns the text in `lang`, or else in its first language. Pass the payload's `lang` for the original text. */
 export function textOf(texts: Texts | undefined, lang: string | undefined): string {

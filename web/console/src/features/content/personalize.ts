@@ -15,7 +15,7 @@ export function placeholdersIn(value: unknown): string[] {
 export function personalize(view: Payload, samples: Map<string, string>): Payload {
   function encode(sample: string, path: string[]): string {
     if (["href", "url", "logo"].some((name) => path.includes(name))) return encodeURIComponent(sample);
-    const isLabel = path.includes("buttons") || path.includes("choices");
+    const isLabel = ["buttons", "choices", "items"].some((name) => path.includes(name));
     const isMarkdown = view.format === "markdown" && !isLabel && (path.includes("text") || path.includes("thanks"));
     return isMarkdown ? sample.replace(/[!-/:-@[-`{-~]/g, "\\$&") : sample;
   }

@@ -1,5 +1,5 @@
 import type { Schemas } from "@/api/types";
-import { type Payload, stepsOf } from "./payload";
+import { isMessage, type Payload, stepsOf } from "./payload";
 
 export type SettleOn = Schemas["SettleOn"];
 
@@ -9,5 +9,5 @@ export const defaultSteps = (payload: Payload | null): number => stepsOf(payload
 /** Returns the node's default for `settle_on`. */
 export function defaultSettleOn(payload: Payload | null, steps = 1): SettleOn {
   if (!payload) return steps === 1 ? "shown" : "completed";
-  return payload.kind === "survey" || payload.kind === "tour" || payload.buttons?.length ? "completed" : "shown";
+  return isMessage(payload) && !payload.buttons?.length ? "shown" : "completed";
 }

@@ -46,7 +46,8 @@ const stop = object(
   { title: texts },
   { text: texts, image, target: string, where: string, href: string, optional: flag, advance: string },
 );
-const button = object({ text: texts }, { id: string, href: string, does: string });
+const button = object({ text: texts }, { id: string, href: string, request: string, does: string });
+const item = object({ id: string, text: texts }, { href: string, request: string, event: string, done: string });
 // The views read these lists whatever the kind is.
 const steps = { questions: list(question), stops: list(stop) };
 const view = { ...steps, theme, title: texts, text: texts, lang: string, slot: string, where: string, closable: flag };
@@ -58,4 +59,5 @@ export const SHAPES = {
   modal: message,
   survey: object({ questions: list(question) }, { ...view, thanks: texts }),
   tour: object({ stops: list(stop) }, view),
+  "engage.checklist": object({ items: list(item) }, { ...view, thanks: texts }),
 };

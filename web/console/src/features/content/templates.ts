@@ -1,5 +1,5 @@
 import type { Definition, Engagement } from "@/api/types";
-import type { Payload, Question, Score } from "./payload";
+import { CHECKLIST, type Payload, type Question, type Score } from "./payload";
 
 export interface Template {
   id: string;
@@ -74,6 +74,20 @@ const tour = view({
     { title: "You are all set" },
   ],
 });
+// It stays open for days, so every device shows it.
+const checklist = view(
+  {
+    kind: CHECKLIST,
+    title: "Get started",
+    items: [
+      { id: "basics", text: "Learn the basics" },
+      { id: "profile", text: "Complete your profile", href: "/settings" },
+      { id: "invite", text: "Invite a colleague", href: "/team", event: "member_invited" },
+    ],
+    thanks: "You are all set!",
+  },
+  { targets: "all" },
+);
 
 export const TEMPLATE_GROUPS = {
   Surveys: [
@@ -93,6 +107,7 @@ export const TEMPLATE_GROUPS = {
   ],
   "Tours and more": [
     template("tour", "Tour", "Guide users through your app.", tour),
+    template("checklist", "Onboarding checklist", "List the first tasks, and tick them off.", checklist),
     template("custom", "Custom", "Send JSON that your app renders.", { payload: { message: "Hello", lang: "en" } }),
   ],
 };

@@ -17,7 +17,7 @@ type Fields = Record<string, unknown>;
 /** The default languages before and after the change. */
 type Languages = [string, string];
 
-export const LIST_FIELDS = new Set(["questions", "choices", "buttons", "stops"]);
+export const LIST_FIELDS = new Set(["questions", "choices", "buttons", "stops", "items"]);
 
 export const isList = (value: unknown): value is Fields[] => Array.isArray(value) && value.every(isObject);
 const toJson = (value: unknown): string | undefined => JSON.stringify(value, null, 2);

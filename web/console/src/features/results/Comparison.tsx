@@ -25,7 +25,7 @@ function GroupLink({ by, value }: { by: string; value: Group["value"] }): ReactN
 
 function columnsOf(by: string, question: ResultQuestion | undefined): Column<Group>[] {
   const metrics: Metric[] = [RESPONSES];
-  if (question?.type === "buttons") metrics.unshift(...metricsOf(question));
+  if (question?.type === "buttons" || question?.type === "item") metrics.unshift(...metricsOf(question));
   else if (question) {
     const read = (group: Group | undefined): number => countsOf(group, question).count;
     metrics.unshift(...metricsOf(question), { id: "answers", label: "Answers", read, format: formatNumber });

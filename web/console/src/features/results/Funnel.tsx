@@ -1,11 +1,12 @@
 import type { UseQueryResult } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import type { Campaign } from "@/api/types";
+import { CHECKLIST } from "@/features/content/payload";
 import { formatNumber, plural } from "@/lib/format";
 import { Badge } from "@/ui/Notice";
 import { Card, Facts, Loaded } from "@/ui/Page";
 import { type Bar, Bars } from "./Bars";
-import { deliveryFunnel, responseFunnel } from "./funnelSteps";
+import { deliveryFunnel, responseFunnel, tickFunnel } from "./funnelSteps";
 import type { Summary } from "./queries";
 import type { ResultQuestion } from "./questions/model";
 
@@ -20,7 +21,8 @@ const renderSteps = (steps: Bar[]): ReactNode => <Bars bars={steps} total={steps
 
 export function Funnel({ campaign, questions = [], summary, isFiltered }: FunnelProps): ReactNode {
   const { kind, totals } = campaign;
-  const usesSummary = isFiltered && kind === "survey" && summary;
+  const usesSummary = isFiltered && (kind === "survey" || kind === CHECKLIST) && summary;
+  const filteredFunnel = kind === CHECKLIST ? tickFunnel : responseFunnel;
   const states = {
     "Not reached yet": totals.waiting,
     "Not finished yet": totals.open,
@@ -36,7 +38,7 @@ export function Funnel({ campaign, questions = [], summary, isFiltered }: Funnel
   return (
     <Card title="Funnel" actions={basis && <Badge>{basis}</Badge>}>
       {usesSummary ? (
-        <Loaded query={summary}>{(data) => renderSteps(responseFunnel(questions, data))}</Loaded>
+        <Loaded query={summary}>{(data) => renderSteps(filteredFunnel(questions, data))}</Loaded>
       ) : (
         renderSteps(deliveryFunnel(campaign, questions, summary?.data))
       )}

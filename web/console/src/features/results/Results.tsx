@@ -52,9 +52,11 @@ function ResponseResults({ campaign, filters, summary, questions, attributes }: 
       <Comparison {...shared} />
       <div className="columns result-questions">
         {summary.data &&
-          questions.map((question) => (
-            <QuestionCard key={question.key} {...{ question, latest, shown }} summary={summary.data} />
-          ))}
+          questions
+            .filter(({ type }) => type !== "item")
+            .map((question) => (
+              <QuestionCard key={question.key} {...{ question, latest, shown }} summary={summary.data} />
+            ))}
         <Preview payload={campaign.engagement?.payload} settings={campaign} />
       </div>
     </>

@@ -1,4 +1,5 @@
 import type { Campaign } from "@/api/types";
+import { CHECKLIST } from "@/features/content/payload";
 import { formatNumber } from "@/lib/format";
 import type { Bar } from "./Bars";
 import type { Summary } from "./queries";
@@ -46,9 +47,24 @@ export function responseFunnel(questions: ResultQuestion[], summary: Summary): B
   ];
 }
 
+/** Returns the ticks of each item of a checklist. Users can tick them in any order, so a later bar may be longer. */
+function itemBars(items: ResultQuestion[], { groups: [group] }: Summary): Bar[] {
+  return items.map((item) => ({
+    label: item.isRemoved ? item.title : `${item.position + 1}. ${item.title}`,
+    count: countsOf(group, item).count,
+    filter: [`answer.${item.key}`, "set", ""],
+  }));
+}
+
+/** Returns the funnel of the responses in a checklist's summary. */
+export const tickFunnel = (items: ResultQuestion[], summary: Summary): Bar[] => [
+  { label: "Ticked an item", count: responsesIn(summary) },
+  ...itemBars(items, summary),
+];
+
 /** Returns the funnel of all deliveries. In the totals, a step that a branch skips counts as finished. */
 export function deliveryFunnel(
-  { totals, engagement }: Campaign,
+  { kind, totals, engagement }: Campaign,
   questions: ResultQuestion[],
   summary?: Summary,
 ): Bar[] {
@@ -64,6 +80,7 @@ export function deliveryFunnel(
   return [
     { label: "Reached", count: totals.offered },
     { label: "Shown", count: totals.shown },
+    ...(kind === CHECKLIST && summary ? itemBars(questions, summary) : []),
     ...(steps.length > 1 || missing[0] ? steps : []),
     { label: "Completed", count: totals.completed, tone: "good" },
   ];

@@ -10,7 +10,7 @@ import { AudienceEstimate } from "./AudienceEstimate";
 import { attributesQuery } from "./attributes";
 import { CopyRulesDialog } from "./CopyRulesDialog";
 import { describeAudience } from "./describe";
-import { DEVICE_PRESETS, defaultDevices, findDevicePreset, isTour } from "./devices";
+import { DEVICE_PRESETS, defaultDevices, findDevicePreset, isForWeb } from "./devices";
 import { type TargetingStepProps, toAudienceForm } from "./form";
 import { bindFields, CheckedField } from "./inputs";
 import { RecordCard } from "./RecordCard";
@@ -118,7 +118,7 @@ function DevicesCard({ form, onChange, definition: { engagement } }: TargetingSt
       <div className="targeting-short">
         <Select<string>
           label="Show on"
-          hint={isTour(engagement) && "Tours point at web pages, so they default to the web."}
+          hint={isForWeb(engagement) && "Tours and checklists work with web pages, so they default to the web."}
           options={[...presets, ["custom", "By platform and app version"]]}
           value={form.show_on.preset ?? findDevicePreset(defaultDevices(engagement)) ?? ""}
           onChange={bind("preset").onChange}

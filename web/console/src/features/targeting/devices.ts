@@ -1,5 +1,5 @@
 import type { Engagement } from "@/api/types";
-import { asBuiltIn } from "@/features/content/payload";
+import { asBuiltIn, CHECKLIST } from "@/features/content/payload";
 import { isSameJson } from "@/lib/json";
 import type { Condition } from "./rules/condition";
 
@@ -12,10 +12,11 @@ export const DEVICE_PRESETS: Record<string, Condition> = {
   "Android app only": { platform: "android" },
 };
 
-export const isTour = ({ payload }: Engagement): boolean => asBuiltIn(payload)?.kind === "tour";
+export const isForWeb = ({ payload }: Engagement): boolean =>
+  ["tour", CHECKLIST].includes(asBuiltIn(payload)?.kind ?? "");
 
 /** Returns the condition that the node applies without `show_on`. */
-export const defaultDevices = (engagement: Engagement): Condition => (isTour(engagement) ? { platform: "web" } : {});
+export const defaultDevices = (engagement: Engagement): Condition => (isForWeb(engagement) ? { platform: "web" } : {});
 
 export function findDevicePreset(condition: Condition): string | undefined {
   return Object.keys(DEVICE_PRESETS).find((label) => isSameJson(DEVICE_PRESETS[label], condition));

@@ -4,6 +4,7 @@ import { queryOptions, useQuery } from "@tanstack/react-query";
 import type { ComponentProps, ReactNode } from "react";
 import { api, bodyOf } from "@/api/client";
 import type { Definition, Schemas } from "@/api/types";
+import { asBuiltIn, CHECKLIST } from "@/features/content/payload";
 import { findCloseMatch } from "@/lib/closeMatch";
 import { formatDateTime } from "@/lib/format";
 import { Button } from "@/ui/Button";
@@ -18,8 +19,10 @@ export const eventsQuery = queryOptions({
 
 const namesOf = (list: Schemas["EventList"] | undefined): string[] => list?.events.map(({ name }) => name) ?? [];
 
-export function useEventWarnings({ trigger, goal }: Definition): Problem[] {
-  const { data, error } = useQuery({ ...eventsQuery, enabled: Boolean(trigger || goal) });
+export function useEventWarnings({ trigger, goal, engagement }: Definition): Problem[] {
+  const view = asBuiltIn(engagement.payload);
+  const items = view?.kind === CHECKLIST ? view.items : [];
+  const { data, error } = useQuery({ ...eventsQuery, enabled: Boolean(trigger || goal || items.length) });
   const names = namesOf(data);
   function check(path: string, event: string | undefined, effect: string): Problem[] {
     if (!event || names.includes(event)) return [];
@@ -36,6 +39,9 @@ export function useEventWarnings({ trigger, goal }: Definition): Problem[] {
   return [
     ...check("trigger.event", trigger?.event, "Nobody gets the campaign"),
     ...check("goal.event", goal?.event, "Nobody converts"),
+    ...items.flatMap(({ event }, index) =>
+      check(`engagement.payload.items[${index}].event`, event, "It ticks nothing"),
+    ),
   ];
 }
 

@@ -3,8 +3,9 @@
 import type { ReactElement } from "react";
 import type { Binding } from "../binding";
 import type { Inspection } from "../checks";
-import type { Payload } from "../payload";
+import { CHECKLIST, type Payload } from "../payload";
 import type { SettleOn } from "../settling";
+import { ChecklistFields, inspectChecklist } from "./checklist";
 import { inspectMessage, MessageFields } from "./message";
 import { inspectSurvey, SurveyFields } from "./survey";
 import { inspectTour, TourFields } from "./tour";
@@ -15,6 +16,8 @@ export function inspectView({ value, ...binding }: Binding<Payload>): Inspection
       return inspectSurvey({ ...binding, value });
     case "tour":
       return inspectTour({ ...binding, value });
+    case CHECKLIST:
+      return inspectChecklist({ ...binding, value });
     case "banner":
     case "toast":
     case "modal":
@@ -29,6 +32,8 @@ export function ViewFields(props: Binding<Payload> & { settleOn: Binding<SettleO
       return <SurveyFields {...binding} value={value} />;
     case "tour":
       return <TourFields {...binding} value={value} />;
+    case CHECKLIST:
+      return <ChecklistFields {...binding} value={value} />;
     case "banner":
     case "toast":
     case "modal":

@@ -10,6 +10,7 @@ import { ContentContext, LOCKED_HINT } from "../fields/context";
 import { DisplayCard } from "../fields/DisplayCard";
 import { ItemList } from "../fields/ItemList";
 import { FlagInput, LinkInput, OptionInput, TextInput, TextInputs } from "../fields/inputs";
+import { RequestInput } from "../fields/RequestInput";
 import { newId } from "../ids";
 import { defaultSlot, type Message, type MessageButton } from "../payload";
 import { defaultSettleOn, type SettleOn } from "../settling";
@@ -77,6 +78,7 @@ function ButtonFields(button: Binding<MessageButton>): ReactNode {
     <div className="fields">
       <TextInput entry={buttonText(button)} />
       <LinkInput {...at(button, "href")} />
+      <RequestInput {...at(button, "request")} />
       <OptionInput label="Action" {...at(button, "does")} fallback="complete" options={ACTIONS} hint={hint} />
     </div>
   );

@@ -1,6 +1,14 @@
 // The questions of a payload as the results show them, with texts in the payload's own language.
 
-import { asBuiltIn, type Question, type Score, scaleOf, type Texts, textOf } from "@/features/content/payload";
+import {
+  asBuiltIn,
+  CHECKLIST,
+  type Question,
+  type Score,
+  scaleOf,
+  type Texts,
+  textOf,
+} from "@/features/content/payload";
 import { isObject } from "@/lib/json";
 
 interface Base {
@@ -26,7 +34,8 @@ export type Rating = Base & { type: "rating"; score?: Score; scale: [number, num
 export type Choices = Base & { type: "one" | "some" | "buttons"; choices: Choice[] };
 export type FreeText = Base & { type: "text"; isNumber: boolean };
 export type Info = Base & { type: "info" };
-export type ResultQuestion = Rating | Choices | FreeText | Info;
+export type Item = Base & { type: "item" };
+export type ResultQuestion = Rating | Choices | FreeText | Info | Item;
 
 export const LANGUAGE = "$lang";
 export const VARIANT = "$variant";
@@ -61,12 +70,20 @@ function fromSurvey(question: Question, position: number, text: (texts?: Texts) 
   }
 }
 
-/** Returns a survey's questions, or the single question `button` for a message with buttons. */
+/** Returns a survey's questions, a checklist's items, or the single question `button` for a message with buttons. */
 export function questionsOf(payload: unknown): ResultQuestion[] {
   const view = asBuiltIn(payload);
   if (!view || view.kind === "tour") return [];
   const text = (texts?: Texts): string => formatValue(textOf(texts ?? "", view.lang));
   if (view.kind === "survey") return view.questions.map((item, index) => fromSurvey(item, index, text));
+  if (view.kind === CHECKLIST)
+    return view.items.map(({ id, text: title }, position) => ({
+      id,
+      key: id,
+      title: text(title),
+      position,
+      type: "item",
+    }));
   const choices = (view.buttons ?? []).map((item, index) => ({
     key: String(index + 1),
     id: item.id,
@@ -106,6 +123,7 @@ export function formatValue(value: unknown): string {
 export function formatAnswer(question: ResultQuestion, data: Record<string, unknown>): string {
   const answer = own(data, question.id);
   if (question.type === "info" && answer != null) return "Clicked";
+  if (question.type === "item" && answer != null) return "Ticked";
   if (!("choices" in question)) return formatValue(answer);
   const writeIn = formatValue(own(data, `${question.id}.${OTHER}`));
   const choiceText = (key: string): string =>

@@ -1,5 +1,6 @@
 import { buttonsView, choicesView } from "./choices";
 import { infoView } from "./info";
+import { ITEM_VIEW } from "./item";
 import type { ResultQuestion } from "./model";
 import { ratingView } from "./rating";
 import { textView } from "./text";
@@ -18,5 +19,7 @@ export function viewOf(question: ResultQuestion): QuestionView {
       return textView(question);
     case "info":
       return infoView(question);
+    case "item":
+      return ITEM_VIEW;
   }
 }
