@@ -26,7 +26,7 @@ export function createChecklist(stage: Stage): View {
   const memory = activity && createMemory(subject.id as string, `${subject.window} ${activity.owner()}`);
   const remembered = memory?.read();
   const ticks = new Set(remembered?.[1]);
-  let isCollapsed = !!remembered?.[0] && !subject.requested;
+  let isCollapsed = !!remembered?.[0];
   let isSeen = stage.isPreview || subject.data !== null;
   let isDone = false;
   let isDismissed = false;
@@ -152,6 +152,7 @@ export function createChecklist(stage: Stage): View {
     draw,
     spot: onPages(subject),
     stand: () => makeWay(panel.element),
+    lead: () => isCollapsed && setCollapsed(false),
     refresh(wasSeen) {
       isSeen ||= wasSeen;
       refresh();
