@@ -207,8 +207,7 @@ impl Registry {
             return Ok(false);
         }
         let view = self.shared.read.user(user).await.map_err(|_| CallError::Unavailable)?;
-        Ok(view
-            .is_some_and(|view| view.devices.iter().any(|device| device.lease_until.is_some() && device.device.link_campaign().is_none())))
+        Ok(view.is_some_and(|view| view.devices.iter().any(|device| device.lease_until.is_some())))
     }
 
     /// Submits a user's command without waiting for its result.

@@ -142,6 +142,8 @@ async function conversationOfTwoDevices(spoken) {
   one.say({ type: "track", event: "checkout", properties: { total: 80 }, id: "order-1", ref: 10 }, { type: "track", event: "scroll" });
   await one.hear("tracked", (message) => message.ref === 10);
   await one.hear("tracked");
+  one.say({ type: "request", id: "missing", ref: 11 });
+  await one.hear("requested", (message) => message.ref === 11 && message.result === "unavailable");
   await one.hear("window");
   one.close();
   two.close();

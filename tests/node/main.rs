@@ -8,6 +8,7 @@ mod nodes;
 mod publish;
 mod deliver;
 mod devices;
+mod requests;
 mod durability;
 mod api;
 mod protocol;

@@ -14,6 +14,7 @@ pub mod node;
 pub mod ports;
 pub mod process;
 pub mod received;
+pub mod requests;
 pub mod runner;
 pub mod host;
 pub mod stream;

@@ -6,3 +6,4 @@ mod triggers;
 mod audiences;
 mod imports;
 mod experiments;
+mod requests;
