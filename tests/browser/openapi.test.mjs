@@ -56,6 +56,7 @@ const GOOD = {
   "PATCH /v1/campaigns/{id}": { body: { paused: true } },
   "DELETE /v1/campaigns/{id}": {},
   "POST /v1/campaigns/{id}/launch": {},
+  "POST /v1/campaigns/{id}/links": { body: { users: ["ann"] } },
   "POST /v1/campaigns/{id}/users": { body: { users: ["ann"] } },
   "GET /v1/campaigns/{id}/definition": {},
   "GET /v1/campaigns/{id}/revisions": {},
@@ -465,6 +466,26 @@ test("the team's routes match their descriptions", async () => {
   for (let index = 0; index <= 256; index++) await ask("POST /v1/sso/sign-out", { body: { name: `sso:${index}` } }, index < 256 ? 200 : 409);
 });
 
+test("links, visitors and the survey page match their descriptions", async (t) => {
+  const own = await startNode({ settings: { "cluster.shards": "1", "visitors.enabled": "true", "visitors.per_address": "1" } });
+  t.after(() => own.remove());
+  const links = "POST /v1/campaigns/{id}/links";
+  const payload = { kind: "survey", questions: [{ id: "why", type: "text", title: "Why?" }] };
+  const survey = { engagement: { payload }, audience: "everyone", on_request: "once", visitors: true };
+  await askOf(own, links, GOOD[links], 404);
+  await askOf(own, "PUT /v1/campaigns/{id}", { body: survey }, 201);
+  await askOf(own, links, GOOD[links], 200);
+  await askOf(own, links, { body: { users: [""] } }, 400);
+  await askOf(own, links, { body: { users: Array(10_001).fill("ann") } }, 413);
+  await askOf(own, links, { body: {}, headers: { "content-type": "text/csv" } }, 415);
+  for (const route of ["GET /s", "GET /s/{id}", "GET /v1/visitors", "POST /v1/visitors"]) await askOf(own, route, { key: null }, 200);
+  await askOf(own, "POST /v1/visitors", { key: null }, 429);
+  for (const method of ["GET", "POST"]) await askOf(own, `${method} /v1/visitors`, { headers: { origin: "https://evil.example" } }, 403);
+  for (const route of ["GET /s/{id}", "POST /v1/visitors"]) await ask(route, { key: null }, 404);
+  await askOf(own, "DELETE /v1/campaigns/{id}", {}, 200);
+  await askOf(own, links, GOOD[links], 409);
+});
+
 test("without a key, and with one of another role, every route refuses as described", async () => {
   for (const [route, good] of Object.entries(GOOD)) {
     await ask(route, { ...good, key: null }, 401);
@@ -475,7 +496,7 @@ test("without a key, and with one of another role, every route refuses as descri
 });
 
 test("a node without a majority says so as described, and members leave as described", async () => {
-  const cluster = await startCluster(3, { settings: { "http.request_timeout": "2s", "cluster.shards": "1" } });
+  const cluster = await startCluster(3, { settings: { "http.request_timeout": "2s", "cluster.shards": "1", "visitors.enabled": "true" } });
   try {
     const [left, ...others] = cluster.nodes;
     const isLeader = async (node) => (await node.api.cluster()).shards[0].leader === node.name;
@@ -485,6 +506,7 @@ test("a node without a majority says so as described, and members leave as descr
     await until("the majority is lost", async () => (await call(left, "GET /v1/users/{user}", {})).status === 503);
     const needy = Object.entries(GOOD).filter(([route]) => routes.described().includes(`${route} 503`));
     await Promise.all(needy.map(([route, good]) => askOf(left, route, { ...good, name: others[0].name }, 503)));
+    await Promise.all(["GET", "POST"].map((method) => askOf(left, `${method} /v1/visitors`, { key: null }, 503)));
     await until("it says that it is not ready", async () => (await call(left, "GET /readyz", {})).status === 503);
     await askOf(left, "GET /readyz", { key: null }, 503);
 

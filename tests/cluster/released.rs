@@ -8,6 +8,7 @@ mod recording;
 mod binary;
 mod upgrade;
 mod campaigns;
+mod links;
 mod cursors;
 mod responses;
 pub mod targeting;

@@ -49,6 +49,7 @@ const ROUTE_ROLES: &[(&str, &str, &[&str])] = &[
     ("patch", "/v1/campaigns/{id}", &["publish", "editor"]),
     ("delete", "/v1/campaigns/{id}", &["publish", "editor"]),
     ("post", "/v1/campaigns/{id}/users", &["publish", "editor"]),
+    ("post", "/v1/campaigns/{id}/links", &["publish", "editor"]),
     ("post", "/v1/campaigns/{id}/launch", &["publish", "editor"]),
     ("post", "/v1/campaigns/{id}/test", &["publish", "editor"]),
     ("post", "/v1/users/{user}/picker", &["publish", "editor"]),
@@ -90,6 +91,9 @@ const KEYLESS_ROUTES: &[&str] = &[
     "/v1/connect",
     "/v1/stream",
     "/v1/messages",
+    "/v1/visitors",
+    "/s",
+    "/s/{id}",
     "/healthz",
     "/readyz",
     "/metrics",
@@ -105,7 +109,7 @@ const KEYLESS_ROUTES: &[&str] = &[
 ];
 
 /// Returns the routes in the OpenAPI document that take an API key.
-async fn routes() -> Vec<(Method, String)> {
+pub async fn routes() -> Vec<(Method, String)> {
     let document = Api::with_key(common(), None).get("/openapi.json").await.ok(200);
     let paths = document["paths"].as_object().expect("paths");
     let mut routes = Vec::new();
@@ -117,7 +121,7 @@ async fn routes() -> Vec<(Method, String)> {
     routes
 }
 
-async fn call(api: &Api, method: &Method, path: &str) -> ApiResponse {
+pub async fn call(api: &Api, method: &Method, path: &str) -> ApiResponse {
     let filled = path.replace("{user}", &fresh("user")).replace("{id}", "x").replace("{name}", "no-such-node");
     let filled = if filled.ends_with("/backup") { format!("{filled}?shard=0") } else { filled };
     let body: Value = if path == "/v1/engagements" { json!({"items": []}) } else { json!({"id": "x", "payload": 1}) };

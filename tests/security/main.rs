@@ -20,6 +20,7 @@ mod tokens;
 mod public_keys;
 mod keys;
 mod isolation;
+mod scoped_tokens;
 mod rates;
 mod concurrency;
 mod sizes;

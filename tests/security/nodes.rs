@@ -27,6 +27,8 @@ macro_rules! shared {
 /// The origins that may connect to the common node.
 pub const ORIGIN: &str = "https://app.example";
 pub const ORIGIN_WITH_PORT: &str = "https://shop.example:8443";
+/// The origin of `http.public_url` on the node with visitors.
+pub const PUBLIC_ORIGIN: &str = "https://engage.example";
 
 shared!(
     /// Default limits, and two allowed origins.
@@ -38,3 +40,9 @@ shared!(
         .with("limits.messages_per_second", "1")
         .with("limits.close_timeout", "60s")
         .with("limits.max_bulk_body", "64KiB"));
+shared!(
+    /// Visitors are enabled, and one origin is allowed.
+    with_visitors, settings()
+        .with("visitors.enabled", "true")
+        .with("http.allowed_origins", ORIGIN)
+        .with("http.public_url", &format!("{PUBLIC_ORIGIN}/surveys/")));

@@ -9,6 +9,7 @@ const SECTIONS: &[(&str, &str)] = &[
     ("public_keys", "Tokens verified with public keys"),
     ("keys", "API keys"),
     ("isolation", "Other users' deliveries"),
+    ("scoped_tokens", "Link and visitor tokens"),
     ("rates", "Rate limits"),
     ("concurrency", "Concurrency limits"),
     ("sizes", "Size limits"),

@@ -12,6 +12,7 @@ mod errors;
 mod experiments;
 mod feed;
 mod limits;
+mod links;
 mod merges;
 mod operations;
 mod requests;

@@ -163,6 +163,13 @@ fn freeing_is_measured() {
 }
 
 #[test]
+fn every_visitor_completes_the_campaign() {
+    let job = ["visitors", "--memory", "--shards", "1", "--users", "10", "--rate", "20", "--visitors", "100", "--arrivals", "100"];
+    let report = run_job(&job, SPANS[0]);
+    assert!(metric(&report, "visitors_accepted") == 100.0 && metric(&report, "user_failures") == 0.0, "{report}");
+}
+
+#[test]
 fn campaign_reaches_every_user() {
     let job = ["campaign", "--nodes", "1", "--memory", "--shards", "2", "--users", "40"];
     for rate in [&[][..], &["--rate", "50"][..]] {

@@ -1,0 +1,77 @@
+//! Links and visitors' tokens wait until the last member of a cluster is upgraded, and an older node rejects them.
+
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use super::binary::{self, Installation};
+use super::targeting::{needs_upgrade, send};
+use crate::support::api::Api;
+use crate::support::cluster::{Cluster, Plan};
+use crate::support::hello::Hello;
+use crate::support::node::{Node, Settings};
+use crate::support::wait;
+
+const NODES: usize = 3;
+const SECRET: &str = "the-secret-of-both-clusters-0123456789-abcdef";
+const LINKS: &str = "/v1/campaigns/nps/links";
+
+async fn create_campaign(api: &Api) {
+    assert!(send(api, Method::PUT, "/v1/campaigns/nps", &json!({"engagement": {"payload": 1}, "audience": "listed"})).await.status < 300);
+}
+
+/// Returns a link's and a visitor's token, or `None` while the node issues neither because of the upgrade.
+async fn issue(api: &Api) -> Option<[Value; 2]> {
+    let link = send(api, Method::POST, LINKS, &json!({"users": ["ann"]})).await;
+    if needs_upgrade(&link) {
+        return None;
+    }
+    Some([link.ok(200)["links"][0]["token"].clone(), send(api, Method::POST, "/v1/visitors", &json!({})).await.ok(200)["token"].clone()])
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn tokens_are_issued_only_after_the_upgrade() {
+    let Some(released) = binary::released("db8544f") else { return };
+    // A node of this build with the same secret signs the tokens that the mixed cluster must not issue.
+    let signer = Node::start(Settings::new().with("cluster.secret", SECRET).with("visitors.enabled", "true"));
+    create_campaign(&Api::admin(&signer)).await;
+    let early_tokens = issue(&Api::admin(&signer)).await.expect("a new cluster issues tokens");
+    drop(signer);
+
+    let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
+    let plan = Plan::of(NODES).with("cluster.secret", SECRET).on_hosts(installations.iter().map(Installation::host).collect());
+    let mut cluster = Cluster::start(plan).await;
+    let upgrade = async |cluster: &mut Cluster, index: usize| {
+        cluster.stop(index).await;
+        installations[index].replace(&binary::current());
+        cluster.member_mut(index).set("visitors.enabled", "true");
+        cluster.restart(index).await;
+        cluster.until_healthy().await;
+    };
+    for index in 1..NODES {
+        upgrade(&mut cluster, index).await;
+    }
+    let (old, new) = (Api::at(&cluster.member(0).address(), None), cluster.member(1).admin());
+    create_campaign(&new).await;
+    assert_eq!(issue(&new).await, None);
+    assert!(needs_upgrade(&send(&new, Method::POST, "/v1/visitors", &json!({})).await));
+    assert_eq!(send(&new, Method::GET, "/v1/visitors", &Value::Null).await.ok(200), json!({"active": false}));
+    for token in &early_tokens {
+        old.post("/v1/messages", &json!({"token": token, "device": "d1", "messages": []})).await.problem(401, "unauthorized");
+        old.post("/v1/stream", &json!({"type": "hello", "token": token, "device": "d1"})).await.problem(401, "unauthorized");
+    }
+
+    upgrade(&mut cluster, 0).await;
+    let [link, visitor] = wait::until("the new rules are in use", || issue(&new)).await;
+    let connect =
+        async |token: &Value| Hello::new("unused", "d1").with("token", token.clone()).connect_to(&cluster.member(0).address()).await;
+    for token in [&early_tokens[1], &visitor] {
+        connect(token).await.expect("caught_up").await;
+    }
+    let mut device = connect(&link).await;
+    device.expect("caught_up").await;
+    device.send(&json!({"type": "request", "id": "nps"})).await;
+    for _ in 0..2 {
+        let message = device.expect_any_of(&["offer", "requested"]).await;
+        assert!(message["type"] == "offer" || message["result"] == "offered", "{message}");
+    }
+}

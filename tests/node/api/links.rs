@@ -1,0 +1,142 @@
+//! Issuing links and visitors' tokens, and serving the survey page.
+
+use engage::client;
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use crate::nodes::dedicated;
+use crate::support::api::{Api, ApiResponse};
+use crate::support::hello::Hello;
+use crate::support::node::{ADMIN_KEY, Node};
+use crate::support::runner::run;
+
+const LINKS: &str = "/v1/campaigns/nps/links";
+
+fn survey() -> Value {
+    let payload = json!({"kind": "survey", "questions": [{"id": "score", "type": "rating", "score": "nps", "title": "How was it?"}]});
+    json!({"engagement": {"payload": payload}, "audience": "everyone", "on_request": "once", "visitors": true})
+}
+
+async fn put(node: &Node, id: &str, campaign: &Value) -> ApiResponse {
+    let api = Api::publisher(node);
+    let response = api.send(api.request(Method::PUT, &format!("/v1/campaigns/{id}")).json(campaign)).await;
+    assert!(response.status < 300, "{response:?}");
+    response
+}
+
+#[tokio::test]
+async fn links_are_audited_without_their_users_and_survive_a_restart() {
+    // The node generates its cluster secret.
+    let mut node = dedicated(&[("http.public_url", "https://example.com/engage/"), ("http.access_log", "all")]);
+    put(&node, "nps", &survey()).await;
+    let users: Vec<String> = (0..10_000).map(|number| format!("recipient-{number:0118}")).collect();
+    let response = Api::publisher(&node).post(LINKS, &json!({"users": users, "expires": "90d"})).await;
+    assert_eq!(response.header("cache-control"), "no-store");
+    let body = response.ok(200);
+    let last = &body["links"][9_999];
+    let token = last["token"].as_str().expect("a token");
+    assert_eq!(*last, json!({"user": users[9_999], "url": format!("https://example.com/engage/s#{token}"), "token": token}));
+    assert_eq!(body.get("warnings"), None);
+
+    node.stop_and_start_again();
+    let device = Hello::new("unused", "d1").with("token", json!(token)).connect(&node).await;
+    assert_eq!(device.welcome["user"], last["user"]);
+    let audit = Api::admin(&node).get("/v1/audit").await;
+    assert_eq!(audit.ok(200)["entries"][0]["action"], "campaign.links");
+    assert!([audit.text, node.log()].iter().all(|text| !text.contains("recipient-") && !text.contains(token)));
+}
+
+#[tokio::test]
+async fn link_errors_and_warnings_name_their_cause() {
+    let node = dedicated(&[]);
+    let (api, ann) = (Api::publisher(&node), json!({"users": ["ann"]}));
+    api.post(LINKS, &ann).await.problem(404, "not_found");
+    put(&node, "nps", &json!({"engagement": {"payload": 1}, "audience": "listed", "draft": true})).await;
+    let body = api.post(LINKS, &ann).await.ok(200);
+    assert_eq!(body["links"][0].get("url"), Some(&Value::Null));
+    let warnings = body["warnings"].to_string();
+    assert!(warnings.contains("is a draft") && warnings.contains("not a built-in survey"), "{warnings}");
+    for (body, field) in
+        [(json!({}), "users"), (json!({"users": ["ann", ""]}), "users[1]"), (json!({"users": [], "expires": "91d"}), "expires")]
+    {
+        assert_eq!(api.post(LINKS, &body).await.problem(400, "bad_request")["field"], field);
+    }
+    api.post(LINKS, &json!({"users": vec!["ann"; 10_001]})).await.problem(413, "too_large");
+    api.delete("/v1/campaigns/nps").await.ok(200);
+    api.post(LINKS, &ann).await.problem(409, "campaign_ended");
+}
+
+#[tokio::test]
+async fn command_prints_links_without_formulas() {
+    let node = dedicated(&[("http.public_url", "https://example.com")]);
+    put(&node, "nps", &survey()).await;
+    let url = node.url();
+    let links = |more: &[&str]| run(&[&["campaign", "links", "nps", "ann", "=1+1", "--url", &url, "--key", ADMIN_KEY], more].concat(), &[]);
+    let csv = links(&["--expires", "7d"]);
+    csv.succeeds();
+    let starts = ["user,url,token", "ann,https://example.com/s#ey", "'=1+1,https://example.com/s#ey"];
+    assert!(
+        csv.stdout.lines().count() == 3 && csv.stdout.lines().zip(starts).all(|(line, start)| line.starts_with(start)),
+        "{}",
+        csv.stdout
+    );
+    let listed: Value = serde_json::from_str(&links(&["--json"]).stdout).expect("JSON");
+    assert!(listed[1]["user"] == "=1+1" && listed[1]["token"].as_str().is_some_and(|token| token.starts_with("ey")), "{listed}");
+}
+
+#[tokio::test]
+async fn visitors_are_off_by_default() {
+    let node = dedicated(&[]);
+    let anyone = Api::with_key(&node, None);
+    assert!(put(&node, "nps", &survey()).await.text.contains("visitors.enabled"));
+    assert_eq!(anyone.get("/v1/visitors").await.ok(200), json!({"active": false}));
+    anyone.post("/v1/visitors", &json!({})).await.problem(404, "not_found");
+    assert_eq!((anyone.get("/s/nps").await.status, anyone.get("/s").await.status), (404, 200));
+}
+
+#[tokio::test]
+async fn status_and_public_page_follow_the_campaign() {
+    let node = dedicated(&[("visitors.enabled", "true")]);
+    let (anyone, client) = (Api::with_key(&node, None), client::Api::new(&node.url(), None).expect("a client"));
+    let cases = [
+        ("draft", json!(true), false, 404),
+        ("visitors", json!(false), false, 404),
+        ("on_request", Value::Null, true, 404),
+        ("engagement", json!({"payload": 1}), true, 404),
+        ("starts_at", json!(4_000_000_000_000_u64), false, 200),
+        ("name", json!("NPS"), true, 200),
+    ];
+    for (field, value, is_active, status) in cases {
+        let mut campaign = survey();
+        campaign[field] = value;
+        put(&node, field, &campaign).await;
+        assert_eq!(client.has_visitor_campaign().await.expect("a response"), is_active, "{field}");
+        assert_eq!(anyone.get(&format!("/s/{field}")).await.status, status, "{field}");
+        Api::publisher(&node).delete(&format!("/v1/campaigns/{field}")).await.ok(200);
+        assert_eq!(anyone.get(&format!("/s/{field}")).await.status, 404, "{field}");
+    }
+    assert!(anyone.get("/v1/visitors").await.header("cache-control").starts_with("public"));
+    let visitor = client.create_visitor().await.expect("a visitor");
+    let device = Hello::new("unused", "d1").with("token", json!(visitor.token.expose())).connect(&node).await;
+    assert_eq!(device.welcome["user"], visitor.user);
+}
+
+#[tokio::test]
+async fn survey_page_has_the_consoles_policy_and_relative_assets() {
+    let node = dedicated(&[]);
+    let anyone = Api::with_key(&node, None);
+    let console = anyone.get("/console").await;
+    let cases = [
+        ("/s?answer=9", "\"s/assets/survey.js\""),
+        ("/s/nps", "\"assets/survey.js\""),
+        ("/s/assets/survey.js", ""),
+        ("/s/assets/survey.css", ""),
+    ];
+    for (path, part) in cases {
+        let response = anyone.get(path).await;
+        assert_eq!(response.header("content-security-policy"), console.header("content-security-policy"), "{path}");
+        let headers = ["referrer-policy", "x-robots-tag", "x-content-type-options", "engage-warning"].map(|name| response.header(name));
+        assert_eq!(headers, ["no-referrer", "noindex", "nosniff", ""], "{path}");
+        assert!(response.text.contains(part), "{path}: {}", response.text);
+    }
+}
