@@ -87,7 +87,7 @@ impl Ledger {
         let is_listed = |campaign: &Campaign| {
             campaign.spec().options.is_for_visitors && !matches!(campaign.state(at), CampaignState::Draft | CampaignState::Ended)
         };
-        let listed = self.campaigns.by_id.values().filter(|stored| is_listed(&stored.snapshot.campaign));
+        let listed = self.campaigns.stored_in(CatalogScope::Unarchived).filter(|stored| is_listed(&stored.snapshot.campaign));
         listed.map(|stored| Arc::unwrap_or_clone(stored.brief_view().campaign)).collect()
     }
 
