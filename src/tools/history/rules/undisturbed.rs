@@ -4,8 +4,9 @@
 //! checks that it gets no repeated offers.
 //!
 //! Slow links or disks on any node excuse late responses, because they may affect the owner. They do not excuse closing
-//! a connection after its welcome.
+//! a connection after its welcome. A request waits for a merge, so it may time out if its user takes part in one.
 
+use super::merged::FinalIds;
 use super::requests;
 use crate::tools::history::Violation;
 use crate::tools::history::connection::Connection;
@@ -20,10 +21,10 @@ const REPLACED: u16 = 4409;
 
 #[must_use]
 pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
-    let mut found = Vec::new();
+    let (ids, mut found) = (FinalIds::new(facts.entries), Vec::new());
     for connection in &facts.connections {
         found.extend(ended(facts, connection));
-        found.extend(errors(facts, connection));
+        found.extend(errors(facts, connection, &ids));
         found.extend(unanswered(facts, connection));
     }
     found
@@ -59,9 +60,13 @@ fn ended(facts: &Facts<'_>, connection: &Connection<'_>) -> Option<Violation> {
     Some(Violation::new("G8", t, text).on(connection.session))
 }
 
-fn errors(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violation> {
+fn errors(facts: &Facts<'_>, connection: &Connection<'_>, ids: &FinalIds<'_>) -> Vec<Violation> {
+    let may_wait_for_merge = |t: u64| {
+        let mut answers = requests::of_connection(facts, connection).into_iter().filter_map(|request| request.answered);
+        ids.is_merged(connection.user) && answers.any(|position| facts.entries[position].t == t)
+    };
     let is_excused = |t: u64, retry: bool| {
-        if retry { may_be_late(facts, connection, (t, t)) } else { is_excused(facts, connection, (t, t)) }
+        if retry { may_be_late(facts, connection, (t, t)) || may_wait_for_merge(t) } else { is_excused(facts, connection, (t, t)) }
     };
     // The ledger may no longer have a delivery from an earlier window.
     let is_forgotten = |code: &str| code == "unknown_delivery" && acks_of_other_windows(facts, connection);

@@ -17,6 +17,8 @@ pub fn history(steps: &str) -> Sample {
         }
         ["link", campaign] => sample.then(Event::Link { session: 1, campaign: campaign.to_owned() }),
         ["trigger"] => sample.then(Event::Trigger { campaign: id(), count: 1 }),
+        ["merge"] => sample.then(Event::Merge { user: "u".to_owned(), from: "visitor".to_owned() }),
+        ["timeout"] => sample.then(Event::Error { session: 1, code: "unavailable".to_owned(), retry: true, reference: Some(1) }),
         ["wait"] => sample.wait(500).then(Event::CaughtUp { session: 1 }),
         ["request", reference] => sample.then(Event::Request { session: 1, id: id(), reference: reference.parse().expect("a number") }),
         ["result", reference, result] => sample.then(Event::Requested {
@@ -54,6 +56,8 @@ fn deliveries_and_results_follow_the_campaign() {
         ("repeat manual, request 1, result 1 offered, offer w1, completed w1, offer w2", Some("request")),
         ("repeat manual, request 1, offer w1, completed w1, offer w2", None),
         ("repeat manual, request 1, wait", Some("G8")),
+        ("repeat manual, request 1, timeout", Some("G8")),
+        ("repeat manual, merge, request 1, timeout", None),
         ("once automatic, trigger, offer w1, request 1", Some("trigger")),
         ("once automatic, trigger, request 1, offer w1", None),
         ("once automatic, link x, offer w1", Some("request")),
