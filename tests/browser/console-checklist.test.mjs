@@ -67,4 +67,6 @@ test("a checklist starts a tour and keeps its ticks on a second device", async (
   await region(first, "Get started").waitFor({ state: "detached" });
   await expectText(region(page, "Funnel"), /basics 1 100%.*profile 1 100%.*colleague 1 100%.*Completed 1/);
   await checkPage(page, "checklist-results");
+  await link(region(page, "Funnel"), "3. Invite a colleague").click();
+  await expectText(page.getByRole("row").filter({ hasText: "ann" }), /Ticked.*Ticked.*Ticked/);
 });

@@ -289,6 +289,11 @@ const EXAMPLES = [
     texts: { view: { stops: /Starts on pages that match \/home.*Stop 1 “Search”.*#search/ } },
   },
   {
+    payload: { kind: "engage.checklist", items: [{ id: "team", text: "Invite", request: "example-2" }] },
+    settings: { draft: true },
+    texts: { view: { items: "Item 1 “Invite” · Opens: example-2" } },
+  },
+  {
     payload: { message: "Custom" },
     settings: { draft: true, engagement: { steps: 3, targets: "all" } },
     texts: {

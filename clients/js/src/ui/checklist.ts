@@ -56,7 +56,8 @@ export function createChecklist(stage: Stage): View {
       void subject.complete(asData());
       if (!panel.isOpen) {
         remember();
-        return over();
+        over();
+        return;
       }
       isCollapsed = false;
       if (!payload().thanks && !stage.isPreview) setTimeout(over, FINISHED_MS);
@@ -124,7 +125,8 @@ export function createChecklist(stage: Stage): View {
     element.classList.toggle("collapsed", isCollapsed);
     if (isCollapsed) {
       const attributes = { ...toggle, id: "title", class: "button launcher", part: "launcher", tabindex: 0 };
-      return redraw(element, isNew, make("button", attributes, icon(TICK), !!name && make("span", {}, name), " ", fraction));
+      redraw(element, isNew, make("button", attributes, icon(TICK), !!name && make("span", {}, name), " ", fraction));
+      return;
     }
     const filled = make("i", {});
     filled.style.width = `${(100 * count) / items.length}%`;
