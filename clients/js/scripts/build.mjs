@@ -9,8 +9,8 @@ import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { build, transform } from "esbuild";
 import { minify } from "terser";
-import uglify from "uglify-js";
 import { internalNames } from "./mangle.mjs";
+import { renameForGzip } from "./rename.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const BUNDLE = `${root}../../web/generated/engage.js`;
@@ -26,18 +26,13 @@ async function bundled(entry, options) {
 
 /** The main entry, as a module, in a smaller text that does the same. */
 async function mainEntry() {
-  const mangleProps = new RegExp(`^(${internalNames(`${root}src`).join("|")})$`);
-  const text = await bundled("index.ts", { format: "esm", mangleProps, minifySyntax: true });
-  const always = { hoist_funs: true, lhs_constants: false, unsafe: true, unsafe_arrows: true };
-  const compress = { ...always, passes: 4, inline: 1, unsafe_methods: true, pure_getters: true, reduce_funcs: false };
-  const options = { module: true, toplevel: true, ecma: 2020 };
-  const first = await minify(text, { ...options, compress });
-  // Functions that are used once are smaller in place, once the others have their names.
-  const second = await minify(first.code, { ...options, compress: { ...always, passes: 3 } });
-  // UglifyJS only renames variables here. Its choice of names compresses about 1% better than Terser's.
-  const { code, error } = uglify.minify(second.code, { module: true, compress: false });
-  if (error) throw error;
-  return `${code}\n`;
+  const mangleCache = internalNames(`${root}src`);
+  const mangleProps = new RegExp(`^(${Object.keys(mangleCache).join("|")})$`);
+  const text = await bundled("index.ts", { format: "esm", mangleProps, mangleCache, minifySyntax: true });
+  const unsafe = { unsafe: true, unsafe_arrows: true, unsafe_methods: true, pure_getters: true };
+  const compress = { ...unsafe, hoist_funs: true, lhs_constants: false, passes: 2 };
+  const { code } = await minify(text, { module: true, toplevel: true, ecma: 2020, compress });
+  return `${renameForGzip(code)}\n`;
 }
 
 const gzipBytes = (text) => gzipSync(text, { level: 9 }).length;
@@ -63,6 +58,8 @@ async function buildAll() {
   const [, main] = await Promise.all([declare(), mainEntry()]);
   writeFileSync(`${root}dist/index.js`, main);
   writeFileSync(`${root}dist/index.cjs`, (await transform(main, { format: "cjs", target: "es2020", minify: true })).code);
+  writeFileSync(`${root}dist/visitors.js`, await bundled("visitors.ts", { format: "esm", plugins: [others("js")] }));
+  writeFileSync(`${root}dist/visitors.cjs`, await bundled("visitors.ts", { format: "cjs", plugins: [others("cjs")] }));
   for (const name of ["react", "hooks"]) {
     writeFileSync(`${root}dist/${name}.js`, await reactEntry(name, "esm", "js"));
     writeFileSync(`${root}dist/${name}.cjs`, await reactEntry(name, "cjs", "cjs"));
@@ -81,7 +78,7 @@ async function declare() {
   const compiler = spawn(process.execPath, [tsc, "-p", root, "--noEmit", "false", "--emitDeclarationOnly", "--rootDir", `${root}src`, "--outDir", `${root}dist/all`], { stdio: "inherit" });
   const [status] = await once(compiler, "exit");
   if (status !== 0) throw new Error("there are no declarations of the types");
-  const wanted = ["index", "react", "testing"];
+  const wanted = ["index", "react", "testing", "visitors"];
   if (existsSync(`${root}dist/all/ui/index.d.ts`)) {
     wanted.push("ui/index");
     writeFileSync(`${root}dist/ui.d.ts`, 'export * from "./ui/index.js";\n');

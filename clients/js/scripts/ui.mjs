@@ -58,7 +58,7 @@ const extractLiterals = (literals) => ({
 /** Matches the property names that only the views use: none from payloads, public options or the bundled client. */
 function viewProperties() {
   const clientWords = new Set(readFileSync(`${root}dist/index.js`, "utf8").match(/\w+/g));
-  const names = internalNames(`${root}src/ui`, ["payload.ts", "preview.ts", "show.ts"]);
+  const names = Object.keys(internalNames(`${root}src/ui`, ["payload.ts", "preview.ts", "show.ts"]));
   return new RegExp(`^(${names.filter((name) => !clientWords.has(name)).join("|")})$`);
 }
 
@@ -68,7 +68,7 @@ async function script() {
   const body = await bundled("iife", undefined, extractLiterals(literals), viewProperties());
   // gzip finds repeats only within 32 KiB, so the code compresses better without the long literals in its middle.
   const wrapped = `((STYLES, WORDS) => {${body}})(${literals.STYLES}, ${literals.WORDS});`;
-  // As in build.mjs, UglifyJS only renames variables.
+  // UglifyJS only renames variables. Its choice of names compresses about 1% better than Terser's.
   const { code, error } = uglify.minify(wrapped, { module: true, compress: false });
   if (error) throw error;
   return `${code}\n`;

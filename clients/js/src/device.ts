@@ -14,27 +14,24 @@ import { createLine, type Line } from "./line.ts";
 import { type Answer, createOutbox, fitting, isDismissal, messageOf, type Word } from "./outbox.ts";
 import { createResponseDeadline } from "./overdue.ts";
 import { BURST, PACE_MS, PER_MS, RESERVED, RETRY_MS } from "./pacing.ts";
-import { REQUEST_REF } from "./requester.ts";
+import { createRequestQueue, type RequestQueue } from "./request-queue.ts";
 import { createScreen } from "./screen.ts";
 import { createSession } from "./session.ts";
 import { CLOSE_MS, openStore } from "./storage.ts";
-import { claimsOf } from "./token.ts";
 import type { Options, State } from "./types.ts";
-import { type ClientMessage, type Key, keyOf, type OfferMessage, type ServerMessage, sizeOf } from "./wire.ts";
-import { windowOf } from "./words.ts";
+import { type ClientMessage, type Key, keyOf, type ServerMessage, sizeOf } from "./wire.ts";
+import { redacted, windowOf } from "./words.ts";
 
 export function createDevice(options: Options, environment: Found, host: DeviceEvents): Device {
   const { isCached, tell, resign } = host;
   const { now, random, setTimeout, clearTimeout } = environment;
   let outbox = createOutbox();
-  let screen = createScreen(outbox);
+  let screen = createScreen(outbox, tell);
   let state: State | undefined;
   /** None: the node can't take now what has no answer of its own. Nobody knows whether that is this or the token: both are said again. */
   let toldVisible: boolean | undefined = true;
   let helloRefs: number[] = [];
   const deferrals = createDeferrals(environment, () => void pump());
-  /** The requests that await a response on this connection. */
-  let requestRefs: (number | undefined)[] = [];
   let canRequest: boolean | undefined;
   let pumpTimer: unknown;
   let budget = BURST;
@@ -44,19 +41,21 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   const store = openStore(environment, options.storage, (thrown) => failed("storage", thrown), isCached);
   const newQueue = (): EventQueue => createEventQueue(environment, store, (result) => tell(ALL, result), () => void pump());
   let events = newQueue();
+  const requests: RequestQueue = createRequestQueue(environment, (result) => tell(ALL, result));
   const session = createSession(options, random, store, host, (words, stored, eventKeys) => {
     events.restore(eventKeys, stored);
     // The same step said in this page is newer.
     for (const word of [...(words as Word[]), ...outbox.words()]) outbox.add(word);
     save();
   });
-  const unconfirmed = (): number => outbox.size() + events.size();
+  const unconfirmed = (): number => outbox.size() + events.size() + requests.size();
   const deadline = createResponseDeadline(environment, () => session.outboxKeys && state?.name !== "closed" && unconfirmed(), () => {
     flush();
     // The ping detects a dead connection. On a live one, the resend gets a response.
     if (line.phase() === "open") line.resume();
     for (const entry of outbox.unsent(0)) entry.sent = 0;
     events.resend();
+    requests.resend();
     save(); // The last write may have failed.
     void pump();
   });
@@ -64,13 +63,6 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   const status = (tab = ALL): void => {
     if (state) tell(tab, { type: "status", status: { state, user: session.userId, device: session.deviceId, pending: outbox.size(), isResting: !line.isSure(), canDefer: true } });
   };
-
-  const move = ({ id, window }: OfferMessage, from: string): void => tell(from, { type: "withdraw", id, window, reason: "moved" });
-  const place = (requestedId?: string | false): void =>
-    screen.place((offer, to, from) => {
-      if (from && from !== to) move(offer, from);
-      tell(to, offer);
-    }, requestedId);
 
   const save = (): void => {
     status();
@@ -81,7 +73,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     clearTimeout(pumpTimer as never);
     pumpTimer = setTimeout(() => {
       outbox.again();
-      requestRefs = [];
+      requests.resend();
       void pump();
     }, ms);
   };
@@ -101,18 +93,10 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     }
     if (entries.length > leaving.length) pumpIn(PACE_MS);
     // A request follows its delivery's acks, so that spacing starts before the server offers the next delivery of the group.
-    const canSend = (request: Key): boolean => !entries.length && messages.length + 1 <= budget && !outbox.ack(request);
-    deferrals.sendDue(screen.requests(), (request) => canSend(request) && !!messages.push({ ...request }));
-    // A request waits for all confirms, because its result depends on whether the last delivery has settled.
-    if (!outbox.size()) {
-      requestRefs = [...screen.tabs.values()].map(({ request }) => {
-        if (request && !requestRefs.includes(request.ref)) {
-          if (canRequest) messages.push({ ...request });
-          else heard({ ...request, type: "requested", result: "unavailable" });
-        }
-        return request?.ref;
-      });
-    }
+    const canDefer = (request: Key): boolean => !entries.length && messages.length + 1 <= budget && !outbox.ack(request);
+    deferrals.sendDue(screen.requests(), (request) => canDefer(request) && !!messages.push({ ...request }));
+    // The result of a request for a campaign depends on whether its last delivery has settled.
+    if (!outbox.size()) messages.push(...requests.nextBatch(canRequest));
     messages.push(...events.nextBatch(line.count(), budget - messages.length - RESERVED, sizeOf(JSON.stringify(messages))));
     budget -= messages.length;
     return messages;
@@ -151,22 +135,13 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     outbox.answer(answer, ref);
     deadline.restart();
     save();
-    place();
-    void pump();
-  };
-
-  /** What a token says of its user, before it is used. */
-  const identify = async (token: string): Promise<unknown> => {
-    const { sub } = claimsOf(token);
-    if (session.userId && sub !== session.userId) return line.finish("other_user", "");
-    session.userId = sub;
-    session.bearer = token;
-    return session.load();
+    screen.place();
+    if (requests.size()) void pump();
   };
 
   const forget = (): void => {
     outbox = createOutbox();
-    screen = createScreen(outbox);
+    screen = createScreen(outbox, tell);
     events.cancel();
     events = newQueue();
   };
@@ -174,7 +149,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   const hello = (token: string): ClientMessage => {
     outbox.again();
     deferrals.reset();
-    requestRefs = [];
+    requests.resend();
     toldVisible = screen.isVisible();
     const [message, refs] = buildHello(options, { token, device: session.deviceId, visible: toldVisible, open: screen.open() }, outbox.unsent(line.count()));
     helloRefs = refs;
@@ -182,29 +157,24 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   };
 
   const heard = (message: ServerMessage): void => {
-    if ((message.type === "tracked" || message.type === "error") && events.respond(message)) {
+    if (message.type === "requested") screen.place(message.result === "offered" && message.id);
+    if (/^(tracked|requested|error)$/.test(message.type) && (events.respond(message as never) || requests.respond(message as never))) {
       deadline.restart();
       return void pump();
     }
     switch (message.type) {
-      case "offer": {
+      case "offer":
         // The offer may wait for hours before a tab shows it.
         if (message.ends_in_ms !== undefined) message.endsAt = now() + message.ends_in_ms;
-        const tab = screen.hold(message);
-        if (tab) tell(tab, message);
+        screen.hold(message);
         deferrals.repeat(message);
-        return place();
-      }
+        return screen.place();
       case "grant":
         deferrals.granted(message);
         return tell(ALL, message);
       case "confirm":
         return answered(message, message.ref);
-      case "requested":
-        place(message.result === "offered" && message.id);
-        return tell(ALL, { type: "requested", answer: message });
       case "error":
-        if ((message.ref as number) >= REQUEST_REF && !message.retry) return tell(ALL, { type: "requested", answer: message });
         if (message.ref !== undefined) return answered(message, message.ref);
         if (message.retry) toldVisible = void pumpIn();
         return failed(message.code, message.message, message.retry);
@@ -212,8 +182,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
         return void (screen.release(message) && tell(ALL, message));
       case "progress":
       case "update":
-        if (screen.change(message)) tell(ALL, message);
-        return;
+        return void (screen.change(message) && tell(ALL, message));
       case "notice":
         return void (screen.isNewNotice(message, now()) && tell(screen.active() ?? ALL, message));
       case "pong":
@@ -232,7 +201,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   /** A browser has six connections to a host of HTTP/1.1, for all its tabs. A stream takes one for itself: not while nobody looks, and nothing is to be said. */
   const rest = (): void => {
     const rests = line.phase() === "paused";
-    if (state?.name !== "open" || state.transport !== "stream" || rests !== (screen.isVisible() || unconfirmed() > 0 || [...screen.tabs.values()].some(({ request }) => request))) return;
+    if (state?.name !== "open" || state.transport !== "stream" || rests !== (screen.isVisible() || unconfirmed() > 0)) return;
     if (rests) return line.restart();
     line.rest();
     status();
@@ -248,16 +217,14 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
       status();
       void pump();
     },
-    identify,
+    identify: async (token) => (session.accept(token) ? session.load() : line.finish("other_user", "")),
     hello,
     welcome({ acks, dismissals = [], features }) {
       canRequest = features?.includes("request");
       [...acks, ...dismissals].forEach((answer, index) => answered(answer, helloRefs[index]));
     },
     message: heard,
-    traffic(direction, message) {
-      tell(ALL, { type: "message", event: { direction, at: now(), message: { ...message, ...("token" in message && { token: "…", visitor_token: undefined }) } } });
-    },
+    traffic: (direction, message) => tell(ALL, { type: "message", event: { direction, at: now(), message: redacted(message) } }),
     failed: (thrown) => failed("no_token", thrown),
     identity,
   });
@@ -272,14 +239,15 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
         if (line.phase() === "open") line.send([message]);
       } else {
         if (message.type === "here") {
-          const { visible, usedAt = now(), open, waiting = [], requests = [], words, isBeat } = message;
+          const { visible, usedAt = now(), open, waiting = [], words, isBeat } = message;
           session.deviceId ||= message.device;
-          screen.tabs.set(from, { visible, usedAt, request: message.request });
+          screen.tabs.set(from, { visible, usedAt });
           // A restored page may show a delivery that has ended since. Only a hello can find that out.
-          if (open.filter((offer) => screen.adopt(offer, from, move)).length && /^open/.test(line.phase())) line.restart();
-          screen.setTabState(from, waiting, requests);
+          if (open.filter((offer) => screen.adopt(offer, from)).length && /^open/.test(line.phase())) line.restart();
+          screen.setTabState(from, waiting, message.requests ?? []);
           for (const [n, word] of words) say(from, n, word);
           events.enqueue(message.events ?? []);
+          requests.enqueue(message.requested ?? []);
           // Somebody is there: a good time to see whether the connection is alive.
           if (!isBeat) line.resume();
           status(from);
@@ -287,7 +255,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
           // The person may have signed out there.
           line.renew();
         }
-        place();
+        screen.place();
         void pump();
       }
     },

@@ -1,18 +1,19 @@
 /** One page's client. It talks to the device, which runs in this tab or in the leader tab. */
+import { createRequests } from "./defer-requests.ts";
 import { createDelivery, type Shown } from "./delivery.ts";
 import { createEmitter } from "./emitter.ts";
 import { findEnvironment } from "./environment.ts";
-import { failure, guarded } from "./error.ts";
+import { failure } from "./error.ts";
 import type { Presence, Status, ToTab, Word } from "./hub.ts";
 import { type LifeCycle, watchLifeCycle } from "./life-cycle.ts";
 import { createOfferHandlers } from "./offers.ts";
-import { type Pending, rejectPending, settlePending } from "./pending.ts";
+import { type Pending, rejectPending, reportSaved, settlePending } from "./pending.ts";
 import { whenReady } from "./ready.ts";
 import { createRequester } from "./requester.ts";
-import { createRequests } from "./requests.ts";
 import { createTabs, type Tabs } from "./tabs.ts";
 import { createTracker } from "./tracker.ts";
 import type { Confirmed, Connect, Engage, Events, WithdrawReason } from "./types.ts";
+import { isAllowed } from "./when.ts";
 import { type ConfirmedMessage, keyOf, type OfferMessage } from "./wire.ts";
 import { confirmedOf } from "./words.ts";
 
@@ -54,10 +55,11 @@ export const connect: Connect = (options) => {
 
   /** How this page is; `whole`: to one that knows nothing of it. */
   const presence = (whole?: boolean): Presence => {
-    const open = whole ? [...[...screen.values()].map((shown) => shown.offer()), ...queue.values()].filter((offer) => !!offer) : [];
-    const words = whole ? [...pending].map(([n, [word]]) => [n, word] as const) : [];
+    const open = [...[...screen.values()].map((shown) => shown.offer()), ...queue.values()].filter((offer) => !!offer);
+    const words = [...pending].map(([n, [word]]) => [n, word] as const);
     const waiting = [...queue.keys(), ...[...screen.keys()].filter((key) => screen.get(key)?.isWaiting())];
-    return { type: "here", visible: (isSeen = isVisible()), usedAt, open, waiting, requests: [...requests.values()], request: requester.oldest(), words, events: whole ? tracker.unanswered() : [], device: engage.device };
+    const unanswered = whole && { open, words, events: tracker.unanswered(), requested: requester.unanswered() };
+    return { type: "here", visible: (isSeen = isVisible()), usedAt, open: [], words: [], waiting, requests: [...requests.values()], device: engage.device, ...unanswered };
   };
 
   /** Tells the device what is on the screen. Later: it may be in the midst of handing out something. */
@@ -66,12 +68,12 @@ export const connect: Connect = (options) => {
   const { requests, setDeferred, askToResume, granted } = createRequests(random, stands);
   const tracker = createTracker(environment, () => engage.state, (event) => (tabs ?? listened())?.submit(event), (error) => emit("error", error));
 
-  const requester = createRequester(environment, () => {
+  const requester = createRequester(environment, (request) => {
     // The tab that was used last gets the offer.
     usedAt = now();
     if (engage.state.name === "closed") abandon(engage.state.code);
-    else listened()?.post(presence());
-  }, stands);
+    else listened()?.post({ ...presence(), requested: [request] });
+  });
 
   /** Returns whether a delivery may be shown now. */
   const resume = (offer: OfferMessage): boolean => !(askToResume(offer) && canDefer);
@@ -206,12 +208,12 @@ export const connect: Connect = (options) => {
   };
 
   const status = ({ isResting: rests, canDefer: defers, ...next }: Pick<Status, "state" | "isResting" | "canDefer">): void => {
-    const before = engage.state;
+    const before = JSON.stringify(engage.state);
     isResting = rests;
     canDefer = defers;
     const { state } = Object.assign(engage, next);
     if (state.name === "closed") abandon(state.code);
-    if (JSON.stringify(before) !== JSON.stringify(state)) emit("state", state);
+    if (before !== JSON.stringify(state)) emit("state", state);
     emit("change");
     show();
   };
@@ -235,12 +237,11 @@ export const connect: Connect = (options) => {
       case "answer":
         return settlePending(pending, message.n, message.answer, (error) => emit("error", error));
       case "saved":
-        for (const [n, [, , , onSaved]] of pending) if (n <= message.n) onSaved();
-        return;
+        return reportSaved(pending, message.n);
       case "tracked":
         return tracker.settle(message);
       case "requested":
-        return requester.settle(message.answer);
+        return requester.settle(message);
       case "notice":
         return emit("notice", { id: message.id, payload: message.payload, at: message.at, seen: () => tabs?.post({ type: "seen", id: message.id }) });
       case "window":
@@ -271,14 +272,7 @@ export const connect: Connect = (options) => {
         setTimeout(listened, UNHEARD_MS);
       };
     },
-    allows(delivery) {
-      // A `when` that limits how many deliveries are shown must not count the one that it is asked about.
-      const all = engage.deliveries;
-      const others = (engage.deliveries = all.filter((other) => other !== delivery));
-      const isAllowed = delivery.requested || !options.when || !!guarded(() => options.when?.(delivery));
-      if (engage.deliveries === others) engage.deliveries = all;
-      return isAllowed;
-    },
+    allows: (delivery) => isAllowed(engage, options, delivery),
     look() {
       released.clear();
       show();

@@ -2,8 +2,8 @@
  * What tabs and the device say to each other. Plain data: it may go from one tab to another, also to one that runs another version of this.
  */
 import type { Answer } from "./outbox.ts";
-import type { State, Traffic, Window } from "./types.ts";
-import type { ConfirmedMessage, DeferMessage, ErrorMessage, GrantMessage, NoticeMessage, OfferMessage, ProgressMessage, RequestedMessage, RequestMessage, Revised, UpdateMessage, WithdrawMessage } from "./wire.ts";
+import type { RequestResult, State, Traffic, Window } from "./types.ts";
+import type { ConfirmedMessage, DeferMessage, GrantMessage, NoticeMessage, OfferMessage, ProgressMessage, Revised, UpdateMessage, WithdrawMessage } from "./wire.ts";
 
 /** An ack or a dismissal, as tabs exchange it and as it is stored. `revision` is the revision that was on screen. */
 export interface Word extends Revised {
@@ -33,6 +33,24 @@ export interface EventResult {
   readonly error?: EventError;
 }
 
+/** A request for a campaign, as tabs exchange it. */
+export interface QueuedRequest {
+  readonly id: string;
+  readonly ref: number;
+  /** When the page stops waiting for a response, in ms since the epoch (local clock). */
+  readonly endsAt: number;
+}
+
+/** The result of a request, or else the fields of an error. Earlier versions ignore this message. */
+export interface RequestResponse {
+  readonly type: "requested";
+  readonly ref?: number;
+  readonly result?: RequestResult;
+  readonly code?: string;
+  readonly message?: string;
+  readonly retry?: boolean;
+}
+
 /** How a tab is: at its start, at each change, when a new device asks, and now and then to hear whether the device is there. */
 export interface Presence {
   readonly type: "here";
@@ -47,12 +65,12 @@ export interface Presence {
   readonly waiting?: readonly string[];
   /** Its deferrals, and its requests to resume that have no grant yet. */
   readonly requests?: readonly DeferMessage[];
-  /** Its oldest request for a campaign that has no response yet. Earlier versions ignore this. */
-  readonly request?: RequestMessage;
   /** What it has no answer to. */
   readonly words: readonly (readonly [n: number, word: Word])[];
   /** Events to send. They have no message type of their own, because earlier versions treat unknown types as `gone`. */
   readonly events?: readonly QueuedEvent[];
+  /** Requests for campaigns to send. Earlier versions ignore them. */
+  readonly requested?: readonly QueuedRequest[];
   /** The device's id, where the tab has heard of it. */
   readonly device: string;
 }
@@ -76,8 +94,7 @@ export type ToTab =
   | GrantMessage
   | ConfirmedMessage
   | EventResult
-  /** The response to a request for a campaign. Earlier versions ignore this. */
-  | { readonly type: "requested"; readonly answer: RequestedMessage | ErrorMessage }
+  | RequestResponse
   | { readonly type: "window"; readonly event: Window }
   | { readonly type: "answer"; readonly n: number; readonly answer: Answer }
   /** The tab's acks and dismissals up to `n` are in a store that the next visit reads. Earlier versions ignore this. */

@@ -33,7 +33,7 @@ export interface Line extends Machine {
   count(): number;
   /** Says something on the connection that is open. Over a stream it resolves when that, and all before it, has its answer. */
   send(messages: readonly ClientMessage[]): Promise<void> | void;
-  /** Connects; not before it knows what worked the last time. */
+  /** Connects, after the caller has returned. */
   start(): Promise<void>;
 }
 
@@ -50,6 +50,7 @@ export function createLine({ transport = "auto", url, token, getToken }: Options
   const found = [WebSocket && "websocket", fetch && typeof ReadableStream === "function" && "stream"];
   const transports = (transport === "auto" ? found.filter((one) => !!one) : [transport]) as Transport[];
   const timers = new Map<TimerName, unknown>();
+  let recalled: Promise<void> | undefined;
   let count = 0;
   let wire: Wire | undefined;
   /** What the server said last, if it said why it is going to close. */
@@ -108,10 +109,17 @@ export function createLine({ transport = "auto", url, token, getToken }: Options
     }
   };
 
+  /** Prefers the transport that worked the last time. */
+  const recall = async (): Promise<void> => {
+    if (transports[1] && Number((await store.read(REMEMBER_KEY))[0]) > now()) transports.reverse();
+  };
+
   const ask = async (why: TokenReason): Promise<void> => {
     try {
       const answer = token ?? (await getToken?.(why));
       if (!answer) return machine.noToken("there is no token", true);
+      // The store is opened only now, so that a page without a token leaves nothing behind.
+      await (recalled ??= recall());
       // Closed, paused or given up meanwhile: nobody waits for it, and it must not take the lead from another tab.
       if (!/^[to]/.test(machine.phase())) return;
       // An error page, perhaps: the next answer may be a token again.
@@ -158,8 +166,7 @@ export function createLine({ transport = "auto", url, token, getToken }: Options
     count: () => count,
     send,
     async start() {
-      const until = transports[1] && (await store.read(REMEMBER_KEY))[0];
-      if (Number(until) > now()) transports.reverse();
+      await 0;
       // It may have been closed meanwhile.
       if (machine.phase() === "paused") machine.connect();
     },

@@ -29,3 +29,8 @@ export function rejectPending(pending: Pending, code: string): void {
   for (const [, , reject] of pending.values()) reject(failure(code, "saved for retry", true));
   pending.clear();
 }
+
+/** Reports that the entries up to number `last` are in the store. */
+export function reportSaved(pending: Pending, last: number): void {
+  for (const [n, [, , , onSaved]] of pending) if (n <= last) onSaved();
+}

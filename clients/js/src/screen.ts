@@ -1,9 +1,10 @@
 /**
- * What this device holds, and which of its tabs shows it. Decides only; the device tells.
+ * What this device holds, and which of its tabs shows it. It sends the tabs their offers.
  */
+import type { DeviceEvents } from "./device-types.ts";
 import { createNoticeFilter, type NoticeFilter } from "./notices.ts";
 import type { Outbox } from "./outbox.ts";
-import { advanced, changed, type ConfirmedMessage, type DeferMessage, isSettled, type Key, KEYS_MAX, keyOf, type OfferMessage, type ProgressMessage, type RequestMessage, type Revised, type UpdateMessage } from "./wire.ts";
+import { advanced, changed, type ConfirmedMessage, type DeferMessage, isSettled, type Key, KEYS_MAX, keyOf, type OfferMessage, type ProgressMessage, type Revised, type UpdateMessage } from "./wire.ts";
 
 interface Held {
   /** As offered, with the progress confirmed since, and the newest payload. */
@@ -22,7 +23,6 @@ interface Held {
 interface Sight {
   readonly visible: boolean;
   readonly usedAt: number;
-  readonly request?: RequestMessage;
 }
 
 export interface Screen {
@@ -33,13 +33,13 @@ export interface Screen {
   readonly isNewNotice: NoticeFilter;
   /** The visible tab that was used last; where none is visible, the one that was last. */
   active(): string | undefined;
-  /** The server hands out a delivery. Returns the tab that has it already. One that was settled is not handed out any more. */
-  hold(offer: OfferMessage): string | undefined;
+  /** The server hands out a delivery. A tab that has it already gets the offer too. A settled delivery is ignored. */
+  hold(offer: OfferMessage): void;
   /**
-   * Takes over a delivery that a tab has, or calls `withdraw` if that tab must remove it. Returns whether the server must
+   * Takes over a delivery that a tab has, or withdraws it from that tab. Returns whether the server must
    * check the device's deliveries again.
    */
-  adopt(offer: OfferMessage, tab: string, withdraw: (offer: OfferMessage, tab: string) => void): boolean;
+  adopt(offer: OfferMessage, tab: string): boolean;
   /** Records which of a tab's deliveries are waiting rather than on screen, by key, and its requests to defer or resume. */
   setTabState(tab: string, waiting: readonly string[], requests: readonly DeferMessage[]): void;
   /** Returns the current requests, each with its offer, highest priority first. */
@@ -51,14 +51,16 @@ export interface Screen {
   /** Whether it was there. */
   release(key: Key): boolean;
   /** What has no tab, one that is hidden while another is visible, or one that doesn't show it, gets the active one. So does the campaign `requestedId`. */
-  place(move: (offer: OfferMessage, to: string, from: string | undefined) => void, requestedId?: string | false): void;
+  place(requestedId?: string | false): void;
 }
 
-export function createScreen(outbox: Outbox): Screen {
+export function createScreen(outbox: Outbox, tell: DeviceEvents["tell"]): Screen {
   const tabs = new Map<string, Sight>();
   const held = new Map<string, Held>();
   /** The keys that were settled last. What may still come for them was under way. */
   const settled = new Set<string>();
+
+  const withdraw = ({ id, window }: Key, tab: string): void => tell(tab, { type: "withdraw", id, window, reason: "moved" });
 
   const isSeen = (tab: string): boolean => !!tabs.get(tab)?.visible;
 
@@ -107,12 +109,12 @@ export function createScreen(outbox: Outbox): Screen {
         .flatMap(({ request, offer }) => (request ? [[request, offer] as [DeferMessage, OfferMessage]] : [])),
     hold(offer) {
       const key = keyOf(offer);
-      if (settled.has(key)) return undefined;
+      if (settled.has(key)) return;
       const known = held.get(key);
       held.set(key, { ...known, offer });
-      return known?.tab;
+      if (known?.tab) tell(known.tab, offer);
     },
-    adopt(offer, tab, withdraw) {
+    adopt(offer, tab) {
       const key = keyOf(offer);
       const known = held.get(key);
       // It went to another tab while this one was away.
@@ -133,7 +135,7 @@ export function createScreen(outbox: Outbox): Screen {
       else change({ ...confirm, type: "progress" });
     },
     release: (key) => held.delete(keyOf(key)),
-    place(move, requestedId) {
+    place(requestedId) {
       const to = active();
       for (const known of held.values()) {
         const from = tabs.has(known.tab as string) ? known.tab : undefined;
@@ -143,10 +145,11 @@ export function createScreen(outbox: Outbox): Screen {
         const offer = ahead(known.offer);
         if (!to || !offer) continue;
         known.tab = to;
-        known.isShown = false;
+        known.isShown &&= from === to;
         known.wasDeferred ||= !!known.request;
         known.request = undefined;
-        move(known.wasDeferred ? { ...offer, deferred: true } : offer, to, from);
+        if (from && from !== to) withdraw(offer, from);
+        tell(to, known.wasDeferred ? { ...offer, deferred: true } : offer);
       }
     },
   };

@@ -17,6 +17,8 @@ export interface Session {
   deviceId: string;
   /** Undefined until this tab leads and has read the store. */
   outboxKeys: string[] | undefined;
+  /** Takes a token for use. Returns false if it belongs to another user than the earlier tokens. */
+  accept(token: string): boolean;
   /** Waits for the lead and reads the store, unless that is done. Returns true once if another tab led before. */
   load(): Promise<unknown>;
   /** Lets the next `load` start again. */
@@ -78,6 +80,13 @@ export function createSession(
     bearer: "",
     deviceId: "",
     outboxKeys: undefined,
+    accept(token) {
+      const { sub } = claimsOf(token);
+      if (session.userId && sub !== session.userId) return false;
+      session.userId = sub;
+      session.bearer = token;
+      return true;
+    },
     async load() {
       loading ??= leadAndRead();
       const hadLeader = await loading;

@@ -79,13 +79,7 @@ export interface TrackedMessage {
   readonly ref?: number;
 }
 
-/** Asks for a campaign on the user's behalf. */
-export interface RequestMessage {
-  readonly type: "request";
-  readonly id: string;
-  readonly ref: number;
-}
-
+/** The response to a `request` for a campaign. */
 export interface RequestedMessage {
   readonly type: "requested";
   readonly id: string;

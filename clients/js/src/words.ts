@@ -18,3 +18,10 @@ export const confirmedOf = ({ type: _type, ref: _ref, data: _data, ...same }: Co
   ...same,
   settled: isSettled(same.state),
 });
+
+/** Returns a message without its tokens. */
+export const redacted = (message: object): Record<string, unknown> => {
+  const copy: Record<string, unknown> = { ...message };
+  for (const name of ["token", "visitor_token"]) if (copy[name]) copy[name] = "…";
+  return copy;
+};

@@ -1,0 +1,119 @@
+/**
+ * Renames the variables of a minified module so that it compresses about 2% better. Minifiers number the variables of
+ * each scope, so similar code gets different names. This pass picks the names that repeat the most character sequences.
+ */
+import uglify from "uglify-js";
+
+/**
+ * @typedef {object} Variable
+ * @property {number[]} positions Where its one-letter name occurs.
+ * @property {number} start The start of its scope.
+ * @property {number} end The end of its scope.
+ * @property {boolean} [isFixed] Whether the name is also a property's name, as in `{e}`.
+ */
+
+const LETTERS = Buffer.from("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_$");
+/** The lengths of the sequences that are counted. */
+const LENGTHS = [4, 5, 7, 11];
+const PASSES = 3;
+const HASH_BITS = 22;
+
+/**
+ * Gives the variables their standard names. Two modules that differ only in those names have the same result.
+ * @param {string} code
+ * @returns {string}
+ */
+function normalize(code) {
+  const result = uglify.minify(code, { module: true, compress: false });
+  if (result.error) throw result.error;
+  return result.code;
+}
+
+/**
+ * @param {string} code
+ * @returns {Variable[]}
+ */
+function findVariables(code) {
+  const { ast } = uglify.minify(code, { module: true, compress: false, mangle: false, output: { ast: true, code: false } });
+  const variables = new Map();
+  const keyPositions = new Set();
+  ast.figure_out_scope();
+  ast.walk(
+    new uglify.TreeWalker(({ key, thedef, name, start }) => {
+      if (key) keyPositions.add(start.pos);
+      if (!thedef || thedef.undeclared || name.length > 1) return;
+      const variable = variables.get(thedef) ?? { positions: [], start: thedef.scope.start.pos, end: thedef.scope.end.endpos };
+      variables.set(thedef, variable);
+      variable.positions.push(start.pos);
+      variable.isFixed ||= keyPositions.has(start.pos);
+    }),
+  );
+  return [...variables.values()];
+}
+
+/**
+ * Whether `inner` would hide `outer` if they had the same name.
+ * @param {Variable} inner
+ * @param {Variable} outer
+ */
+const hides = (inner, outer) =>
+  outer.start <= inner.start && outer.end >= inner.end && outer.positions.some((at) => at >= inner.start && at < inner.end);
+
+/**
+ * Returns a function that changes a character of `text`, and returns by how much that raises the estimated size.
+ * @param {Uint16Array} text
+ * @returns {(at: number, letter: number) => number}
+ */
+function createEditor(text) {
+  const counts = new Int32Array(2 ** HASH_BITS);
+  // The first occurrence of a sequence costs the most. Integers make the result the same on every platform.
+  const costs = Int32Array.from({ length: text.length }, (_, count) => count && Math.round(1000 + 500 * Math.log(count)));
+  const count = (start, length, change) => {
+    let hash = length;
+    for (let at = start; at < start + length; at++) hash = Math.imul(hash ^ (text[at] ?? 0), 0x9e3779b1);
+    const slot = hash >>> (32 - HASH_BITS);
+    counts[slot] += change;
+    return costs[counts[slot]] - costs[counts[slot] - change];
+  };
+  const countAround = (at, change) => {
+    let cost = 0;
+    for (const length of LENGTHS) for (let start = at - length + 1; start <= at; start++) cost += count(start, length, change);
+    return cost;
+  };
+  for (const length of LENGTHS) for (let start = 1 - length; start < text.length; start++) count(start, length, 1);
+  return (at, letter) => {
+    const removed = countAround(at, -1);
+    text[at] = letter;
+    return removed + countAround(at, 1);
+  };
+}
+
+/**
+ * @param {string} module
+ * @returns {string}
+ */
+export function renameForGzip(module) {
+  const code = normalize(module);
+  const text = Uint16Array.from(code.split(""), (character) => character.charCodeAt(0));
+  const edit = createEditor(text);
+  const rename = ({ positions }, letter) => positions.reduce((cost, at) => cost + edit(at, letter), 0);
+  const letterOf = ({ positions }) => text[positions[0]];
+  const variables = findVariables(code);
+  const rivals = variables.map((one) => variables.filter((other) => hides(one, other) || hides(other, one)));
+  for (let pass = 0; pass < PASSES; pass++) {
+    for (const [index, variable] of variables.entries()) {
+      if (variable.isFixed) continue;
+      const taken = new Set(rivals[index].map(letterOf));
+      let best = { letter: letterOf(variable), cost: 0 };
+      let cost = 0;
+      for (const letter of LETTERS.filter((one) => !taken.has(one))) {
+        cost += rename(variable, letter);
+        if (cost < best.cost) best = { letter, cost };
+      }
+      rename(variable, best.letter);
+    }
+  }
+  const renamed = String.fromCharCode(...text);
+  if (normalize(renamed) !== normalize(code)) throw new Error("renaming the variables changed the meaning of the bundle");
+  return renamed;
+}
