@@ -10,6 +10,7 @@ const TARGET = `${root}docs/api.md`;
 const ENTRIES = [
   { title: "@engage/client", files: ["types.ts"] },
   { title: "@engage/client/react", files: ["react.ts", "hooks.ts"] },
+  { title: "@engage/client/visitors", files: ["visitors.ts"] },
   { title: "@engage/client/testing", files: ["fake/server.ts", "fake/node.ts", "fake/records.ts", "fake/events.ts"] },
 ];
 /** Of the testing entry these are shown; the rest of its files is nobody's business. */

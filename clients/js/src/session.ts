@@ -9,7 +9,7 @@ import type { Kept } from "./storage.ts";
 import { claimsOf } from "./token.ts";
 import type { Options } from "./types.ts";
 
-const DEVICE_KEY = "engage:device";
+export const DEVICE_KEY = "engage:device";
 
 export interface Session {
   userId: string | undefined;

@@ -56,7 +56,7 @@ function memoryStore(): Store {
 }
 
 /** Returns the entries of a JSON list. A missing or unparsable text counts as empty. */
-function parseList(text: Text): unknown[] {
+export function parseList(text: Text): unknown[] {
   try {
     return JSON.parse(text as string).filter((entry?: { id?: string }) => entry?.id);
   } catch {
