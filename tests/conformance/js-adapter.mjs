@@ -7,6 +7,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 const STATES = { open: "open", closed: "closed", connecting: "offline", waiting: "offline" };
 const deliveries = new Map();
+let client;
 
 const emit = (event, fields) => console.log(JSON.stringify({ event, ...fields }));
 
@@ -26,6 +27,7 @@ export const report = ({ code, message }) => emit("error", { code, message });
 
 /** Reports a client's events. */
 export function observe(engage) {
+  client = engage;
   const describe = ({ id, nextStep, data, payload }) => ({ id, step: nextStep, data, payload });
   engage.on("state", ({ name }) => emit("state", { state: STATES[name] }));
   engage.on("offer", (delivery) => {
@@ -45,6 +47,7 @@ export async function serve(app) {
     if (command === "sign_in") await app.signIn({ url, user, getToken: () => readFileSync(token_file, "utf8"), storage: fileStore(storage) });
     else if (command === "ack") delivery.step(step, data);
     else if (command === "dismiss") delivery.dismiss(data);
+    else if (command === "request") client.request(id).then((result) => emit("requested", { id, result }), report);
     else if (command === "start") delivery.markStarted();
     else if (command === "close_view") delivery.close();
     else if (command === "hold_back") await app.setWhen((one) => !ids.includes(one.id));

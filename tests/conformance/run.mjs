@@ -41,9 +41,9 @@ class Scenario {
     await this.device.signIn(user);
   }
 
-  async putSurvey(fields = {}) {
+  async putSurvey(fields = {}, options = {}) {
     const engagement = { payload: { version: 1 }, steps: 3, settle_on: "completed", priority: 1, ...fields };
-    const body = { engagement, audience: { tags: { survey: [this.survey] } } };
+    const body = { engagement, audience: { tags: { survey: [this.survey] } }, ...options };
     const response = await this.server.api.call("PUT", `/v1/campaigns/${this.survey}`, { body });
     assert.ok(response.status < 300, JSON.stringify(response.body));
   }
@@ -55,6 +55,12 @@ class Scenario {
     await this.device.expectShow(this.survey);
     await this.ack(0);
     await this.waitForDelivery("shown");
+  }
+
+  /** Requests the survey, and asserts the result. */
+  async expectRequest(result) {
+    await this.device.run("request", { id: this.survey });
+    assert.equal((await this.device.next("requested")).result, result);
   }
 
   ack(step, data) {
@@ -431,6 +437,36 @@ describe("client protocol", { concurrency: 6 }, () => {
       await s.waitForResponse(ANSWERS);
     });
   }
+
+  extensionScenario("requests", "C48: a request waits for a connection, and for the acks before it", async (s, device) => {
+    await s.expectRequest("unavailable");
+    await s.putSurvey({}, { on_request: "once", automatic: false });
+    await s.expectRequest("offered");
+    await device.expectShow(s.survey);
+    await device.goOffline();
+    await s.finish("complete", ANSWERS);
+    await device.run("request", { id: s.survey });
+    device.proxy.set("none");
+    assert.equal((await device.next("requested")).result, "completed");
+  });
+
+  extensionScenario("requests", "C49: a repeated request starts without the earlier answers", async (s, device) => {
+    await s.putSurvey({}, { on_request: "repeat", automatic: false });
+    for (const action of ["complete", "dismiss", "complete"]) {
+      await s.expectRequest("offered");
+      const { step, data } = await device.expectShow(s.survey);
+      assert.deepEqual({ step, data: data ?? null }, { step: 1, data: null });
+      await s.finish(action, ANSWERS);
+    }
+  });
+
+  extensionScenario("requests", "C49: a request shows a delivery that the app holds back", async (s, device) => {
+    await device.run("hold_back", { ids: [s.survey] });
+    await s.putSurvey({}, { on_request: "once" });
+    await s.waitForDelivery("offered");
+    await s.expectRequest("offered");
+    await device.expectShow(s.survey);
+  });
 
   scenario("C30: a replaced client stops", async (s, device) => {
     await s.openSurvey();

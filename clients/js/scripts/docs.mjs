@@ -14,7 +14,7 @@ const ENTRIES = [
   { title: "@engage/client/testing", files: ["fake/server.ts", "fake/node.ts", "fake/records.ts", "fake/events.ts"] },
 ];
 /** Of the testing entry these are shown; the rest of its files is nobody's business. */
-const TESTING = ["FakeServer", "FakeOptions", "Engagement", "Stored", "Connection", "TrackedEvent"];
+const TESTING = ["FakeServer", "FakeOptions", "Engagement", "Requestable", "Stored", "Connection", "TrackedEvent"];
 
 const commentOf = (node) =>
   ts

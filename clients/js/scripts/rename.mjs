@@ -2,6 +2,7 @@
  * Renames the variables of a minified module so that it compresses about 2% better. Minifiers number the variables of
  * each scope, so similar code gets different names. This pass picks the names that repeat the most character sequences.
  */
+import { isDeepStrictEqual } from "node:util";
 import uglify from "uglify-js";
 
 /**
@@ -17,17 +18,6 @@ const LETTERS = Buffer.from("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXY
 const LENGTHS = [4, 5, 7, 11];
 const PASSES = 3;
 const HASH_BITS = 22;
-
-/**
- * Gives the variables their standard names. Two modules that differ only in those names have the same result.
- * @param {string} code
- * @returns {string}
- */
-function normalize(code) {
-  const result = uglify.minify(code, { module: true, compress: false });
-  if (result.error) throw result.error;
-  return result.code;
-}
 
 /**
  * @param {string} code
@@ -93,7 +83,9 @@ function createEditor(text) {
  * @returns {string}
  */
 export function renameForGzip(module) {
-  const code = normalize(module);
+  // UglifyJS's names are a better start than Terser's.
+  const { code, error } = uglify.minify(module, { module: true, compress: false });
+  if (error) throw error;
   const text = Uint16Array.from(code.split(""), (character) => character.charCodeAt(0));
   const edit = createEditor(text);
   const rename = ({ positions }, letter) => positions.reduce((cost, at) => cost + edit(at, letter), 0);
@@ -114,6 +106,6 @@ export function renameForGzip(module) {
     }
   }
   const renamed = String.fromCharCode(...text);
-  if (normalize(renamed) !== normalize(code)) throw new Error("renaming the variables changed the meaning of the bundle");
+  if (!isDeepStrictEqual(findVariables(renamed), variables)) throw new Error("a renamed variable hides another");
   return renamed;
 }

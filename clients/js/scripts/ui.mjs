@@ -23,7 +23,7 @@ const HEADER = "// made by npm run build in clients/js; do not edit\n";
 const client = (external) => ({
   name: "client",
   setup({ onResolve }) {
-    onResolve({ filter: /^\.\.\/index\.ts$/ }, () => (external ? { path: external, external: true } : { path: `${root}dist/index.js` }));
+    onResolve({ filter: /^\.\.?\/index\.ts$/ }, () => (external ? { path: external, external: true } : { path: `${root}dist/index.js` }));
   },
 });
 

@@ -7,7 +7,7 @@ let engage;
 let when = () => true;
 
 await serve({
-  extensions: ["notices", "hold_back", "quotas"],
+  extensions: ["notices", "hold_back", "quotas", "requests"],
   async signIn({ url, getToken, storage }) {
     await engage?.close();
     engage = connect({ url, getToken, storage, when: (delivery) => when(delivery) });

@@ -45,7 +45,7 @@ export function EngageProvider(props: EngageProviderProps): ReactNode {
     // React Native's fetch cannot stream.
     transport: "websocket",
     environment: { appState: AppState as Environment["appState"] },
-    when: (delivery) => belongsOn(delivery.payload, screen) && (when?.(delivery) ?? true),
+    when: (delivery) => belongsOn(delivery, screen) && (when?.(delivery) ?? true),
   });
 
   const latestOnError = useRef(onError);

@@ -1,21 +1,24 @@
 /**
  * Matches a payload's `where` against the app's current screen.
  */
-import type { Engage } from "../../js/src/types.ts";
+import type { Delivery, Engage } from "../../js/src/types.ts";
 import { canDraw, isChecklist } from "../../js/src/ui/payload.ts";
 import { matchesPath } from "../../js/src/ui/where.ts";
 
-/** A screen's name counts as a path, so `Settings` matches `/Settings`. Custom payloads belong on every screen. */
-export function belongsOn(payload: unknown, screen = "/"): boolean {
+/**
+ * A screen's name counts as a path, so `Settings` matches `/Settings`. Custom payloads and requested deliveries belong
+ * on every screen.
+ */
+export function belongsOn({ payload, requested }: Delivery, screen = "/"): boolean {
   if (!canDraw(payload) || isChecklist(payload)) return true;
   if (payload.kind === "tour") return false;
-  return typeof payload.where !== "string" || matchesPath(payload.where, screen.startsWith("/") ? screen : `/${screen}`);
+  return !!requested || typeof payload.where !== "string" || matchesPath(payload.where, screen.startsWith("/") ? screen : `/${screen}`);
 }
 
 /** Puts deliveries that do not belong on the screen back in the queue, and offers the waiting ones that do. */
 export function showOnlyFor(engage: Engage, screen: string | undefined): void {
   for (const delivery of engage.deliveries) {
-    if (belongsOn(delivery.payload, screen)) continue;
+    if (belongsOn(delivery, screen)) continue;
     // A finished delivery is only waiting for its confirm.
     if (delivery.nextStep > delivery.steps) delivery.close();
     else delivery.release();

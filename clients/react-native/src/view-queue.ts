@@ -5,6 +5,7 @@ import { Keyboard } from "react-native";
 import type { Delivery, Engage, Notice } from "../../js/src/types.ts";
 import { hasInput } from "../../js/src/ui/answers.ts";
 import { asDelivery, NOTICE_WAIT_MS } from "../../js/src/ui/notice.ts";
+import { isRequestNotice, REQUEST_NOTICE_MS, requestNotice } from "../../js/src/ui/request-notice.ts";
 import { displaces, hasEnded, inTurn } from "../../js/src/ui/turns.ts";
 import { type Draft, isRenderable, type ViewEvent } from "../../js/src/webview/bridge.ts";
 import { keyOf } from "../../js/src/wire.ts";
@@ -40,14 +41,15 @@ export interface ViewQueue {
 
 let viewCount = 0;
 
-/** Calls `onChange` with the view that must be on screen. */
-export function createViewQueue(engage: Engage, onChange: (view: OpenView | undefined) => void): ViewQueue {
+/** Calls `onChange` with the view that must be on screen. `language` returns the language that the app has chosen. */
+export function createViewQueue(engage: Engage, onChange: (view: OpenView | undefined) => void, language: () => string | undefined): ViewQueue {
   let screen: string | undefined;
   let current: { readonly subject: Delivery; isShown: boolean; isFinished: boolean } | undefined;
   /** The waiting notices and their deadlines. */
   const notices = new Map<Delivery, number>();
   /** The views that were hidden for another. They return even if they have settled. */
   const displaced = new WeakSet<Delivery>();
+  let isStopped = false;
   let endTimer: ReturnType<typeof setTimeout> | undefined;
   const drafts = draftsByClient.get(engage) ?? new Map<string, Draft>();
   draftsByClient.set(engage, drafts);
@@ -59,9 +61,9 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
   };
 
   /** Without a connection, another device may already have shown a delivery. */
-  const canOpen = (): boolean => engage.state.name === "open" && engage.isVisible();
+  const canOpen = (subject: Delivery): boolean => (engage.state.name === "open" || isRequestNotice(subject)) && engage.isVisible();
   const candidates = (): Delivery[] =>
-    [...engage.deliveries, ...notices.keys()].filter((one) => isRenderable(one.payload) && belongsOn(one.payload, screen) && !hasEnded(engage, one));
+    [...engage.deliveries, ...notices.keys()].filter((one) => isRenderable(one.payload) && belongsOn(one, screen) && !hasEnded(engage, one));
   const waiting = (): Delivery[] =>
     candidates().filter((one) => one !== current?.subject && (one.nextStep <= one.steps || displaced.has(one)));
 
@@ -73,8 +75,8 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
 
   const mayStay = ({ subject, isShown, isFinished }: NonNullable<typeof current>): boolean => {
     // A thank-you message outlives its delivery, but not its user or screen.
-    if (isFinished) return engage.state.name !== "closed" && belongsOn(subject.payload, screen);
-    return candidates().includes(subject) && (isShown || (canOpen() && engage.allows(subject)));
+    if (isFinished) return engage.state.name !== "closed" && belongsOn(subject, screen);
+    return candidates().includes(subject) && (isShown || (canOpen(subject) && engage.allows(subject)));
   };
 
   const open = (subject: Delivery): void => {
@@ -105,7 +107,8 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
         else if (event.type === "draft") {
           keepDraft(keyOf(subject), event.draft);
           if (hasInput(event.draft.input)) subject.markStarted();
-        } else if (event.type === "closed") end("close");
+        } else if (event.type === "request") void openCampaign(event.campaign);
+        else if (event.type === "closed") end("close");
         else if (event.type === "complete" || event.type === "dismiss") {
           state.isFinished = true;
           drafts.delete(keyOf(subject));
@@ -127,13 +130,13 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
     }
     // A delivery that `when` holds back must not block its group. `look` offers it again.
     for (const subject of waiting()) if (!notices.has(subject) && !engage.allows(subject)) subject.release();
-    // A new view must not cover the field in which the user is typing.
-    if (current?.isFinished || !canOpen() || Keyboard.isVisible()) return;
+    // Only a requested view may replace a thank-you message, or cover the field in which the user is typing.
+    const isBusy = current?.isFinished || Keyboard.isVisible();
     const order = inTurn(candidates());
-    const ready = waiting().filter(engage.allows);
-    const next = order.find((one) => ready.includes(one) && (!current || displaces(order, one, current.subject)));
+    const ready = waiting().filter((one) => canOpen(one) && (one.requested || !isBusy) && engage.allows(one));
+    const next = order.find((one) => ready.includes(one) && (!current || current.isFinished || displaces(order, one, current.subject)));
     if (!next) return;
-    if (current) displaced.add(current.subject);
+    if (current && !current.isFinished) displaced.add(current.subject);
     open(next);
   };
 
@@ -142,6 +145,15 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
     if (!isRenderable(notice.payload) || notice.payload.kind === "survey") return;
     const subject = asDelivery(notice, () => notices.delete(subject));
     notices.set(subject, Date.now() + NOTICE_WAIT_MS);
+    update();
+  };
+
+  /** Tells the user if the campaign does not open. */
+  const openCampaign = async (id: string): Promise<void> => {
+    const outcome = await engage.request(id).catch(() => "error" as const);
+    if (outcome === "offered" || isStopped) return;
+    const subject = requestNotice(outcome, [language() ?? Intl.DateTimeFormat().resolvedOptions().locale], () => notices.delete(subject));
+    notices.set(subject, Date.now() + REQUEST_NOTICE_MS);
     update();
   };
 
@@ -154,6 +166,7 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
       update();
     },
     stop() {
+      isStopped = true;
       keyboard.remove();
       clearTimeout(endTimer);
       for (const stop of stops) stop();

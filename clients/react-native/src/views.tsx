@@ -1,7 +1,7 @@
 /**
  * The component that shows banners, toasts, modals and surveys above the app.
  */
-import { type ReactNode, useContext, useEffect, useState } from "react";
+import { type ReactNode, useContext, useEffect, useRef, useState } from "react";
 import { useEngage } from "../../js/src/hooks.ts";
 import { ProviderContext } from "./provider.tsx";
 import { type RendererOptions, RendererView } from "./renderer-view.tsx";
@@ -15,8 +15,12 @@ export function EngageViews(props: EngageViewsProps): ReactNode {
   const { screen } = useContext(ProviderContext);
   const [queue, setQueue] = useState<ViewQueue>();
   const [view, setView] = useState<OpenView>();
+  const language = useRef(props.language);
   useEffect(() => {
-    const created = createViewQueue(engage, setView);
+    language.current = props.language;
+  });
+  useEffect(() => {
+    const created = createViewQueue(engage, setView, () => language.current);
     setQueue(created);
     engage.look();
     return created.stop;

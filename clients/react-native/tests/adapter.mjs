@@ -60,7 +60,7 @@ function render(changes) {
 }
 
 await serve({
-  extensions: ["notices", "hold_back", "errors"],
+  extensions: ["notices", "hold_back", "errors", "requests"],
   signIn: (options) => render({ ...options, onError: report }),
   setWhen: (when) => render({ when }),
   background: () => setAppState("background"),

@@ -37,9 +37,7 @@ export class FakeLedger {
     const { id } = engagement;
     lifeOf(engagement);
     if (this.taken.has(id)) return "duplicate";
-    const round = (this.rounds.get(id) ?? 0) + 1;
-    const window = round === 1 ? this.window : `${this.window}-${round}`;
-    this.rounds.set(id, round);
+    const window = this.nextWindow(id);
     this.taken.set(id, engagement);
     if (engagement.scope === "device") {
       const spread = { engagement, revision: 0, window };
@@ -48,6 +46,12 @@ export class FakeLedger {
     } else this.add({ engagement, revision: 0, window });
     this.fill();
     return "queued";
+  }
+
+  nextWindow(id: string): string {
+    const round = (this.rounds.get(id) ?? 0) + 1;
+    this.rounds.set(id, round);
+    return round === 1 ? this.window : `${this.window}-${round}`;
   }
 
   /** Another payload for all that is open, where it is, and for the devices that it still comes to. */
@@ -180,7 +184,7 @@ export class FakeLedger {
     }
   }
 
-  private add({ engagement, revision, window }: Spread, device?: string): void {
+  add({ engagement, revision, window }: Spread, device?: string): void {
     const { id, steps = 1, settle_on = steps === 1 ? "shown" : "completed" } = engagement;
     this.deliveries.push({
       id,
@@ -241,7 +245,7 @@ export class FakeLedger {
 
   private offer(one: Stored, to: Attached): void {
     const held = this.deliveries.filter(({ state, holders }) => !isSettled(state) && holders.has(to.device)).length;
-    if (one.holders.has(to.device) || held >= to.maxInFlight || this.isGroupOnScreen(one)) return;
+    if (one.holders.has(to.device) || held >= to.maxInFlight || (!one.requested && this.isGroupOnScreen(one))) return;
     one.holders.add(to.device);
     one.deferrals.delete(to.device);
     if (one.state === "queued") one.state = "offered";

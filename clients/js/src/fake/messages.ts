@@ -6,7 +6,7 @@ import type { DeferMessage, GrantMessage, Key, OfferMessage, ProgressMessage, Up
 import type { Stored } from "./ledger.ts";
 import { lifeOf } from "./life.ts";
 
-export const offerOf = ({ id, window, engagement, revision, offers, step, steps, settleOn, data }: Stored, at: number): OfferMessage => ({
+export const offerOf = ({ id, window, engagement, revision, offers, step, steps, settleOn, data, requested }: Stored, at: number): OfferMessage => ({
   type: "offer",
   id,
   window,
@@ -19,6 +19,7 @@ export const offerOf = ({ id, window, engagement, revision, offers, step, steps,
   payload: engagement.payload ?? null,
   // A node leaves out a revision that is 0.
   revision: revision || undefined,
+  requested,
   priority: engagement.priority ?? 0,
   expires_in_ms: lifeOf(engagement),
   at,

@@ -6,6 +6,8 @@ import type { ClientMessage, ConfirmMessage, DeferMessage, ErrorMessage, Key, Re
 import type { AnswerFields } from "./answers.ts";
 import { EventLog, type TrackFields } from "./events.ts";
 import { type Attached, FakeLedger } from "./ledger.ts";
+import type { Requestable } from "./records.ts";
+import { applyRequest } from "./requests.ts";
 
 /** Most messages remembered. */
 const RECEIVED_MAX = 10_000;
@@ -31,12 +33,15 @@ export interface FakeOptions {
   heartbeatMs?: number;
   /** The clock used to check token expiry, in ms since the epoch. */
   now?: () => number;
+  /** Set to false to simulate a server that predates requests. */
+  requests?: boolean;
 }
 
 export class FakeNode {
   readonly received: ClientMessage[] = [];
   readonly events = new EventLog();
   readonly live = new Map<Peer, Live>();
+  readonly campaigns = new Map<string, Requestable>();
   readonly revoked = new Set<string>();
   readonly toRefuse: { code: string; retry: boolean }[] = [];
   toLose = 0;
@@ -144,7 +149,7 @@ export class FakeNode {
         max_in_flight: live.maxInFlight,
         acks,
         dismissals,
-        features: ["dismissals"],
+        features: this.options.requests === false ? ["dismissals"] : ["dismissals", "request"],
       },
     ]);
     ledger.attach(live, (hello.open ?? []) as Revised[]);
@@ -157,6 +162,7 @@ export class FakeNode {
       return answer ? [answer] : [];
     }
     if (message.type === "track") return this.track(user, message);
+    if (message.type === "request") return this.request(message, live);
     if (message.type === "ping") return this.isSilent ? [] : [{ type: "pong" }];
     if (message.type === "defer" && live) ledger.defer(live, message as unknown as DeferMessage);
     if (message.type === "token" && live) {
@@ -169,6 +175,19 @@ export class FakeNode {
       live.visible = message.visible === true;
       ledger.fill();
     }
+    return [];
+  }
+
+  private request(message: ClientMessage, live: Live | undefined): ServerMessage[] {
+    const { id, ref } = message as ClientMessage & { id: string; ref?: number };
+    const refusal = this.toRefuse.shift();
+    if (refusal || !live) return [{ type: "error", code: "unavailable", message: "the request was rejected", retry: true, ...refusal, ref }];
+    const ledger = this.ledger(live.user);
+    const result = applyRequest(ledger, live, this.campaigns.get(id));
+    if (result === "offered") live.order = this.tick();
+    ledger.fill();
+    if (this.toLose === 0) return [{ type: "requested", id, result, ref }];
+    this.toLose--;
     return [];
   }
 

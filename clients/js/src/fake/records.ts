@@ -23,6 +23,12 @@ export interface Engagement {
   readonly ttl?: string;
 }
 
+/** A campaign that is offered only on request. */
+export interface Requestable extends Engagement {
+  /** After a completion, `once` gives the result `completed`, and `repeat` begins a new delivery. */
+  readonly on_request: "once" | "repeat";
+}
+
 /** A connection that has said hello. */
 export interface Attached {
   readonly device: string;
@@ -63,6 +69,8 @@ export interface Stored extends Key {
   /** Whether the delivery is still on screen after its window ended. */
   late: boolean;
   settledBy?: string;
+  /** Whether the user has requested the delivery. */
+  requested?: boolean;
   readonly holders: Set<string>;
   /** The latest request of each holder that has deferred the delivery. */
   readonly deferrals: Map<string, DeferMessage>;

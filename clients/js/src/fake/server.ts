@@ -6,11 +6,13 @@ import type { Environment } from "../types.ts";
 import type { TrackedEvent } from "./events.ts";
 import type { Engagement, Stored } from "./ledger.ts";
 import { FakeNode, type FakeOptions } from "./node.ts";
+import type { Requestable } from "./records.ts";
 import { socketClass, streamFetch } from "./transports.ts";
 
 export type { TrackedEvent } from "./events.ts";
 export type { Engagement, Stored } from "./ledger.ts";
 export type { FakeOptions } from "./node.ts";
+export type { Requestable } from "./records.ts";
 
 /** An open connection to the fake server. */
 export interface Connection {
@@ -75,6 +77,11 @@ export class FakeServer {
     return this.node.ledger(user).publish(engagement);
   }
 
+  /** Adds a campaign that every user can open with `request`. Any other ID is `unavailable`. */
+  addCampaign(campaign: Requestable): void {
+    this.node.campaigns.set(campaign.id, campaign);
+  }
+
   /** Sends a notice (`mode: "fire_and_forget"`). Returns the number of devices that it was sent to. */
   notice(user: string, id: string, payload: unknown = null): number {
     const all = this.node.ledger(user).attached;
@@ -122,12 +129,12 @@ export class FakeServer {
     this.node.ledger(user).wake();
   }
 
-  /** Records the next `count` acks or events but drops the responses. The client resends them after 4 s. */
+  /** Records the next `count` acks, events or requests but drops the responses. The client resends them after 4 s. */
   loseNextConfirm(count = 1): void {
     this.node.toLose += count;
   }
 
-  /** Rejects the next ack or event with `code`. If `retry` is true, the client retries. */
+  /** Rejects the next ack, event or request with `code`. If `retry` is true, the client retries. */
   refuseNext(code: string, retry = false): void {
     this.node.toRefuse.push({ code, retry });
   }

@@ -62,6 +62,15 @@ export function link(href: string | undefined, attributes: Readonly<Record<strin
   return make("a", { href, ...attributes, target: isNewTab && "_blank", rel: isNewTab && "noopener" }, content);
 }
 
+/** Opens `href` by a click on a link, which a client-side router can take over. */
+export function followLink(href: string | undefined): void {
+  const anchor = link(href, {}, "");
+  if (!anchor) return;
+  document.body.append(anchor);
+  anchor.click();
+  anchor.remove();
+}
+
 type Field = HTMLInputElement;
 
 /**

@@ -1,11 +1,11 @@
 /**
  * Banners, toasts and modals: a title, a text, and up to two buttons.
  */
-import { make, redraw } from "./dom.ts";
+import { followLink, make, redraw } from "./dom.ts";
 import type { Button, Message } from "./payload.ts";
 import { button, cross, headline, logo, onPages, paragraph, picture, type Stage, type View } from "./view.ts";
 
-export function createMessage({ subject, panel, speech: speechOf, over, request }: Stage): View {
+export function createMessage({ subject, panel, speech: speechOf, over, openCampaign }: Stage): View {
   const payload = (): Message => subject.payload as Message;
   const buttons = () => (Array.isArray(payload().buttons) ? (payload().buttons ?? []).slice(0, 2) : []);
   // What has no other button can always be closed.
@@ -24,9 +24,14 @@ export function createMessage({ subject, panel, speech: speechOf, over, request 
       const { title, text, image } = payload();
       const speech = speechOf(payload());
       const name = speech.text(title);
-      const click = (at: number, { does, request: id }: Button) => () => {
+      const click = (at: number, { does, request, href }: Button) => (event: Event) => {
         void subject[does === "dismiss" ? "dismiss" : "complete"]({ button: at + 1 });
-        if (typeof id === "string") void request?.(id);
+        const opening = typeof request === "string" && openCampaign?.(request);
+        // Leaving the page first would lose the request.
+        if (opening && (event.composedPath()[0] as Element).closest("a:not([target])")) {
+          event.preventDefault();
+          void opening.then(() => followLink(href));
+        }
         over();
       };
       const all = buttons().map((one, at) => button(speech.text(one.text), at ? "quiet" : "", `button${at}`, click(at, one), one.href));

@@ -3,14 +3,17 @@
  */
 import type { Delivery, Engage, Notice } from "../types.ts";
 import { watchActivity } from "./activity.ts";
+import { createAnnouncer } from "./announcer.ts";
 import type { Answers } from "./answers.ts";
-import { linkSchemes, make } from "./dom.ts";
+import { heading, linkSchemes } from "./dom.ts";
 import { isolateViews } from "./events.ts";
 import { isPicker, loadPicker } from "./load-picker.ts";
 import { asDelivery, NOTICE_WAIT_MS } from "./notice.ts";
+import { createOpener } from "./opener.ts";
 import { containerFor, mustYield } from "./overlays.ts";
-import { createHost, createPanel, type Panel } from "./panel.ts";
+import { createPanel, type Panel } from "./panel.ts";
 import { canDraw, isChecklist, type Payload, placeOf, pushesPage } from "./payload.ts";
+import { isRequestNotice, requestNotice, type RequestOutcome } from "./request-notice.ts";
 import { createSpeech, languages } from "./speech.ts";
 import { isBarred, openModal } from "./target.ts";
 import { displaces, hasEnded, inTurn, isAwaited } from "./turns.ts";
@@ -39,13 +42,12 @@ interface Item {
   doneAt?: number;
   /** Since when its page or target has been missing. */
   missingAt?: number;
+  /** The app's modal dialog from which the user has requested it. */
+  dialog?: Element | undefined;
 }
 
 /** The path and the page are looked at so often: nobody tells when they change. */
 const LOOK_EVERY_MS = 250;
-
-/** A screen reader hears of nothing that was said before it knew the place; and it finds things twice that stay there. */
-const [SAY_AFTER_MS, SAID_AFTER_MS] = [100, 10_000];
 
 /** Who is thanked for so long has read it, and what waits for the place may come. */
 const THANKED_MS = 5000;
@@ -66,31 +68,18 @@ const formOf = (payload: unknown): string | false => canDraw(payload) && `${payl
 export function show(engage: Engage, { lang, path = () => location.pathname, other }: ShowOptions = {}): { stop(): void } {
   const items = new Map<Delivery, Item>();
   const page = document.documentElement;
-  const [host, root] = createHost();
-  const status = make("div", { class: "status", role: "status", "aria-atomic": "false" });
+  const [host, announce] = createAnnouncer();
   /** Of what was taken away last: it may come again, since the connection was gone for long, or stand elsewhere. */
   let kept: { readonly key: string; readonly draft: Answers } | undefined;
   let timer: ReturnType<typeof setInterval> | undefined;
   /** When somebody has typed in a field of the page: what is typed in the views is not heard here. */
   let typedAt = 0;
-  root.append(status);
 
   const slotAt = ({ delivery }: Item): string => placeOf(delivery.payload as Payload);
 
   const refresh = (): void => items.forEach(({ view, wasSeen }) => view.refresh?.(!!wasSeen));
   /** These views collect data, which is lost if showing them settles the delivery. */
   const collectsData = (payload: unknown): boolean => (payload as Payload).kind === "survey" || isChecklist(payload);
-
-  /** Something that appears beside what the person does is said, and takes no focus. */
-  const announce = ({ element }: Panel): void => {
-    // Outside of a modal dialog nothing is heard.
-    const place = (element.getRootNode() as ShadowRoot).host.parentNode;
-    if (place && place !== host.parentNode) place.append(host);
-    const words = [...element.querySelectorAll("h2, .body p")].map((part) => part.textContent).filter(Boolean);
-    const said = make("p", {}, words.join(". "));
-    setTimeout(() => status.append(said), SAY_AFTER_MS);
-    setTimeout(() => said.remove(), SAID_AFTER_MS);
-  };
 
   const open = (item: Item, spot: Element, modal: Element | undefined): void => {
     const { panel, view, delivery, wasSeen } = item;
@@ -106,6 +95,8 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
       return;
     }
     panel.setPushing(pushesPage(delivery.payload as Payload));
+    // The user has asked for the view, so the keyboard continues there.
+    if (!isTour && delivery.requested && opener.takeRequest(delivery.id)) heading(panel.element)?.focus({ preventScroll: true });
     if (wasSeen) return;
     item.wasSeen = true;
     delivery.setVisible(true);
@@ -135,8 +126,10 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
     const all = order.map((delivery) => items.get(delivery) as Item);
     /** The views that have their slot. */
     const placed = new Set<Item>();
-    const spotOf = ({ view, delivery }: Item): Element | undefined => (hasEnded(engage, delivery) ? undefined : view.spot(here));
     const modal = openModal();
+    const spotOf = ({ view, delivery, dialog }: Item): Element | undefined =>
+      hasEnded(engage, delivery) ? undefined : (dialog === modal && modal) || view.spot(here);
+    for (const { view, delivery } of all) if (view.lead && delivery.requested && opener.takeRequest(delivery.id)) view.lead(here);
     for (const item of all) {
       const { panel } = item;
       if (!panel.isOpen && !isOver(item)) continue;
@@ -161,7 +154,7 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
     for (const item of all) {
       if (!engage.isVisible()) return;
       // Another device may have shown it meanwhile.
-      if (!item.wasSeen && engage.state.name !== "open") continue;
+      if (!item.wasSeen && engage.state.name !== "open" && !isRequestNotice(item.delivery)) continue;
       const slot = slotAt(item);
       const rivals = [...placed].filter((other) => blocks(other, item) || hides(other, item));
       const parent = !item.panel.isOpen && rivals.every((other) => hides(item, other)) && spotFor(item);
@@ -207,7 +200,9 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
   const take = (delivery: Delivery): void => {
     if (items.has(delivery)) return;
     if (isPicker(delivery)) return void loadPicker(delivery, path, signal);
-    const { payload } = delivery;
+    const { payload, requested } = delivery;
+    // A repeated request replaces the campaign's finished view.
+    if (requested) [...items.values()].filter((one) => one.delivery.id === delivery.id && isOver(one)).forEach(end);
     /** None where it is the app's to draw. */
     let item: Item | undefined;
     const stopUpdates = delivery.on("update", () => {
@@ -228,13 +223,14 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
     const isOutdated = (): boolean => `${drawnIn}` !== `${languages(lang)}`;
     const panel = createPanel(payload.kind === "tour" ? "tour" : placeOf(payload), speech(payload), false, () => view.close(), look);
     const draft = kept?.key === keyOf(delivery) ? kept.draft : undefined;
-    const view = createView({ subject: delivery, panel, isPreview: false, draft, activity, speech, request: (id) => engage.request(id).catch(() => "error"), over: () => remove(delivery), look, announce: () => announce(panel) });
+    const view = createView({ subject: delivery, panel, isPreview: false, draft, activity, speech, request, openCampaign, over: () => remove(delivery), look, announce: () => announce(panel) });
     view.draw();
-    items.set(delivery, (item = { delivery, panel, view, isOutdated }));
+    items.set(delivery, (item = { delivery, panel, view, isOutdated, dialog: requested && payload.kind !== "tour" ? openModal() : undefined }));
     delivery.on("resume", look);
     delivery.on("progress", () => items.get(delivery) === item && view.progress?.());
     delivery.signal.addEventListener("abort", () => view.isDone || remove(delivery), { once: true });
     view.refresh?.(false);
+    if (requested) begin();
     look();
     // What waits here may stand in another window.
     if (!item.wasSeen) delivery.setVisible(false);
@@ -246,6 +242,12 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
     const delivery = asDelivery(notice, () => {});
     take(delivery);
     setTimeout(() => items.get(delivery)?.wasSeen || remove(delivery), NOTICE_WAIT_MS);
+  };
+
+  const reportRequest = (outcome: RequestOutcome): void => {
+    [...items.keys()].filter(isRequestNotice).forEach(remove);
+    if (outcome === "offered") return look();
+    take(requestNotice(outcome, languages(lang)));
   };
 
   const typed = (): void => {
@@ -261,6 +263,8 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
   const { signal } = listening;
   isolateViews(signal);
   const activity = watchActivity(engage, refresh, signal);
+  const opener = createOpener(engage, reportRequest, signal);
+  const { request, openCampaign } = opener;
   engage.deliveries.forEach(take);
   const stops = [engage.on("offer", take), engage.on("notice", takeNotice), engage.on("change", refresh)];
   // Frameworks that take over a page that came from the server trip over elements that they don't know.

@@ -2,8 +2,8 @@
  * The script tag that needs no other code: it finds itself by the address of its module, connects to where that came from, and shows. Whatever is wrong with it is said in the console, and
  * harms no page.
  */
-import { connect } from "../index.ts";
 import type { Engage } from "../types.ts";
+import { connect } from "../visitors.ts";
 import { complain } from "./complain.ts";
 import { trackPageEvents } from "./page-events.ts";
 import { show } from "./show.ts";
@@ -17,7 +17,7 @@ const STOOD_MS = 60_000;
 const KIT = "/engage-ui.js";
 
 /** The settings that the script's query may carry. A token may not, because URLs end up in logs and caches. */
-const QUERY_SETTINGS = { "token-url": "tokenUrl", url: "url", lang: "lang", device: "device" };
+const QUERY_SETTINGS = { "token-url": "tokenUrl", url: "url", lang: "lang", device: "device", visitors: "visitors", "merge-visitor": "mergeVisitor" };
 
 /** A client that a tag has started. */
 interface Running {
@@ -35,20 +35,30 @@ function runningClients(): Map<string, Running> {
   return shared[key];
 }
 
-function start({ tokenUrl, token, url, device, lang }: DOMStringMap, tag: HTMLElement | undefined, running: Running, pauseMs = PAUSE_MS): void {
+/** Whether a setting without a value, such as `data-visitors`, is on. */
+const isOn = (setting: string | undefined): boolean => setting !== undefined && setting !== "false";
+
+function start(settings: DOMStringMap, tag: HTMLElement | undefined, running: Running, pauseMs = PAUSE_MS): void {
+  const { tokenUrl, token, url, device, lang } = settings;
+  const visitors = isOn(settings.visitors);
+  /** Whether a new client could get another token. */
+  const canRestart = tokenUrl || (visitors && !token);
+  let isSignedIn = false;
   /** Where the page was when the token was asked for. */
   let { href } = location;
   let openedAt = 0;
   const getToken = async (): Promise<string> => {
     href = location.href;
     try {
-      return await tokenFrom(tokenUrl as string);
+      const fetched = tokenUrl ? await tokenFrom(tokenUrl) : "";
+      isSignedIn = !!fetched;
+      return fetched;
     } catch (error) {
       complain(error);
       throw error;
     }
   };
-  const engage = connect({ url: url as string, device, maxInFlight: 256, ...(tokenUrl ? { getToken } : { token }) });
+  const engage = connect({ url: url as string, device, maxInFlight: 256, visitors, mergeVisitor: isOn(settings.mergeVisitor), ...(canRestart ? { getToken } : { token }) });
   const showing = show(engage, { lang });
 
   running.isClosed = false;
@@ -56,14 +66,23 @@ function start({ tokenUrl, token, url, device, lang }: DOMStringMap, tag: HTMLEl
   running.stop = () => {
     stop();
     clearTimeout(timer);
+    clearInterval(signInTimer);
     showing.stop();
     void engage.close();
   };
 
   const again = (nextMs?: number): void => {
     running.stop?.();
-    start({ tokenUrl, token, url, device, lang }, tag, running, nextMs);
+    start(settings, tag, running, nextMs);
   };
+
+  /** A visitor who signs in without a new page is taken to another address by that. */
+  const checkSignIn = async (): Promise<void> => {
+    if (isSignedIn || location.href === href || engage.state.name !== "open") return;
+    // `getToken` has logged a failure, and the next address gets another attempt.
+    if ((await getToken().catch(() => "")) && engage.state.name === "open") again();
+  };
+  const signInTimer = tokenUrl && visitors ? setInterval(checkSignIn, PAUSE_MS) : undefined;
 
   const stop = engage.on("state", (state) => {
     if (state.name === "open") openedAt ||= Date.now();
@@ -71,16 +90,17 @@ function start({ tokenUrl, token, url, device, lang }: DOMStringMap, tag: HTMLEl
     if (state.name === "waiting" && state.code === "lost" && !openedAt) {
       complain(`cannot connect to ${url}; hint: check data-url, that the node's http.allowed_origins includes ${location.origin}, and this page's Content Security Policy`);
     }
+    if (state.name === "waiting" && state.code === "no_token" && !tokenUrl) complain(state.reason.replace(/^Error: /, ""));
     if (state.name !== "closed") return;
     stop();
     running.isClosed = true;
     // The page has closed it itself.
     if (state.code === "closed") return;
     // Another tab may have asked for the token: only the client's words tell that there is none.
-    if (tokenUrl && state.reason === "there is no token") {
+    if (canRestart && state.reason === "there is no token") {
       // Who signs in without a new page is taken to another address by that.
       timer = setInterval(() => location.href === href || again(), PAUSE_MS);
-    } else if (tokenUrl && /^(merged|other_user)$/.test(state.code)) {
+    } else if (canRestart && /^(merged|other_user)$/.test(state.code)) {
       const waitMs = openedAt && Date.now() - openedAt > STOOD_MS ? PAUSE_MS : pauseMs;
       timer = setTimeout(() => again(waitMs * 2), waitMs);
     } else complain(`${url} rejected the connection: ${state.code}, ${state.reason}`);
@@ -97,7 +117,7 @@ function settingsOf(address: string, tag: HTMLScriptElement | undefined): DOMStr
   return { ...settings, ...tag?.dataset };
 }
 
-const hasToken = ({ tokenUrl, token }: DOMStringMap): boolean => tokenUrl !== undefined || token !== undefined;
+const hasToken = ({ tokenUrl, token, visitors }: DOMStringMap): boolean => tokenUrl !== undefined || token !== undefined || isOn(visitors);
 
 /** Finds the tag that loaded the module at `address`, preferring the last tag with a token setting. */
 function findTag(address: string): HTMLScriptElement | undefined {
@@ -110,14 +130,14 @@ function findTag(address: string): HTMLScriptElement | undefined {
 
 /** Starts one client per node. A second tag is ignored if its settings are the same, and otherwise takes over. */
 function startOnce(address: string, tag: HTMLScriptElement | undefined, given: DOMStringMap): void {
-  const { tokenUrl, token, url = new URL(address).origin, device, lang } = given;
-  if (!tokenUrl && !token) throw new Error("data-token-url is empty; hint: set it to your endpoint that returns the signed-in user's token");
-  const running = { settings: JSON.stringify([tokenUrl, token, device, lang]) };
+  const { tokenUrl, token, url = new URL(address).origin, device, lang, visitors, mergeVisitor } = given;
+  if (!tokenUrl && !token && !isOn(visitors)) throw new Error("data-token-url is empty; hint: set it to your endpoint that returns the signed-in user's token");
+  const running = { settings: JSON.stringify([tokenUrl, token, device, lang, visitors, mergeVisitor]) };
   const previous = runningClients().get(url);
   if (previous?.settings === running.settings && !previous.isClosed) return;
   previous?.stop?.();
   // An app changes its address without a new page: what is relative means the one where it began.
-  start({ token, url, device, lang, tokenUrl: tokenUrl && new URL(tokenUrl, document.baseURI).href }, tag, running);
+  start({ ...given, url, tokenUrl: tokenUrl && new URL(tokenUrl, document.baseURI).href }, tag, running);
   runningClients().set(url, running);
 }
 

@@ -1,7 +1,7 @@
 /**
  * Decides which page a tour's stop belongs to, and opens that page.
  */
-import { link } from "./dom.ts";
+import { followLink } from "./dom.ts";
 import type { Stop, Tour } from "./payload.ts";
 import { belongs } from "./where.ts";
 
@@ -18,15 +18,11 @@ export const isStopOn = (tour: Tour, index: number, path: string): boolean => {
   return isOwnPage(stop, path) || (!stop.where && isInherited());
 };
 
-/** Goes from `path` to a stop's page by a click on a link, which a client-side router can take over. */
+/** Goes from `path` to a stop's page. */
 export const openPage = (stop: Stop, path: string): void => {
   if (isOwnPage(stop, path)) return;
   const { href, where = "" } = stop;
   // If the app supplies its own paths, `where` is not an address.
   const isAddress = /^\/(?!\/)[^*]*$/.test(where) && path.split(/[?#]/)[0] === location.pathname;
-  const anchor = link(href ?? (isAddress ? where : undefined), {}, "");
-  if (!anchor) return;
-  document.body.append(anchor);
-  anchor.click();
-  anchor.remove();
+  followLink(href ?? (isAddress ? where : undefined));
 };

@@ -68,7 +68,8 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
 
   const payload = (): Tour => subject.payload as Tour;
   const stop = (): Stop => payload().stops[at] as Stop;
-  const isOn = (path: string, index: number): boolean => isStopOn(payload(), index, path);
+  /** A request overrides the tour's `where`. A stop's own page still applies, because its target is there. */
+  const isOn = (path: string, index: number): boolean => isStopOn(subject.requested ? { ...payload(), where: "*" } : payload(), index, path);
 
   /** In what a stop can stand now, and beside what. */
   const spotOf = (path: string, index: number): readonly [spot?: Element, beside?: Element] => {
@@ -258,11 +259,15 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
       if (hasBack !== hadBack) draw();
       return spot;
     },
+    lead(path) {
+      isLeading = true;
+      if (!spotOf(path, at)[0] && !isStopOn(payload(), at, path)) openPage({ where: payload().where, ...stop() } as Stop, path);
+    },
     about: () => found,
     missingStep(path) {
       const { target: selector, optional, href } = stop();
       // A stop that has appeared, or that only waits for a modal dialog to close, is not missing.
-      const isAbsent = path !== false && !wasFocused && selector && typeof selector === "string" && isOn(path, at) && !chooseTarget(selector, undefined, failed);
+      const isAbsent = path !== false && !wasFocused && selector && typeof selector === "string" && isStopOn(payload(), at, path) && !chooseTarget(selector, undefined, failed);
       absentAt = isAbsent ? absentAt || performance.now() : 0;
       const absentMs = absentAt && performance.now() - absentAt;
       // The page that `href` names may still be loading.

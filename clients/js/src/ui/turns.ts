@@ -9,12 +9,15 @@ const isBanner = ({ payload }: Delivery): boolean => (payload as Payload).kind =
 /** Whether somebody is waiting for the delivery: the user who requested it, or the colleague who sent it as a test. */
 export const isAwaited = ({ requested, test }: Delivery): boolean => !!(requested || test);
 
+/** A notice about a request is not among the client's deliveries, and is always the latest. */
+const rankOf = (delivery: Delivery, current: readonly Delivery[]): number => (delivery.window ? current.indexOf(delivery) : current.length);
+
 /**
  * Sorts deliveries that are in offer order: the latest request first, then the latest test, and the others by priority.
  * `current` is the client's list of deliveries, in which a repeated request moves its delivery to the end.
  */
 export const inTurn = (deliveries: readonly Delivery[], current = deliveries): Delivery[] => [
-  ...deliveries.filter(({ requested }) => requested).sort((one, other) => current.indexOf(other) - current.indexOf(one)),
+  ...deliveries.filter(({ requested }) => requested).sort((one, other) => rankOf(other, current) - rankOf(one, current)),
   ...deliveries.filter(({ requested, test }) => test && !requested).reverse(),
   ...deliveries.filter((one) => !isAwaited(one)).sort((one, other) => other.priority - one.priority),
 ];

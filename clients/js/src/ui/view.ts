@@ -1,7 +1,7 @@
 /**
  * What all views have in common: what they know of what they show, and their frame of heading, buttons and cross.
  */
-import type { Delivery, RequestResult } from "../types.ts";
+import type { Delivery } from "../types.ts";
 import type { Activity } from "./activity.ts";
 import type { Answers } from "./answers.ts";
 import { icon, link, make } from "./dom.ts";
@@ -9,6 +9,7 @@ import { markdown } from "./markdown.ts";
 import type { Panel } from "./panel.ts";
 import type { Image, Payload, Texts } from "./payload.ts";
 import { belongs } from "./where.ts";
+import type { RequestOutcome } from "./request-notice.ts";
 import type { Speech } from "./speech.ts";
 
 /** What a view says about what it shows. A delivery is one, and so is what a preview makes. */
@@ -32,11 +33,10 @@ export interface Stage {
   /** Missing where there is no page to watch, as in a preview. */
   readonly activity?: Activity;
   speech(payload: Payload): Speech;
-  /**
-   * Opens a campaign, and tells the user if that is not possible. Resolves with `error` if there was no response. Absent
-   * in a preview.
-   */
-  request?(id: string): Promise<RequestResult | "error"> | undefined;
+  /** Requests a campaign. Absent in a preview. */
+  request?(id: string): Promise<RequestOutcome>;
+  /** Requests a campaign, and tells the user if it does not open. Returns nothing if a native app does that. */
+  openCampaign?(id: string): Promise<void> | undefined;
   /** It is off the screen: nothing more will be drawn. */
   over(): void;
   /** Asks again at once where it belongs. */

@@ -57,6 +57,7 @@ export type ViewEvent =
   | { readonly type: "step" | "complete" | "dismiss"; readonly step: number; readonly data?: unknown }
   | { readonly type: "draft"; readonly draft: Draft }
   | { readonly type: "open_url"; readonly url: string }
+  | { readonly type: "request"; readonly campaign: string }
   | { readonly type: "closed" };
 
 export type RendererMessage =

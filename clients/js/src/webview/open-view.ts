@@ -122,7 +122,8 @@ export function openView(
     panel.setTheme(of.theme);
     return found;
   };
-  const stage = { subject, panel, isPreview: false, draft: saved?.input, speech, over: () => remove(true), look() {}, announce() {} };
+  const openCampaign = (campaign: string): undefined => void send({ type: "request", campaign });
+  const stage = { subject, panel, isPreview: false, draft: saved?.input, speech, openCampaign, over: () => remove(true), look() {}, announce() {} };
   const view = (isSurvey ? createSurvey : createMessage)(stage);
 
   const measure = (): void => {

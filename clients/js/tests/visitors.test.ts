@@ -1,0 +1,140 @@
+/**
+ * `@engage/client/visitors`: when a visitor is created, replaced and merged.
+ */
+import assert from "node:assert/strict";
+import { afterEach, beforeEach, test } from "node:test";
+import type { Engage } from "@engage/client";
+import { connect, type VisitorOptions } from "@engage/client/visitors";
+import { Browser } from "./lib/browser.ts";
+import { Client, outcome, World } from "./lib/setup.ts";
+
+let world: World;
+let browser: Browser;
+let clients: Engage[];
+/** The state of `/v1/visitors`. */
+let route: { isActive: boolean; isLimited: boolean; posts: number };
+
+beforeEach(() => {
+  world = new World();
+  browser = new Browser(world.clock, world.environment);
+  clients = [];
+  route = { isActive: true, isLimited: false, posts: 0 };
+});
+
+afterEach(async () => {
+  for (const client of clients) void client.close();
+  await world.end();
+});
+
+const fetchWithVisitors: typeof fetch = async (url, init) => {
+  if (!`${url}`.endsWith("/v1/visitors")) return world.server.environment.fetch(url, init);
+  if (init?.method !== "POST") return Response.json({ active: route.isActive });
+  const user = `visitor-${++route.posts}`;
+  return route.isLimited ? new Response(null, { status: 429, headers: { "retry-after": "600" } }) : Response.json({ user, token: world.server.token(user) });
+};
+
+function open(options: Partial<VisitorOptions> = {}): Client {
+  const environment = { ...browser.open().environment, fetch: fetchWithVisitors, ...options.environment };
+  const engage = connect({ url: world.server.url, visitors: true, ...options, environment });
+  clients.push(engage);
+  return new Client(engage, world.clock);
+}
+
+async function closeCode({ engage }: Client): Promise<string | false> {
+  await world.until(() => engage.state.name === "closed");
+  return engage.state.name === "closed" && engage.state.code;
+}
+
+async function close({ engage }: Client): Promise<void> {
+  const closed = outcome(engage.close());
+  await world.until(() => closed.isSettled);
+}
+
+/** Leaves a visitor in the browser whose answer the server has not received. */
+async function answerOffline(): Promise<void> {
+  world.server.publish("visitor-1", { id: "nps", steps: 2 });
+  const visitor = open();
+  const delivery = await visitor.offered("nps");
+  world.server.stop();
+  void delivery.complete({ score: 9 });
+  await close(visitor);
+  world.server.start();
+}
+
+const signIn = (user: string, options: Partial<VisitorOptions> = {}): Client => open({ getToken: () => world.server.token(user), ...options });
+const mergedTokens = (): unknown[] => world.heard("hello").flatMap(({ visitor_token }) => visitor_token ?? []);
+
+test("without a campaign for visitors, nothing is opened or stored", async () => {
+  route.isActive = false;
+  const client = open({ environment: { indexedDB: { open: () => assert.fail("IndexedDB was opened") } } });
+  void client.engage.track("viewed");
+  await closeCode(client);
+  assert.deepEqual([route.posts, browser.local.all.size, world.server.received, client.told], [0, 0, [], ["connecting", "closed"]]);
+});
+
+test("tabs that open together share one visitor, which a later page keeps", async () => {
+  const tabs = [open(), open(), open()];
+  for (const tab of tabs) await tab.open();
+  for (const tab of tabs) await close(tab);
+  assert.deepEqual([(await open().open()).engage.user, route.posts], ["visitor-1", 1]);
+});
+
+test("blocked storage gives a visitor for the page", async () => {
+  const blocked = (): never => assert.fail("blocked");
+  const client = open({ url: "http://blocked.fake", environment: { localStorage: { getItem: blocked, setItem: blocked } } });
+  await client.open();
+  world.server.cut();
+  client.engage.reconnect();
+  await client.open();
+  assert.equal(route.posts, 1);
+});
+
+test("a rate limit is respected", async () => {
+  route.isLimited = true;
+  const client = open();
+  await world.clock.pass(590_000);
+  route.isLimited = false;
+  assert.equal(route.posts, 1);
+  await client.open();
+});
+
+for (const cause of ["rejected", "merged"]) {
+  test(`a ${cause} visitor is replaced`, async () => {
+    const client = await open().open();
+    if (cause === "merged") world.server.bye("merged", 4409);
+    else world.server.revoke(world.server.token("visitor-1"));
+    assert.equal(await closeCode(client), cause === "merged" ? "merged" : "other_user");
+    assert.equal((await open().open()).engage.user, "visitor-2");
+  });
+}
+
+test("a visitor's answer is sent after the last campaign has ended", async () => {
+  await answerOffline();
+  route.isActive = false;
+  open();
+  await world.until(() => world.server.delivery("visitor-1", "nps")?.state === "completed");
+});
+
+test("a visitor is merged only on request, once, and after its answers", async () => {
+  await answerOffline();
+  await close(await signIn("ann").open());
+  assert.deepEqual(mergedTokens(), []);
+  const user = signIn("ann", { mergeVisitor: true });
+  const traffic: unknown[] = [];
+  user.engage.on("message", ({ message }) => traffic.push(message.visitor_token));
+  await close(await user.open());
+  assert.deepEqual(world.server.received.slice(-2).map(({ type }) => type), ["ack", "hello"]);
+  assert.deepEqual(world.server.delivery("visitor-1", "nps")?.data, { score: 9 });
+  await close(await signIn("ann", { mergeVisitor: true }).open());
+  assert.deepEqual([mergedTokens(), traffic.filter(Boolean)], [[world.server.token("visitor-1")], ["…"]]);
+  assert.equal((await open().open()).engage.user, "visitor-2");
+});
+
+test("a delayed merge stays with the first user", async () => {
+  await answerOffline();
+  world.server.refuseNext("unavailable", true);
+  for (const user of ["ann", "bea"]) await close(await signIn(user, { mergeVisitor: true }).open());
+  assert.deepEqual(mergedTokens(), []);
+  await signIn("ann", { mergeVisitor: true }).open();
+  assert.deepEqual([mergedTokens().length, world.server.delivery("visitor-1", "nps")?.state], [1, "completed"]);
+});
