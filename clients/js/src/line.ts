@@ -111,7 +111,9 @@ export function createLine({ transport = "auto", url, token, getToken }: Options
 
   /** Prefers the transport that worked the last time. */
   const recall = async (): Promise<void> => {
-    if (transports[1] && Number((await store.read(REMEMBER_KEY))[0]) > now()) transports.reverse();
+    if (!(transports[1] && Number((await store.read(REMEMBER_KEY))[0]) > now())) return;
+    transports.reverse();
+    if (machine.phase() === "token") events.state({ name: "connecting", url: machine.url(), transport: "stream" });
   };
 
   const ask = async (why: TokenReason): Promise<void> => {

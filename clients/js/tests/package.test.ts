@@ -59,7 +59,7 @@ test("it works where the language's own objects are frozen", () => {
 
 test("both kinds of modules give the same names", async () => {
   const require = createRequire(`${root}/build/any.js`);
-  for (const entry of ["@engage/client", "@engage/client/react", "@engage/client/testing"]) {
+  for (const entry of ["@engage/client", "@engage/client/react", "@engage/client/testing", "@engage/client/visitors"]) {
     const names = Object.keys((await import(entry)) as object).sort();
     assert.deepEqual(Object.keys(require(entry) as object).sort(), names, entry);
     assert.ok(names.length > 0);
@@ -248,10 +248,10 @@ test("it can be installed from the git repository, and is all there", () => {
   const installed = `${app}/node_modules/@engage/client`;
   assert.deepEqual(readdirSync(`${installed}/clients/js`).sort(), ["README.md", "dist", "docs"]);
   assert.deepEqual(readdirSync(installed).sort(), ["LICENSE", "README.md", "clients", "package.json"]);
-  const entries = ["", "/react", "/testing", "/ui"].map((entry) => `@engage/client${entry}`);
+  const entries = ["", "/react", "/testing", "/ui", "/visitors"].map((entry) => `@engage/client${entry}`);
   const modules = `for (const entry of ${JSON.stringify(entries)}) console.log(Object.keys(await import(entry)).length > 0, Object.keys(require(entry)).length > 0);`;
   const script = `import { createRequire } from "node:module"; const require = createRequire("${app}/app.js"); ${modules}`;
-  assert.equal(execFileSync(process.execPath, ["--input-type=module", "-e", script], { cwd: app, encoding: "utf8" }), "true true\n".repeat(4));
+  assert.equal(execFileSync(process.execPath, ["--input-type=module", "-e", script], { cwd: app, encoding: "utf8" }), "true true\n".repeat(entries.length));
   const typed = `
     import { connect } from "@engage/client";
     import { Engage } from "@engage/client/react";

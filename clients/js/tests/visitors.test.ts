@@ -69,7 +69,7 @@ test("without a campaign for visitors, nothing is opened or stored", async () =>
   const client = open({ environment: { indexedDB: { open: () => assert.fail("IndexedDB was opened") } } });
   void client.engage.track("viewed");
   await closeCode(client);
-  assert.deepEqual([route.posts, browser.local.all.size, world.server.received, client.told], [0, 0, [], ["connecting", "closed"]]);
+  assert.deepEqual([route.posts, browser.local.all.size, world.server.received, client.told], [0, 0, [], ["closed"]]);
 });
 
 test("tabs that open together share one visitor, which a later page keeps", async () => {

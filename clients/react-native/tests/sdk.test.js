@@ -417,6 +417,26 @@ test("no view opens while the app's keyboard is open, and a survey's own keyboar
   keyboard("keyboardDidHide");
 });
 
+test("a button opens a campaign on any screen, and a request replaces the thank-you message", async () => {
+  await app.putCampaign({ payload: { ...SURVEY, where: "/elsewhere", questions: [SURVEY.questions[0]] } }, { on_request: "repeat", automatic: false });
+  await app.publish("ask", banner("Got a minute?", { buttons: [{ text: "Yes", request: app.user }] }));
+  app.render();
+  await tap(await app.showing("Got a minute?"), "Yes");
+  const page = await app.showing("Would you recommend us?");
+  await page.locator('input[value="9"]').tap();
+  await tap(page, "Send");
+  await app.showing("Thank you!");
+  expect(await app.engage.request(app.user)).toBe("offered");
+  expect(await (await app.showing("Would you recommend us?")).locator("input:checked").count()).toBe(0);
+});
+
+test("a button whose campaign does not open shows a toast in the app's language", async () => {
+  await app.publish("ask", banner("Got a minute?", { buttons: [{ text: "Yes", request: "unknown" }] }));
+  app.render({ views: { language: "de" } });
+  await tap(await app.showing("Got a minute?"), "Yes");
+  await app.showing("Das ist gerade nicht verfügbar.");
+});
+
 test("the headless API gets custom payloads by context and tracked events", async () => {
   const show_on = { platform: "android", app_version: { $vgte: "2.1.0" }, plan: "pro" };
   await app.putCampaign({ payload: { kind: "coach-mark" }, show_on }, { trigger: { event: "checkout" } });
