@@ -233,7 +233,7 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute {
         path: "/v1/campaigns/{id}/links",
         method: Method::POST,
-        access: PUBLISHERS_AND_EDITORS,
+        access: PUBLISHERS,
         handler: || web::post().to(campaigns::links::create),
     },
     ApiRoute {

@@ -8,6 +8,7 @@ use clap::Args;
 
 use super::add::BATCH_USERS_MAX;
 use super::{CampaignArgs, contents};
+use crate::cli::target::Permission;
 use crate::cli::user_list::ListOptions;
 use crate::cli::{input, output, value_parsers};
 use crate::client::{Credential, Link};
@@ -40,7 +41,7 @@ impl Links {
         if users.is_empty() {
             bail!("the list contains no users");
         }
-        let (api, expires) = (self.campaign.api()?, self.expires.map(|span| span.to_string()));
+        let (api, expires) = (self.campaign.options.target.api(Permission::Publish)?, self.expires.map(|span| span.to_string()));
         // Nothing is printed before the last response, so that a failure cannot leave a partial mailing list.
         let (mut links, mut warnings) = (Vec::new(), Vec::new());
         for part in users.chunks(BATCH_USERS_MAX) {

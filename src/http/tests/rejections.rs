@@ -73,7 +73,6 @@ async fn role_permissions_match_documentation() {
         "DELETE /v1/campaigns/{id}",
         "POST /v1/campaigns/{id}/launch",
         "POST /v1/campaigns/{id}/users",
-        "POST /v1/campaigns/{id}/links",
         "POST /v1/campaigns/{id}/test",
         "POST /v1/users/{user}/picker",
         "GET /v1/users/{user}/picker",
@@ -100,7 +99,21 @@ async fn role_permissions_match_documentation() {
     let key = ["GET /v1/key"];
     let user_routes = ["POST /v1/users/{user}/sign-out", "POST /v1/users/{user}/merge"];
     let of_one = [writes[0], reads[0], reads[1], writes[1], writes[2], reads[2], writes[3], user_routes[0], user_routes[1]];
-    assert_eq!(may(Role::Publish), [&of_one[..], &targeting, &campaigns, &of_editors[..3], &history, &of_editors[3..], &key].concat());
+    assert_eq!(
+        may(Role::Publish),
+        [
+            &of_one[..],
+            &targeting,
+            &campaigns,
+            &of_editors[..3],
+            &history,
+            &of_editors[3..5],
+            &["POST /v1/campaigns/{id}/links"],
+            &of_editors[5..],
+            &key
+        ]
+        .concat()
+    );
     let outcomes =
         ["GET /v1/outcomes", "GET /v1/outcomes/readers", "POST /v1/outcomes/readers/{name}", "DELETE /v1/outcomes/readers/{name}"];
     let of_readers = [

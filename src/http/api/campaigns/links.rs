@@ -40,7 +40,8 @@ pub struct Link {
 /// Create survey links
 ///
 /// A link opens the same delivery as the app does, whatever the campaign's audience. It is valid until it expires, or
-/// until its user is signed out or erased. Nothing is stored, so a link cannot be read again.
+/// until its user is signed out or erased. Nothing is stored, so a link cannot be read again. Requires role
+/// `publish`, because a link can answer as its user.
 #[utoipa::path(
     post, path = "/v1/campaigns/{id}/links", tag = "campaigns", operation_id = "createLinks",
     params(schemas::CampaignPath),
