@@ -44,6 +44,12 @@ impl User {
         let Some(step) = u8::try_from(ack.step).ok().filter(|step| *step <= steps) else {
             return AckReply::OutOfRange { id: key.id, window: key.window, steps };
         };
+        if self.exceeds_visitor_limit(context, delivery, ack) {
+            return match self.ack_resolved(context, by, &Ack { data: None, ..ack.clone() }) {
+                AckReply::Confirm(confirm) => AckReply::Confirm(Confirm { stored: Some(false), ..confirm }),
+                other => other,
+            };
+        }
         AckReply::Confirm(match ack.is_dismiss {
             true => self.dismiss(context, index, by, ack, step),
             false if step < delivery.step && !mutant!(StepFalls) => confirm(context, delivery, delivery.state, ack),

@@ -3,10 +3,12 @@
 //! Anyone can create visitors, so their state uses only the first half of a shard's limit, and expires.
 
 use super::context::{Context, OutcomeSubject};
-use super::delivery::Ending;
+use super::delivery::{Delivery, Ending};
 use super::profile::Profile;
 use super::state::{USER_BYTES, User};
 use crate::ledger::ledger::Ledger;
+use crate::ledger::model::command::Ack;
+use crate::ledger::model::engagement::{Payload, SettleOn};
 use crate::ledger::model::ids::{DeviceId, UserId};
 use crate::ledger::model::limits::Settings;
 use crate::ledger::model::reply::State;
@@ -39,6 +41,17 @@ impl User {
     /// Returns the size of the ledger up to which this user's state may grow.
     pub fn ledger_bytes_max(&self, settings: &Settings) -> u64 {
         if self.is_visitor() { visitor_bytes_max(settings) } else { settings.ledger_bytes_max }
+    }
+
+    /// Returns whether an ack's data would stay in the ledger although visitors have no room for it. An ack that settles
+    /// the delivery frees its data, so a visitor can always finish.
+    pub(super) fn exceeds_visitor_limit(&self, context: &Context<'_>, delivery: &Delivery, ack: &Ack) -> bool {
+        let size = |data: Option<&Payload>| data.map_or(0, |data| data.0.len() as u64);
+        let stays_open = || match ack.is_dismiss {
+            true => delivery.content.snooze().is_some(),
+            false => ack.step < u32::from(delivery.content.steps()) && delivery.content.settle_on() == SettleOn::Completed,
+        };
+        self.is_visitor() && size(ack.data.as_ref()).saturating_sub(size(delivery.data())) > context.bytes_left && stays_open()
     }
 
     /// Drops the state of a visitor who has been idle for too long. Responses, totals and conversions stay.

@@ -4,7 +4,7 @@ use engage::ledger::Command;
 use engage::ledger::campaign::{Audience, CampaignSpec};
 use engage::ledger::model::command::Attach;
 use engage::ledger::model::limits::Settings;
-use engage::ledger::model::reply::AttachReply;
+use engage::ledger::model::reply::{AckReply, AttachReply};
 
 use super::archives::{named, save};
 use super::campaigns::{nps, put};
@@ -67,6 +67,13 @@ fn visitors_leave_half_of_the_ledger_to_users() {
     assert!(rejected > Some(5) && harness.ledger.counts().ledger_bytes < 11_000, "{rejected:?}");
     harness.user = user("visitor0");
     assert!(matches!(visit(&mut harness).0, AttachReply::Attached { .. }), "a known visitor can finish");
+    let bytes_before = harness.ledger.counts().ledger_bytes;
+    for (step, is_stored) in [(1, false), (3, true)] {
+        let ack = harness.build_ack("nps", step, Some(&format!("[{}]", "1".repeat(2_000))));
+        let AckReply::Confirm(confirm) = harness.ack_with("phone", ack).0 else { panic!("step {step} was not confirmed") };
+        assert_eq!((confirm.step, confirm.stored), (step, Some(is_stored)));
+        assert!(harness.ledger.counts().ledger_bytes <= bytes_before);
+    }
     harness.user = user("ann");
     assert_eq!(harness.attach("phone"), OFFERED);
 }
