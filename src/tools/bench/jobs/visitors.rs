@@ -50,7 +50,9 @@ impl Default for Crowd {
 /// Returns [`BenchError`] if the job cannot be completed.
 pub async fn run_visitors(options: &Options, crowd: Crowd, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
-    let nodes = TargetNodes::start(own, options, CONFIGURATION, &|progress| show(Stage::Nodes(progress))).await?;
+    // The limit on open files must also cover the visitors' sockets, and their requests for tokens.
+    let all_clients = Options { user_count: options.user_count + 2 * VISITS_MAX * options.thread_count, ..options.clone() };
+    let nodes = TargetNodes::start(own, &all_clients, CONFIGURATION, &|progress| show(Stage::Nodes(progress))).await?;
     nodes.put_targeted_campaign(campaign::ID, json!({"audience": "everyone", "visitors": true}), options.payload_bytes).await?;
 
     let users = deliver::begin(&nodes, options, show).await?;
