@@ -2,8 +2,20 @@
  * Renames the variables of a minified module so that it compresses about 2% better. Minifiers number the variables of
  * each scope, so similar code gets different names. This pass picks the names that repeat the most character sequences.
  */
+import { createRequire } from "node:module";
 import { isDeepStrictEqual } from "node:util";
-import uglify from "uglify-js";
+
+/** UglifyJS has no type declarations. */
+const uglify = createRequire(import.meta.url)("uglify-js");
+
+/**
+ * @typedef {object} SyntaxNode
+ * @property {unknown} [key]
+ * @property {{ undeclared: boolean, scope: SyntaxNode }} [thedef] The variable that a symbol refers to.
+ * @property {string} name
+ * @property {{ pos: number }} start
+ * @property {{ endpos: number }} end
+ */
 
 /**
  * @typedef {object} Variable
@@ -29,7 +41,7 @@ function findVariables(code) {
   const keyPositions = new Set();
   ast.figure_out_scope();
   ast.walk(
-    new uglify.TreeWalker(({ key, thedef, name, start }) => {
+    new uglify.TreeWalker((/** @type {SyntaxNode} */ { key, thedef, name, start }) => {
       if (key) keyPositions.add(start.pos);
       if (!thedef || thedef.undeclared || name.length > 1) return;
       const variable = variables.get(thedef) ?? { positions: [], start: thedef.scope.start.pos, end: thedef.scope.end.endpos };
@@ -58,6 +70,7 @@ function createEditor(text) {
   const counts = new Int32Array(2 ** HASH_BITS);
   // The first occurrence of a sequence costs the most. Integers make the result the same on every platform.
   const costs = Int32Array.from({ length: text.length }, (_, count) => count && Math.round(1000 + 500 * Math.log(count)));
+  /** @type {(start: number, length: number, change: number) => number} */
   const count = (start, length, change) => {
     let hash = length;
     for (let at = start; at < start + length; at++) hash = Math.imul(hash ^ (text[at] ?? 0), 0x9e3779b1);
@@ -65,6 +78,7 @@ function createEditor(text) {
     counts[slot] += change;
     return costs[counts[slot]] - costs[counts[slot] - change];
   };
+  /** @type {(at: number, change: number) => number} */
   const countAround = (at, change) => {
     let cost = 0;
     for (const length of LENGTHS) for (let start = at - length + 1; start <= at; start++) cost += count(start, length, change);
@@ -88,7 +102,9 @@ export function renameForGzip(module) {
   if (error) throw error;
   const text = Uint16Array.from(code.split(""), (character) => character.charCodeAt(0));
   const edit = createEditor(text);
+  /** @type {(variable: Variable, letter: number) => number} */
   const rename = ({ positions }, letter) => positions.reduce((cost, at) => cost + edit(at, letter), 0);
+  /** @type {(variable: Variable) => number} */
   const letterOf = ({ positions }) => text[positions[0]];
   const variables = findVariables(code);
   const rivals = variables.map((one) => variables.filter((other) => hides(one, other) || hides(other, one)));

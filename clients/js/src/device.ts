@@ -14,7 +14,7 @@ import { createLine, type Line } from "./line.ts";
 import { type Answer, createOutbox, fitting, isDismissal, messageOf, type Word } from "./outbox.ts";
 import { createResponseDeadline } from "./overdue.ts";
 import { BURST, PACE_MS, PER_MS, RESERVED, RETRY_MS } from "./pacing.ts";
-import { createRequestQueue, type RequestQueue } from "./request-queue.ts";
+import { createRequestQueue } from "./request-queue.ts";
 import { createScreen } from "./screen.ts";
 import { createSession } from "./session.ts";
 import { CLOSE_MS, openStore } from "./storage.ts";
@@ -41,7 +41,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
   const store = openStore(environment, options.storage, (thrown) => failed("storage", thrown), isCached);
   const newQueue = (): EventQueue => createEventQueue(environment, store, (result) => tell(ALL, result), () => void pump());
   let events = newQueue();
-  const requests: RequestQueue = createRequestQueue(environment, (result) => tell(ALL, result));
+  const requests = createRequestQueue(environment, (result) => tell(ALL, result));
   const session = createSession(options, random, store, host, (words, stored, eventKeys) => {
     events.restore(eventKeys, stored);
     // The same step said in this page is newer.
@@ -144,6 +144,7 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
     screen = createScreen(outbox, tell);
     events.cancel();
     events = newQueue();
+    requests.clear();
   };
 
   const hello = (token: string): ClientMessage => {

@@ -12,6 +12,7 @@ export interface RequestQueue {
   nextBatch(isSupported: boolean | undefined): ClientMessage[];
   /** Makes the request in flight eligible for the next batch. */
   resend(): void;
+  clear(): void;
   /** Applies a final response. Returns false if the response is not for a queued request. */
   respond(response: RequestedMessage | ErrorMessage): boolean;
 }
@@ -36,6 +37,7 @@ export function createRequestQueue({ now }: Found, onResult: (result: RequestRes
   return {
     size,
     respond,
+    clear: () => entries.clear(),
     enqueue(requests) {
       for (const request of requests) entries.set(request.ref, request);
     },

@@ -134,6 +134,16 @@ test("the requesting tab takes the delivery from another visible tab", async () 
   assert.equal(world.heard("request").length, 3);
 });
 
+test("a request from before the election is not sent again when its tab takes the lead", async () => {
+  const leader = await openTab();
+  const follower = world.connect({ device: undefined, environment: browser.open().environment });
+  assert.equal(await request(follower.engage, "unknown"), "unavailable");
+  leader.tab.close();
+  await world.until(() => world.heard("hello").length === 2);
+  await world.clock.pass(1_000);
+  assert.equal(world.heard("request").length, 1);
+});
+
 test("a follower's request survives the leader's crash", async () => {
   const [leader, follower] = [await openTab(), await openTab()];
   leader.tab.freeze();
