@@ -1,5 +1,5 @@
 /**
- * Renames the variables of a minified module so that it compresses about 2% better. Minifiers number the variables of
+ * Renames the variables of a minified module so that it compresses about 3% better. Minifiers number the variables of
  * each scope, so similar code gets different names. This pass picks the names that repeat the most character sequences.
  */
 import { createRequire } from "node:module";
@@ -27,8 +27,9 @@ const uglify = createRequire(import.meta.url)("uglify-js");
 
 const LETTERS = Buffer.from("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_$");
 /** The lengths of the sequences that are counted. */
-const LENGTHS = [4, 5, 7, 11];
-const PASSES = 3;
+const LENGTHS = [3, 4, 6, 10];
+/** For each pass, the cost at which a new name is still accepted. Accepting some cost at first avoids a local minimum. */
+const TOLERANCES = [6000, 5000, 4000, 3000, 2000, 1000, 0, 0];
 const HASH_BITS = 22;
 
 /**
@@ -69,7 +70,7 @@ const hides = (inner, outer) =>
 function createEditor(text) {
   const counts = new Int32Array(2 ** HASH_BITS);
   // The first occurrence of a sequence costs the most. Integers make the result the same on every platform.
-  const costs = Int32Array.from({ length: text.length }, (_, count) => count && Math.round(1000 + 500 * Math.log(count)));
+  const costs = Int32Array.from({ length: text.length }, (_, count) => count && Math.round(1000 + 400 * Math.log(count)));
   /** @type {(start: number, length: number, change: number) => number} */
   const count = (start, length, change) => {
     let hash = length;
@@ -107,12 +108,12 @@ export function renameForGzip(module) {
   /** @type {(variable: Variable) => number} */
   const letterOf = ({ positions }) => text[positions[0]];
   const variables = findVariables(code);
-  const rivals = variables.map((one) => variables.filter((other) => hides(one, other) || hides(other, one)));
-  for (let pass = 0; pass < PASSES; pass++) {
-    for (const [index, variable] of variables.entries()) {
-      if (variable.isFixed) continue;
+  const byUse = variables.filter(({ isFixed }) => !isFixed).sort((one, other) => other.positions.length - one.positions.length);
+  const rivals = byUse.map((one) => variables.filter((other) => hides(one, other) || hides(other, one)));
+  for (const tolerance of TOLERANCES) {
+    for (const [index, variable] of byUse.entries()) {
       const taken = new Set(rivals[index].map(letterOf));
-      let best = { letter: letterOf(variable), cost: 0 };
+      let best = { letter: letterOf(variable), cost: tolerance };
       let cost = 0;
       for (const letter of LETTERS.filter((one) => !taken.has(one))) {
         cost += rename(variable, letter);
