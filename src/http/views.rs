@@ -57,6 +57,6 @@ mod tests {
     async fn schema_lists_all_kinds() {
         let app = init_service(App::new().configure(routes)).await;
         let schema: Value = read_body_json(call_service(&app, TestRequest::get().uri("/schemas/engagement.json").to_request()).await).await;
-        assert_eq!(schema["properties"]["kind"]["enum"].as_array().map(Vec::len), Some(5));
+        assert_eq!(schema["properties"]["kind"]["enum"].as_array().map(Vec::len), Some(6));
     }
 }

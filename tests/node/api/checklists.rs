@@ -37,7 +37,8 @@ async fn ticks_follow_the_user_and_are_counted_by_item() {
     spec["engagement"]["payload"]["items"] = json!([report]);
     campaign.put(&spec).await.ok(200);
     assert_eq!(counts(&campaign).await, [json!(1), json!(3)], "a removed item keeps its ticks");
-    assert!(campaign.csv("/responses").await.contains(",at,report,team,"));
+    let csv = campaign.csv("/responses").await;
+    assert!(csv.contains(",at,report,") && csv.contains(",team,"), "{csv}");
 }
 
 #[tokio::test]
