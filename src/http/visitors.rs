@@ -12,11 +12,13 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::api::campaigns::to_problem;
+use super::api::webhooks::NewSecret;
 use super::clients::edge::ClientEdge;
 use super::middleware::exchange::Exchange;
 use super::middleware::origin::{self, Origin};
 use super::problem::{self, Problem};
 use super::state::Api;
+use crate::config::Secret;
 use crate::protocol::code::Code;
 use crate::services::campaigns::Campaigns;
 use crate::telemetry::names;
@@ -39,7 +41,8 @@ pub struct Visitor {
     /// A random user ID.
     pub user: String,
     /// A client token for that user, valid for 400 days.
-    pub token: String,
+    #[schema(value_type = String)]
+    pub token: NewSecret,
 }
 
 /// Registers the routes.
@@ -105,7 +108,8 @@ async fn issue(api: &Api, campaigns: &Campaigns, request: &HttpRequest) -> Resul
     }
     campaigns.require_request_rules().await.map_err(|error| to_problem(api, error))?;
     let user = format!("visitor-{:032x}", rng().random::<u128>());
-    Ok(Visitor { token: api.signing_keys()?.sign_visitor(&user, clock::cluster_ms()), user })
+    let token = api.signing_keys()?.sign_visitor(&user, clock::cluster_ms());
+    Ok(Visitor { user, token: NewSecret(Secret::new(token)) })
 }
 
 fn respond(origin: &Origin, caching: &'static str, result: Result<impl Serialize, Problem>) -> HttpResponse {

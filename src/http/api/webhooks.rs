@@ -85,7 +85,7 @@ pub struct WebhookBody {
 
 /// A secret that serializes in plain text, for the one response that reveals it.
 #[derive(Clone, Debug)]
-pub struct NewSecret(pub(super) Secret);
+pub struct NewSecret(pub(in crate::http) Secret);
 
 impl Serialize for NewSecret {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {

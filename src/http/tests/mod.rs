@@ -24,7 +24,7 @@ use std::sync::Arc;
 use self::fakes::FakeNode;
 use super::admin::health;
 use super::clients::edge;
-use super::{console, problem, routes, views};
+use super::{console, problem, routes, survey_page, views, visitors};
 use crate::ledger::model::time::Millis;
 use crate::services::campaigns::{self, Campaigns};
 use crate::services::merges::Merges;
@@ -82,6 +82,8 @@ async fn start(node: &FakeNode, request: TestRequest) -> ServiceResponse {
         .configure(health::routes)
         .configure(edge::routes)
         .configure(console::routes)
+        .configure(visitors::routes)
+        .configure(survey_page::routes)
         .configure(views::routes);
     let app = app.default_service(web::to(problem::no_route));
     let app = test::init_service(app).await;

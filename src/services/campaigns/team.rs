@@ -59,7 +59,11 @@ impl Campaigns {
         }
     }
 
-    async fn copy_team_settings(&self, settings: &Arc<TeamSettings>, shards: impl Iterator<Item = ShardId>) -> Result<(), CallError> {
+    pub(super) async fn copy_team_settings(
+        &self,
+        settings: &Arc<TeamSettings>,
+        shards: impl Iterator<Item = ShardId>,
+    ) -> Result<(), CallError> {
         let calls = shards.map(|shard| self.parts.users.call_shard(shard, Command::CopyTeamSettings(Arc::clone(settings))));
         try_join_all(calls).await.map(drop)
     }

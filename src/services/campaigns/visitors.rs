@@ -8,10 +8,9 @@ use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, Shared};
 
 use super::{CampaignError, Campaigns, HOME, now};
-use crate::interfaces::calls::CallError;
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::campaign::{Campaign, CampaignState};
-use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::ids::{EngagementId, ShardId};
 use crate::ledger::model::version::Version;
 use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::util::clock;
@@ -63,15 +62,17 @@ async fn read_list(read: Arc<dyn Read>) -> List {
 }
 
 impl Campaigns {
-    /// Fails until every shard has rules with links and visitors. No token for them may be issued before.
+    /// Switches every shard to rules with links and visitors, which fails until all members support them. No token for
+    /// them may be issued before.
     pub(crate) async fn require_request_rules(&self) -> Result<(), CampaignError> {
         if self.visitors.has_rules.load(Ordering::Relaxed) {
             return Ok(());
         }
         let replies = self.ask_all(TargetingQuery::RuleVersion).await?;
-        if !replies.iter().all(|reply| matches!(reply, TargetingReply::RuleVersion(version) if *version >= Version::REQUESTS)) {
-            return Err(CallError::TooNew.into());
-        }
+        let is_switched = |reply: &TargetingReply| matches!(reply, TargetingReply::RuleVersion(version) if *version >= Version::REQUESTS);
+        let behind: Vec<ShardId> = self.shards().zip(&replies).filter(|(_, reply)| !is_switched(reply)).map(|(shard, _)| shard).collect();
+        // Copying the default settings changes nothing, but needs the same rule version.
+        self.copy_team_settings(&Arc::default(), behind.into_iter()).await?;
         self.visitors.has_rules.store(true, Ordering::Relaxed);
         Ok(())
     }

@@ -6,7 +6,9 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::{Size, read, to_problem};
+use crate::config::Secret;
 use crate::edge::issued_tokens::Invitation;
+use crate::http::api::webhooks::NewSecret;
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
 use crate::http::request::input;
@@ -34,7 +36,8 @@ pub struct Link {
     #[schema(required = true)]
     pub url: Option<String>,
     /// Lets its holder answer this campaign as the user, and do nothing else.
-    pub token: String,
+    #[schema(value_type = String)]
+    pub token: NewSecret,
 }
 
 /// Create survey links
@@ -75,7 +78,8 @@ pub async fn create(
     let (keys, public_url, now_ms) = (api.signing_keys()?, api.public_url.clone(), clock::cluster_ms());
     let sign = move |user: &UserId| {
         let token = keys.sign_link(user, &invitation, now_ms);
-        Link { user: user.as_str().to_owned(), url: public_url.as_ref().map(|base| format!("{base}/s#{token}")), token }
+        let url = public_url.as_ref().map(|base| format!("{base}/s#{token}"));
+        Link { user: user.as_str().to_owned(), url, token: NewSecret(Secret::new(token)) }
     };
     let signing = blocking::run(move || {
         // The work keeps its permit if the caller disconnects.
