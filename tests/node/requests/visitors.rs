@@ -19,7 +19,8 @@ async fn new_visitor(node: &Node) -> (String, Value) {
 }
 
 async fn merged_into(node: &Node, user: &str) -> Value {
-    Api::admin(node).get(&format!("/v1/users/{user}")).await.ok(200)["merged_into"].clone()
+    let response = Api::admin(node).get(&format!("/v1/users/{user}")).await;
+    if response.status == 404 { Value::Null } else { response.ok(200)["merged_into"].clone() }
 }
 
 fn sign_in(user: &str, visitor_token: &Value) -> Hello {

@@ -91,7 +91,10 @@ pub fn from_server() -> Vec<(&'static str, Value)> {
         ("Notice", message("notice", &["id", "payload", "at"], json!({"id": id(), "payload": payload(), "at": time()}))),
         ("WindowOpened", message("window", &["window"], json!({"window": window()}))),
         ("Tracked", message("tracked", &[], json!({"ref": number_of_client()}))),
-        ("Requested", requested()),
+        (
+            "Requested",
+            message("requested", &["id", "result"], json!({"id": id(), "result": reference("RequestResult"), "ref": number_of_client()})),
+        ),
         ("Error", error()),
         ("Pong", message("pong", &["server_time"], json!({"ref": number_of_client(), "server_time": time()}))),
         ("Bye", bye()),
@@ -131,6 +134,7 @@ fn parts() -> Vec<(&'static str, Value)> {
         ("ServerFrame", frame("ServerMessage")),
         ("ClientCode", codes::of_clients()),
         ("WithdrawReason", withdraw_reason()),
+        ("RequestResult", request_result()),
     ]
 }
 
@@ -162,13 +166,12 @@ fn track() -> Value {
     message("track", &["event"], fields)
 }
 
-fn requested() -> Value {
-    let result = json!({
+fn request_result() -> Value {
+    json!({
         "type": "string",
         "enum": ["offered", "completed", "unavailable"],
         "description": "`offered`: an offer follows, unless the device already holds the delivery. `completed`: the user has completed the campaign. `unavailable`: the user cannot open it now.",
-    });
-    message("requested", &["id", "result"], json!({"id": id(), "result": result, "ref": number_of_client()}))
+    })
 }
 
 fn ack_fields(step: Value) -> Value {
