@@ -47,7 +47,7 @@ after(() => Promise.all([browser?.close(), node?.remove(), site?.close()]));
  * @param {object} [fields]
  */
 async function putCampaign(id, payload, fields = { on_request: "repeat", automatic: false }) {
-  const response = await node.api.call("PUT", `/v1/campaigns/${id}`, { body: { engagement: { payload }, ...fields } });
+  const response = await node.api.call("PUT", `/v1/campaigns/${id}`, { body: { engagement: { payload }, audience: "everyone", ...fields } });
   assert.ok(response.status < 300, JSON.stringify(response.body));
   campaigns.add(id);
 }
@@ -191,7 +191,7 @@ test("two tabs share a visitor, whose offline answer counts for the user who sig
 
   const page = await open({ attributes: `data-token-url="/engage-token?user=${user}" data-merge-visitor` });
   assert.equal(await page.evaluate(() => engage.request("feedback")), "completed");
-  await until("the response has moved", async () => (await responsesOf("feedback")).some((one) => one.user === user && one.data.text === "as a visitor"));
+  assert.deepEqual((await responsesOf("feedback")).map((one) => [one.user, one.data.text]), [[first, "as a visitor"]]);
   assert.deepEqual(await page.evaluate(() => Object.keys(localStorage).filter((key) => key.startsWith("engage:visitor"))), []);
 });
 
