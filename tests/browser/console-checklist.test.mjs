@@ -44,10 +44,10 @@ test("a checklist starts a tour and keeps its ticks on a second device", async (
   await launch(tour);
 
   const page = await openConsole(t, browser, node, { path: "/new?template=checklist" });
-  await field(group(page, "item 1"), "Open a campaign").selectOption({ label: "Tour" });
-  await field(group(page, "item 2"), "Link").fill(`${pathname}/settings`);
   await button(region(page, "Preview"), "Learn the basics").click();
   await expectText(region(page, "Preview").getByText("/ 3"), "1 / 3");
+  await field(group(page, "item 1"), "Open a campaign").selectOption({ label: "Tour" });
+  await field(group(page, "item 2"), "Link").fill(`${pathname}/settings`);
   await checkPage(page, "checklist-editor");
   await launch(page);
 
