@@ -290,8 +290,11 @@ const EXAMPLES = [
   },
   {
     payload: { kind: "engage.checklist", items: [{ id: "team", text: "Invite", request: "example-2" }] },
-    settings: { draft: true },
-    texts: { view: { items: "Item 1 “Invite” · Opens: example-2" } },
+    settings: { draft: true, on_request: "repeat", automatic: false, visitors: true },
+    texts: {
+      Campaign: { on_request: "any number of times", automatic: "Only on request", visitors: "visitors Included" },
+      view: { items: "Item 1 “Invite” · Opens: example-2" },
+    },
   },
   {
     payload: { message: "Custom" },

@@ -67,7 +67,7 @@ function ItemFields(item: Binding<ChecklistItem>): ReactNode {
   const event = at(item, "event");
   const done = at(item, "done");
   return (
-    <>
+    <div className="stack">
       <TextInput entry={itemText(item)} />
       <div className="fields">
         <LinkInput {...at(item, "href")} />
@@ -91,6 +91,6 @@ function ItemFields(item: Binding<ChecklistItem>): ReactNode {
         />
       </div>
       <p className="muted small">{describeTick(item.value)}</p>
-    </>
+    </div>
   );
 }
