@@ -107,7 +107,7 @@ test("the page explains why a link does not work", async (t) => {
   const path = `/s#${await tokenFor("eve", { campaign: "old" })}`;
   const page = await start(t, path);
   await sees(page, "How likely?");
-  await node.api.call("POST", "/v1/campaigns/old/end");
+  await node.api.call("PATCH", "/v1/campaigns/old", { body: { ended: true } });
   await sees(page, "This survey has ended");
   await sees(await start(t, path), "This survey has ended");
 
