@@ -111,6 +111,11 @@ test("the page explains why a link does not work", async (t) => {
   await sees(page, "This survey has ended");
   await sees(await start(t, path), "This survey has ended");
 
+  const revoked = await start(t, `/s#${await tokenFor("joe")}`);
+  await sees(revoked, "How likely?");
+  await node.api.call("POST", "/v1/users/joe/sign-out");
+  await sees(revoked, "has been revoked");
+
   const { exp } = JSON.parse(Buffer.from(expiring.split(".")[1], "base64url"));
   await until("the link expires", () => Date.now() > exp * 1000);
   await sees(await start(t, `/s#${expiring}`), "This link has expired.");

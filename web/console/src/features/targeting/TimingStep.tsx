@@ -3,7 +3,7 @@ import { ALL_PAGES, describePlacement } from "@/features/content/describe";
 import { humanize } from "@/lib/format";
 import { Checkbox, type Problem, Segmented, Select, TextField } from "@/ui/Field";
 import { Card } from "@/ui/Page";
-import { describeTrigger, QUOTAS } from "./describe";
+import { describeTrigger, isUserPaced, QUOTAS } from "./describe";
 import { EventField } from "./events";
 import { buildTrigger, REPEAT_PRESETS, type TargetingStepProps } from "./form";
 import { bindFields, CheckedField, DurationField } from "./inputs";
@@ -14,6 +14,8 @@ export function TimingStep({ id, ...step }: TargetingStepProps & { id: string })
   const { form, onChange } = step;
   const bind = bindFields(form, onChange);
   const bindQuota = bindFields(form.stop_after, bind("stop_after").onChange, "stop_after.");
+  const { window, snooze } = step.definition.engagement;
+  const [startsWithFrequency] = useState(Boolean(window || snooze || form.ignore_cap));
   const zone = new Intl.DateTimeFormat().resolvedOptions().timeZone.replaceAll("_", " ");
   return (
     <div className="stack">
@@ -30,7 +32,7 @@ export function TimingStep({ id, ...step }: TargetingStepProps & { id: string })
           <CheckedField type="datetime-local" label="End" hint="Leave empty to keep it running." {...bind("ends_at")} />
         </div>
       </Card>
-      <FrequencyCard {...step} />
+      {(!isUserPaced(step.definition) || startsWithFrequency) && <FrequencyCard {...step} />}
       <Card title="Quota" description="Stop at any of these numbers of users. Users who already have it can finish.">
         <div className="fields">
           {QUOTAS.map((key) => (

@@ -59,10 +59,15 @@ export function describeSettings(definition: Definition, followed: Campaign[] = 
     "Remembered answers": remember && formatList(remember.map((id) => numbers.get(id) ?? id)),
     "Personalised with": personalize && formatList(personalize.map(describeValue), "and", Infinity),
     ...describeDelivery(engagement),
+    ...(isUserPaced(definition) && !engagement.window && { Repeat: false }),
     ...describeUnknown(unknown),
   };
   return Object.fromEntries(Object.entries(sentences).flatMap(([label, text]) => (text ? [[label, text]] : [])));
 }
+
+/** Whether only the user decides how often the campaign is shown. */
+export const isUserPaced = ({ automatic, on_request }: Definition): boolean =>
+  automatic === false && on_request === "repeat";
 
 function describeOpening({ automatic, on_request }: Definition): string | false {
   if (!on_request) return automatic === false && "Only through personal links";

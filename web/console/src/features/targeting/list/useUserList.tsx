@@ -10,6 +10,7 @@ const FILE_MAX_BYTES = 20_000_000;
 
 /** Returns the fields for a pasted or uploaded list, and the users that it has. */
 export function useUserList(): { fields: ReactNode; list: UserList; users: string[] } {
+  const [source, setSource] = useState("paste");
   const [text, setText] = useState("");
   const [choices, setChoices] = useState<Partial<Layout>>({});
   const [skipsFlagged, setSkipsFlagged] = useState(false);
@@ -21,7 +22,7 @@ export function useUserList(): { fields: ReactNode; list: UserList; users: strin
   }
   const fields = (
     <>
-      <ListSource text={text} onChange={changeText} />
+      <ListSource source={source} text={text} onSource={setSource} onChange={changeText} />
       {text.trim() !== "" && <ListPreview list={list} onChoose={(choice) => setChoices({ ...choices, ...choice })} />}
       {flagged.size > 0 && (
         <Checkbox label="Leave out IDs with a warning" value={skipsFlagged} onChange={setSkipsFlagged} />
@@ -31,8 +32,14 @@ export function useUserList(): { fields: ReactNode; list: UserList; users: strin
   return { fields, list, users: skipsFlagged ? list.ids.filter((id) => !flagged.has(id)) : list.ids };
 }
 
-function ListSource({ text, onChange }: { text: string; onChange: (text: string) => void }): ReactNode {
-  const [source, setSource] = useState("paste");
+interface ListSourceProps {
+  source: string;
+  text: string;
+  onSource: (source: string) => void;
+  onChange: (text: string) => void;
+}
+
+function ListSource({ source, text, onSource, onChange }: ListSourceProps): ReactNode {
   const read = useMutation({ mutationFn: (file: File) => readTextFile(file, FILE_MAX_BYTES), gcTime: 0 });
   function load(file?: File): void {
     onChange("");
@@ -40,7 +47,7 @@ function ListSource({ text, onChange }: { text: string; onChange: (text: string)
     if (file) read.mutate(file, { onSuccess: onChange });
   }
   function changeSource(next: string): void {
-    setSource(next);
+    onSource(next);
     load();
   }
   return (
