@@ -127,6 +127,38 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/s": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get: operations["linkPage"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/s/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get: operations["publicPage"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/schemas/engagement.json": {
         parameters: {
             query?: never;
@@ -377,6 +409,22 @@ export interface paths {
         get?: never;
         put?: never;
         post: operations["launchCampaign"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/campaigns/{id}/links": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post: operations["createLinks"];
         delete?: never;
         options?: never;
         head?: never;
@@ -991,6 +1039,22 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/visitors": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get: operations["getVisitorStatus"];
+        put?: never;
+        post: operations["createVisitor"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/webhooks": {
         parameters: {
             query?: never;
@@ -1109,7 +1173,7 @@ export interface components {
             user: string;
         };
         AnswerTable: string;
-        Answers: (components["schemas"]["Confirm"] | components["schemas"]["Tracked"] | components["schemas"]["Error"] | components["schemas"]["Pong"])[];
+        Answers: (components["schemas"]["Confirm"] | components["schemas"]["Tracked"] | components["schemas"]["Requested"] | components["schemas"]["Error"] | components["schemas"]["Pong"])[];
         AssignmentLine: {
             assigned_at: number;
             converted: boolean;
@@ -1208,12 +1272,14 @@ export interface components {
             } | {
                 match: components["schemas"]["Condition"];
             };
+            automatic?: boolean | null;
             draft?: boolean | null;
             ends_at?: number | null;
             engagement: components["schemas"]["EngagementOfCampaign"];
             goal?: components["schemas"]["CampaignGoal"] | null;
             ignore_cap?: boolean | null;
             name?: string | null;
+            on_request?: components["schemas"]["OnRequest"] | null;
             percent?: number | null;
             personalize?: string[] | null;
             record?: string[] | null;
@@ -1222,6 +1288,7 @@ export interface components {
             stop_after?: components["schemas"]["Goals"] | null;
             trigger?: components["schemas"]["Trigger"] | null;
             variants?: components["schemas"]["CampaignVariant"][] | null;
+            visitors?: boolean | null;
             warnings?: string[];
         };
         CampaignAnswer: {
@@ -1233,6 +1300,7 @@ export interface components {
             } | {
                 match: components["schemas"]["Condition"];
             };
+            automatic?: boolean | null;
             blocked_by?: string | null;
             created_at: number;
             deleted_at?: number | null;
@@ -1247,6 +1315,7 @@ export interface components {
             ignore_cap?: boolean | null;
             kind?: string | null;
             name?: string | null;
+            on_request?: components["schemas"]["OnRequest"] | null;
             percent?: number | null;
             personalize?: string[];
             record: string[];
@@ -1261,6 +1330,7 @@ export interface components {
             totals: components["schemas"]["TotalsAnswer"];
             trigger?: components["schemas"]["TriggerAnswer"] | null;
             variants?: components["schemas"]["CampaignVariant"][];
+            visitors?: boolean | null;
             warnings?: string[];
             winner?: string | null;
         };
@@ -1284,6 +1354,10 @@ export interface components {
             event: string;
             match?: components["schemas"]["Condition"] | null;
             within?: string | null;
+        };
+        CampaignLinks: {
+            expires?: string | null;
+            users: string[];
         };
         CampaignPause: {
             archived?: boolean | null;
@@ -1328,7 +1402,7 @@ export interface components {
             data: string;
         };
         ClientFrame: components["schemas"]["ClientMessage"] | components["schemas"]["ClientMessage"][];
-        ClientMessage: components["schemas"]["Hello"] | components["schemas"]["Ack"] | components["schemas"]["Dismiss"] | components["schemas"]["Defer"] | components["schemas"]["Track"] | components["schemas"]["Visible"] | components["schemas"]["Seen"] | components["schemas"]["Token"] | components["schemas"]["Ping"];
+        ClientMessage: components["schemas"]["Hello"] | components["schemas"]["Ack"] | components["schemas"]["Dismiss"] | components["schemas"]["Defer"] | components["schemas"]["Track"] | components["schemas"]["Request"] | components["schemas"]["Visible"] | components["schemas"]["Seen"] | components["schemas"]["Token"] | components["schemas"]["Ping"];
         ClusterAnswer: {
             advice?: string[];
             cluster_id: string;
@@ -1497,7 +1571,7 @@ export interface components {
             warnings?: string[];
             winner?: string | null;
         };
-        ExplainReason: "draft" | "scheduled" | "paused" | "ended" | "storage" | "audience" | "percent" | "trigger" | "spacing" | "group" | "page" | "offline" | "open" | "settled" | "device" | "control" | "cap";
+        ExplainReason: "draft" | "scheduled" | "paused" | "ended" | "storage" | "audience" | "percent" | "trigger" | "spacing" | "group" | "page" | "offline" | "open" | "settled" | "device" | "control" | "cap" | "on_request";
         ExplainedCampaign: {
             detail: string;
             id: string;
@@ -1572,6 +1646,7 @@ export interface components {
             token?: string | null;
             type: "hello";
             visible?: boolean | null;
+            visitor_token?: string | null;
         };
         HelloAck: {
             data?: unknown;
@@ -1634,8 +1709,15 @@ export interface components {
         KeyInfo: {
             manual_url?: string;
             name: string;
+            public_url?: string;
             role: string;
+            visitors_enabled?: boolean;
             warnings?: string[];
+        };
+        Link: {
+            token: string;
+            url: string | null;
+            user: string;
         };
         LinkAnswer: {
             in_bytes: number;
@@ -1646,6 +1728,10 @@ export interface components {
             queued_bytes: number;
             round_trip: number[];
             up: boolean;
+        };
+        Links: {
+            links: components["schemas"]["Link"][];
+            warnings?: string[];
         };
         ListedAnswer: {
             results: components["schemas"]["ListedResult"][];
@@ -1717,6 +1803,7 @@ export interface components {
             offer: number;
             payload: unknown;
             priority: number;
+            requested?: true;
             resume?: components["schemas"]["Resume"];
             revision?: number;
             scope: components["schemas"]["Scope"];
@@ -1728,6 +1815,7 @@ export interface components {
             variant?: string;
             window: string;
         };
+        OnRequest: "once" | "repeat";
         Outcome: "published" | "offered" | "shown" | "step" | "completed" | "dismissed" | "expired" | "withdrawn" | "dropped" | "notice_sent" | "notice_seen" | "unseen" | "late";
         OutcomeEvent: {
             data: string;
@@ -1782,7 +1870,7 @@ export interface components {
         };
         Post: {
             device: string;
-            messages: (components["schemas"]["Ack"] | components["schemas"]["Dismiss"] | components["schemas"]["Defer"] | components["schemas"]["Track"] | components["schemas"]["Visible"] | components["schemas"]["Seen"] | components["schemas"]["Token"] | components["schemas"]["Ping"])[];
+            messages: (components["schemas"]["Ack"] | components["schemas"]["Dismiss"] | components["schemas"]["Defer"] | components["schemas"]["Track"] | components["schemas"]["Request"] | components["schemas"]["Visible"] | components["schemas"]["Seen"] | components["schemas"]["Token"] | components["schemas"]["Ping"])[];
             token?: string | null;
         };
         Problem: {
@@ -1908,6 +1996,17 @@ export interface components {
             replicas: components["schemas"]["ReplicaAnswer"][];
             warnings?: string[];
         };
+        Request: {
+            id: string;
+            ref?: number | null;
+            type: "request";
+        };
+        Requested: {
+            id: string;
+            ref?: number;
+            result: "offered" | "completed" | "unavailable";
+            type: "requested";
+        };
         ResponseLine: {
             at: number;
             attributes: {
@@ -1958,7 +2057,7 @@ export interface components {
             type: "seen";
         };
         ServerFrame: components["schemas"]["ServerMessage"] | components["schemas"]["ServerMessage"][];
-        ServerMessage: components["schemas"]["Welcome"] | components["schemas"]["Offer"] | components["schemas"]["CaughtUp"] | components["schemas"]["Confirm"] | components["schemas"]["Progress"] | components["schemas"]["Update"] | components["schemas"]["Withdraw"] | components["schemas"]["Grant"] | components["schemas"]["Notice"] | components["schemas"]["WindowOpened"] | components["schemas"]["Tracked"] | components["schemas"]["Error"] | components["schemas"]["Pong"] | components["schemas"]["Bye"];
+        ServerMessage: components["schemas"]["Welcome"] | components["schemas"]["Offer"] | components["schemas"]["CaughtUp"] | components["schemas"]["Confirm"] | components["schemas"]["Progress"] | components["schemas"]["Update"] | components["schemas"]["Withdraw"] | components["schemas"]["Grant"] | components["schemas"]["Notice"] | components["schemas"]["WindowOpened"] | components["schemas"]["Tracked"] | components["schemas"]["Requested"] | components["schemas"]["Error"] | components["schemas"]["Pong"] | components["schemas"]["Bye"];
         Settings: {
             cap?: components["schemas"]["Cap"] | null;
             theme?: Record<string, unknown> | null;
@@ -2172,6 +2271,15 @@ export interface components {
         Visible: {
             type: "visible";
             visible: boolean;
+        };
+        Visitor: {
+            token: string;
+            user: string;
+            warnings?: string[];
+        };
+        VisitorStatus: {
+            active: boolean;
+            warnings?: string[];
         };
         WaitsAnswer: {
             for: components["schemas"]["WaitsFor"];
@@ -2480,6 +2588,63 @@ export interface operations {
                 };
                 content: {
                     "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    linkPage: {
+        parameters: {
+            query?: {
+                answer?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/html": string;
+                };
+            };
+        };
+    };
+    publicPage: {
+        parameters: {
+            query?: {
+                answer?: string;
+            };
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/html": string;
+                };
+            };
+            404: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/html": string;
                 };
             };
         };
@@ -3871,6 +4036,114 @@ export interface operations {
                 };
             };
             412: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    createLinks: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CampaignLinks"];
+            };
+        };
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Links"];
+                };
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            404: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            409: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            413: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            415: {
                 headers: {
                     "X-Request-Id": components["headers"]["RequestId"];
                     [name: string]: unknown;
@@ -7357,6 +7630,102 @@ export interface operations {
                 };
             };
             415: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    getVisitorStatus: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["VisitorStatus"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    createVisitor: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Visitor"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            404: {
                 headers: {
                     "X-Request-Id": components["headers"]["RequestId"];
                     [name: string]: unknown;
