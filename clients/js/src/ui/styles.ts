@@ -158,7 +158,7 @@ h2:focus-visible { outline: 0; }
 .checklist {
   --below: max(var(--bottom-banner, 0px), env(safe-area-inset-bottom));
   bottom: calc(var(--gap) + var(--below)); inset-inline-start: var(--gap); width: 340px;
-  max-height: calc(100dvh - 2 * var(--gap) - var(--below) - var(--top-banner, 0px));
+  max-height: calc(var(--height, 100vh) - 2 * var(--gap) - var(--below) - var(--top-banner, 0px));
 }
 .checklist.collapsed { inset-inline-end: auto; width: fit-content; max-width: min(340px, 100vw - 2 * var(--gap)); border: 0; overflow: visible; }
 .launcher { gap: 8px; min-height: 44px; border-radius: inherit; }
