@@ -2001,10 +2001,11 @@ export interface components {
             ref?: number | null;
             type: "request";
         };
+        RequestResult: "offered" | "completed" | "unavailable";
         Requested: {
             id: string;
             ref?: number;
-            result: "offered" | "completed" | "unavailable";
+            result: components["schemas"]["RequestResult"];
             type: "requested";
         };
         ResponseLine: {
