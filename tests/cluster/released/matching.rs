@@ -44,6 +44,11 @@ impl Placeholders {
 
     fn difference_in(&mut self, actual: &Value, name: &str, recorded: &Value) -> Option<String> {
         match actual.get(name) {
+            // A welcome's features are a set, which each version may extend.
+            Some(Value::Array(features)) if name == "features" => {
+                let missing = recorded.as_array()?.iter().find(|feature| !features.contains(feature))?;
+                Some(format!(".features lacks {missing}"))
+            }
             Some(actual) => Some(format!(".{name}{}", self.difference(actual, recorded)?)),
             None => Some(format!(".{name} is missing in {actual}")),
         }
@@ -52,13 +57,15 @@ impl Placeholders {
 
 #[test]
 fn missing_and_changed_fields_differ_but_new_fields_do_not() {
-    let actual = json!({"a": [{"b": 1, "new": 2}], "window": "w7", "again": "w7"});
+    let actual = json!({"a": [{"b": 1, "new": 2}], "window": "w7", "again": "w7", "features": ["old", "new"]});
+    assert_eq!(Placeholders::default().difference(&actual, &json!({"features": ["old"]})), None);
     let difference = |recorded: Value| Placeholders::default().difference(&actual, &recorded);
     assert_eq!(difference(json!({"a": [{"b": "<any number>"}], "window": "<window 1>", "again": "<window 1>"})), None);
     for other in [
         json!({"a": [{"b": 2}]}),
         json!({"a": [{"b": "<any text>"}]}),
         json!({"a": []}),
+        json!({"features": ["old", "removed"]}),
         json!({"c": null}),
         json!({"a": "<window 1>"}),
         json!({"window": "w8"}),
