@@ -200,6 +200,8 @@ test("job: follow up on answers, and exclude users who saw another campaign", as
   await checkPage(page, "follow-up");
   await press(link(page, "Review"));
   await press(button(page, "Launch"));
+  // The editor opens the campaign's page, which would replace the user's page below.
+  await button(page, "Pause").waitFor();
   await people.answer("ann", "banner", 1, { button: 1 });
   const { remember, record = [] } = await definitionOf(node.api, "banner");
   assert.deepEqual([remember, record], [["button"], []]);

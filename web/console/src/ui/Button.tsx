@@ -21,6 +21,9 @@ export function IconButton({
   );
 }
 
+/** A longer text may scroll, which needs the keyboard's focus. */
+const UNSCROLLED_LENGTH_MAX = 200;
+
 /** Shows `text` with a button that copies it. */
 export function CopyableText({ text, label }: { text: string; label: string }): ReactNode {
   const [status, setStatus] = useState("");
@@ -35,8 +38,7 @@ export function CopyableText({ text, label }: { text: string; label: string }): 
   }
   return (
     <>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a long text scrolls, which needs the keyboard's focus */}
-      <pre className="copyable" tabIndex={0}>
+      <pre className="copyable" tabIndex={text.length > UNSCROLLED_LENGTH_MAX ? 0 : undefined}>
         {text}
       </pre>
       <div className="row">
