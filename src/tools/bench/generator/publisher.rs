@@ -42,7 +42,8 @@ impl Publisher {
             body.len()
         );
         let request = head + body;
-        let idle = free.borrow_mut().pop();
+        // The node closes the connections that a burst has left unused for longer than `http.keep_alive`.
+        let idle = std::iter::from_fn(|| free.borrow_mut().pop()).find(Connection::is_open);
         let mut connection = match idle {
             Some(connection) => connection,
             None => Connection::open(*address).await?,
@@ -64,6 +65,10 @@ impl Connection {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
         Ok(Connection { stream, read: Vec::with_capacity(1_024) })
+    }
+
+    fn is_open(&self) -> bool {
+        self.stream.try_read(&mut [0]).is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
     }
 
     async fn send(&mut self, request: &[u8]) -> io::Result<Response> {
@@ -102,6 +107,17 @@ fn length_of(head: &[u8]) -> io::Result<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn connection_that_the_node_closed_is_not_open() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let connection = Connection::open(listener.local_addr().unwrap()).await.unwrap();
+        let accepted = listener.accept().await.unwrap();
+        assert!(connection.is_open());
+        drop(accepted);
+        connection.stream.readable().await.unwrap();
+        assert!(!connection.is_open());
+    }
 
     #[test]
     fn content_length_is_required_and_limited() {
