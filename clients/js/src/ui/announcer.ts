@@ -5,7 +5,8 @@ import { make } from "./dom.ts";
 import { createHost, type Panel } from "./panel.ts";
 
 /** A screen reader misses text that is added together with its live region, and finds text twice if it stays there. */
-const [SAY_AFTER_MS, SAID_AFTER_MS] = [100, 10_000];
+const INSERT_AFTER_MS = 100;
+const REMOVE_AFTER_MS = 10_000;
 
 /** Returns the live region's host, which the caller adds to the page, and a function that announces a panel. */
 export function createAnnouncer(): readonly [host: HTMLElement, announce: (panel: Panel) => void] {
@@ -17,9 +18,9 @@ export function createAnnouncer(): readonly [host: HTMLElement, announce: (panel
     const place = (element.getRootNode() as ShadowRoot).host.parentNode;
     if (place && place !== host.parentNode) place.append(host);
     const words = [...element.querySelectorAll("h2, .body p")].map((part) => part.textContent).filter(Boolean);
-    const said = make("p", {}, words.join(". "));
-    setTimeout(() => status.append(said), SAY_AFTER_MS);
-    setTimeout(() => said.remove(), SAID_AFTER_MS);
+    const announcement = make("p", {}, words.join(". "));
+    setTimeout(() => status.append(announcement), INSERT_AFTER_MS);
+    setTimeout(() => announcement.remove(), REMOVE_AFTER_MS);
   };
   return [host, announce];
 }
