@@ -40,6 +40,9 @@ pub(in crate::cli) struct Bench {
     /// Run `campaign` without and with personalisation, and compare the times
     #[arg(long)]
     personalize: bool,
+    /// Run `campaign` with users who ack it, and measure the time until the last confirm
+    #[arg(long, conflicts_with = "personalize")]
+    ack: bool,
     /// Number of campaigns that `history` runs and archives [default: 500]
     #[arg(long, value_name = "COUNT", value_parser = input::whole::<usize>(2..=10_000))]
     campaigns: Option<usize>,
@@ -109,6 +112,9 @@ pub(in crate::cli) struct Bench {
     /// URL of a further node in the `--url` cluster for clients to connect to; can be repeated
     #[arg(long, value_name = "URL", requires = "url")]
     also: Vec<String>,
+    /// Process of the `--url` cluster whose CPU time `deliver` reports; can be repeated
+    #[arg(long, value_name = "PID", requires = "url")]
+    pid: Vec<u32>,
     /// Print the results as JSON
     #[arg(long)]
     json: bool,
@@ -179,6 +185,8 @@ impl Bench {
             (Job::PageViews, Some(count)) => bench::run_conditions(&options, count, &progress).await?,
             (Job::Absent, _) if self.experiment => bench::run_experiment(&options, &progress).await?,
             (Job::Campaign, _) if self.personalize => bench::run_personalized(&options, &progress).await?,
+            (Job::Campaign, _) if self.ack => bench::run_acked(&options, &progress).await?,
+            (Job::Deliver, _) if !self.pid.is_empty() => bench::run_with_pids(&options, &self.pid, &progress).await?,
             (Job::Answers, _) => bench::run_answers(&options, self.responses.unwrap_or(RESPONSES), &progress).await?,
             (Job::History, _) if self.freeing => bench::run_freeing(&options, &progress).await?,
             (Job::History, _) => bench::run_history(&options, self.campaigns.unwrap_or(HISTORY_CAMPAIGN_COUNT), &progress).await?,
@@ -232,6 +240,15 @@ impl Bench {
         }
         if self.personalize && job != Job::Campaign {
             bail!("{} does not support --personalize; hint: use --personalize with campaign", job.name());
+        }
+        if self.ack && job != Job::Campaign {
+            bail!("{} does not support --ack; hint: use --ack with campaign", job.name());
+        }
+        if !self.pid.is_empty() && job != Job::Deliver {
+            bail!("{} does not support --pid; hint: use --pid with deliver", job.name());
+        }
+        if let Some(pid) = self.pid.iter().find(|pid| bench::resources::cpu_seconds(**pid).is_none()) {
+            bail!("cannot read the CPU time of process {pid}; hint: --pid needs Linux and a running process");
         }
         if self.conditions.is_some() && job != Job::PageViews {
             bail!("{} does not support --conditions; hint: use --conditions with page-views", job.name());

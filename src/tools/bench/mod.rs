@@ -31,10 +31,10 @@ mod plot;
 mod run;
 
 pub use error::BenchError;
-pub use jobs::campaign::run_personalized;
+pub use jobs::campaign::{run_acked, run_personalized};
 pub use jobs::experiment::run_experiment;
 pub use jobs::freeing::run_freeing;
 pub use jobs::history::run_history;
 pub use jobs::visitors::{Crowd, run_visitors};
 pub use report::Report;
-pub use run::{Show, Stage, draw, run, run_answers, run_conditions};
+pub use run::{Show, Stage, draw, run, run_answers, run_conditions, run_with_pids};

@@ -6,14 +6,14 @@ use std::fs;
 /// The unit of times in `/proc`, which is fixed on Linux.
 const TICKS_PER_SECOND: f64 = 100.0;
 
-/// Seconds of CPU that a process has used, in user and system mode.
+/// Seconds of CPU that a process and its finished children have used, in user and system mode.
 #[must_use]
 pub fn cpu_seconds(pid: u32) -> Option<f64> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    // The process name may contain spaces, so split after it. Fields 14 and 15 then have indexes 11 and 12.
+    // The process name may contain spaces, so split after it. Fields 14 to 17 then have indexes 11 to 14.
     let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
     let ticks = |index: usize| fields.get(index)?.parse::<f64>().ok();
-    Some((ticks(11)? + ticks(12)?) / TICKS_PER_SECOND)
+    Some((11..=14).map(ticks).sum::<Option<f64>>()? / TICKS_PER_SECOND)
 }
 
 /// Returns the resident set size of a process.

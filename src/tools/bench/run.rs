@@ -90,6 +90,16 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
     }
 }
 
+/// Runs [`Job::Deliver`] on an existing cluster, and measures the CPU time of these processes.
+///
+/// # Errors
+/// Returns [`BenchError`] if the job cannot be completed.
+pub async fn run_with_pids(options: &Options, pids: &[u32], show: Show<'_>) -> Result<Report, BenchError> {
+    let mut nodes = TargetNodes::prepare(options, &|progress| show(Stage::Nodes(progress))).await?;
+    nodes.given_pids = Some(pids.to_vec());
+    deliver::run(&nodes, options, show).await
+}
+
 /// Runs [`Job::Answers`] with this many stored responses. [`run()`] stores one per user.
 ///
 /// # Errors

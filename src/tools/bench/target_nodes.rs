@@ -25,6 +25,8 @@ pub(crate) struct TargetNodes {
     pub(crate) addresses: Vec<SocketAddr>,
     pub(crate) key: Secret,
     pub(crate) jwt_secret: Secret,
+    /// The processes of an existing cluster, if they are known.
+    pub(crate) given_pids: Option<Vec<u32>>,
     fleet: Option<Fleet>,
 }
 
@@ -36,7 +38,7 @@ impl TargetNodes {
             LoadTarget::Given { addresses, key, jwt_secret } => {
                 let (addresses, key, jwt_secret) = (addresses.clone(), key.clone(), jwt_secret.clone());
                 allow_files(options.user_count, options.user_count as u64 + OTHER_FILES)?;
-                Ok(TargetNodes { addresses, key, jwt_secret, fleet: None })
+                Ok(TargetNodes { addresses, key, jwt_secret, given_pids: None, fleet: None })
             }
         }
     }
@@ -64,20 +66,26 @@ impl TargetNodes {
         };
         let fleet = Fleet::start(plan, on_progress).await?;
         let addresses = fleet.all().map(|(process, _)| process.settings().address()).collect();
-        Ok(TargetNodes { addresses, key: Secret::new(fleet.key()), jwt_secret: Secret::new(fleet.jwt_secret()), fleet: Some(fleet) })
+        Ok(TargetNodes {
+            addresses,
+            key: Secret::new(fleet.key()),
+            jwt_secret: Secret::new(fleet.jwt_secret()),
+            given_pids: None,
+            fleet: Some(fleet),
+        })
     }
 
-    /// Returns the total CPU time of the nodes, if the benchmark started them.
+    /// Returns the total CPU time of the nodes, if their processes are known.
     pub(crate) fn cpu_seconds(&self) -> Option<f64> {
         self.pids()?.into_iter().map(resources::cpu_seconds).sum()
     }
 
-    /// Returns the total bytes that the nodes have written to disk, if the benchmark started them.
+    /// Returns the total bytes that the nodes have written to disk, if their processes are known.
     pub(crate) fn disk_written_bytes(&self) -> Option<u64> {
         self.sum(resources::disk_written_bytes)
     }
 
-    /// Returns the nodes' thread wake-ups by role, if the benchmark started them.
+    /// Returns the nodes' thread wake-ups by role, if their processes are known.
     pub(crate) fn wakeups(&self) -> BTreeMap<&'static str, u64> {
         let mut all = BTreeMap::new();
         for (kind, count) in self.pids().into_iter().flatten().flat_map(resources::wakeups) {
@@ -86,12 +94,12 @@ impl TargetNodes {
         all
     }
 
-    /// Returns the total resident memory of the nodes, if the benchmark started them.
+    /// Returns the total resident memory of the nodes, if their processes are known.
     pub(crate) fn resident_bytes(&self) -> Option<u64> {
         self.sum(resources::resident_bytes)
     }
 
-    /// Sums a figure from [`resources`] over the nodes, if the benchmark started them.
+    /// Sums a figure from [`resources`] over the nodes, if their processes are known.
     pub(crate) fn sum(&self, read: fn(u32) -> Option<u64>) -> Option<u64> {
         self.pids()?.into_iter().map(read).sum()
     }
@@ -102,7 +110,8 @@ impl TargetNodes {
     }
 
     fn pids(&self) -> Option<Vec<u32>> {
-        Some(self.fleet.as_ref()?.all().filter_map(|(process, _)| process.id()).collect())
+        let started = |fleet: &Fleet| fleet.all().filter_map(|(process, _)| process.id()).collect();
+        self.fleet.as_ref().map(started).or_else(|| self.given_pids.clone())
     }
 
     /// Returns an API client for a node.

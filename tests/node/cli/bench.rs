@@ -180,6 +180,20 @@ fn campaign_reaches_every_user() {
 }
 
 #[test]
+fn acked_campaign_is_confirmed_to_every_user() {
+    let report = run_job(&["campaign", "--ack", "--nodes", "1", "--memory", "--shards", "2", "--users", "40"], SPANS[0]);
+    assert_eq!(metric(&report, "users_reached"), 40.0, "{report}");
+    let rejected = bench(&["deliver", "--ack"]);
+    assert!(rejected.code == 1 && rejected.stderr.contains("use --ack with campaign"), "{}", rejected.stderr);
+}
+
+#[test]
+fn unknown_pid_is_rejected() {
+    let rejected = bench(&["deliver", "--url", "http://127.0.0.1:1", "--pid", "4294967295"]);
+    assert!(rejected.code == 1 && rejected.stderr.contains("cannot read the CPU time of process"), "{}", rejected.stderr);
+}
+
+#[test]
 fn commits_are_measured() {
     let job = ["commit", "--nodes", "1", "--shards", "2", "--users", "50", "--writers", "8"];
     expect_results(&job, |report| metric(report, "commits_per_second") > 1.0);

@@ -42,7 +42,8 @@ pub(crate) struct SimulatedUser {
 enum Action {
     Ack { number: u64, window: String },
     Confirmed(u64),
-    ShowCampaign,
+    AckCampaign { window: String },
+    ReachedByCampaign,
     Leave,
 }
 
@@ -192,7 +193,8 @@ impl SimulatedUser {
                 }
                 Ok(())
             }
-            Action::ShowCampaign => {
+            Action::AckCampaign { window } => socket.send(&body::ack(campaign::ACKED_ID, &window)).await,
+            Action::ReachedByCampaign => {
                 if !std::mem::replace(&mut self.has_campaign, true) {
                     self.context.reached();
                 }
@@ -211,7 +213,9 @@ fn action_for(
 ) -> Option<Action> {
     let number = message.id.as_deref().and_then(body::number);
     match message.kind.as_ref() {
-        "offer" if message.id.as_deref() == Some(campaign::ID) => Some(Action::ShowCampaign),
+        "offer" if message.id.as_deref() == Some(campaign::ID) => Some(Action::ReachedByCampaign),
+        "offer" if message.id.as_deref() == Some(campaign::ACKED_ID) => Some(Action::AckCampaign { window: message.window().to_owned() }),
+        "confirm" if message.id.as_deref() == Some(campaign::ACKED_ID) => Some(Action::ReachedByCampaign),
         "offer" => {
             let number = number?;
             let mut tally = context.tally.borrow_mut();

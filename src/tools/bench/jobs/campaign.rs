@@ -1,6 +1,7 @@
 //! The `campaign` job: measures how long a campaign takes to reach all connected users.
 //!
-//! Users leave the campaign on screen and do not ack it. With a rate, ordinary deliveries run beside the sweep.
+//! Users leave the campaign on screen, or ack it and wait for the confirm. With a rate, ordinary deliveries run beside
+//! the sweep.
 
 use std::sync::atomic::Ordering;
 
@@ -16,13 +17,43 @@ use crate::tools::bench::run::{Show, Stage, user_name};
 use crate::tools::bench::target_nodes::TargetNodes;
 use crate::util::clock;
 
-/// The ID of the campaign.
+/// The ID of a campaign that users leave on screen.
 pub(crate) const ID: &str = "announcement";
+/// The ID of a campaign that users ack. It has reached a user when the confirm arrives.
+pub(crate) const ACKED_ID: &str = "acked-announcement";
 /// Users per `/v1/batch` request.
 const BATCH_COUNT: usize = 100;
 
+struct Campaign {
+    id: &'static str,
+    spec: Value,
+}
+
+impl Campaign {
+    fn plain(id: &'static str, options: &Options) -> Campaign {
+        Campaign { id, spec: json!({"audience": "everyone", "engagement": {"payload": "x".repeat(options.payload_bytes)}}) }
+    }
+}
+
 pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
-    measure(nodes, options, &json!({"audience": "everyone", "engagement": {"payload": "x".repeat(options.payload_bytes)}}), show).await
+    measure(nodes, options, &Campaign::plain(ID, options), show).await
+}
+
+/// Runs the job with users who ack the campaign.
+///
+/// # Errors
+/// Returns [`BenchError`] if the job cannot be completed.
+pub async fn run_acked(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
+    let mut report = measure(&start_nodes(options, show).await?, options, &Campaign::plain(ACKED_ID, options), show).await?;
+    report.title.push_str(", acked and confirmed");
+    Ok(report)
+}
+
+async fn start_nodes(options: &Options, show: Show<'_>) -> Result<TargetNodes, BenchError> {
+    if matches!(options.place, LoadTarget::Given { .. }) {
+        return Err(BenchError::CreatesCampaigns { job: options.job.name() });
+    }
+    TargetNodes::prepare(options, &|progress| show(Stage::Nodes(progress))).await
 }
 
 /// Runs the job without and with `personalize`, each time on new nodes with the same attributes and payload.
@@ -30,9 +61,6 @@ pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
 /// # Errors
 /// Returns [`BenchError`] if the job cannot be completed.
 pub async fn run_personalized(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
-    if matches!(options.place, LoadTarget::Given { .. }) {
-        return Err(BenchError::CreatesCampaigns { job: options.job.name() });
-    }
     let payload = json!({"title": "News for {{company|you}}", "href": "/news?role={{role}}", "text": "x".repeat(options.payload_bytes)});
     let mut spec = json!({"audience": "everyone", "engagement": {"payload": payload}});
     let plain = measure_with_attributes(options, &spec, show).await?;
@@ -48,14 +76,14 @@ pub async fn run_personalized(options: &Options, show: Show<'_>) -> Result<Repor
 }
 
 async fn measure_with_attributes(options: &Options, spec: &Value, show: Show<'_>) -> Result<Report, BenchError> {
-    let nodes = TargetNodes::prepare(options, &|progress| show(Stage::Nodes(progress))).await?;
+    let nodes = start_nodes(options, show).await?;
     show(Stage::step("storing attributes"));
     let identifier = Identifier { api: nodes.api(0)?, user_id: user_name, batch_count: BATCH_COUNT };
     identifier.run(0..options.user_count, &|_| ()).await?;
-    measure(&nodes, options, spec, show).await
+    measure(&nodes, options, &Campaign { id: ID, spec: spec.clone() }, show).await
 }
 
-async fn measure(nodes: &TargetNodes, options: &Options, spec: &Value, show: Show<'_>) -> Result<Report, BenchError> {
+async fn measure(nodes: &TargetNodes, options: &Options, campaign: &Campaign, show: Show<'_>) -> Result<Report, BenchError> {
     let workers = deliver::begin(nodes, options, show).await?;
     // Latency is recorded only during the sweep.
     workers.shared.directive.send_modify(|directive| directive.from = None);
@@ -63,7 +91,7 @@ async fn measure(nodes: &TargetNodes, options: &Options, spec: &Value, show: Sho
     tokio::time::sleep(options.warm_up).await;
     let cpu_before = nodes.cpu_seconds();
     workers.shared.directive.send_modify(|directive| directive.from = Some(clock::monotonic()));
-    nodes.api(0)?.put_campaign(ID, &to_raw_value(spec).expect("a JSON value serializes")).await?;
+    nodes.api(0)?.put_campaign(campaign.id, &to_raw_value(&campaign.spec).expect("a JSON value serializes")).await?;
     workers.reach((options.user_count as u64, "users reached"), |shared| &shared.reached_count, show).await?;
     let cpu = nodes.cpu_seconds().zip(cpu_before).map(|(after, before)| after - before);
     let unfinished = deliver::drain(&workers).await;
