@@ -70,6 +70,12 @@ pub trait Propose: Send + Sync {
         self.propose(command, done);
     }
 
+    /// Like [`Propose::propose`], for a connection's ack while its user has no other command in flight. On a busy shard,
+    /// it waits briefly for the next command. See [`crate::ledger::Ledger::is_independent_ack`].
+    fn propose_ack(&self, command: Command, done: Done) {
+        self.propose(command, done);
+    }
+
     /// Ends the wait of the user's quiet commands.
     fn flush_quiet(&self, _user: &UserId) {}
 

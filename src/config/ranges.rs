@@ -33,7 +33,7 @@ const GIB: u64 = 1 << 30;
 /// The maximum payload size of an engagement.
 pub const PAYLOAD_MAX_BYTES: u64 = 16 * KIB;
 
-/// The maximum `cluster.commit_delay`.
+/// The maximum `cluster.commit_delay` and `cluster.ack_delay`.
 pub const COMMIT_DELAY_MAX_MS: u64 = 100;
 
 /// The size of a payload, its data (4 KiB) and its IDs. A smaller buffer would permanently reject some valid publishes.
@@ -59,6 +59,7 @@ pub(super) const RANGES: &[(&str, Range)] = &[
     ("cluster.quorum_wait", ms(0, 7 * DAY)),
     // Always below `http.request_timeout`, which must exceed the election timeout.
     ("cluster.commit_delay", ms(0, COMMIT_DELAY_MAX_MS)),
+    ("cluster.ack_delay", ms(0, COMMIT_DELAY_MAX_MS)),
     ("cluster.snapshot_log_bytes", bytes(MIB, 64 * GIB)),
     ("cluster.snapshot_interval", ms(SECOND, 7 * DAY)),
     ("cluster.threads", Count(0, 1_024)),

@@ -52,6 +52,22 @@ impl Ledger {
             && !self.has_campaign_for((id, user), attach, at)
     }
 
+    /// Whether `command` is an ack that could be applied as late as `until` and would only be confirmed: it comes from
+    /// the user's only device, and no other delivery, follow-up or timer depends on it.
+    #[must_use]
+    pub fn is_independent_ack(&self, command: &Command, until: LedgerTime) -> bool {
+        let Command::Ack { user: id, by, ack } = command else { return false };
+        let Some(user) = self.users.hot(id) else { return false };
+        by.connection.is_some()
+            && user.devices.len() == 1
+            && user.devices.connection_of(&by.device) == by.connection
+            && user.replay.iter().all(|delivery| delivery.is_held_by(&by.device))
+            && user.due.is_none_or(|due| due > until)
+            && user.open_merges().next().is_none()
+            && !user.is_behind_campaigns(&self.campaigns, &self.settings, until)
+            && !self.campaigns.followed.contains(&ack.id)
+    }
+
     fn has_campaign_for(&self, (id, user): (&UserId, Option<&User>), attach: &Attach, at: LedgerTime) -> bool {
         let subject = Subject::connecting((id, user), attach, &self.campaigns, (at, self.settings.version));
         let campaigns = self.campaigns.for_user(&subject);

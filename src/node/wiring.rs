@@ -154,6 +154,7 @@ pub(super) fn shards_config(config: &Config) -> ShardsConfig {
         queue_commands_max: as_usize(limits.shard_queue_commands),
         queue_bytes_max: limits.shard_queue_bytes.bytes(),
         commit_delay_ms: cluster.commit_delay.ms(),
+        ack_delay_ms: cluster.ack_delay.ms(),
         quiet_delay_ms: (config.http.request_timeout.ms() / 5).min(1_000),
         user_in_flight_max: as_usize(limits.user_in_flight),
         heartbeat_ms: cluster.heartbeat.ms(),

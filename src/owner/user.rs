@@ -143,6 +143,8 @@ impl User {
             let quiet = self.preview_quiet(&command, &reply_to);
             let early_welcome =
                 if let ReplyTo::Attach { attempt, word: AttachResponse::Welcome } = reply_to { Some(attempt) } else { None };
+            // The ledger cannot tell yet whether the offer of a publish in flight depends on an ack.
+            let is_lone_ack = self.in_flight == 1 && matches!(reply_to, ReplyTo::Device { .. });
             let guard = ReplyGuard::new(Arc::clone(&self.mailbox), self.epoch, reply_to);
             let commit = Commit::begin(&command);
             let done = move |result: Result<Applied, ProposeError>| {
@@ -153,7 +155,11 @@ impl User {
             };
             let Some((window, at)) = quiet else {
                 self.urgent_results_left = self.in_flight;
-                self.shared.propose.propose(command, Box::new(done));
+                if is_lone_ack {
+                    self.shared.propose.propose_ack(command, Box::new(done));
+                } else {
+                    self.shared.propose.propose(command, Box::new(done));
+                }
                 continue;
             };
             // Queue the command first, so that whatever the client does next is ordered after it.

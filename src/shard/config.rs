@@ -34,6 +34,8 @@ pub struct Tuning {
     pub entries_in_flight_max: usize,
     /// Maximum time that publishes and acks wait to be batched. 0 disables the delay.
     pub commit_delay_ms: u64,
+    /// Maximum time that an ack waits for the next command of a busy shard. 0 disables the delay.
+    pub ack_delay_ms: u64,
     /// Maximum time that quiet commands wait to be batched. Edges must not time out an attach that waits this long.
     pub quiet_delay_ms: u64,
     /// Maximum number of commands that one user's actor has in flight. A queue of this length skips the commit delay,
@@ -125,6 +127,7 @@ impl Default for Tuning {
             entry_bytes_max: 64 * 1024,
             entries_in_flight_max: 4,
             commit_delay_ms: 0,
+            ack_delay_ms: 15,
             quiet_delay_ms: 1_000,
             user_in_flight_max: 64,
             heartbeat_ms: 100,

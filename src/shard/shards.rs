@@ -31,8 +31,9 @@ use super::state::replicated::Replicated;
 use super::state::spill;
 use crate::interfaces::peers::{NodeId, Peers, Serve};
 use crate::interfaces::{Done, EffectSink, Propose, ProposeError};
+use crate::ledger::model::command::By;
 use crate::ledger::model::ids::{ShardId, UserId};
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::model::window::Window;
 use crate::ledger::{Command, Ledger};
@@ -216,6 +217,14 @@ impl Propose for Shards {
         }
     }
 
+    fn propose_ack(&self, command: Command, done: Done) {
+        match command.user().and_then(|user| self.groups.peek(hash::shard_of(user, self.count()))) {
+            Some(group) if may_delay_ack(&group, &command) => group.queue.push_ack(command, done),
+            Some(group) => group.queue.push(command, done),
+            None => done(Err(ProposeError::Unavailable)),
+        }
+    }
+
     fn flush_quiet(&self, user: &UserId) {
         if let Some(group) = self.groups.peek(hash::shard_of(user, self.count())) {
             group.queue.release();
@@ -238,6 +247,14 @@ impl Propose for Shards {
 fn is_empty_hello(group: &Group, command: &Command) -> bool {
     matches!(command, Command::Attach { .. })
         && group.ledger.try_read(|ledger| ledger.is_empty_hello(command, next_time(ledger))) == Some(true)
+}
+
+/// Whether an ack may wait for the shard's next command. Returns `false` instead of waiting for the ledger's lock.
+fn may_delay_ack(group: &Group, command: &Command) -> bool {
+    let Command::Ack { by: By { connection: Some(connection), .. }, .. } = command else { return false };
+    let delay = Millis(group.core.tuning.ack_delay_ms);
+    group.queue.count_ack(*connection)
+        && group.ledger.try_read(|ledger| ledger.is_independent_ack(command, next_time(ledger).plus(delay))) == Some(true)
 }
 
 /// Estimates the timestamp of the ledger's next entry.

@@ -29,13 +29,15 @@ pub struct FakeLedger {
 
 struct Record {
     commands: Vec<Command>,
+    delayable_acks: Vec<Command>,
     held: VecDeque<(Command, Done)>,
     script: Script,
 }
 
 impl FakeLedger {
     pub fn new(script: impl FnMut(&Command) -> Option<Result<Applied, ProposeError>> + Send + 'static) -> Arc<FakeLedger> {
-        let state = Mutex::new(Record { commands: Vec::new(), held: VecDeque::new(), script: Box::new(script) });
+        let state =
+            Mutex::new(Record { commands: Vec::new(), delayable_acks: Vec::new(), held: VecDeque::new(), script: Box::new(script) });
         Arc::new(FakeLedger { state, readable: Arc::default() })
     }
 
@@ -49,6 +51,11 @@ impl FakeLedger {
 
     pub fn commands(&self) -> Vec<Command> {
         self.state().commands.clone()
+    }
+
+    /// The commands that were proposed with [`Propose::propose_ack`].
+    pub fn delayable_acks(&self) -> Vec<Command> {
+        self.state().delayable_acks.clone()
     }
 
     /// Completes the oldest held command.
@@ -75,6 +82,11 @@ impl Propose for FakeLedger {
             }
             None => state.held.push_back((command, done)),
         }
+    }
+
+    fn propose_ack(&self, command: Command, done: Done) {
+        self.state().delayable_acks.push(command.clone());
+        self.propose(command, done);
     }
 
     fn propose_to(&self, _: ShardId, command: Command, done: Done) {

@@ -74,7 +74,7 @@ pub(crate) struct Campaigns {
     /// Derived: the ID of each campaign number.
     ids: Arc<BTreeMap<u64, EngagementId>>,
     /// Derived: the campaigns that a follow-up names, unless the follow-up is withdrawn.
-    pub(super) followed: BTreeSet<EngagementId>,
+    pub(crate) followed: BTreeSet<EngagementId>,
     /// The numbers of the campaigns that the current command removed. Empty between commands.
     removed: Vec<u64>,
     /// Whether the current command ended, archived or deleted a campaign. False between commands.

@@ -134,6 +134,23 @@ async fn in_flight_and_queued_commands_are_limited() {
 }
 
 #[actix_web::test]
+async fn ack_may_be_delayed_only_without_another_command_in_flight() {
+    tokio::time::pause();
+    let node = TestNode::new(FakeLedger::new(|_| None));
+    let (outbox, handle) = node.connect(attach("phone", 1));
+    until("the hello is proposed", || node.ledger.held_count() == 1).await;
+    send_requests(&handle, vec![ack_request("a", 1)]);
+    until("the first ack is proposed", || node.ledger.held_count() == 2).await;
+    for command in node.ledger.commands() {
+        node.ledger.release(Ok(success(&command)));
+    }
+    until("the first ack is confirmed", || outbox.kinds() == ["welcome", "confirm"]).await;
+    send_requests(&handle, vec![ack_request("b", 2), ack_request("c", 3)]);
+    until("both acks are proposed", || node.ledger.held_count() == 2).await;
+    assert_eq!(node.ledger.delayable_acks().iter().map(summary).collect::<Vec<_>>(), ["ack b"]);
+}
+
+#[actix_web::test]
 async fn slow_client_is_closed_and_detached() {
     tokio::time::pause();
     let node = TestNode::new(FakeLedger::accepting_all());

@@ -1,9 +1,11 @@
 //! Decides when a shard proposes a due `Advance`. This paces campaign sweeps by the node's spare capacity.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
+use super::in_flight::Timing;
+use super::sweep_rate::{FastestCommit, SweepRate};
 use crate::ledger::model::time::Millis;
 use crate::util::clock;
 use crate::util::in_flight::{InProgress, InProgressGuard};
@@ -14,15 +16,9 @@ const FAILURE_PAUSE: Duration = Duration::from_millis(100);
 /// interval and the longest wait.
 const YIELD_INTERVAL: Duration = Duration::from_millis(1);
 const YIELD_MAX: Duration = Duration::from_millis(100);
-/// A publish waits behind the sweep steps in flight. A shard without a publish for this long therefore takes several
-/// steps per entry, and other shards take one.
-const UNDISTURBED_AFTER: Duration = Duration::from_secs(10);
-const UNDISTURBED_SWEEP_STEPS: usize = 8;
-/// The offers and acks of a sweep cost far more than its commits, mostly on other nodes. After a step with this many
-/// effects on a shard that also has publishes, the node's sweeps therefore pause for a multiple of the step's commit time.
+/// A step with fewer effects causes too little work to pause for.
 const LARGE_STEP_EFFECTS: usize = 12;
-const SWEEP_PAUSE_FACTOR: u32 = 6;
-/// The longest wait of a sweeping shard for such pauses. Its timers wait too.
+/// The longest wait of a sweeping shard for the pauses of the node's sweeps. Its timers wait too.
 const SWEEP_PAUSE_MAX: Duration = Duration::from_millis(500);
 
 /// The state that the shards of a node share.
@@ -31,13 +27,20 @@ pub struct NodeAdvances {
     in_flight: InProgress,
     /// The monotonic time before which no shard takes a sweep step.
     sweeps_paused_until_ms: Arc<AtomicU64>,
+    sweep_rate: Arc<Mutex<SweepRate>>,
+}
+
+impl NodeAdvances {
+    fn sweep_rate(&self) -> MutexGuard<'_, SweepRate> {
+        self.sweep_rate.lock().expect("lock poisoned")
+    }
 }
 
 /// The state of a shard and its node that the pace depends on.
 #[derive(Clone, Copy)]
 pub struct Workload {
     pub is_sweeping: bool,
-    /// The shard's rule version allows several sweep steps in one entry.
+    /// The shard's rule version allows several sweep steps in one entry, and no urgent command would wait for them.
     pub may_take_several: bool,
     /// The actors have effects left to send.
     pub has_backlog: bool,
@@ -53,7 +56,7 @@ pub struct AdvancePace {
     not_before: Instant,
     /// Since when a due `Advance` has been waiting for other work.
     yielding_since: Option<Instant>,
-    last_publish_at: Option<Instant>,
+    fastest_commit: FastestCommit,
 }
 
 impl AdvancePace {
@@ -64,7 +67,7 @@ impl AdvancePace {
             sweep_step_at: None,
             not_before: clock::monotonic(),
             yielding_since: None,
-            last_publish_at: None,
+            fastest_commit: FastestCommit::default(),
         }
     }
 
@@ -77,8 +80,12 @@ impl AdvancePace {
         self.not_before.saturating_duration_since(clock::monotonic())
     }
 
-    pub fn record_publish(&mut self) {
-        self.last_publish_at = Some(clock::monotonic());
+    /// Records an applied entry.
+    pub fn record_commit(&mut self, Timing { proposed_at, waiting_since }: Timing) {
+        let delay_max = self.fastest_commit.record(clock::monotonic().saturating_duration_since(proposed_at));
+        if let Some(since) = waiting_since {
+            self.node.sweep_rate().record_command(since, delay_max);
+        }
     }
 
     /// Returns whether a due `Advance` may be proposed now, or should wait for the node's other work.
@@ -101,19 +108,20 @@ impl AdvancePace {
 
     /// Records an entry in flight, and returns how many `Advance` commands it should have.
     pub fn start(&mut self, Workload { is_sweeping, may_take_several, .. }: Workload) -> usize {
-        let now = clock::monotonic();
-        let takes_several = is_sweeping && may_take_several && self.last_publish_at.is_none_or(|at| at + UNDISTURBED_AFTER <= now);
+        let step_count = if is_sweeping && may_take_several { self.node.sweep_rate().start_entry() } else { 1 };
         self.in_flight = Some(self.node.in_flight.enter());
-        self.sweep_step_at = (is_sweeping && !takes_several).then_some(now);
-        if takes_several { UNDISTURBED_SWEEP_STEPS } else { 1 }
+        self.sweep_step_at = (is_sweeping && step_count == 1).then(clock::monotonic);
+        step_count
     }
 
     /// Records that an `Advance` was applied.
     pub fn finish(&mut self, effect_count: usize) {
         self.in_flight = None;
         if let Some(proposed_at) = self.sweep_step_at.filter(|_| effect_count >= LARGE_STEP_EFFECTS) {
-            let pause = ((clock::monotonic() - proposed_at) * SWEEP_PAUSE_FACTOR).min(SWEEP_PAUSE_MAX);
-            self.node.sweeps_paused_until_ms.store(clock::monotonic_ms() + Millis::from(pause).0, Ordering::Relaxed);
+            let pause = self.node.sweep_rate().pause_after(clock::monotonic() - proposed_at).min(SWEEP_PAUSE_MAX);
+            if !pause.is_zero() {
+                self.node.sweeps_paused_until_ms.store(clock::monotonic_ms() + Millis::from(pause).0, Ordering::Relaxed);
+            }
         }
     }
 
@@ -134,24 +142,29 @@ mod tests {
     const SWEEP: Workload = Workload { is_sweeping: true, may_take_several: true, has_backlog: false };
     const TIMER: Workload = Workload { is_sweeping: false, ..SWEEP };
 
-    /// Takes one large sweep step on a shard, and returns the pace of another shard of the same node.
-    async fn after_large_step(has_publishes: bool) -> AdvancePace {
+    /// Commits commands that each wait for `delay` in the queue, and then takes one large sweep step. Returns the pace of
+    /// another shard of the same node.
+    async fn after_large_step(delay: Duration) -> AdvancePace {
         let node = NodeAdvances::default();
         let mut pace = AdvancePace::new(node.clone());
-        if has_publishes {
-            pace.record_publish();
+        for _ in 0..10 {
+            let waiting_since = Some(clock::monotonic());
+            sleep(delay).await;
+            let proposed_at = clock::monotonic();
+            sleep(COMMIT_TIME).await;
+            pace.record_commit(Timing { proposed_at, waiting_since });
         }
-        assert_eq!(pace.start(SWEEP), if has_publishes { 1 } else { UNDISTURBED_SWEEP_STEPS });
+        assert_eq!(pace.start(Workload { may_take_several: false, ..SWEEP }), 1);
         sleep(COMMIT_TIME).await;
         pace.finish(LARGE_STEP_EFFECTS);
         AdvancePace::new(node)
     }
 
     #[tokio::test(start_paused = true)]
-    async fn sweeps_pause_only_beside_publishes() {
-        assert!(after_large_step(false).await.may_start(SWEEP));
-        let mut other = after_large_step(true).await;
-        sleep(COMMIT_TIME * (SWEEP_PAUSE_FACTOR - 1)).await;
+    async fn sweeps_pause_only_beside_late_commands() {
+        assert!(after_large_step(COMMIT_TIME).await.may_start(SWEEP));
+        let mut other = after_large_step(COMMIT_TIME * 3).await;
+        sleep(COMMIT_TIME * 3).await;
         assert!(!other.may_start(SWEEP));
         sleep(COMMIT_TIME * 2).await;
         assert!(other.may_start(SWEEP));
@@ -159,7 +172,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn timers_without_a_sweep_ignore_the_pause() {
-        assert!(after_large_step(true).await.may_start(TIMER));
+        assert!(after_large_step(COMMIT_TIME * 3).await.may_start(TIMER));
     }
 
     #[tokio::test(start_paused = true)]

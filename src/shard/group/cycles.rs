@@ -65,7 +65,8 @@ async fn run(mut requests: mpsc::UnboundedReceiver<Request>) {
     let (mut in_flight, mut waiting) = (watch::Sender::new(0), Vec::new());
     while !waiting.is_empty() || requests.recv_many(&mut waiting, usize::MAX).await > 0 {
         for (queue, sender) in waiting.drain(..) {
-            let command_count = queue.len();
+            // A burst of delayed acks or page views must not make the next publish wait for a cycle.
+            let command_count = if queue.has_urgent() { queue.len() } else { 0 };
             in_flight.send_modify(|count| *count += command_count);
             // The shard may have stopped.
             sender.send(Ticket { in_flight: in_flight.clone(), command_count }).ok();
@@ -117,5 +118,13 @@ mod tests {
         assert!(join(&cycles, 1, CYCLE_MAX / 2).await.is_none());
         let _next = join(&cycles, 1, CYCLE_MAX).await.expect("the cycle times out");
         assert!(join(&cycles, 1, moment).await.is_some());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn delayed_commands_do_not_make_a_node_busy() {
+        let (cycles, queue) = (Cycles::start(), Arc::new(Queue::new(&Tuning::default())));
+        (0..BUSY_COMMANDS).for_each(|_| queue.push_ack(Command::Advance, Box::new(drop)));
+        let _acks = cycles.join(&queue).await.unwrap();
+        assert!(join(&cycles, 1, Duration::from_millis(1)).await.is_some());
     }
 }

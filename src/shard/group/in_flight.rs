@@ -57,7 +57,15 @@ pub struct InFlight {
 struct Entry {
     result: WriteReceiver,
     waiters: Vec<Waiter>,
-    proposed_at: Instant,
+    timing: Timing,
+}
+
+/// When an entry and its commands began to wait.
+#[derive(Clone, Copy)]
+pub struct Timing {
+    pub proposed_at: Instant,
+    /// The earliest time at which a user's command was due. `None` if the entry has no such command.
+    pub waiting_since: Option<Instant>,
 }
 
 impl InFlight {
@@ -70,9 +78,15 @@ impl InFlight {
         }
     }
 
-    pub fn push(&mut self, result: WriteReceiver, waiters: Vec<Waiter>) {
+    pub fn push(&mut self, result: WriteReceiver, waiters: Vec<Waiter>, due_at: Option<Instant>) {
         self.entry_commands.record(waiters.len() as f64);
-        self.entries.push_back(Entry { result, waiters, proposed_at: clock::monotonic() });
+        let proposed_at = clock::monotonic();
+        let timing = Timing { proposed_at, waiting_since: due_at.map(|due_at| due_at.min(proposed_at)) };
+        self.entries.push_back(Entry { result, waiters, timing });
+    }
+
+    pub fn oldest_timing(&self) -> Option<Timing> {
+        self.entries.front().map(|entry| entry.timing)
     }
 
     pub fn len(&self) -> usize {
@@ -115,7 +129,7 @@ impl InFlight {
         let caller_count = entry.waiters.iter().filter(|waiter| matches!(waiter, Waiter::Caller(_))).count();
         counter.increment(caller_count as u64);
         if let Ok(Replies::Applied(applied)) = result {
-            self.commit_seconds.record(clock::monotonic().saturating_duration_since(entry.proposed_at));
+            self.commit_seconds.record(clock::monotonic().saturating_duration_since(entry.timing.proposed_at));
             assert_eq!(applied.len(), entry.waiters.len(), "every command has one result");
         }
         entry.waiters

@@ -13,6 +13,7 @@ mod truncate;
 pub(super) mod ownership;
 pub(super) mod proposer;
 pub(super) mod advance_pace;
+mod sweep_rate;
 pub(super) mod queue;
 pub(super) mod cycles;
 pub(super) mod in_flight;

@@ -307,7 +307,7 @@ impl Proposer {
         let outcomes_behind = if is_new { rng().random_range(OUTCOMES_BEHIND) } else { 0 };
         let takeover = Command::take_over(Settings { outcomes_behind, ..self.settings_for(version) });
         let at = self.stamp();
-        self.propose((term, at), vec![takeover], vec![Waiter::Takeover { term }]).await;
+        self.propose((term, at), vec![takeover], vec![Waiter::Takeover { term }], None).await;
     }
 
     /// Continues from the ledger's last timestamp, counting the time since this node received it. A failed leader's
@@ -412,10 +412,8 @@ impl Proposer {
         }
         let renews = self.jumps.renewed < self.jumps.seen;
         let upgrade = self.upgrade_for(&waiting);
-        if waiting.iter().any(|queued| matches!(queued.command, Command::Publish { .. })) {
-            self.pace.record_publish();
-        }
-        let advance_count = if advance.is_some() { self.pace.start(self.workload()) } else { 0 };
+        let due_at = waiting.iter().filter(|queued| queued.command.user().is_some()).map(|queued| queued.due_at).min();
+        let advance_count = if advance.is_some() { self.pace.start(self.workload(&waiting)) } else { 0 };
         let count = waiting.len() + advance_count + [renews, upgrade.is_some()].into_iter().map(usize::from).sum::<usize>();
         // Allocate exactly: the log keeps this vector, and most entries have few commands.
         let (mut commands, mut waiters) = (Vec::with_capacity(count), Vec::with_capacity(count));
@@ -455,7 +453,7 @@ impl Proposer {
         if commands.is_empty() {
             return true;
         }
-        self.propose((term, at), commands, waiters).await;
+        self.propose((term, at), commands, waiters, due_at).await;
         true
     }
 
@@ -517,15 +515,16 @@ impl Proposer {
         }
         let readers = self.parts.queue.take_readers();
         let is_due = self.parts.ledger.next_due().is_some_and(|due| due <= now);
-        (!readers.is_empty() || is_due && self.pace.may_start(self.workload())).then_some(readers)
+        (!readers.is_empty() || is_due && self.pace.may_start(self.workload(&[]))).then_some(readers)
     }
 
-    fn workload(&self) -> Workload {
+    fn workload(&self, waiting: &[Queued]) -> Workload {
         let is_sweeping = self.parts.ledger.read(Ledger::is_sweeping);
-        Workload { is_sweeping, may_take_several: self.version.owner_paces_sweep(), has_backlog: self.parts.effects.has_backlog() }
+        let may_take_several = self.version.owner_paces_sweep() && !waiting.iter().any(|queued| queued.is_urgent);
+        Workload { is_sweeping, may_take_several, has_backlog: self.parts.effects.has_backlog() }
     }
 
-    async fn propose(&mut self, (term, at): (u64, LedgerTime), commands: Vec<Command>, mut waiters: Vec<Waiter>) {
+    async fn propose(&mut self, (term, at): (u64, LedgerTime), commands: Vec<Command>, mut waiters: Vec<Waiter>, due_at: Option<Instant>) {
         let batch = Batch { at, commands: Arc::new(commands) };
         if mutant!(AnswerBeforeCommit) || mutant!(OfferWithoutCommit) {
             self.apply_uncommitted(&batch, &mut waiters);
@@ -537,7 +536,7 @@ impl Proposer {
             // The responder was dropped, which fails the in-flight entry.
             debug!(shard = self.parts.shard.0, %error, "the group has stopped");
         }
-        self.in_flight.push(result, waiters);
+        self.in_flight.push(result, waiters, due_at);
     }
 
     /// A deliberate bug for mutation tests: treats the entry as already committed.
@@ -555,6 +554,9 @@ impl Proposer {
 
     fn finish(&mut self, result: Result<Replies, ProposeError>) {
         self.ticket = None;
+        if let Some(timing) = self.in_flight.oldest_timing().filter(|_| result.is_ok()) {
+            self.pace.record_commit(timing);
+        }
         for own_result in self.in_flight.finish(result) {
             match (own_result, self.stage) {
                 (OwnResult::Advanced { effects, readers }, stage) => {

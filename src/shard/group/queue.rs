@@ -1,9 +1,10 @@
 //! A shard's command queue, limited by count and by size. When it is full, commands are rejected immediately.
 //!
 //! With a commit delay, publishes and acks wait until a deadline common to all shards of the node, so that they share
-//! entries, messages and a sync. Quiet commands, which no client waits for, always wait for a later deadline. While
-//! there are any, the shard is busy, and an empty hello waits briefly too. Any other command takes the waiting ones
-//! along, so the order never changes.
+//! entries, messages and a sync. On a shard with frequent acks, those that no offer depends on wait in the same way by
+//! default. Quiet commands, which no client waits for, always wait for a later deadline. While there are any, the shard
+//! is busy, and an empty hello waits briefly too. Any other command takes the waiting ones along, so the order never
+//! changes.
 
 use std::collections::VecDeque;
 use std::mem;
@@ -14,6 +15,7 @@ use tokio::sync::{Notify, oneshot};
 
 use crate::interfaces::{Done, ProposeError};
 use crate::ledger::Command;
+use crate::ledger::model::ids::ConnectionId;
 use crate::shard::config::Tuning;
 use crate::shard::types::command_bytes;
 use crate::util::clock;
@@ -21,6 +23,9 @@ use crate::util::in_flight::InProgress;
 
 /// An empty hello waits for at most the quiet delay divided by this: 100 ms by default.
 const EMPTY_HELLO_DELAY_DIVISOR: u64 = 10;
+/// Acks count as frequent once they are [`FREQUENT_ACKS_LEAD_MS`] ahead of one ack per this interval.
+const FREQUENT_ACKS_INTERVAL_MS: u64 = 30;
+const FREQUENT_ACKS_LEAD_MS: u64 = 8 * FREQUENT_ACKS_INTERVAL_MS;
 
 /// A command and its completion callback.
 pub struct Queued {
@@ -28,6 +33,10 @@ pub struct Queued {
     pub done: Done,
     /// When the command was queued, if it is quiet or an empty hello.
     pub held_since: Option<Instant>,
+    /// When the command was queued, or else the end of its delay.
+    pub due_at: Instant,
+    /// No delay applies to the command.
+    pub is_urgent: bool,
     bytes: u64,
 }
 
@@ -39,6 +48,7 @@ pub struct Queue {
     commands_max: usize,
     bytes_max: u64,
     delay_ms: u64,
+    ack_delay_ms: u64,
     quiet_delay_ms: u64,
     /// The quiet commands that are queued or in flight.
     quiet: InProgress,
@@ -50,6 +60,10 @@ pub struct Queue {
 struct Waiting {
     commands: VecDeque<Queued>,
     bytes: u64,
+    /// The connection of the last ack.
+    last_ack_from: Option<ConnectionId>,
+    /// A leaky bucket that measures the rate of acks: the monotonic time at which it is empty.
+    acks_until_ms: u64,
     /// The earliest deadline of the queued commands. `None` if one of them may not wait.
     held_until: Option<Instant>,
     /// Readers waiting for an `Advance`.
@@ -62,14 +76,39 @@ impl Queue {
         let (commands_max, bytes_max) = (tuning.queue_commands_max, tuning.queue_bytes_max);
         let enough_count = tuning.entry_commands_max.min(commands_max / 2).min(tuning.user_in_flight_max);
         let flush_threshold = (enough_count, tuning.entry_bytes_max.min(bytes_max / 2));
-        let (delay_ms, quiet_delay_ms, quiet) = (tuning.commit_delay_ms, tuning.quiet_delay_ms, InProgress::default());
-        Queue { waiting: Mutex::default(), ready: Notify::new(), commands_max, bytes_max, delay_ms, quiet_delay_ms, quiet, flush_threshold }
+        Queue {
+            waiting: Mutex::default(),
+            ready: Notify::new(),
+            commands_max,
+            bytes_max,
+            delay_ms: tuning.commit_delay_ms,
+            ack_delay_ms: tuning.ack_delay_ms,
+            quiet_delay_ms: tuning.quiet_delay_ms,
+            quiet: InProgress::default(),
+            flush_threshold,
+        }
     }
 
     /// Queues a command, or calls `done` with an error before returning.
     pub fn push(&self, command: Command, done: Done) {
         let delay_ms = if may_wait(&command) { self.delay_ms } else { 0 };
         self.push_delayed(command, done, (delay_ms, None));
+    }
+
+    /// Counts an ack, and returns whether acks are frequent enough to share entries. Consecutive acks of one connection
+    /// count once, because its client may be waiting for each confirm.
+    pub fn count_ack(&self, connection: ConnectionId) -> bool {
+        let now_ms = clock::monotonic_ms();
+        let mut waiting = self.waiting();
+        if waiting.last_ack_from.replace(connection) != Some(connection) {
+            waiting.acks_until_ms = (waiting.acks_until_ms.max(now_ms) + FREQUENT_ACKS_INTERVAL_MS).min(now_ms + 2 * FREQUENT_ACKS_LEAD_MS);
+        }
+        waiting.acks_until_ms > now_ms + FREQUENT_ACKS_LEAD_MS
+    }
+
+    /// Like [`Queue::push`], for an ack that no offer depends on.
+    pub fn push_ack(&self, command: Command, done: Done) {
+        self.push_delayed(command, done, (self.ack_delay_ms.max(self.delay_ms), None));
     }
 
     /// Like [`Queue::push`], for a command that no client waits for.
@@ -111,9 +150,11 @@ impl Queue {
         }
         let was_empty = waiting.commands.is_empty();
         waiting.bytes += bytes;
-        waiting.commands.push_back(Queued { command, done, held_since, bytes });
+        let is_urgent = delay_ms == 0;
+        let due_at = if is_urgent { clock::monotonic() } else { clock::next_multiple(delay_ms) };
+        waiting.commands.push_back(Queued { command, done, held_since, due_at, is_urgent, bytes });
         let is_enough = waiting.commands.len() >= self.flush_threshold.0 || waiting.bytes >= self.flush_threshold.1;
-        let deadline = (delay_ms > 0 && !is_enough).then(|| clock::next_multiple(delay_ms));
+        let deadline = (!is_urgent && !is_enough).then_some(due_at);
         let is_earliest = was_empty || deadline < waiting.held_until;
         if is_earliest {
             waiting.held_until = deadline;
@@ -201,6 +242,11 @@ impl Queue {
 
     pub fn len(&self) -> usize {
         self.waiting().commands.len()
+    }
+
+    /// Whether there is a command to which no delay applies.
+    pub fn has_urgent(&self) -> bool {
+        self.waiting().commands.iter().any(|queued| queued.is_urgent)
     }
 
     fn waiting(&self) -> MutexGuard<'_, Waiting> {

@@ -18,7 +18,7 @@ use crate::ledger::model::time::Millis;
 use crate::shard::ShardsConfig;
 use crate::util::clock::{self, Clocks};
 
-const SHARD: ShardId = ShardId(0);
+pub(super) const SHARD: ShardId = ShardId(0);
 const DELAY_MS: u64 = 50;
 
 fn delayed(config: &mut ShardsConfig) {
@@ -26,7 +26,7 @@ fn delayed(config: &mut ShardsConfig) {
 }
 
 /// Returns a single node at the start of a delay interval, and a user in [`SHARD`].
-async fn node_with(tune: fn(&mut ShardsConfig)) -> (Cluster, String) {
+pub(super) async fn node_with(tune: fn(&mut ShardsConfig)) -> (Cluster, String) {
     clock::simulate(Some(Clocks { start: clock::monotonic(), wall_at_start_ms: 1_900_000_000_000, agreement: Box::leak(Box::default()) }));
     let cluster = Cluster::start(1, None, tune).await;
     sleep_until(clock::next_multiple(DELAY_MS).into()).await;
@@ -34,7 +34,7 @@ async fn node_with(tune: fn(&mut ShardsConfig)) -> (Cluster, String) {
     (cluster, name)
 }
 
-async fn end(cluster: Cluster) {
+pub(super) async fn end(cluster: Cluster) {
     cluster.stop().await;
     clock::simulate(None);
 }

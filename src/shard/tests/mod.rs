@@ -20,6 +20,7 @@ mod identity;
 mod replicas;
 mod batching;
 mod commit_delay;
+mod ack_delay;
 mod quiet_commands;
 mod failover;
 mod transfers;
