@@ -4,8 +4,8 @@ FROM rust:1.90-bookworm AS build
 WORKDIR /engage
 COPY . .
 ARG ENGAGE_COMMIT=unknown
-# "yes" enables profile-guided optimisation. The build takes twice as long and runs nodes; the binary uses less CPU.
-ARG PROFILE_GUIDED=no
+# "no" skips profile-guided optimisation. The build takes half as long and runs no nodes; the binary uses more CPU.
+ARG PROFILE_GUIDED=yes
 RUN if [ "$PROFILE_GUIDED" = yes ]; then \
         rustup component add llvm-tools && program="$(packaging/pgo)"; \
     else \

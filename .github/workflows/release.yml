@@ -13,7 +13,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     # The binaries need this image's glibc (2.35) or a newer one, as docs/operating/install.md states.
     container: ubuntu:22.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     strategy:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
@@ -23,20 +23,20 @@ jobs:
           apt-get update
           DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends build-essential ca-certificates curl git
           curl --proto '=https' --tlsv1.2 --silent --show-error --fail --output /tmp/rustup.sh https://sh.rustup.rs
-          sh /tmp/rustup.sh -y --profile minimal --no-modify-path
+          sh /tmp/rustup.sh -y --profile minimal --component llvm-tools --no-modify-path
           echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
       - name: Check that the tag names the crate's version
         run: grep --line-regexp --fixed-strings "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
-      # Git rejects the checkout in a container, because another user owns it.
-      - run: ENGAGE_COMMIT="$(printf %.12s "$GITHUB_SHA")" cargo build --locked --profile dist
-      - name: Package
+      - name: Build and package
+        # Git rejects the checkout in a container, because another user owns it.
         run: |
+          program="$(ENGAGE_COMMIT="$(printf %.12s "$GITHUB_SHA")" packaging/pgo)"
           mkdir artefacts
-          packaging/deb target/dist/engage artefacts
-          tar -czf "artefacts/engage-${GITHUB_REF_NAME#v}-$(uname -m)-linux.tar.gz" LICENSE README.md -C target/dist engage
+          packaging/deb "$program" artefacts
+          tar -czf "artefacts/engage-${GITHUB_REF_NAME#v}-$(uname -m)-linux.tar.gz" LICENSE README.md -C "$(dirname "$program")" engage
       - uses: actions/upload-artifact@v4
         with:
           name: server-${{ matrix.runner }}
