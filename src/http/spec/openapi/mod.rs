@@ -5,6 +5,7 @@ pub mod enums;
 pub mod schemas;
 mod extra_routes;
 mod generators;
+mod operations;
 
 use std::sync::OnceLock;
 
@@ -18,12 +19,8 @@ use utoipa::openapi::{ContentBuilder, Ref, RefOr, Required, ResponseBuilder};
 use utoipa::{Modify, OpenApi};
 
 use super::asyncapi;
-use crate::http::admin::{backup, cluster, metrics, replicas, shed};
-use crate::http::api::{
-    audiences, audit, batch, bulk, campaigns, connections, delivery_responses, events, key, merge, outcomes, picker, publish, readers,
-    sample_token, settings, targeting, user_export, user_search, users, webhooks,
-};
-use crate::http::{problem, sso, survey_page, visitors};
+use crate::http::api::delivery_responses;
+use crate::http::problem;
 
 #[derive(OpenApi)]
 #[openapi(
@@ -33,97 +30,7 @@ use crate::http::{problem, sso, survey_page, visitors};
                        Durations are strings such as \"90s\". Timestamps are milliseconds since the Unix epoch.",
         license(name = "Apache-2.0", identifier = "Apache-2.0"),
     ),
-    paths(
-        publish::publish,
-        bulk::publish_many,
-        user_search::find,
-        users::user,
-        users::forget,
-        user_export::get,
-        user_export::responses,
-        users::deliveries,
-        users::engagement,
-        users::withdraw,
-        users::reset,
-        outcomes::outcomes,
-        campaigns::list,
-        campaigns::get,
-        campaigns::put::put,
-        campaigns::put::launch,
-        campaigns::history::definition,
-        campaigns::history::revisions,
-        campaigns::patch,
-        campaigns::delete,
-        campaigns::users,
-        campaigns::links::create,
-        campaigns::answers::answers,
-        campaigns::responses::list,
-        campaigns::summary::summary,
-        campaigns::experiment::get,
-        campaigns::assignments::list,
-        users::sign_out,
-        merge::merge,
-        targeting::attributes,
-        targeting::patch_attributes,
-        targeting::track,
-        targeting::explain,
-        targeting::test,
-        picker::start,
-        picker::get,
-        picker::withdraw,
-        audiences::estimate,
-        audiences::attributes,
-        connections::count,
-        batch::send,
-        key::get,
-        sample_token::create,
-        audit::list,
-        settings::get,
-        settings::put,
-        sso::routes::status,
-        sso::routes::start,
-        sso::routes::callback,
-        sso::routes::log_out,
-        sso::key_sessions::create,
-        audiences::users,
-        events::list,
-        sso::sign_outs::sign_out,
-        readers::list,
-        readers::note,
-        readers::end,
-        webhooks::list,
-        webhooks::get,
-        webhooks::put,
-        webhooks::delete,
-        webhooks::test,
-        webhooks::replay,
-        webhooks::rotate,
-        cluster::cluster,
-        cluster::drain,
-        shed::shed,
-        cluster::remove,
-        backup::shard,
-        metrics::figures,
-        replicas::replicas,
-        extra_routes::connect,
-        extra_routes::stream,
-        extra_routes::messages,
-        visitors::status,
-        visitors::create,
-        survey_page::link_page,
-        survey_page::public_page,
-        extra_routes::healthz,
-        extra_routes::readyz,
-        extra_routes::metrics,
-        extra_routes::openapi,
-        extra_routes::asyncapi,
-        extra_routes::console,
-        extra_routes::views,
-        extra_routes::picker_script,
-        extra_routes::engagement_schema,
-    ),
     components(schemas(schemas::Problem, delivery_responses::OutcomeLine)),
-    modifiers(&Keys, &Problems),
     servers((url = "/", description = "The node that serves this document. Any node in the cluster accepts any request.")),
     tags(
         (name = "publish", description = "Publish, withdraw and reset engagements. Requires role `publish` or `admin`."),
@@ -277,6 +184,17 @@ fn operations(document: &mut utoipa::openapi::OpenApi) -> impl Iterator<Item = &
         .flatten()
 }
 
+/// Returns the document that utoipa generates.
+fn describe_api() -> utoipa::openapi::OpenApi {
+    let mut document = Document::openapi();
+    for describe in operations::ALL {
+        document.merge(describe());
+    }
+    Keys.modify(&mut document);
+    Problems.modify(&mut document);
+    document
+}
+
 /// Returns the serialized document.
 fn text() -> &'static Bytes {
     static TEXT: OnceLock<Bytes> = OnceLock::new();
@@ -285,7 +203,7 @@ fn text() -> &'static Bytes {
 
 /// Builds the complete document, including the client message schemas shared with AsyncAPI.
 fn build_document() -> Value {
-    let mut document = serde_json::to_value(Document::openapi()).expect("strings and numbers always serialize");
+    let mut document = serde_json::to_value(describe_api()).expect("strings and numbers always serialize");
     if let Some(schemas) = document["components"]["schemas"].as_object_mut() {
         schemas.extend(asyncapi::schemas::all());
     }
@@ -295,7 +213,7 @@ fn build_document() -> Value {
 
 /// Returns the method, route and status of every documented response.
 pub fn answers() -> Vec<(&'static str, String, String)> {
-    let paths = Document::openapi().paths.paths;
+    let paths = describe_api().paths.paths;
     let methods = paths.into_iter().flat_map(|(path, item)| {
         let methods = [("GET", item.get), ("POST", item.post), ("PUT", item.put), ("PATCH", item.patch), ("DELETE", item.delete)];
         methods.into_iter().filter_map(move |(method, operation)| Some((method, path.clone(), operation?)))
