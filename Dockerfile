@@ -4,12 +4,12 @@ FROM rust:1.90-bookworm AS build
 WORKDIR /engage
 COPY . .
 ARG ENGAGE_COMMIT=unknown
-# "no" skips profile-guided optimisation. The build takes half as long and runs no nodes; the binary uses more CPU.
-ARG PROFILE_GUIDED=yes
+# "yes" builds the binary as a release does. It uses less CPU, but the build takes several times as long and runs nodes.
+ARG PROFILE_GUIDED=no
 RUN if [ "$PROFILE_GUIDED" = yes ]; then \
         rustup component add llvm-tools && program="$(packaging/pgo)"; \
     else \
-        cargo build --locked --profile dist --bin engage && program=target/dist/engage; \
+        cargo build --locked --release --bin engage && program=target/release/engage; \
     fi \
     && mkdir /package \
     && packaging/deb "$program" /package
