@@ -8,6 +8,7 @@ mod quotas;
 mod requests;
 mod links;
 mod visitors;
+#[cfg(feature = "server")]
 mod false_winners;
 pub mod revisions;
 pub mod responses;
