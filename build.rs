@@ -21,14 +21,14 @@ fn main() {
     list_console_files().expect("web/generated/console is readable");
 }
 
-/// Writes an array of the console's assets to `OUT_DIR`. Their names contain a hash, so they change with the bundle.
+/// Writes an array of the console's files to `OUT_DIR`. Their names contain a hash, so they change with the bundle.
 fn list_console_files() -> std::io::Result<()> {
     let mut entries = Vec::new();
     for file in std::fs::read_dir("web/generated/console")? {
         let name = file?.file_name().to_string_lossy().into_owned();
         // File managers add hidden files.
         if !name.starts_with('.') {
-            entries.push(format!("asset!({name:?})"));
+            entries.push(format!("({name:?}, embed!(\"console/{name}\"))"));
         }
     }
     entries.sort();

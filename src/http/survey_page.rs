@@ -11,20 +11,18 @@ use super::request::input;
 use super::state::Api;
 use super::{console, problem};
 use crate::services::campaigns::Campaigns;
+use crate::util::bundles;
 
-const PAGE: &str = include_str!("../../web/generated/survey/index.html");
 /// Stands for the path of the assets. That path is relative, so that a proxy can serve the node under a prefix.
 const ASSETS_PLACEHOLDER: &str = "%ASSETS%";
-static SCRIPT: Asset = Asset::new("survey.js", include_str!("../../web/generated/survey/survey.js"));
-static STYLES: Asset = Asset::new("survey.css", include_str!("../../web/generated/survey/survey.css"));
 
 /// Registers the routes.
 pub fn routes(app: &mut web::ServiceConfig) {
     let only_get = |path: &str| web::resource(path).wrap(Compress::default()).default_service(problem::other_methods("GET"));
     app.service(only_get("/s").route(web::get().to(link_page)))
         .service(only_get("/s/{id}").route(web::get().to(public_page)))
-        .service(only_get("/s/assets/survey.js").route(web::get().to(async |request: HttpRequest| file(&SCRIPT, &request))))
-        .service(only_get("/s/assets/survey.css").route(web::get().to(async |request: HttpRequest| file(&STYLES, &request))));
+        .service(only_get("/s/assets/survey.js").route(web::get().to(script)))
+        .service(only_get("/s/assets/survey.css").route(web::get().to(styles)));
 }
 
 /// Open a survey link
@@ -66,11 +64,15 @@ fn page(request: &HttpRequest, status: StatusCode, assets_path: &str) -> HttpRes
     for header in headers() {
         response.insert_header(header);
     }
-    response.insert_header(ContentType::html()).body(PAGE.replace(ASSETS_PLACEHOLDER, assets_path))
+    response.insert_header(ContentType::html()).body(bundles::get().survey_page.replace(ASSETS_PLACEHOLDER, assets_path))
 }
 
-fn file(asset: &Asset, request: &HttpRequest) -> HttpResponse {
-    asset::respond(asset, request.headers(), &headers())
+async fn script(request: HttpRequest) -> HttpResponse {
+    asset::respond(&Asset::new("survey.js", bundles::get().survey_script), request.headers(), &headers())
+}
+
+async fn styles(request: HttpRequest) -> HttpResponse {
+    asset::respond(&Asset::new("survey.css", bundles::get().survey_styles), request.headers(), &headers())
 }
 
 fn headers() -> Vec<(&'static str, &'static str)> {

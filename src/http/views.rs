@@ -2,10 +2,11 @@
 //! static, need no authentication and can be loaded from any origin.
 
 use actix_web::middleware::Compress;
-use actix_web::{HttpRequest, HttpResponse, web};
+use actix_web::{HttpRequest, web};
 
 use super::asset::{self, Asset};
 use super::problem;
+use crate::util::bundles;
 
 /// Pages load the script on every visit, so browsers may cache it briefly and use a stale copy while revalidating.
 const HEADERS: &[(&str, &str)] = &[
@@ -15,20 +16,16 @@ const HEADERS: &[(&str, &str)] = &[
     ("cache-control", "public, max-age=300, stale-while-revalidate=86400"),
 ];
 
-static SCRIPT: Asset = Asset::new("engage-ui.js", include_str!("../../web/generated/engage-ui.js"));
-static PICKER: Asset = Asset::new("engage-picker.js", include_str!("../../web/generated/engage-picker.js"));
-static SCHEMA: Asset = Asset::new("engagement.json", include_str!("../../web/engagement.schema.json"));
+const SCHEMA: &str = include_str!("../../web/engagement.schema.json");
 
 /// Registers the routes.
 pub fn routes(app: &mut web::ServiceConfig) {
-    let only_get = |path: &str| web::resource(path).wrap(Compress::default()).default_service(problem::other_methods("GET"));
-    app.service(only_get("/engage-ui.js").route(web::get().to(async |request: HttpRequest| respond(&SCRIPT, &request))))
-        .service(only_get("/engage-picker.js").route(web::get().to(async |request: HttpRequest| respond(&PICKER, &request))))
-        .service(only_get("/schemas/engagement.json").route(web::get().to(async |request: HttpRequest| respond(&SCHEMA, &request))));
-}
-
-fn respond(asset: &Asset, request: &HttpRequest) -> HttpResponse {
-    asset::respond(asset, request.headers(), HEADERS)
+    let bundles = bundles::get();
+    for (path, text) in [("/engage-ui.js", bundles.views), ("/engage-picker.js", bundles.picker), ("/schemas/engagement.json", SCHEMA)] {
+        let respond = move |request: HttpRequest| async move { asset::respond(&Asset::new(path, text), request.headers(), HEADERS) };
+        let resource = web::resource(path).wrap(Compress::default()).default_service(problem::other_methods("GET"));
+        app.service(resource.route(web::get().to(respond)));
+    }
 }
 
 #[cfg(test)]

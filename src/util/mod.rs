@@ -1,7 +1,8 @@
-//! Small helpers for time, randomness, retries, blocking work and exports.
+//! Small helpers for time, randomness, retries, blocking work, exports and embedded files.
 
 pub mod backoff;
 pub mod blocking;
+pub(crate) mod bundles;
 pub mod clock;
 pub(crate) mod export;
 pub mod in_flight;

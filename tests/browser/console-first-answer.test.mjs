@@ -11,7 +11,7 @@ import { openBrowser } from "./lib/browser.mjs";
 import { button, checkPage, expectText, link, openConsole, region } from "./lib/console.mjs";
 import { startNode } from "./lib/node.mjs";
 import { freePort } from "./lib/ports.mjs";
-import { binary, clear, home, watch } from "./lib/process.mjs";
+import { BUNDLES, binary, clear, home, watch } from "./lib/process.mjs";
 import { ADMIN_KEY } from "./lib/tokens.mjs";
 import { until } from "./lib/wait.mjs";
 
@@ -37,6 +37,7 @@ async function serve(t, { terminal, variables }) {
   const folder = home();
   const address = `127.0.0.1:${await freePort()}`;
   const env = {
+    ...BUNDLES,
     ENGAGE: binary(),
     ENGAGE_HTTP__LISTEN: address,
     ENGAGE_HTTP__ACCESS_LOG: "all",

@@ -11,6 +11,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("util/rng", ""),
     ("util/backoff", "util/rng"),
     ("util/blocking", "util/clock"),
+    ("util/bundles", ""),
     ("util/export", ""),
     ("util/in_flight", ""),
     ("util/outbound", "util/clock"),
@@ -37,7 +38,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "http",
         "services/campaigns services/merges services/tracking services/outcome_feed services/webhooks edge owner protocol \
-         services/audiences interfaces ledger config telemetry telemetry/traces util/blocking util/clock util/export util/rng",
+         services/audiences interfaces ledger config telemetry telemetry/traces util/blocking util/bundles util/clock util/export util/rng",
     ),
     (
         "node",
@@ -49,13 +50,13 @@ const ALLOWED: &[(&str, &str)] = &[
     ("tools/history", "util/clock"),
     // It starts nodes as processes and uses only their public API.
     ("tools/local_cluster", "client config util/clock util/rng"),
-    ("tools/demo", "client tools/local_cluster util/clock util/rng"),
+    ("tools/demo", "client tools/local_cluster util/bundles util/clock util/rng"),
     // The `commit` job bypasses sockets and clients, so it needs the node's internals.
     ("tools/bench", "client config tools/local_cluster ledger node interfaces shard telemetry util/backoff util/clock"),
     (
         "cli",
         "tools/bench tools/demo tools/history tools/local_cluster backup client config node telemetry mutant util/backoff util/clock \
-         util/export",
+         util/bundles util/export",
     ),
     ("lib", ""),
     ("main", "cli"),

@@ -16,6 +16,7 @@ use crate::config::{self, Config, Storage};
 use crate::mutant;
 use crate::node::{self, Node, RunEnd, Signals};
 use crate::telemetry;
+use crate::util::bundles;
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct Serve {
@@ -55,6 +56,7 @@ pub(in crate::cli) fn load(file: Option<&Path>) -> anyhow::Result<Config> {
     if let Some(warning) = mutant::warning()? {
         output::note(format_args!("WARNING: {warning}"));
     }
+    load_bundles()?;
     let config = Config::load(file)?;
     if let Some(notice) = not_optimised() {
         output::note(format_args!("{notice}"));
@@ -66,6 +68,14 @@ pub(in crate::cli) fn load(file: Option<&Path>) -> anyhow::Result<Config> {
         output::note(format_args!("WARNING: {problem}"));
     }
     Ok(config)
+}
+
+/// Applies `ENGAGE_BUNDLES`, and prints a notice if it is set.
+pub(in crate::cli) fn load_bundles() -> anyhow::Result<()> {
+    if let Some(folder) = bundles::load_override()? {
+        output::note(format_args!("ENGAGE_BUNDLES is set, so the console and the views are served from {}", folder.display()));
+    }
+    Ok(())
 }
 
 /// Returns the configuration file from the command line or the environment.

@@ -7,6 +7,7 @@ use clap::Args;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::cli::progress::ProgressDisplay;
+use crate::cli::server::serve::load_bundles;
 use crate::cli::server::startup_message::program;
 use crate::cli::{input, output};
 use crate::tools::demo::{Demo as Running, DemoOptions};
@@ -24,6 +25,7 @@ pub(in crate::cli) struct Demo {
 
 impl Demo {
     pub(in crate::cli) async fn run(self) -> anyhow::Result<()> {
+        load_bundles()?;
         let mut interrupt = signal(SignalKind::interrupt())?;
         let mut terminate = signal(SignalKind::terminate())?;
         let mut hang_up = signal(SignalKind::hangup())?;

@@ -9,15 +9,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 
 use super::asset::{self, Asset};
 use super::problem::{self, Problem};
-
-macro_rules! asset {
-    ($name:literal) => {
-        Asset::new($name, include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/web/generated/console/", $name)))
-    };
-}
-
-/// The bundle's files, as `build.rs` lists them.
-static FILES: &[Asset] = &include!(concat!(env!("OUT_DIR"), "/console_files.rs"));
+use crate::util::bundles;
 
 /// The file that is served at `/console`.
 const PAGE: &str = "index.html";
@@ -47,10 +39,12 @@ pub fn routes(app: &mut web::ServiceConfig) {
 
 async fn file(request: HttpRequest) -> Result<HttpResponse, Problem> {
     let name = request.match_info().get("part").unwrap_or(PAGE);
-    let Some(asset) = FILES.iter().find(|asset| asset.name() == name) else { return problem::no_route(request).await };
+    let Some(&(name, text)) = bundles::get().console.iter().find(|(file, _)| *file == name) else {
+        return problem::no_route(request).await;
+    };
     // A name such as `index-B2x9.js` contains a hash of the content.
     let caching = if name.contains('-') { "public, max-age=31536000, immutable" } else { "no-cache" };
-    Ok(asset::respond(asset, request.headers(), &[HEADERS, &[("cache-control", caching)]].concat()))
+    Ok(asset::respond(&Asset::new(name, text), request.headers(), &[HEADERS, &[("cache-control", caching)]].concat()))
 }
 
 /// Redirects `/console/` to `/console`. The page uses relative URLs, so that a proxy can serve the node under a path

@@ -18,7 +18,7 @@ fn header<'a>(response: &'a ServiceResponse, name: &str) -> &'a str {
 
 #[actix_web::test]
 async fn assets_have_content_type_and_strict_policy() {
-    let parts = FILES.iter().map(|asset| format!("/console/{}", asset.name()));
+    let parts = bundles::get().console.iter().map(|(name, _)| format!("/console/{name}"));
     for path in parts.chain(["/console".to_owned()]) {
         let response = send(TestRequest::with_uri(&path)).await;
         assert_eq!(response.status(), 200, "{path}");

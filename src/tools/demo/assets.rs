@@ -1,5 +1,8 @@
-//! The files of the demo page, embedded from `web/demo`.
+//! The files of the demo page, embedded from `web/demo`, and the bundles that the page uses.
 
+use crate::util::bundles;
+
+#[derive(Clone, Copy)]
 pub(super) struct Asset {
     pub(super) path: &'static str,
     pub(super) content_type: &'static str,
@@ -17,7 +20,7 @@ macro_rules! asset {
     };
 }
 
-pub(super) const ASSETS: &[Asset] = &[
+const ASSETS: &[Asset] = &[
     asset!("/", HTML, "index.html"),
     asset!("/announce.js", SCRIPT, "announce.js"),
     asset!("/api.js", SCRIPT, "api.js"),
@@ -31,9 +34,6 @@ pub(super) const ASSETS: &[Asset] = &[
     asset!("/device.js", SCRIPT, "device.js"),
     asset!("/devices.js", SCRIPT, "devices.js"),
     asset!("/dom.js", SCRIPT, "dom.js"),
-    asset!("/engage.js", SCRIPT, "../generated/engage.js"),
-    asset!("/engage-picker.js", SCRIPT, "../generated/engage-picker.js"),
-    asset!("/engage-ui.js", SCRIPT, "../generated/engage-ui.js"),
     asset!("/form.js", SCRIPT, "form.js"),
     asset!("/icon.svg", SVG, "icon.svg"),
     asset!("/kept.js", SCRIPT, "kept.js"),
@@ -49,6 +49,13 @@ pub(super) const ASSETS: &[Asset] = &[
     asset!("/tries.js", SCRIPT, "tries.js"),
     asset!("/wires.js", SCRIPT, "wires.js"),
 ];
+
+/// Returns every file that the demo serves.
+pub(super) fn all() -> impl Iterator<Item = Asset> {
+    let bundles = bundles::get();
+    let scripts = [("/engage.js", bundles.client), ("/engage-picker.js", bundles.picker), ("/engage-ui.js", bundles.views)];
+    ASSETS.iter().copied().chain(scripts.map(|(path, text)| Asset { path, content_type: SCRIPT, body: text.as_bytes() }))
+}
 
 #[cfg(test)]
 mod tests {

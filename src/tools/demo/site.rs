@@ -8,7 +8,7 @@ use actix_web::dev::Server;
 use actix_web::middleware::from_fn;
 use actix_web::{App, HttpRequest, HttpResponse, HttpServer, web};
 
-use super::assets::{ASSETS, Asset};
+use super::assets::{self, Asset};
 use super::guard::{self, Guard};
 use super::problem::Problem;
 use super::proxies::Proxies;
@@ -40,7 +40,7 @@ pub(super) fn serve(listener: TcpListener, shared: web::Data<Shared>, guard: Gua
 
 fn routes(app: &mut web::ServiceConfig) {
     app.app_data(web::PayloadConfig::new(BODY_MAX_BYTES));
-    for asset in ASSETS {
+    for asset in assets::all() {
         app.route(asset.path, web::get().to(move || file(asset)));
     }
     app.route("/demo/state", web::get().to(control::state))
@@ -56,7 +56,7 @@ fn routes(app: &mut web::ServiceConfig) {
         .default_service(web::to(not_found));
 }
 
-async fn file(asset: &'static Asset) -> HttpResponse {
+async fn file(asset: Asset) -> HttpResponse {
     HttpResponse::Ok().content_type(asset.content_type).body(asset.body)
 }
 

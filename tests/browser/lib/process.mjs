@@ -19,12 +19,15 @@ export function binary() {
   return found;
 }
 
+/** Makes any binary serve this checkout's bundles, so that a changed bundle needs no Rust build. */
+export const BUNDLES = { ENGAGE_BUNDLES: join(ROOT, "web/generated") };
+
 /** A new empty directory for a process. */
 export function home() {
   return mkdtempSync(join(tmpdir(), "engage-browser-"));
 }
 
-/** A run of the binary. `environment` is all of its environment. */
+/** A run of the binary. It inherits no environment variables. */
 export class Process {
   #child;
   #watcher;
@@ -33,7 +36,7 @@ export class Process {
   constructor({ args, environment, home: directory }) {
     this.#home = directory;
     const log = openSync(join(directory, "log"), "a");
-    this.#child = spawn(binary(), args, { cwd: directory, env: environment, stdio: ["ignore", log, log] });
+    this.#child = spawn(binary(), args, { cwd: directory, env: { ...BUNDLES, ...environment }, stdio: ["ignore", log, log] });
     closeSync(log);
     this.#watcher = watch(this.#child.pid, directory);
     this.ended = new Promise((resolve) => this.#child.once("exit", (code, signal) => resolve({ code, signal })));

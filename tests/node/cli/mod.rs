@@ -14,5 +14,6 @@ mod log_collector;
 mod backups;
 mod backup_urls;
 mod bench;
+mod bundles;
 mod membership;
 mod demo;
