@@ -69,7 +69,9 @@ def node_binary():
 def build(name, what, profile):
     # As in CI: link-time optimisation takes longer than all jobs together, and what it changes is speed.
     env = {"CARGO_PROFILE_RELEASE_LTO": "off", "CARGO_PROFILE_RELEASE_CODEGEN_UNITS": "16", **os.environ}
-    command = ["cargo", "build", "--locked", "--profile", profile, *what, "--message-format=json-render-diagnostics"]
+    # .ci/full sets the variable, to reuse its build.
+    flags = os.environ.get("ENGAGE_CARGO_FLAGS", "--locked").split()
+    command = ["cargo", "build", *flags, "--profile", profile, *what, "--message-format=json-render-diagnostics"]
     built = subprocess.run(command, cwd=ROOT, env=env, stdout=subprocess.PIPE, text=True, check=True)
     for line in built.stdout.splitlines():
         message = json.loads(line)
