@@ -1,5 +1,5 @@
 /**
- * Runs the tests on Node's own runner: tests/*.test.ts, each bundled into build/. `@engage/client` is what an app would get, minified and all; other imports are our
+ * Runs the tests on Node's own runner: tests/*.test.ts, each bundled into build/. `@engage/client` is the built package; other imports are our
  * sources. Arguments: parts of the names of the files to run.
  */
 import { spawnSync } from "node:child_process";

@@ -1,8 +1,6 @@
 /**
  * The life of a connection, as a state machine: what happened comes in as a call, what is to be done goes out to the {@link Host}. It has no timer, socket or storage of
  * its own, and no clock but the host's, so that a test can put it into any situation.
- *
- * Like most of this package it is a function that keeps its state in its own variables: nobody else can touch it, and it is small when minified.
  */
 import type { Host, Machine, Phase, Settings } from "./host.ts";
 import { claimsOf } from "./token.ts";

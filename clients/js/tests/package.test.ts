@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
+import { createRequire, SourceMap, type SourceMapPayload, type SourceMapping } from "node:module";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
@@ -19,15 +19,58 @@ function typecheck(folder: string, files: Record<string, string>, options: objec
   rmSync(where, { recursive: true, force: true });
   mkdirSync(where, { recursive: true });
   for (const [name, text] of Object.entries(files)) writeFileSync(`${where}/${name}`, text);
-  const compilerOptions = { target: "ES2022", strict: true, noEmit: true, skipLibCheck: true, jsx: "react-jsx", ...options };
+  const compilerOptions = { target: "ES2022", strict: true, noEmit: true, skipLibCheck: true, skipDefaultLibCheck: true, jsx: "react-jsx", ...options };
   writeFileSync(`${where}/tsconfig.json`, JSON.stringify({ compilerOptions, include: ["."] }));
   const { stdout } = spawnSync(process.execPath, [`${root}/node_modules/typescript/bin/tsc`, "-p", where], { encoding: "utf8" });
   return stdout;
 }
 
-test("the main entry has at most 20 KB, gzipped", () => {
-  const bytes = gzipSync(read("dist/index.js"), { level: 9 }).length;
-  assert.ok(bytes <= 20_000, `${bytes} bytes`);
+test("the client has at most 20 KB gzipped, and the views with the client at most 60 KB", () => {
+  for (const [name, limitBytes] of [["engage.js", 20_000], ["engage-ui.js", 60_000]] as const) {
+    const bytes = gzipSync(read(`../../web/generated/${name}`), { level: 9 }).length;
+    assert.ok(bytes <= limitBytes, `${name} has ${bytes} bytes`);
+  }
+});
+
+/** One function of each module, and the source file that declares it. */
+const FUNCTIONS = [
+  { entry: "index", name: "createOutbox", source: "outbox.ts" },
+  { entry: "visitors", name: "openVisitorStore", source: "visitor-store.ts" },
+  { entry: "react", name: "useClient", source: "use-client.ts" },
+  { entry: "hooks", name: "useClient", source: "use-client.ts" },
+  { entry: "testing", name: "claimsOf", source: "token.ts" },
+  { entry: "ui", name: "startScript", source: "ui/tag.ts" },
+  { entry: "engage-picker", name: "pick", source: "picker/index.ts" },
+];
+
+test("every module is unminified, and its source map leads to the embedded source", () => {
+  for (const { entry, name, source } of FUNCTIONS) {
+    for (const file of [`${entry}.js`, `${entry}.cjs`]) {
+      const lines = read(`dist/${file}`).trimEnd().split("\n");
+      const line = lines.findIndex((text) => text.startsWith(`function ${name}(`));
+      assert.ok(line >= 0, `${file} does not declare ${name}`);
+      assert.equal(lines.pop(), `//# sourceMappingURL=${file}.map`);
+
+      const map = JSON.parse(read(`dist/${file}.map`)) as SourceMapPayload;
+      assert.deepEqual(map.sourcesContent, map.sources.map((path) => read(`dist/${path}`)), file);
+      const origin = new SourceMap(map).findEntry(line, "function ".length) as SourceMapping;
+      assert.equal(origin.originalSource, `../src/${source}`, file);
+      const original = read(`src/${source}`).split("\n")[origin.originalLine];
+      assert.ok(original?.startsWith(name, origin.originalColumn), `${file} maps ${name} to ${original}`);
+    }
+  }
+});
+
+test("the entries share one client, and import the views and the picker on demand", () => {
+  const importsOf = (file: string): string[] => {
+    const found = read(`dist/${file}`).matchAll(/^import .* from "(.+)";$|\b(import\(.*\))/gm);
+    return [...new Set([...found].map(([, path, call]) => String(path ?? call?.replace(/\).*/, ")"))))].sort();
+  };
+  assert.deepEqual(importsOf("visitors.js"), ["./index.js"]);
+  assert.deepEqual(importsOf("hooks.js"), ["./index.js", "react"]);
+  assert.deepEqual(importsOf("react.js"), ["./index.js", 'import("./ui.js")', "react"]);
+  assert.deepEqual(importsOf("ui.js"), ["./index.js", 'import("./engage-picker.js")']);
+  for (const file of ["react.js", "react.cjs", "hooks.js", "hooks.cjs"]) assert.match(read(`dist/${file}`), /^"use client";/);
 });
 
 test("it needs no package", () => {
@@ -200,13 +243,14 @@ function freshCheckout(name: string): string {
   return folder;
 }
 
-test("npm pack in a fresh checkout includes every exported file", () => {
+test("npm pack in a fresh checkout includes every exported file and its source map", () => {
   const cwd = `${freshCheckout("packed")}/clients/js`;
   const output = execFileSync("npm", ["pack", "--dry-run", "--json", "--prefer-offline"], { cwd, encoding: "utf8", stdio: "pipe" });
   const [{ files }] = JSON.parse(output) as [{ files: { path: string }[] }];
   const exported = read("package.json").match(/dist\/[\w.-]+/g) ?? [];
   assert.ok(exported.length >= 16);
-  assert.deepEqual([...exported, "LICENSE"].filter((expected) => !files.some(({ path }) => path === expected)), []);
+  const maps = exported.filter((path) => /\.c?js$/.test(path)).map((path) => `${path}.map`);
+  assert.deepEqual([...exported, ...maps, "LICENSE"].filter((expected) => !files.some(({ path }) => path === expected)), []);
 });
 
 test("the README and the docs link only to files in the package", () => {
@@ -224,15 +268,13 @@ test("React Native gets the hooks without the DOM views, which Hermes cannot com
   assert.doesNotMatch(read("dist/hooks.js"), /import\.meta|import\(|\/ui\b/);
 });
 
-test("the committed WebView renderer is up to date", () => {
-  assert.ok(read("../webview/engage-webview.html") === read("dist/engage-webview.html"), "hint: npm run build, and commit clients/webview");
-});
-
-test("the committed survey page is up to date", async () => {
-  const { surveyPage } = (await import(`${root}/scripts/ui.mjs`)) as { surveyPage(): Promise<Record<string, string>> };
-  for (const [name, text] of Object.entries(await surveyPage())) {
-    assert.ok(read(`../../web/generated/survey/${name}`) === text, "hint: npm run build, and commit web/generated/survey");
+test("the committed bundles are up to date", async () => {
+  const { buildBundles } = (await import(`${root}/scripts/bundles.mjs`)) as { buildBundles(): Promise<Record<string, string>> };
+  for (const [path, text] of Object.entries(await buildBundles())) {
+    assert.ok(read(`../../${path}`) === text, `${path} is out of date; hint: run npm run build, and commit it`);
   }
+  assert.ok(read("dist/engage-ui.js") === read("../../web/generated/engage-ui.js"));
+  assert.ok(read("dist/engage-webview.html") === read("../webview/engage-webview.html"));
 });
 
 test("it can be installed from the git repository, and is all there", () => {
@@ -263,12 +305,6 @@ test("it can be installed from the git repository, and is all there", () => {
   const options = { lib: ["ES2022", "DOM"], types: [] };
   assert.equal(typecheck("installed/new", { "app.mts": typed, "app.cts": typed }, { ...options, module: "node16", moduleResolution: "node16" }), "");
   assert.equal(typecheck("installed/old", { "app.ts": typed }, { ...options, module: "commonjs", moduleResolution: "node10" }), "");
-});
-
-test("the bundle that the binary carries is this one", () => {
-  const [header, ...rest] = read("../../web/generated/engage.js").split("\n");
-  assert.equal(header, "// made by npm run build in clients/js; do not edit");
-  assert.ok(rest.join("\n") === read("dist/index.js"), "web/generated/engage.js is another; hint: npm run build, and commit it");
 });
 
 test("docs/api.md is what the types say", () => {

@@ -3,9 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { gzipSync } from "node:zlib";
 import { type Answers, fits, fitted, following, wayFrom } from "../src/ui/answers.ts";
 import { canDraw, type Payload, type Question, type Survey, slotOf } from "../src/ui/payload.ts";
 import { belongs } from "../src/ui/where.ts";
@@ -159,16 +157,6 @@ test("answers that are too long lose the end of the longest text, whole characte
   assert.doesNotThrow(() => encodeURIComponent(String(fit.b)));
   assert.deepEqual([fits(fit), fits(fit, 100)], [true, false]);
   assert.equal(bytes(fitted({ a: Array(2000).fill("abc") })) > 4096, true, "what can't be made shorter ends the search");
-});
-
-test("the views, with the client inside, have less than 60 KB gzipped, and are committed as their sources make them", () => {
-  execFileSync(process.execPath, ["scripts/ui.mjs", "--dist"], { cwd: root, stdio: "inherit" });
-  const built = readFileSync(`${root}/dist/engage-ui.js`, "utf8");
-  const bytes = gzipSync(built, { level: 9 }).length;
-  assert.ok(bytes < 60_000, `${bytes} bytes`);
-  assert.equal(readFileSync(`${root}/../../web/generated/engage-ui.js`, "utf8") === built, true, "npm run build, and commit web/generated/engage-ui.js");
-  const picker = readFileSync(`${root}/../../web/generated/engage-picker.js`, "utf8");
-  assert.ok(picker === readFileSync(`${root}/dist/engage-picker.js`, "utf8"), "commit web/generated/engage-picker.js");
 });
 
 test("importing the views on a server touches nothing", () => {

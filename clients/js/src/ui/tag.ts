@@ -21,12 +21,19 @@ const KIT = "/engage-ui.js";
 /** The settings that the script's query may carry. A token may not, because URLs end up in logs and caches. */
 const QUERY_SETTINGS = { "token-url": "tokenUrl", url: "url", lang: "lang", device: "device", visitors: "visitors", "merge-visitor": "mergeVisitor" };
 
-/** A client that a tag has started. */
+/** A client that a tag has started. Other versions of the script on the page read these properties by name. */
 interface Running {
   /** The tag's settings as JSON. */
   readonly settings: string;
   isClosed?: boolean;
+  /** The name of `isClosed` in the minified `engage-ui.js` of 0.4.0. */
+  P?: boolean;
   stop?(): void;
+}
+
+function setClosed(running: Running, isClosed: boolean): void {
+  running.isClosed = isClosed;
+  running.P = isClosed;
 }
 
 /** Returns the running clients by node URL. All copies of the script on a page share them. */
@@ -57,7 +64,7 @@ function start(settings: DOMStringMap, tag: HTMLElement | undefined, running: Ru
     const showing = show(engage, { lang });
     let openedAt = 0;
     let timer: ReturnType<typeof setTimeout> | undefined;
-    running.isClosed = false;
+    setClosed(running, false);
     stopClient = () => {
       stop();
       clearTimeout(timer);
@@ -74,7 +81,7 @@ function start(settings: DOMStringMap, tag: HTMLElement | undefined, running: Ru
       if (state.name === "waiting" && state.code === "no_token" && !tokenUrl) complain(state.reason.replace(/^Error: /, ""));
       if (state.name !== "closed") return;
       stop();
-      running.isClosed = true;
+      setClosed(running, true);
       // The page has closed it itself.
       if (state.code === "closed") return;
       // Nobody is signed in. The watch notices the next sign-in.
@@ -129,7 +136,7 @@ function startOnce(address: string, tag: HTMLScriptElement | undefined, given: D
   if (!tokenUrl && !token && !isOn(visitors)) throw new Error("data-token-url is empty; hint: set it to your endpoint that returns the signed-in user's token");
   const running = { settings: JSON.stringify([tokenUrl, token, device, lang, visitors, mergeVisitor]) };
   const previous = runningClients().get(url);
-  if (previous?.settings === running.settings && !previous.isClosed) return;
+  if (previous?.settings === running.settings && !previous.isClosed && !previous.P) return;
   previous?.stop?.();
   // An app changes its address without a new page: what is relative means the one where it began.
   start({ ...given, url, tokenUrl: tokenUrl && new URL(tokenUrl, document.baseURI).href }, tag, running);
