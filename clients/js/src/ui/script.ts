@@ -1,6 +1,6 @@
 /**
- * The entry of `engage-ui.js`, which runs as a module or as a classic script. `scripts/bundles.mjs` declares `engageUi`,
- * and adds the exports and the start call.
+ * The entry of `engage-ui.js`, which runs as a module or as a classic script. `scripts/bundles.mjs` declares
+ * `engageUi`, and adds the exports and the start call.
  */
 import { connect } from "../index.ts";
 import { preview } from "./preview.ts";
