@@ -146,7 +146,7 @@ impl Exports {
         });
     }
 
-    fn open(&self, reader: NodeId, (shard, cut): (ShardId, Option<CutId>), responder: PeerResponder) {
+    fn open(&self, reader: NodeId, shard: ShardId, cut: Option<CutId>, responder: PeerResponder) {
         let (sender, requests) = mpsc::channel(1);
         let mut readers = self.readers();
         readers.retain(|_, sender| !sender.is_closed());
@@ -189,8 +189,8 @@ impl Serve for Exports {
 
     fn asked(&self, from: NodeId, body: Bytes, responder: PeerResponder) {
         match postcard::from_bytes::<Request>(&body) {
-            Ok(Request::Open(shard)) => self.open(from, (shard, None), responder),
-            Ok(Request::OpenCut(cut, shard)) => self.open(from, (shard, Some(cut)), responder),
+            Ok(Request::Open(shard)) => self.open(from, shard, None, responder),
+            Ok(Request::OpenCut(cut, shard)) => self.open(from, shard, Some(cut), responder),
             Ok(Request::Cut(cut, step)) => self.run_step(cut, step, responder),
             Ok(Request::Next) => self.request_chunk(from, responder),
             Ok(Request::Close) | Err(_) => debug!(node = from.0, "dropped unknown request to the backup service"),

@@ -53,7 +53,7 @@ impl ClusterStatus {
         Observed { state, nodes, shards, ownerless: directory.ownerless(), working, reported: reported.collect() }.verdict()
     }
 
-    fn node(&self, state: &MetaState, (id, member): (NodeId, &Member), shards: &[ShardView]) -> NodeView {
+    fn node(&self, state: &MetaState, id: NodeId, member: &Member, shards: &[ShardView]) -> NodeView {
         let is_me = id == self.directory.node();
         let about = if is_me { Some(self.directory.own()) } else { self.directory.neighbour(id).map(|neighbour| neighbour.about) };
         let reported = about.as_ref().map(|about| about.state);
@@ -134,7 +134,7 @@ impl Members for ClusterStatus {
             return ClusterView::default();
         }
         let shards = self.shards(&state);
-        let nodes: Vec<NodeView> = state.members().map(|member| self.node(&state, member, &shards)).collect();
+        let nodes: Vec<NodeView> = state.members().map(|(id, member)| self.node(&state, id, member, &shards)).collect();
         let zones = zone_risk::zones(&state, &shards, |node| self.directory.is_reachable(node));
         let health = self.health(&state, &nodes, &shards);
         ClusterView { cluster_id: self.membership.parts.cluster_id.clone(), nodes, shards, zones, health }

@@ -132,10 +132,10 @@ fn check_files(config: &Config, problems: &mut Vec<Problem>) {
     }
     let certificates = [("http.tls_cert", &http.tls_cert), ("cluster.tls_cert", &cluster.tls_cert), ("cluster.tls_ca", &cluster.tls_ca)];
     for (key, path) in certificates {
-        check_pem(key, path.as_deref(), ("CERTIFICATE", "certificate"), problems);
+        check_pem(key, path.as_deref(), "CERTIFICATE", "certificate", problems);
     }
     for (key, path) in [("http.tls_key", &http.tls_key), ("cluster.tls_key", &cluster.tls_key)] {
-        check_pem(key, path.as_deref(), ("PRIVATE KEY", "private key"), problems);
+        check_pem(key, path.as_deref(), "PRIVATE KEY", "private key", problems);
     }
     check_all_or_none(problems, &[("http.tls_cert", http.tls_cert.is_some()), ("http.tls_key", http.tls_key.is_some())]);
     let cluster_tls = [
@@ -155,7 +155,7 @@ fn read_error(path: &Path) -> Option<std::io::Error> {
 }
 
 /// Catches a path that points at the wrong kind of file. The contents are fully validated at startup.
-fn check_pem(key: &str, path: Option<&Path>, (label, what): (&str, &str), problems: &mut Vec<Problem>) {
+fn check_pem(key: &str, path: Option<&Path>, label: &str, what: &str, problems: &mut Vec<Problem>) {
     let Some((path, bytes)) = path.and_then(|path| std::fs::read(path).ok().map(|bytes| (path, bytes))) else { return };
     let text = String::from_utf8_lossy(&bytes);
     let is_begin_line = |line: &str| line.starts_with("-----BEGIN ") && line.trim_end().ends_with(&format!("{label}-----"));

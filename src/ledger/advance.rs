@@ -25,7 +25,7 @@ impl Ledger {
         self.erased_sign_outs.pass_time(self.now);
         self.sweep(effects);
         self.clean_up(effects);
-        self.outcomes.pass_time(&self.settings, (self.now, self.campaigns.exist_since()));
+        self.outcomes.pass_time(&self.settings, self.now, self.campaigns.exist_since());
         due.iter().for_each(|id| self.users.mark_packable(id));
         self.pack();
         Reply::Done
@@ -95,7 +95,7 @@ impl Ledger {
     #[must_use]
     pub fn next_due(&self) -> Option<LedgerTime> {
         let packing = self.users.needs_packing().then_some(self.now);
-        let outcomes = self.outcomes.next_due(&self.settings, (self.now, self.campaigns.exist_since()));
+        let outcomes = self.outcomes.next_due(&self.settings, self.now, self.campaigns.exist_since());
         let cleanup = self.cleanup.as_ref().map(|cleanup| cleanup.next_at);
         [self.expiry.next(), self.campaigns.next_due(self.now), cleanup, packing, outcomes, self.erased_sign_outs.next_due()]
             .into_iter()

@@ -131,7 +131,7 @@ impl Ledger {
                 Reply::Done
             }
             Command::Forget { user } => self.forget(&user, effects),
-            Command::Merge { user, other, step } => Reply::Merge(self.merge(&user, (&other, &step), effects)),
+            Command::Merge { user, other, step } => Reply::Merge(self.merge(&user, &other, &step, effects)),
             // A link that has followed a merge must find its delivery.
             Command::Attach { ref user, .. }
                 if self.settings.version.has_links() && command.is_from_link() && self.waits_for_merge(user) =>
@@ -199,7 +199,7 @@ impl Ledger {
     }
 
     /// Applies one merge step. Only `Begin` and `Give` may create the user.
-    fn merge(&mut self, id: &UserId, (other, step): (&UserId, &MergeStep), effects: &mut Vec<Effect>) -> MergeReply {
+    fn merge(&mut self, id: &UserId, other: &UserId, step: &MergeStep, effects: &mut Vec<Effect>) -> MergeReply {
         if matches!(step, MergeStep::Begin | MergeStep::Give { .. }) {
             if !self.has_room_for_user() && self.users.hot(id).is_none() {
                 return MergeReply::Full;

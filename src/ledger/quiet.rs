@@ -30,7 +30,7 @@ impl Ledger {
                         .erased_sign_outs
                         .before(self.settings.hash_key, id, Revoked::AllTokens, at)
                         .is_some_and(|before| attach.issued_at < before);
-                is_idle && !is_signed_out && is_plain(user, attach, at) && !self.has_campaign_for((id, Some(user)), attach, at)
+                is_idle && !is_signed_out && is_plain(user, attach, at) && !self.has_campaign_for(id, Some(user), attach, at)
             }
             Command::Detach { .. } | Command::Visible { .. } => is_idle,
             _ => false,
@@ -49,7 +49,7 @@ impl Ledger {
             && attach.acks.is_empty()
             && attach.open.is_empty()
             && user.is_none_or(|user| user.has_nothing_to_show(&self.campaigns, at) && user.spreads.is_empty())
-            && !self.has_campaign_for((id, user), attach, at)
+            && !self.has_campaign_for(id, user, attach, at)
     }
 
     /// Whether `command` is an ack that could be applied as late as `until` and would only be confirmed: it comes from
@@ -68,10 +68,10 @@ impl Ledger {
             && !self.campaigns.followed.contains(&ack.id)
     }
 
-    fn has_campaign_for(&self, (id, user): (&UserId, Option<&User>), attach: &Attach, at: LedgerTime) -> bool {
-        let subject = Subject::connecting((id, user), attach, &self.campaigns, (at, self.settings.version));
+    fn has_campaign_for(&self, id: &UserId, user: Option<&User>, attach: &Attach, at: LedgerTime) -> bool {
+        let subject = Subject::connecting(id, user, attach, &self.campaigns, at, self.settings.version);
         let campaigns = self.campaigns.for_user(&subject);
-        let is_new = |id| user.is_none_or(|user| !user.has_received(&self.campaigns, (at, self.settings.version), id));
+        let is_new = |id| user.is_none_or(|user| !user.has_received(&self.campaigns, at, self.settings.version, id));
         campaigns.iter().any(|id| is_new(id) && self.campaigns.device_filter(id, at, self.settings.version).accepts(&attach.context))
     }
 }

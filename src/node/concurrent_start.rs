@@ -30,12 +30,14 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Fails like [`Seeds::check_hosts`] if this node must yield to another cluster.
 pub(super) async fn wait_for_turn(
     seeds: &mut Seeds,
-    (home, identity): (&Home, &Identity),
-    (listener, runtime): (&TcpListener, &Handle),
+    home: &Home,
+    identity: &Identity,
+    listener: &TcpListener,
+    runtime: &Handle,
     data_dir: &Path,
 ) -> Result<StartupListener, NodeError> {
     let responder = seeds.respond_as(identity, listener, runtime)?;
-    match until_alone(seeds, (home, &identity.cluster_id), data_dir).await {
+    match until_alone(seeds, home, &identity.cluster_id, data_dir).await {
         Ok(()) => Ok(responder),
         Err(error) => {
             // Release the port, because this process may start another node on it.
@@ -45,7 +47,7 @@ pub(super) async fn wait_for_turn(
     }
 }
 
-async fn until_alone(seeds: &mut Seeds, (home, ours): (&Home, &str), data_dir: &Path) -> Result<(), NodeError> {
+async fn until_alone(seeds: &mut Seeds, home: &Home, ours: &str, data_dir: &Path) -> Result<(), NodeError> {
     let started = clock::monotonic();
     let mut is_logged = false;
     loop {
@@ -96,7 +98,7 @@ mod tests {
                 let home = Home::open(None).unwrap();
                 home.prepare_join().unwrap();
                 let identity = home.joined(cluster_id, NodeId(1), 2).unwrap();
-                let started = wait_for_turn(&mut seeds, (&home, &identity), (&listener, &Handle::current()), Path::new("data")).await;
+                let started = wait_for_turn(&mut seeds, &home, &identity, &listener, &Handle::current(), Path::new("data")).await;
                 // A node that yields also releases its port.
                 started.map(|responder| (responder, listener))
             }

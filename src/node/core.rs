@@ -121,7 +121,7 @@ impl NodeCore {
         }
         let disks = DiskStateFiles::of(config).read_peers(run);
         let links = network(&identity, &disks)?;
-        let (components, limits) = start_components(&joining_node, (home, &identity, tune), (links, disks, runtime)).await?;
+        let (components, limits) = start_components(&joining_node, home, &identity, tune, links, disks, runtime).await?;
         let clustered = Clustered::start(config, &components);
         clustered.add_members(others);
         let introduction = joining_node.introduction(&identity.node_uuid);
@@ -132,12 +132,14 @@ impl NodeCore {
         }
         clustered.detect_former_peers(&components.shards);
         let hooks = wiring::hooks(&secrets, &clustered, post);
-        Ok(NodeCore::assemble(config, (components, limits, keys), clustered, hooks))
+        Ok(NodeCore::assemble(config, components, limits, keys, clustered, hooks))
     }
 
     fn assemble(
         config: &Config,
-        (components, limits, keys): (ClusterParts, Arc<Limits>, TokenKeys),
+        components: ClusterParts,
+        limits: Arc<Limits>,
+        keys: TokenKeys,
         clustered: Clustered,
         hooks: Arc<Hooks>,
     ) -> NodeCore {
@@ -352,8 +354,12 @@ async fn resolve_identity(
 /// Starts the shards and the actors that use them.
 async fn start_components(
     joining_node: &JoiningNode<'_>,
-    (home, identity, tune): (Home, &Identity, Tune<'_>),
-    (links, disks, runtime): (Arc<dyn Network>, Arc<KnownDisks>, Handle),
+    home: Home,
+    identity: &Identity,
+    tune: Tune<'_>,
+    links: Arc<dyn Network>,
+    disks: Arc<KnownDisks>,
+    runtime: Handle,
 ) -> Result<(ClusterParts, Arc<Limits>), NodeError> {
     let config = joining_node.config;
     let meta = Arc::new(Meta::default());

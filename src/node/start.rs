@@ -85,7 +85,7 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>) ->
     let has_made_cluster = join_target.is_none() && home.identity().is_none();
     let SeedOutcome { seeds, joining, responder } = match join_target {
         None => SeedOutcome::default(),
-        Some(target) => find_cluster(target, &home, (&config, &keys), (&resources.cluster_listener, &resources.threads.handle())).await?,
+        Some(target) => find_cluster(target, &home, &config, &keys, &resources.cluster_listener, &resources.threads.handle()).await?,
     };
     // `--expect` creates a cluster only after listening for former peers.
     let has_bootstrapped = seeds.is_some() && joining.is_none();
@@ -103,7 +103,7 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>) ->
             post: wiring::post(&config),
             runtime: resources.threads.handle(),
             network: &mut |identity, disks| {
-                let link_config = wiring::link_config(&joining_node, keys.clone(), (identity, Arc::clone(disks)));
+                let link_config = wiring::link_config(&joining_node, keys.clone(), identity, Arc::clone(disks));
                 let new_links = Links::new(link_config, resources.threads.handle());
                 links = Some(Arc::clone(&new_links));
                 Ok(new_links)
@@ -177,8 +177,10 @@ struct SeedOutcome {
 async fn find_cluster(
     JoinTarget { peers, expect, progress }: JoinTarget,
     home: &Home,
-    (config, keys): (&Config, &LinkKeys),
-    (listener, runtime): (&TcpListener, &Handle),
+    config: &Config,
+    keys: &LinkKeys,
+    listener: &TcpListener,
+    runtime: &Handle,
 ) -> Result<SeedOutcome, NodeError> {
     let progress = super::service_manager::report_bootstrap(progress);
     let mut seeds = Seeds::new(peers, config, keys.clone(), listener.local_addr().map_err(ServerError::Start)?);
@@ -197,7 +199,7 @@ async fn find_cluster(
         }
         // Only a single-node cluster needs this check. A member of a larger cluster cannot serve without its peers.
         (Some(identity), _) if !LinkRoster::has_others(config) => {
-            responder = Some(concurrent_start::wait_for_turn(&mut seeds, (home, &identity), (listener, runtime), data_dir).await?);
+            responder = Some(concurrent_start::wait_for_turn(&mut seeds, home, &identity, listener, runtime, data_dir).await?);
         }
         _ => {
             let hosts = seeds.hosts().await;

@@ -23,14 +23,16 @@ const UPKEEP_EVERY_POLLS: u32 = 10;
 /// The log has the cause.
 pub(super) fn spawn(threads: &ShardRuntime, shards: &Arc<Shards>, links: &Arc<Links>, clustered: &Clustered) -> watch::Receiver<bool> {
     let (failed, receiver) = watch::channel(false);
-    let (meta, has_rejected_settings) = (Arc::clone(clustered.directory.meta()), Arc::clone(&clustered.has_rejected_settings));
-    threads.spawn(supervise(Arc::downgrade(shards), (Arc::clone(links), meta), has_rejected_settings, failed));
+    let meta = Arc::clone(clustered.directory.meta());
+    let has_rejected_settings = Arc::clone(&clustered.has_rejected_settings);
+    threads.spawn(supervise(Arc::downgrade(shards), Arc::clone(links), meta, has_rejected_settings, failed));
     receiver
 }
 
 async fn supervise(
     shards: Weak<Shards>,
-    (links, meta): (Arc<Links>, Arc<Meta>),
+    links: Arc<Links>,
+    meta: Arc<Meta>,
     has_rejected_settings: Arc<AtomicBool>,
     failed: watch::Sender<bool>,
 ) {

@@ -294,7 +294,7 @@ pub(super) fn cluster_secrets(config: &Config) -> Result<Vec<Secret>, NodeError>
     config.cluster.secrets().map_err(|what| NodeError::SecretFile { key: "cluster.secret_file", what })
 }
 
-pub(super) fn link_config(joining_node: &JoiningNode<'_>, keys: LinkKeys, (identity, disks): (&Identity, Arc<KnownDisks>)) -> LinkConfig {
+pub(super) fn link_config(joining_node: &JoiningNode<'_>, keys: LinkKeys, identity: &Identity, disks: Arc<KnownDisks>) -> LinkConfig {
     let config = joining_node.config;
     LinkConfig {
         cluster_id: identity.cluster_id.clone(),

@@ -97,6 +97,17 @@ impl Triggers {
     }
 }
 
+/// An event of a batch that was already tested against the triggers.
+pub(crate) struct TestedEvent<'a> {
+    /// The event, which needs no properties.
+    pub header: &'a Event,
+    pub is_anonymous: bool,
+    pub occurred_at: Option<LedgerTime>,
+    pub triggers: &'a Triggers,
+    /// The result of [`Triggers::matches`] for `triggers`.
+    pub matches: &'a [bool],
+}
+
 /// The result of the latest check.
 #[derive(Default)]
 struct Cache {
@@ -196,18 +207,9 @@ impl Events {
         self.commit(user, track, evaluations, |triggers| triggers.evaluate(event)).await
     }
 
-    /// Like [`Events::track`], for an event of a batch. `matches` is its result from `triggers`. `header` needs no
-    /// properties, and `parse` returns the whole event if it has to be tested again.
-    ///
-    /// # Errors
-    /// [`EventError`].
-    pub async fn track_tested(
-        &self,
-        (user, is_anonymous, occurred_at): (&UserId, bool, Option<LedgerTime>),
-        header: &Event,
-        (triggers, matches): (&Triggers, &[bool]),
-        parse: impl Fn() -> Event,
-    ) -> Result<(), EventError> {
+    /// Like [`Events::track`], for an event of a batch. `parse` returns the whole event if it has to be tested again.
+    pub(crate) async fn track_batched(&self, user: &UserId, event: TestedEvent<'_>, parse: impl Fn() -> Event) -> Result<(), EventError> {
+        let TestedEvent { header, is_anonymous, occurred_at, triggers, matches } = event;
         let track = Track { is_anonymous, occurred_at, ..new_track(header, 0) };
         self.commit(user, track, triggers.evaluations(header.name.as_str(), matches), |triggers| triggers.evaluate(&parse())).await
     }
@@ -246,4 +248,22 @@ fn new_track(event: &Event, issued_at: u64) -> Track {
     let key = event.key().unwrap_or_else(|| rng().random());
     let occurred_at = (event.age > Millis(0)).then(|| LedgerTime(clock::cluster_ms()).before(event.age));
     Track { event: event.name.clone(), key, evaluations: Vec::new(), issued_at, is_anonymous: false, occurred_at, is_visitor: false }
+}
+
+// Signatures of released versions.
+impl Events {
+    /// Like [`Events::track`], for an event that was already tested. `matches` is its result from `triggers`.
+    ///
+    /// # Errors
+    /// [`EventError`].
+    #[doc(hidden)]
+    pub async fn track_tested(
+        &self,
+        (user, is_anonymous, occurred_at): (&UserId, bool, Option<LedgerTime>),
+        header: &Event,
+        (triggers, matches): (&Triggers, &[bool]),
+        parse: impl Fn() -> Event,
+    ) -> Result<(), EventError> {
+        self.track_batched(user, TestedEvent { header, is_anonymous, occurred_at, triggers, matches }, parse).await
+    }
 }

@@ -103,11 +103,7 @@ pub(super) async fn report_age(erasures: Weak<Erasures>, erase_within: Duration)
 }
 
 /// Rewrites the node's files whenever that is due, until the groups are dropped.
-pub(super) async fn rewrite_when_due(
-    groups: Weak<Groups>,
-    common: Weak<Common>,
-    (erase_within, spill_folder): (Duration, Option<PathBuf>),
-) {
+pub(super) async fn rewrite_when_due(groups: Weak<Groups>, common: Weak<Common>, erase_within: Duration, spill_folder: Option<PathBuf>) {
     let delay = erase_within.mul_f64(rng().random_range(DELAY_FRACTION));
     let mut not_before = clock::monotonic();
     loop {

@@ -375,8 +375,8 @@ fn assemble(opened: OpenedGroups, home: Home, identity: Identity, runtime: Handl
     tokio::spawn(upkeep::tidy_all(Arc::downgrade(&shards.groups)));
     let erase_within = Duration::from_millis(shards.common.config.tuning.erase_within_ms);
     tokio::spawn(erasure::report_age(Arc::downgrade(&shards.common.erasures), erase_within));
-    let options = (erase_within, shards.home.spill_folder());
-    tokio::spawn(erasure::rewrite_when_due(Arc::downgrade(&shards.groups), Arc::downgrade(&shards.common), options));
+    let spill_folder = shards.home.spill_folder();
+    tokio::spawn(erasure::rewrite_when_due(Arc::downgrade(&shards.groups), Arc::downgrade(&shards.common), erase_within, spill_folder));
     if shards.common.config.data_dir.is_some() {
         let every = Some(shards.common.config.tuning.scrub_every_ms).filter(|ms| *ms > 0).map(Duration::from_millis);
         let scrubbing = every.map(|every| tokio::spawn(scrub::scrub_all(Arc::downgrade(&shards.groups), every)));

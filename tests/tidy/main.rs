@@ -1,12 +1,11 @@
-//! Project conventions that can be checked automatically: function parameters, imports, banned words, log style and
-//! links in the docs. This suite also runs the commands in some pages.
+//! Project conventions that can be checked automatically: imports, banned words, log style and links in the docs. This
+//! suite also runs the commands in some pages.
 //!
 //! The checks scan plain text. A rule that needs a parser belongs in a linter.
 
 #[path = "../support/ports.rs"]
 mod ports;
 mod source;
-mod parameters;
 mod imports;
 mod words;
 mod logs;

@@ -165,7 +165,7 @@ fn without_tests(code: &str) -> String {
 }
 
 /// Returns the offset after the brace that closes the one at `open`.
-pub fn closing_brace(code: &str, open: usize) -> usize {
+fn closing_brace(code: &str, open: usize) -> usize {
     let mut depth = 0_usize;
     for (at, c) in code[open..].char_indices() {
         match c {

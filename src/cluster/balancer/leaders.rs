@@ -11,7 +11,8 @@ pub(crate) type Leaders = BTreeMap<ShardId, NodeId>;
 
 /// Chooses leaders among the eligible voters, keeping the `current` leader where possible.
 pub(crate) fn choose(
-    (may_lead, zones): (&BTreeSet<NodeId>, &Zones),
+    may_lead: &BTreeSet<NodeId>,
+    zones: &Zones,
     voters: &BTreeMap<ShardId, Vec<NodeId>>,
     current: impl Fn(ShardId) -> Option<NodeId>,
 ) -> Leaders {

@@ -79,7 +79,7 @@ pub fn place(nodes: &Nodes, size: Size, current: &Placement) -> Placement {
     while builder.repair() | builder.balance_loads() {}
     let voters: BTreeMap<ShardId, Vec<NodeId>> = builder.voters;
     let may_lead = nodes.ready.difference(&nodes.failed).copied().collect();
-    let leaders = leaders::choose((&may_lead, &nodes.zones), &voters, |shard| current.get(&shard).and_then(|placed| placed.leader));
+    let leaders = leaders::choose(&may_lead, &nodes.zones, &voters, |shard| current.get(&shard).and_then(|placed| placed.leader));
     voters.into_iter().map(|(shard, voters)| (shard, ShardPlacement { leader: leaders.get(&shard).copied(), voters })).collect()
 }
 

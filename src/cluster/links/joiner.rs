@@ -224,7 +224,7 @@ async fn connect_and_identify(
 
 async fn exchange<S: Wire>(stream: &mut S, address: &str, config: &JoinerConfig, body: &[u8]) -> Result<Bytes, JoinerError> {
     let response_future = tokio::time::timeout(Duration::from_millis(config.answer_timeout_ms), async {
-        write(stream, (Kind::Request, Service::Join as u8), body).await?;
+        write(stream, Kind::Request, Service::Join as u8, body).await?;
         read(stream).await
     });
     match response_future.await {

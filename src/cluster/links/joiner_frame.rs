@@ -16,7 +16,7 @@ const STEP_BYTES: usize = 4 * 1024;
 ///
 /// # Errors
 /// The connection broke, or the body is too long.
-pub async fn write<S: Wire>(stream: &mut S, (kind, service): (Kind, u8), body: &[u8]) -> Result<(), InboxError> {
+pub async fn write<S: Wire>(stream: &mut S, kind: Kind, service: u8, body: &[u8]) -> Result<(), InboxError> {
     if body.len() > JOINER_MAX_BYTES {
         return Err(FrameError::TooLong.into());
     }

@@ -57,7 +57,7 @@ impl JoinerCall {
         }
         let in_time = tokio::time::timeout(Duration::from_millis(self.shared.config.tuning.guest_answer_ms), receiver).await;
         let (kind, body) = in_time.ok().and_then(Result::ok).map_or((Kind::NoResponse, Bytes::new()), |body| (Kind::Response, body));
-        if let Err(error) = write(&mut self.stream, (kind, 0), &body).await {
+        if let Err(error) = write(&mut self.stream, kind, 0, &body).await {
             debug!(peer = %self.address, %error, "failed to send response to joining node");
         }
     }

@@ -73,7 +73,7 @@ impl Unformed {
                 SETTINGS_REQUEST => self.settings.clone(),
                 _ => self.not_now.clone(),
             };
-            write(&mut stream, (Kind::Response, 0), &response).await.ok()?;
+            write(&mut stream, Kind::Response, 0, &response).await.ok()?;
         }
         Some(())
     }

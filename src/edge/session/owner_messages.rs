@@ -51,7 +51,7 @@ impl Session {
                 self.observe_time(at, context);
                 // A second welcome would be a bug in the owner, and is ignored.
                 match self.hello.take() {
-                    Some(hello) if !hello.is_welcomed => self.handle_welcome(*hello, (window, acks), context, output),
+                    Some(hello) if !hello.is_welcomed => self.handle_welcome(*hello, window, acks, context, output),
                     Some(_) if self.held.window != Some(window.id) => self.handle_action(&Action::Window(window), context, output),
                     Some(_) | None => {}
                 }
@@ -61,7 +61,7 @@ impl Session {
                     hello.is_welcomed = true;
                     let hello_acks = std::mem::take(&mut hello.hello_acks);
                     self.observe_time(at, context);
-                    self.send_welcome((window, Vec::new()), hello_acks, context, output);
+                    self.send_welcome(window, Vec::new(), hello_acks, context, output);
                     self.handle_action(&Action::CaughtUp, context, output);
                 }
             }
@@ -116,7 +116,7 @@ impl Session {
         self.last_ledger_time = (self.last_ledger_time.0.max(at), context.now);
     }
 
-    fn handle_welcome(&mut self, hello: Hello, (window, acks): (Window, Vec<AckReply>), context: &EdgeContext<'_>, output: &mut Output) {
+    fn handle_welcome(&mut self, hello: Hello, window: Window, acks: Vec<AckReply>, context: &EdgeContext<'_>, output: &mut Output) {
         self.held.open(hello.open, hello.revisions);
         for ack in &acks {
             if let AckReply::Confirm(confirm) = ack {
@@ -124,16 +124,10 @@ impl Session {
                 traces::confirmed(&self.user, confirm, context.now);
             }
         }
-        self.send_welcome((window, acks), hello.hello_acks, context, output);
+        self.send_welcome(window, acks, hello.hello_acks, context, output);
     }
 
-    fn send_welcome(
-        &mut self,
-        (window, acks): (Window, Vec<AckReply>),
-        hello_acks: HelloAcks,
-        context: &EdgeContext<'_>,
-        output: &mut Output,
-    ) {
+    fn send_welcome(&mut self, window: Window, acks: Vec<AckReply>, hello_acks: HelloAcks, context: &EdgeContext<'_>, output: &mut Output) {
         self.held.window = Some(window.id);
         let (acks, dismissals) = hello_responses(acks, hello_acks);
         let welcome = Welcome {

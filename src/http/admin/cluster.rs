@@ -86,7 +86,8 @@ impl Cluster {
     /// Starts a change that puts the named node into `state`. A dry run only returns the warnings.
     async fn change(
         &self,
-        (name, state): (&str, NodeState),
+        name: &str,
+        state: NodeState,
         run: Run,
         change: impl Future<Output = Result<(), MembershipError>>,
     ) -> Result<HttpResponse, Problem> {
@@ -235,7 +236,7 @@ pub async fn cluster(cluster: web::Data<Cluster>) -> HttpResponse {
 )]
 pub async fn drain(cluster: web::Data<Cluster>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let name = input::node(&request)?;
-    cluster.change((&name, NodeState::Draining), Run::read(&request)?, cluster.members.drain(&name)).await
+    cluster.change(&name, NodeState::Draining, Run::read(&request)?, cluster.members.drain(&name)).await
 }
 
 /// Remove a node
@@ -254,7 +255,7 @@ pub async fn drain(cluster: web::Data<Cluster>, request: HttpRequest) -> Result<
 )]
 pub async fn remove(cluster: web::Data<Cluster>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let name = input::node(&request)?;
-    cluster.change((&name, NodeState::Leaving), Run::read(&request)?, cluster.members.remove(&name)).await
+    cluster.change(&name, NodeState::Leaving, Run::read(&request)?, cluster.members.remove(&name)).await
 }
 
 fn to_problem(name: &str, error: MembershipError) -> Problem {

@@ -32,7 +32,7 @@ use crate::ledger::{Command, Reply};
 use crate::protocol::api::analytics::{Batch, BatchContext, EventFilter, Item, ItemError, Operation, Rejections, Traits};
 use crate::protocol::code::Code;
 use crate::services::merges::{MergeError, Merges};
-use crate::services::tracking::{EventError, Triggers};
+use crate::services::tracking::{EventError, TestedEvent, Triggers};
 use crate::telemetry::names::{ATTRIBUTES_DROPPED_TOTAL, EVENTS_TOTAL};
 use crate::util::clock;
 
@@ -299,8 +299,14 @@ impl Runner<'_> {
         let user = &item.user;
         match &item.operation {
             Operation::Track(event) => {
-                let (origin, tested) = ((user, item.is_anonymous, item.occurred_at), (&*self.triggers, &*event.matches));
-                let tracked = self.api.events.track_tested(origin, &event.header, tested, || event.parse()).await;
+                let tested = TestedEvent {
+                    header: &event.header,
+                    is_anonymous: item.is_anonymous,
+                    occurred_at: item.occurred_at,
+                    triggers: &self.triggers,
+                    matches: &event.matches,
+                };
+                let tracked = self.api.events.track_batched(user, tested, || event.parse()).await;
                 tracked.map(|()| 0).map_err(|error| targeting::event_problem(self.api, error))
             }
             Operation::Identify(traits) => {

@@ -19,7 +19,8 @@ use crate::ledger::outcomes::past::PastView;
 /// [`ReadError`].
 pub(crate) async fn fill_from_outcomes(
     api: &Api,
-    (user, id): (&UserId, &EngagementId),
+    user: &UserId,
+    id: &EngagementId,
     ledger_view: Option<EngagementView>,
 ) -> Result<Option<EngagementView>, ReadError> {
     if ledger_view.as_ref().is_some_and(is_complete) {

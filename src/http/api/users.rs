@@ -165,7 +165,7 @@ pub async fn engagement(api: web::Data<Api>, request: HttpRequest) -> Result<Htt
     if current_id != user {
         remembered = api.read.engagement(&current_id, &id).await?;
     }
-    let view = engagement_history::fill_from_outcomes(&api, (&current_id, &id), remembered).await?;
+    let view = engagement_history::fill_from_outcomes(&api, &current_id, &id, remembered).await?;
     match view.as_ref().and_then(engagement_body) {
         Some(response) => Ok(HttpResponse::Ok().json(response)),
         None => Err(no_delivery(&user, id.as_str())),

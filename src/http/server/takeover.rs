@@ -54,7 +54,7 @@ pub(crate) struct Pump<T> {
 
 impl<T: AsyncRead + AsyncWrite + Unpin + 'static> Pump<T> {
     /// `first` is written before anything else. `rest` holds the bytes already received after the request.
-    pub(crate) fn new(socket: T, (first, rest): (Bytes, Bytes), take: Take) -> Pump<T> {
+    pub(crate) fn new(socket: T, first: Bytes, rest: Bytes, take: Take) -> Pump<T> {
         let socket = Rc::new(RefCell::new(socket));
         let out = take(Box::pin(Reader { socket: Rc::clone(&socket), rest }));
         Pump { socket, out, chunk: first, is_flushed: false, is_over: false }
@@ -149,7 +149,7 @@ mod tests {
     #[tokio::test]
     async fn pump_handles_buffered_bytes_first() {
         let (near, mut far) = tokio::io::duplex(64);
-        let pump = Pump::new(near, (Bytes::from_static(b"101 "), Bytes::from_static(b"rest ")), Box::new(echo));
+        let pump = Pump::new(near, Bytes::from_static(b"101 "), Bytes::from_static(b"rest "), Box::new(echo));
         let client = async move {
             far.write_all(b"more").await.unwrap();
             let mut received = [0; 13];
@@ -168,7 +168,7 @@ mod tests {
     async fn pump_applies_backpressure() {
         let (near, mut far) = tokio::io::duplex(8);
         let endless = |_: Received| -> Sent { Box::pin(futures_util::stream::repeat_with(|| Ok(Bytes::from_static(b"0123456789")))) };
-        let mut pump = Box::pin(Pump::new(near, (Bytes::new(), Bytes::new()), Box::new(endless)));
+        let mut pump = Box::pin(Pump::new(near, Bytes::new(), Bytes::new(), Box::new(endless)));
         let mut received = [0; 30];
         assert!(futures_util::poll!(&mut pump).is_pending());
         tokio::select! {

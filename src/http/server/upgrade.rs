@@ -160,7 +160,7 @@ where
                 return Ok(());
             };
             let (socket, first, rest) = head(response, parts);
-            let pump = Pump::new(socket, (first, rest), taker);
+            let pump = Pump::new(socket, first, rest, taker);
             // The socket's new handler detects disconnects itself.
             connection_slot::then(Box::pin(async move { drop(pump.await) }));
             Ok(())

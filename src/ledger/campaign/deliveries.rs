@@ -67,16 +67,16 @@ impl User {
     /// Returns whether a campaign change may affect the user and has not been applied yet.
     pub fn is_behind_campaigns(&self, campaigns: &Campaigns, settings: &Settings, at: LedgerTime) -> bool {
         let may_get_more = self.evaluated_change != campaigns.changes()
-            && (self.devices.is_present() || self.has_pending_listing(campaigns, (at, settings.version)));
+            && (self.devices.is_present() || self.has_pending_listing(campaigns, at, settings.version));
         may_get_more || self.has_outdated_copies(campaigns, settings.window_length)
     }
 
     /// Returns whether a listing needs work while the user is offline: its campaign is due for delivery, or is gone and
     /// the listing can be removed.
-    fn has_pending_listing(&self, campaigns: &Campaigns, (at, version): (LedgerTime, Version)) -> bool {
+    fn has_pending_listing(&self, campaigns: &Campaigns, at: LedgerTime, version: Version) -> bool {
         let mut listed = self.profile.iter().flat_map(|profile| &profile.listed);
         listed.any(|Listing { id, campaign_number, .. }| {
-            let runs = || campaigns.is_running_with_list(id, at) && !self.has_received(campaigns, (at, version), id);
+            let runs = || campaigns.is_running_with_list(id, at) && !self.has_received(campaigns, at, version, id);
             !version.sweep_checks_listings() || !campaigns.is_current(id, *campaign_number) || runs()
         })
     }
@@ -124,7 +124,7 @@ impl User {
         let (mut selected, bytes_before) = (context.campaigns.for_user(&self.subject(context)), self.participations.bytes());
         selected.sort_by_key(|id| !context.campaigns.followed.contains(id));
         for id in selected {
-            if self.has_received(context.campaigns, (context.at, context.settings.version), &id) {
+            if self.has_received(context.campaigns, context.at, context.settings.version, &id) {
                 continue;
             }
             // Every attach repeats this evaluation. A listed user's delivery waits for a matching device instead.
@@ -147,10 +147,10 @@ impl User {
     }
 
     /// Returns whether an open delivery, a record of this ID or the control group blocks the campaign.
-    pub(crate) fn has_received(&self, campaigns: &Campaigns, (at, version): (LedgerTime, Version), id: &EngagementId) -> bool {
+    pub(crate) fn has_received(&self, campaigns: &Campaigns, at: LedgerTime, version: Version, id: &EngagementId) -> bool {
         self.spreads.iter().any(|spread| spread.is_of(id))
             || self.replay.of(id).next().is_some()
-            || self.settled.of(id).any(|record| record.blocks_campaign(campaigns, (at, version)))
+            || self.settled.of(id).any(|record| record.blocks_campaign(campaigns, at, version))
             || !self.participations.is_empty() && campaigns.get(id).is_some_and(|campaign| self.is_in_control(campaign))
     }
 
@@ -236,7 +236,7 @@ impl User {
             Listable::Ended => return ListReply::Ended,
             Listable::NotByName => return ListReply::NotByName,
         };
-        let is_waiting = !self.has_received(context.campaigns, (context.at, context.settings.version), id);
+        let is_waiting = !self.has_received(context.campaigns, context.at, context.settings.version, id);
         let profile = self.profile.get_or_insert_default();
         if profile.is_listed(campaign_number) {
             return ListReply::Duplicate;
@@ -255,7 +255,7 @@ impl User {
 
     /// Takes over a listing from a merged ID.
     pub fn receive_listing(&mut self, context: &mut Context<'_>, Listing { id, campaign_number, is_waiting }: Listing) {
-        let has_received = self.has_received(context.campaigns, (context.at, context.settings.version), &id);
+        let has_received = self.has_received(context.campaigns, context.at, context.settings.version, &id);
         let profile = self.profile.get_or_insert_default();
         let is_new = !profile.is_listed(campaign_number) && profile.listed.len() < listings_max(context.settings.version);
         let still_waits = is_waiting && is_new && !has_received;
@@ -313,7 +313,7 @@ impl User {
 
 impl Settled {
     /// Returns whether the record keeps the campaign with its ID from being delivered again.
-    pub(super) fn blocks_campaign(&self, campaigns: &Campaigns, (at, version): (LedgerTime, Version)) -> bool {
+    pub(super) fn blocks_campaign(&self, campaigns: &Campaigns, at: LedgerTime, version: Version) -> bool {
         // A delivery that expired unseen before a postponed start does not count.
         let is_void = || version.postponed_campaign_redelivers() && campaigns.expired_prematurely(&self.id, self, version);
         // A campaign delivery has its own window, so no carry applies.

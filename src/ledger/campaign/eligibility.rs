@@ -26,7 +26,7 @@ impl Delivery {
 
 impl User {
     pub(super) fn subject<'a>(&'a self, context: &'a Context<'_>) -> Subject<'a> {
-        Subject::of(context.user, self, context.campaigns, (context.at, context.settings.version))
+        Subject::of(context.user, self, context.campaigns, context.at, context.settings.version)
     }
 
     /// Returns whether a delivery may still be offered. Once the user has begun it, the user may always finish it.

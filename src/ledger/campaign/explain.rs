@@ -88,7 +88,7 @@ impl Ledger {
     /// Explains every campaign that is not deleted, newest first.
     pub(crate) fn explain(&self, id: &UserId, at: LedgerTime) -> Vec<Explanation> {
         let user = self.user_with_campaign_changes(id).unwrap_or_default();
-        let inquiry = Inquiry { ledger: self, user: &user, subject: Subject::of(id, &user, &self.campaigns, (at, self.settings.version)) };
+        let inquiry = Inquiry { ledger: self, user: &user, subject: Subject::of(id, &user, &self.campaigns, at, self.settings.version) };
         let mut all: Vec<&StoredCampaign> = self.campaigns.by_id.values().filter(|stored| !stored.snapshot.campaign.is_deleted()).collect();
         all.sort_by_key(|stored| Reverse(stored.snapshot.campaign.number));
         let explain = |stored: &StoredCampaign| {
@@ -179,8 +179,10 @@ impl Inquiry<'_> {
     }
 
     fn settled(&self, campaign: &Campaign) -> Option<Finding> {
-        let (campaigns, at, version) = (&self.ledger.campaigns, self.subject.at, self.ledger.settings.version);
-        if !self.user.has_received(campaigns, (at, version), campaign.id()) {
+        let campaigns = &self.ledger.campaigns;
+        let at = self.subject.at;
+        let version = self.ledger.settings.version;
+        if !self.user.has_received(campaigns, at, version, campaign.id()) {
             return None;
         }
         let Some(record) = self.user.settled.of(campaign.id()).max_by_key(|record| record.times.settled_at) else {

@@ -416,13 +416,13 @@ impl Fixed {
 }
 
 /// Decides the result of a change. A new campaign gets `next_number`.
-pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, next_number): (Moment, u64)) -> CampaignReply {
+pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, moment: Moment, next_number: u64) -> CampaignReply {
     let at = moment.at;
     let live = before.filter(|before| !before.is_deleted());
     let keeps_fixed = !matches!(change, Change::Replace(_));
     let is_late = |spec: &CampaignSpec| !spec.options.is_draft && spec.ends_at.is_some_and(|ends_at| ends_at <= at);
     let (before, change) = match (live, change) {
-        (_, Change::Edit(edit)) => return changed(before, edit.to_plain(), (moment, next_number)),
+        (_, Change::Edit(edit)) => return changed(before, edit.to_plain(), moment, next_number),
         (Some(before), change) => (before, change),
         (None, Change::Put(spec) | Change::Replace(spec)) if is_late(&spec) => return CampaignReply::Late,
         (None, Change::Put(spec) | Change::Replace(spec)) => {

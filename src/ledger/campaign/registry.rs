@@ -173,7 +173,7 @@ impl Campaigns {
         let at = moment.at;
         let before = self.by_id.get(id).map(|stored| &stored.snapshot.campaign);
         let has_ended = before.is_some_and(|before| before.state(at) == CampaignState::Ended) && moment.version.limits_reopened_campaigns();
-        let reply = changed(before, change, (moment, self.meta.last_campaign_number + 1));
+        let reply = changed(before, change, moment, self.meta.last_campaign_number + 1);
         let begins = match &reply {
             CampaignReply::Created(_) => true,
             CampaignReply::Changed(campaign) => has_ended && campaign.state(at) != CampaignState::Ended,

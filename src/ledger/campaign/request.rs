@@ -98,7 +98,7 @@ impl User {
     fn begin_requested(&mut self, context: &mut Context<'_>, campaign: &Campaign) -> Result<(), RequestReply> {
         let id = campaign.id();
         let records: Vec<Settled> = self.settled.of(id).collect();
-        let blocking = || records.iter().filter(|record| record.blocks_campaign(context.campaigns, (context.at, context.settings.version)));
+        let blocking = || records.iter().filter(|record| record.blocks_campaign(context.campaigns, context.at, context.settings.version));
         let is_completed = blocking().any(|record| record.state == State::Completed) && !mutant!(RequestIgnoresCompletion);
         if is_completed && !campaign.repeats_on_request() {
             return Err(RequestReply::Completed);

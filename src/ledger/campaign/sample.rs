@@ -106,8 +106,7 @@ impl Population {
                 let (criteria, names, mut counts) = (Criteria::of_audience(audience), audience.names(), AudienceCounts::default());
                 let sample = self.scan(query.size, |id, user| {
                     // Saving the campaign upgrades the rules.
-                    let subject =
-                        Subject::of(id, user, &self.campaigns, (self.at, Version::NEWEST)).limited_to(&names, audience.followed());
+                    let subject = Subject::of(id, user, &self.campaigns, self.at, Version::NEWEST).limited_to(&names, audience.followed());
                     counts.matching_count += u64::from(subject.is_eligible(criteria));
                     counts.offline_count += u64::from(subject.presence == Presence::Offline);
                     counts.record_names(&names, user);
@@ -130,7 +129,7 @@ impl Population {
         while let Some(stored) = users.next() {
             let user = stored.user(self.carry);
             let subject =
-                || Subject::of(stored.id(), &user, &self.campaigns, (self.at, Version::NEWEST)).limited_to(&names, audience.followed());
+                || Subject::of(stored.id(), &user, &self.campaigns, self.at, Version::NEWEST).limited_to(&names, audience.followed());
             if user.merged_into().is_none() && !user.is_forgotten() && subject().is_eligible(criteria) {
                 page.users.push(stored.id().clone());
             }

@@ -72,7 +72,7 @@ pub(crate) struct Subject<'a> {
 }
 
 impl<'a> Subject<'a> {
-    pub fn of(id: &'a UserId, user: &'a User, campaigns: &'a Campaigns, (at, version): (LedgerTime, Version)) -> Subject<'a> {
+    pub fn of(id: &'a UserId, user: &'a User, campaigns: &'a Campaigns, at: LedgerTime, version: Version) -> Subject<'a> {
         let presence = if user.devices.is_present() { Presence::Connected } else { Presence::Offline };
         let profile = user.profile.as_deref();
         let tags = profile.and_then(|profile| profile.tags.as_ref());
@@ -92,10 +92,12 @@ impl<'a> Subject<'a> {
 
     /// Describes the user as they will be once a device has connected with this hello.
     pub fn connecting(
-        (id, user): (&'a UserId, Option<&'a User>),
+        id: &'a UserId,
+        user: Option<&'a User>,
         attach: &'a Attach,
         campaigns: &'a Campaigns,
-        (at, version): (LedgerTime, Version),
+        at: LedgerTime,
+        version: Version,
     ) -> Subject<'a> {
         let profile = user.and_then(|user| user.profile.as_deref());
         Subject {

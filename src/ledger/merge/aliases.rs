@@ -20,7 +20,7 @@ pub(crate) struct KeyAlias {
 
 impl User {
     /// Records that the copy in window `now` replaced the copy in `window`.
-    pub(crate) fn add_key_alias(&mut self, context: &Context<'_>, id: &EngagementId, (window, now): (WindowId, WindowId)) {
+    pub(crate) fn add_key_alias(&mut self, context: &Context<'_>, id: &EngagementId, window: WindowId, now: WindowId) {
         // The next publish of this ID in the session window must not reuse the discarded key.
         if self.window.is_some_and(|session| session.id == window) {
             self.reset_in = window;

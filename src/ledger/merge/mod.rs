@@ -426,7 +426,7 @@ impl User {
         if let Some(index) = duplicate {
             let own = self.replay.get(index).window;
             if !is_final(context, &record) {
-                return self.add_key_alias(context, &id, (window, own));
+                return self.add_key_alias(context, &id, window, own);
             }
             if self.replay.get(index).is_requested && record.yields_to_request(context.campaigns) {
                 return self.keep_record(context, &record.superseded(context.at));
@@ -435,8 +435,8 @@ impl User {
             extend_record(context, &mut record, own_copy.closes_at);
             record.inherit_data(&own_copy.to_settled(&discarded_by_merge(), context));
             self.end(context, &own_copy, &discarded_by_merge());
-            self.add_key_alias(context, &id, (own, window));
-        } else if let Some(own) = self.blocking_record(context, &id, (record.scope, device_of(&record))) {
+            self.add_key_alias(context, &id, own, window);
+        } else if let Some(own) = self.blocking_record(context, &id, record.scope, device_of(&record)) {
             let repeats = |record: &Settled| {
                 record.campaign_delivery.is_some()
                     && !record.times.is_forever()
@@ -451,19 +451,19 @@ impl User {
                 extend_record(context, &mut extended, record.times.closes_at);
                 self.remove_record(context, &own);
                 self.remember(&extended, context);
-                return self.add_key_alias(context, &id, (window, own.window));
+                return self.add_key_alias(context, &id, window, own.window);
             }
             if !is_done(record.state) || (is_done(own.state) && !lasts_longer && !outranks(context, &record, &own)) {
                 // The source's spread may be the one that continues, and must not reach this device again.
                 if record.scope == Scope::Device && context.settings.version.merge_keeps_device_records() {
                     self.keep_record(context, &record);
                 }
-                return self.add_key_alias(context, &id, (window, own.window));
+                return self.add_key_alias(context, &id, window, own.window);
             }
             self.remove_record(context, &own);
             extend_record(context, &mut record, own.times.closes_at);
             record.inherit_data(&own);
-            self.add_key_alias(context, &id, (own.window, window));
+            self.add_key_alias(context, &id, own.window, window);
         }
         self.keep_record(context, &record);
     }
@@ -482,7 +482,7 @@ impl User {
         // If the target has a spread of this ID, that spread continues.
         if let Some(spread) = self.spreads.iter().position(|spread| spread.is_of(&id)) {
             let own = self.spreads[spread].window;
-            self.add_key_alias(context, &id, (window, own));
+            self.add_key_alias(context, &id, window, own);
             if keeps_progress {
                 self.receive_progress(context, spread, &delivery);
             }
@@ -498,7 +498,7 @@ impl User {
                 if delivery.is_target_missing {
                     self.replay.get_mut(index).report_missing(context, delivery.step + 1);
                 }
-                self.add_key_alias(context, &id, (window, own));
+                self.add_key_alias(context, &id, window, own);
                 return self.end(context, &delivery, &discarded_by_merge());
             }
             let own_copy = self.replay.remove(index);
@@ -506,19 +506,19 @@ impl User {
                 delivery.inherit_wait(&own_copy);
             }
             self.end(context, &own_copy, &discarded_by_merge());
-            self.add_key_alias(context, &id, (own, window));
-        } else if let Some(own) = self.blocking_record(context, &id, (scope, device.as_ref())) {
+            self.add_key_alias(context, &id, own, window);
+        } else if let Some(own) = self.blocking_record(context, &id, scope, device.as_ref()) {
             if delivery.is_requested && own.yields_to_request(context.campaigns) {
                 self.supersede(context, &own);
                 return self.receive_delivery(context, delivery);
             }
             if is_final(context, &own) {
                 self.extend_stored_record(context, &own, delivery.closes_at);
-                self.add_key_alias(context, &id, (window, own.window));
+                self.add_key_alias(context, &id, window, own.window);
                 return self.end(context, &delivery, &discarded_by_merge());
             }
             self.remove_record(context, &own);
-            self.add_key_alias(context, &id, (own.window, window));
+            self.add_key_alias(context, &id, own.window, window);
             // Earlier merges may have left the device with more than one record.
             if device.is_some() && context.settings.version.merge_keeps_device_records() {
                 return self.receive_delivery(context, delivery);
@@ -543,8 +543,14 @@ impl User {
     }
 
     /// Returns the target's record that blocks redelivery of this engagement, if any.
-    pub(super) fn blocking_record(&self, context: &Context<'_>, id: &EngagementId, of: (Scope, Option<&DeviceId>)) -> Option<Settled> {
-        self.settled.of(id).find(|own| (own.scope, device_of(own)) == of && is_blocking(context, own))
+    pub(super) fn blocking_record(
+        &self,
+        context: &Context<'_>,
+        id: &EngagementId,
+        scope: Scope,
+        device: Option<&DeviceId>,
+    ) -> Option<Settled> {
+        self.settled.of(id).find(|own| own.scope == scope && device_of(own) == device && is_blocking(context, own))
     }
 
     fn keep_record(&mut self, context: &Context<'_>, record: &Settled) {

@@ -29,7 +29,7 @@ impl User {
         let is_over = |own: &Delivery| checks_rounds && own.device().is_some() && own.is_overdue(context.at);
         let is_known = self.spreads.iter().any(|own| own.is_of(&id))
             || self.replay.of(&id).any(|own| own.window != spread.window && !is_over(own))
-            || self.blocking_record(context, &id, (Scope::User, None)).is_some();
+            || self.blocking_record(context, &id, Scope::User, None).is_some();
         let has_room = is_known || self.reserve_buffer_space(context, spread.bytes(), context.settings.merged_buffer()).is_ok();
         if has_room && !is_known {
             spread.sequence = self.sequence_of(&id, spread.window);
@@ -104,7 +104,7 @@ impl User {
         let expired: Vec<Settled> =
             self.settled.of(id).filter(|record| record.window == own.window && !is_final(context, record)).collect();
         expired.iter().for_each(|record| self.remove_record(context, record));
-        self.add_key_alias(context, id, (own.window, window));
+        self.add_key_alias(context, id, own.window, window);
     }
 
     /// Ends the target's spread on every device, because the publisher withdrew the source's.

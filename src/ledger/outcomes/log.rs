@@ -112,17 +112,17 @@ impl OutcomeLog {
                 }
             }
             version if version.expires_outcomes_only_on_push() => self.trim(settings, at),
-            _ => self.pass_time(settings, (at, exist_since)),
+            _ => self.pass_time(settings, at, exist_since),
         }
     }
 
     /// Enforces the size and count limits, and drops a batch of expired outcomes that no reader or campaign needs.
-    pub(crate) fn pass_time(&mut self, settings: &Settings, (at, exist_since): (LedgerTime, LedgerTime)) {
+    pub(crate) fn pass_time(&mut self, settings: &Settings, at: LedgerTime, exist_since: LedgerTime) {
         if !settings.version.expires_outcomes_on_timer() {
             return;
         }
         self.make_room(settings, at);
-        if self.next_due(settings, (at, exist_since)).is_none_or(|due| due > at) {
+        if self.next_due(settings, at, exist_since).is_none_or(|due| due > at) {
             return;
         }
         let is_old = |of: LedgerTime| of.plus(settings.outcomes_keep) <= at && of < exist_since;
@@ -156,7 +156,7 @@ impl OutcomeLog {
 
     /// Returns when the next batch of outcomes expires. If a reader still needs them, returns when a reader next times
     /// out instead. Returns `None` if the log is empty or a campaign needs the oldest outcome.
-    pub(crate) fn next_due(&self, settings: &Settings, (at, exist_since): (LedgerTime, LedgerTime)) -> Option<LedgerTime> {
+    pub(crate) fn next_due(&self, settings: &Settings, at: LedgerTime, exist_since: LedgerTime) -> Option<LedgerTime> {
         let oldest = self.oldest_at()?;
         if !settings.version.expires_outcomes_on_timer() || oldest >= exist_since {
             return None;

@@ -127,7 +127,7 @@ impl Layouts {
             let targets = layout.questions.iter().zip(wordings).enumerate().map(|(index, (question, (first_wording, last_wording)))| {
                 let in_span =
                     QuestionInSpan { field: format!("questions[{index}]"), first_wording, last_wording, revision: span.first_revision };
-                tracker.track(number, (layout, question), &in_span)
+                tracker.track(number, layout, question, &in_span)
             });
             let mut mapped = MappedSpan::new(span, targets.collect());
             for (id, index) in span.variants.iter().flatten() {
@@ -159,7 +159,7 @@ impl Layouts {
 
 impl Tracker {
     /// Pairs a question of the span with this number, which starts at 1.
-    fn track(&mut self, span: usize, (layout, question): (&Layout, &Question), in_span: &QuestionInSpan<'_>) -> Target {
+    fn track(&mut self, span: usize, layout: &Layout, question: &Question, in_span: &QuestionInSpan<'_>) -> Target {
         let same_id =
             || self.questions.iter().enumerate().rev().filter(|(_, known)| known.item.name == question.id && known.item.last_seen < span);
         let is_current = |known: &TrackedQuestion| {
@@ -295,15 +295,14 @@ impl TrackedQuestion {
         let mut paired: Vec<Option<usize>> = vec![None; buttons.len()];
         for pass in [Pass::Id, Pass::TextAndPosition, Pass::Text, Pass::RemovedText, Pass::Position] {
             for (position, button) in buttons.iter().enumerate() {
-                let is_pair =
-                    |index: &usize| !paired.contains(&Some(*index)) && self.is_pair(pass, &self.labels[*index], (position, button));
+                let is_pair = |index: &usize| !paired.contains(&Some(*index)) && self.is_pair(pass, &self.labels[*index], position, button);
                 paired[position] = paired[position].or((0..self.labels.len()).rfind(is_pair));
             }
         }
         paired
     }
 
-    fn is_pair(&self, pass: Pass, known: &Item, (position, button): (usize, &Button)) -> bool {
+    fn is_pair(&self, pass: Pass, known: &Item, position: usize, button: &Button) -> bool {
         let Some((known_position, known_button)) = &known.button else { return false };
         let is_current = known.last_seen + 1 == self.version;
         let has_same_text = button.texts.iter().any(|text| known_button.texts.contains(text));

@@ -86,7 +86,7 @@ impl User {
             variant: context.campaigns.variant_id(&delivery.id(), delivery.arm),
             ..ResponseRecord::new(state, context.at)
         };
-        if collector.stores(&record) { self.response(context, (&delivery.id(), delivery.window), record) } else { None }
+        if collector.stores(&record) { self.response(context, &delivery.id(), delivery.window, record) } else { None }
     }
 
     /// Stores an answer that arrived after its delivery had settled.
@@ -100,13 +100,13 @@ impl User {
             variant: context.campaigns.variant_id(&settled.id, settled.arm),
             ..ResponseRecord::new(settled.state, context.at)
         };
-        if let Some(response) = self.response(context, (&settled.id, settled.window), record) {
+        if let Some(response) = self.response(context, &settled.id, settled.window, record) {
             context.put_response(response, Cause::User);
         }
     }
 
     /// Adds the key and the user's attributes to a record. Returns `None` if no campaign has this ID.
-    fn response(&self, context: &Context<'_>, (id, window): (&EngagementId, WindowId), record: ResponseRecord) -> Option<Response> {
+    fn response(&self, context: &Context<'_>, id: &EngagementId, window: WindowId, record: ResponseRecord) -> Option<Response> {
         let campaign = context.campaigns.get(id)?;
         let record = ResponseRecord { attributes: self.response_attributes(&campaign.spec().options.record), ..record };
         let key = ResponseKey { campaign: campaign.number, user: context.user.clone(), window };

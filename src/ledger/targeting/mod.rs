@@ -219,16 +219,17 @@ impl User {
             let before = self.targeting().map(|targeting| targeting.attributes.clone()).unwrap_or_default();
             before.patched(&patch).map(|attributes| (attributes, WriteTimes::default()))
         };
-        let Some(result) = result else { return AttributesReply::TooLarge };
-        let reply = AttributesReply::Set(result.0.clone());
-        if self.store_attributes(context, result, Identity::Known, capacity) { reply } else { AttributesReply::Full }
+        let Some((attributes, write_times)) = result else { return AttributesReply::TooLarge };
+        let reply = AttributesReply::Set(attributes.clone());
+        if self.store_attributes(context, attributes, write_times, Identity::Known, capacity) { reply } else { AttributesReply::Full }
     }
 
     /// Applies the changes of an `identify` that are not outdated and that fit the limits for one user.
     pub(crate) fn identify(&mut self, context: &Context<'_>, identify: &Identify, capacity: Capacity) -> AttributesReply {
         let mut editor = Editor::new(self.targeting(), context.at);
         let dropped_count = editor.apply(identify);
-        let is_stored = self.store_attributes(context, editor.finish(), identify.identity, capacity);
+        let (attributes, write_times) = editor.finish();
+        let is_stored = self.store_attributes(context, attributes, write_times, identify.identity, capacity);
         if is_stored { AttributesReply::Identified { dropped_count } } else { AttributesReply::Full }
     }
 
@@ -236,7 +237,8 @@ impl User {
     fn store_attributes(
         &mut self,
         context: &Context<'_>,
-        (attributes, mut write_times): (Attributes, WriteTimes),
+        attributes: Attributes,
+        mut write_times: WriteTimes,
         identity: Identity,
         capacity: Capacity,
     ) -> bool {

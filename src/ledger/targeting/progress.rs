@@ -157,7 +157,7 @@ impl User {
         }
         let version = context.settings.version;
         campaigns.retain(|campaign| {
-            !self.has_received(context.campaigns, (context.at, version), campaign.id()) || self.waits_for_trigger(context, campaign)
+            !self.has_received(context.campaigns, context.at, version, campaign.id()) || self.waits_for_trigger(context, campaign)
         });
         let targeting = self.targeting_for_update(if track.is_anonymous { Identity::Anonymous } else { Identity::Known });
         targeting.counted.insert(track.key, context.at);

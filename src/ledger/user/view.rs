@@ -32,22 +32,23 @@ impl User {
 
     /// Returns the deliveries in open windows, in publish order.
     pub fn delivery_views(&self, campaigns: &Campaigns, at: LedgerTime) -> Vec<DeliveryView> {
-        self.views((campaigns, at), |record| record.times.is_in_open_window(at), |_| true)
+        self.views(campaigns, at, |record| record.times.is_in_open_window(at), |_| true)
     }
 
     /// Returns all stored deliveries, in publish order.
     pub fn all_delivery_views(&self, campaigns: &Campaigns, at: LedgerTime) -> Vec<DeliveryView> {
-        self.views((campaigns, at), |_| true, |_| true)
+        self.views(campaigns, at, |_| true, |_| true)
     }
 
     /// Returns all stored deliveries of one engagement ID, in publish order.
     pub fn engagement_views(&self, campaigns: &Campaigns, id: &EngagementId, at: LedgerTime) -> Vec<DeliveryView> {
-        self.views((campaigns, at), |record| record.id == *id, |content| content.is_of(id))
+        self.views(campaigns, at, |record| record.id == *id, |content| content.is_of(id))
     }
 
     fn views(
         &self,
-        (campaigns, at): (&Campaigns, LedgerTime),
+        campaigns: &Campaigns,
+        at: LedgerTime,
         of_settled: impl Fn(&Settled) -> bool,
         of_open: impl Fn(&Content) -> bool,
     ) -> Vec<DeliveryView> {

@@ -179,7 +179,7 @@ impl Feed {
         let starts = (0u16..).map(ShardId).zip(self.positions.clone());
         let end = |shard: ShardId| self.end.as_ref().map_or(u64::MAX, |end| end.positions()[usize::from(shard.0)]);
         let buffers =
-            try_join_all(starts.map(|(shard, position)| ShardBuffer::open(read.as_ref(), shard, (position, end(shard)), chunk))).await;
+            try_join_all(starts.map(|(shard, position)| ShardBuffer::open(read.as_ref(), shard, position, end(shard), chunk))).await;
         let mut buffers = self.map_buffer_error(buffers).await?;
         let mut positions = self.positions.clone();
         let (mut outcomes, mut last) = (Vec::new(), None);
@@ -251,7 +251,7 @@ struct ShardBuffer {
 }
 
 impl ShardBuffer {
-    async fn open(read: &dyn Read, shard: ShardId, (position, end): (u64, u64), chunk: usize) -> Result<ShardBuffer, BufferError> {
+    async fn open(read: &dyn Read, shard: ShardId, position: u64, end: u64, chunk: usize) -> Result<ShardBuffer, BufferError> {
         let mut buffer = ShardBuffer { fetched: position, end, waiting: VecDeque::new(), is_drained: false };
         buffer.refill(read, shard, chunk).await?;
         Ok(buffer)

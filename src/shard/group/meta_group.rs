@@ -34,7 +34,7 @@ pub struct MetaGroup {
 
 impl MetaGroup {
     pub(crate) async fn start(replicated: Arc<dyn Replicated>, common: &Arc<Common>) -> Result<MetaGroup, ShardError> {
-        let (core, elected) = RaftGroup::open(META_GROUP, (GroupState::Meta(Arc::new(Opaque(replicated))), Source::Stored), common).await?;
+        let (core, elected) = RaftGroup::open(META_GROUP, GroupState::Meta(Arc::new(Opaque(replicated))), Source::Stored, common).await?;
         let (leading_sender, leading) = watch::channel(None);
         let (applied_sender, applied) = watch::channel(core.machine.applied_index());
         let progress = core.machine.watch_applied();

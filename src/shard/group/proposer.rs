@@ -128,7 +128,7 @@ struct UpgradeDelay(Option<Instant>);
 
 impl UpgradeDelay {
     /// Whether all members have supported the newer version for long enough that a rollback is unlikely.
-    fn is_over(&mut self, (version, supported_by_all): (Version, Version), now: Instant) -> bool {
+    fn is_over(&mut self, version: Version, supported_by_all: Version, now: Instant) -> bool {
         self.0 = self.0.or(Some(now)).filter(|_| supported_by_all > version);
         self.0.is_some_and(|since| now.saturating_duration_since(since) >= UPGRADE_DELAY)
     }
@@ -307,7 +307,7 @@ impl Proposer {
         let outcomes_behind = if is_new { rng().random_range(OUTCOMES_BEHIND) } else { 0 };
         let takeover = Command::take_over(Settings { outcomes_behind, ..self.settings_for(version) });
         let at = self.stamp();
-        self.propose((term, at), vec![takeover], vec![Waiter::Takeover { term }], None).await;
+        self.propose(term, at, vec![takeover], vec![Waiter::Takeover { term }], None).await;
     }
 
     /// Continues from the ledger's last timestamp, counting the time since this node received it. A failed leader's
@@ -453,7 +453,7 @@ impl Proposer {
         if commands.is_empty() {
             return true;
         }
-        self.propose((term, at), commands, waiters, due_at).await;
+        self.propose(term, at, commands, waiters, due_at).await;
         true
     }
 
@@ -472,7 +472,7 @@ impl Proposer {
             return None;
         }
         let newest = self.parts.peers.version();
-        let is_delay_over = self.upgrade_delay.is_over((version, newest), clock::monotonic());
+        let is_delay_over = self.upgrade_delay.is_over(version, newest, clock::monotonic());
         if newest <= version {
             self.is_upgrading = false;
             return None;
@@ -524,7 +524,7 @@ impl Proposer {
         Workload { is_sweeping, may_take_several, has_backlog: self.parts.effects.has_backlog() }
     }
 
-    async fn propose(&mut self, (term, at): (u64, LedgerTime), commands: Vec<Command>, mut waiters: Vec<Waiter>, due_at: Option<Instant>) {
+    async fn propose(&mut self, term: u64, at: LedgerTime, commands: Vec<Command>, mut waiters: Vec<Waiter>, due_at: Option<Instant>) {
         let batch = Batch { at, commands: Arc::new(commands) };
         if mutant!(AnswerBeforeCommit) || mutant!(OfferWithoutCommit) {
             self.apply_uncommitted(&batch, &mut waiters);
@@ -642,7 +642,7 @@ mod tests {
         let start = clock::monotonic();
         let (mut upgrade_delay, minute) = (UpgradeDelay::default(), Duration::from_secs(60));
         let mut is_over =
-            |supported_by_all, minutes: u32| upgrade_delay.is_over((Version::THIRD, supported_by_all), start + minutes * minute);
+            |supported_by_all, minutes: u32| upgrade_delay.is_over(Version::THIRD, supported_by_all, start + minutes * minute);
         // This node has owned the shard for a long time when the last member is upgraded.
         assert!(!is_over(Version::THIRD, 0) && !is_over(Version::THIRD, 60));
         assert!(!is_over(Version::FOURTH, 61) && !is_over(Version::FOURTH, 70) && is_over(Version::FOURTH, 71));

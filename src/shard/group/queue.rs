@@ -92,7 +92,7 @@ impl Queue {
     /// Queues a command, or calls `done` with an error before returning.
     pub fn push(&self, command: Command, done: Done) {
         let delay_ms = if may_wait(&command) { self.delay_ms } else { 0 };
-        self.push_delayed(command, done, (delay_ms, None));
+        self.push_delayed(command, done, delay_ms, None);
     }
 
     /// Counts an ack, and returns whether acks are frequent enough to share entries. Consecutive acks of one connection
@@ -108,7 +108,7 @@ impl Queue {
 
     /// Like [`Queue::push`], for an ack that no offer depends on.
     pub fn push_ack(&self, command: Command, done: Done) {
-        self.push_delayed(command, done, (self.ack_delay_ms.max(self.delay_ms), None));
+        self.push_delayed(command, done, self.ack_delay_ms.max(self.delay_ms), None);
     }
 
     /// Like [`Queue::push`], for a command that no client waits for.
@@ -118,12 +118,12 @@ impl Queue {
             drop(guard);
             done(result);
         });
-        self.push_delayed(command, done, (self.quiet_delay_ms, Some(clock::monotonic())));
+        self.push_delayed(command, done, self.quiet_delay_ms, Some(clock::monotonic()));
     }
 
     /// Like [`Queue::push`], for a hello whose client waits, but has nothing to show.
     pub fn push_empty_hello(&self, command: Command, done: Done) {
-        self.push_delayed(command, done, (self.quiet_delay_ms / EMPTY_HELLO_DELAY_DIVISOR, Some(clock::monotonic())));
+        self.push_delayed(command, done, self.quiet_delay_ms / EMPTY_HELLO_DELAY_DIVISOR, Some(clock::monotonic()));
     }
 
     /// Whether a quiet command has not been applied yet.
@@ -138,7 +138,7 @@ impl Queue {
         }
     }
 
-    fn push_delayed(&self, command: Command, done: Done, (delay_ms, held_since): (u64, Option<Instant>)) {
+    fn push_delayed(&self, command: Command, done: Done, delay_ms: u64, held_since: Option<Instant>) {
         let bytes = command_bytes(&command);
         let mut waiting = self.waiting();
         let is_full = waiting.commands.len() >= self.commands_max || waiting.bytes.saturating_add(bytes) > self.bytes_max;

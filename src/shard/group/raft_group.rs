@@ -153,12 +153,14 @@ impl RaftGroup {
     /// returned receiver holds the term in which this node leads, if any.
     pub async fn open(
         id: ShardId,
-        (state, source): (GroupState, Source),
+        state: GroupState,
+        source: Source,
         common: &Arc<Common>,
     ) -> Result<(RaftGroup, watch::Receiver<Option<u64>>), ShardError> {
         let failed = |reason: String| ShardError::Raft { shard: id, reason };
-        let (opening, content) = (common.clone(), state.content());
-        let opened = blocking::run(move || Opened::open(id, (&state, source), &opening)).await;
+        let opening = common.clone();
+        let content = state.content();
+        let opened = blocking::run(move || Opened::open(id, &state, source, &opening)).await;
         let Opened { log, leftover, snapshots, restored, guard } = opened.map_err(|error| failed(error.to_string()))??;
         if let Some(disk) = common.disk.as_ref().filter(|_| !leftover.is_empty()) {
             let request = Request::Leftover { shard: id, indexes: leftover };
@@ -366,7 +368,7 @@ pub struct Emptied {
 
 impl Opened {
     /// Reads and verifies the log and the snapshot. Blocks.
-    fn open(id: ShardId, (state, source): (&GroupState, Source), common: &Common) -> Result<Opened, ShardError> {
+    fn open(id: ShardId, state: &GroupState, source: Source, common: &Common) -> Result<Opened, ShardError> {
         let (Some(disk), Some(data_dir), Source::Stored | Source::Emptied(_)) = (&common.disk, &common.config.data_dir, source) else {
             let emptied = if let Source::Emptied(emptied) = source { Some(emptied) } else { None };
             let vote = emptied.and_then(|emptied| emptied.vote);

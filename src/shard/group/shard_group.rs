@@ -66,19 +66,19 @@ impl Group {
     pub async fn start(shard: ShardId, start_state: StartState, common: Arc<Common>) -> Result<Group, ShardError> {
         let ledger = || Arc::new(LedgerCell::new(common.outcomes_changed.clone()));
         let source = if let StartState::Emptied(emptied) = start_state { Source::Emptied(emptied) } else { Source::Stored };
-        let error = match Group::run(shard, (ledger(), source), &common).await {
+        let error = match Group::run(shard, ledger(), source, &common).await {
             Err(error) if matches!(start_state, StartState::MayBeDamaged) => error,
             result => return result,
         };
         let Some(damage) = error.repairable_damage() else { return Err(error) };
-        let group = Group::run(shard, (ledger(), Source::Nothing), &common).await?;
+        let group = Group::run(shard, ledger(), Source::Nothing, &common).await?;
         group.stop_completely().await?;
         group.responses.record_damage(damage);
         Ok(group)
     }
 
-    async fn run(shard: ShardId, (ledger, source): (Arc<LedgerCell>, Source), common: &Arc<Common>) -> Result<Group, ShardError> {
-        let (core, leading) = RaftGroup::open(shard, (GroupState::Shard(ledger.clone()), source), common).await?;
+    async fn run(shard: ShardId, ledger: Arc<LedgerCell>, source: Source, common: &Arc<Common>) -> Result<Group, ShardError> {
+        let (core, leading) = RaftGroup::open(shard, GroupState::Shard(ledger.clone()), source, common).await?;
         let responses = core.snapshots.responses().expect("a shard has a response store").clone();
         let queue = Arc::new(Queue::new(&common.config.tuning));
         let (serving_sender, serving) = watch::channel(None);

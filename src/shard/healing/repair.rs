@@ -98,7 +98,7 @@ impl Shards {
         {
             debug!(shard = shard.0, %error, "leadership not transferred before the repair");
         }
-        match replace(old, (folder, last), common).await {
+        match replace(old, folder, last, common).await {
             Ok(new) => slot.current.store(Arc::new(new)),
             Err(error) => {
                 // The old group is stopped and has no replacement.
@@ -115,7 +115,7 @@ impl Shards {
             let id = rng().random();
             let mut received = self.service.expect_copy(id);
             let request = wire::encode_request(old.shard(), Kind::CopyRequest, &CopyRequest { id, index_min });
-            let response = old.core.network.ask::<()>((node, Lane::Snapshot), request, COPY_TIMEOUT).await;
+            let response = old.core.network.ask::<()>(node, Lane::Snapshot, request, COPY_TIMEOUT).await;
             match received.try_recv() {
                 Ok(copy) => return Ok((node, copy)),
                 Err(_) => debug!(shard = old.shard().0, node = node.0, ?response, "node sent no copy"),
@@ -134,8 +134,9 @@ fn stage(shard: ShardId, staging: &Path, copy: ReceivedCopy, erasures: Arc<Erasu
 }
 
 /// Stops the group, replaces its folder with the staged copy, which ends at the entry `last`, and starts a new group.
-async fn replace(old: &Group, (folder, last): (PathBuf, LogId), common: &Arc<Common>) -> Result<Group, RepairError> {
-    let (shard, staging) = (old.shard(), folder.with_extension(STAGING_EXTENSION));
+async fn replace(old: &Group, folder: PathBuf, last: LogId, common: &Arc<Common>) -> Result<Group, RepairError> {
+    let shard = old.shard();
+    let staging = folder.with_extension(STAGING_EXTENSION);
     old.stop_completely().await?;
     let mut log = load_log(shard, common).await?;
     // A snapshot that was being built when the repair began may have overtaken the copy.

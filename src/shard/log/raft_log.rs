@@ -145,13 +145,13 @@ impl LogShared {
 impl GroupLog {
     /// Creates an empty in-memory log with an optional vote.
     pub fn in_memory(shard: ShardId, vote: Option<Vote>) -> GroupLog {
-        GroupLog { shared: Arc::new(LogShared::new(shard, None, (Tail::from_marks(vote, None, None), None))), disk: None }
+        GroupLog { shared: Arc::new(LogShared::new(shard, None, Tail::from_marks(vote, None, None), None)), disk: None }
     }
 
     /// Reads and verifies a group's log from disk. Blocks.
     pub fn load(shard: ShardId, disk: LogDisk, tail_bytes_max: u64) -> Result<(GroupLog, Range<u64>), ShardError> {
         let Loaded { tail, leftover } = disk.store.load(shard, tail_bytes_max)?;
-        let shared = LogShared::new(shard, Some(tail_bytes_max), (tail, Some(disk.store.clone())));
+        let shared = LogShared::new(shard, Some(tail_bytes_max), tail, Some(disk.store.clone()));
         Ok((GroupLog { shared: Arc::new(shared), disk: Some(disk) }, leftover))
     }
 
@@ -197,7 +197,7 @@ impl GroupLog {
 }
 
 impl LogShared {
-    fn new(shard: ShardId, tail_bytes_max: Option<u64>, (tail, store): (Tail, Option<Arc<dyn LogStore>>)) -> LogShared {
+    fn new(shard: ShardId, tail_bytes_max: Option<u64>, tail: Tail, store: Option<Arc<dyn LogStore>>) -> LogShared {
         LogShared {
             shard,
             tail_bytes_max,

@@ -102,12 +102,7 @@ impl Network {
     }
 
     /// Sends a request to the group's replica on another node and decodes the response.
-    pub async fn ask<R: DeserializeOwned>(
-        &self,
-        (target, lane): (NodeId, Lane),
-        body: bytes::Bytes,
-        timeout: Duration,
-    ) -> Result<R, AskError> {
+    pub async fn ask<R: DeserializeOwned>(&self, target: NodeId, lane: Lane, body: bytes::Bytes, timeout: Duration) -> Result<R, AskError> {
         let response = self.peers.ask(target, lane, Service::Raft, body, timeout).await?;
         let response = wire::parse_response(&response);
         if matches!(response, Err(GroupRejection::Version)) && self.version_mismatch_log.is_due() {
@@ -129,7 +124,7 @@ impl Client {
         timeout: Duration,
     ) -> Result<R, RPCError<TypeConfig>> {
         let body = wire::encode_request(self.network.group, kind, message);
-        Ok(self.network.ask((self.target, Lane::Raft), body, timeout).await?)
+        Ok(self.network.ask(self.target, Lane::Raft, body, timeout).await?)
     }
 }
 

@@ -58,17 +58,16 @@ impl RaftService {
 impl Serve for RaftService {
     fn told(&self, from: NodeId, body: Bytes) {
         if let Ok((group, Kind::SnapshotAbort, message)) = wire::parse(&body) {
-            self.0.snapshots.abort((from, group), &message);
+            self.0.snapshots.abort(from, group, &message);
         }
     }
 
     fn asked(&self, from: NodeId, body: Bytes, responder: PeerResponder) {
         let inner = &self.0;
-        let request = match wire::parse(&body) {
+        let (group, kind, message) = match wire::parse(&body) {
             Ok(request) => request,
             Err(rejection) => return inner.reject(from, rejection, responder),
         };
-        let group = request.0;
         let Some(permits) = inner.permits.get(&group) else { return inner.reject(from, GroupRejection::NoGroup, responder) };
         let Ok(permit) = Arc::clone(permits).try_acquire_owned() else {
             if inner.overload_log.is_due() {
@@ -78,21 +77,21 @@ impl Serve for RaftService {
         };
         let serving = inner.clone();
         inner.runtime.spawn(async move {
-            serving.serve(from, request, responder).await;
+            serving.serve(from, group, kind, message, responder).await;
             drop(permit);
         });
     }
 }
 
 impl ServiceParts {
-    async fn serve(&self, from: NodeId, (group, kind, message): (ShardId, Kind, Bytes), responder: PeerResponder) {
+    async fn serve(&self, from: NodeId, group: ShardId, kind: Kind, message: Bytes, responder: PeerResponder) {
         // These wait for the disk, so the transfer's task sends the response.
         match kind {
-            Kind::SnapshotChunk => return self.snapshots.chunk((from, group), &message, responder),
-            Kind::SnapshotEnd => return self.snapshots.end((from, group), &message, responder),
+            Kind::SnapshotChunk => return self.snapshots.chunk(from, group, &message, responder),
+            Kind::SnapshotEnd => return self.snapshots.end(from, group, &message, responder),
             _ => {}
         }
-        match self.handle((from, group), kind, &message).await {
+        match self.handle(from, group, kind, &message).await {
             Ok(body) => responder.send(body),
             Err(rejection) => self.reject(from, rejection, responder),
         }
@@ -105,7 +104,7 @@ impl ServiceParts {
         responder.send(wire::encode_rejection(rejection));
     }
 
-    async fn handle(&self, (from, group): (NodeId, ShardId), kind: Kind, message: &[u8]) -> Result<Bytes, GroupRejection> {
+    async fn handle(&self, from: NodeId, group: ShardId, kind: Kind, message: &[u8]) -> Result<Bytes, GroupRejection> {
         let endpoint = self.groups.endpoint(group).ok_or(GroupRejection::NoGroup)?;
         let GroupEndpoint { raft, leader_messages, .. } = &endpoint;
         // Count the message before it can be acknowledged, so that a concurrent wipe notices it.
@@ -132,7 +131,7 @@ impl ServiceParts {
                 let request: TransferLeaderRequest<TypeConfig> = wire::message(message)?;
                 encode_result(raft.handle_transfer_leader(request).await)
             }
-            Kind::SnapshotBegin | Kind::CopyBegin => self.snapshots.begin((from, group), (kind, message), endpoint).await,
+            Kind::SnapshotBegin | Kind::CopyBegin => self.snapshots.begin(from, group, kind, message, endpoint).await,
             Kind::CopyRequest => {
                 let replica = self.groups.shard(group).ok_or(GroupRejection::NoGroup)?;
                 healing::send_copy(&replica, from, wire::message(message)?).await.map(|()| wire::encode_response(&()))

@@ -35,11 +35,11 @@ impl Shards {
 impl RaftGroup {
     /// Starts an election in each of this node's turns until the group has a new leader.
     async fn run_succession(&self, ended: NodeId) {
-        let Some(index) = self.succession_rank(ended) else { return };
+        let Some((rank, count)) = self.succession_rank(ended) else { return };
         // An election takes less than one turn, unless a disk is slow.
         let turn = Duration::from_millis(self.tuning.heartbeat_ms / 2);
         let mut now = 0;
-        for at in turns(index) {
+        for at in turns(rank, count) {
             tokio::time::sleep(turn * (at - now)).await;
             now = at;
             let (vote, leader) = self.with_metrics(|metrics| (metrics.vote, metrics.current_leader));
@@ -102,7 +102,7 @@ impl RaftGroup {
 /// Returns the turns in which a voter starts an election. Voters go in rank order, for two passes. All but the very
 /// first get two consecutive turns, because the previous candidate has used up a term and may have lost with a shorter
 /// log.
-fn turns((rank, count): (u32, u32)) -> Vec<u32> {
+fn turns(rank: u32, count: u32) -> Vec<u32> {
     let mut turns = vec![(2 * rank).saturating_sub(1), 2 * rank, 2 * (count + rank), 2 * (count + rank) + 1];
     turns.dedup();
     turns
@@ -114,8 +114,8 @@ mod tests {
 
     #[test]
     fn voters_never_share_a_turn() {
-        assert_eq!([turns((0, 2)), turns((1, 2))], [vec![0, 4, 5], vec![1, 2, 6, 7]]);
-        let mut all: Vec<u32> = (0..4).flat_map(|rank| turns((rank, 4))).collect();
+        assert_eq!([turns(0, 2), turns(1, 2)], [vec![0, 4, 5], vec![1, 2, 6, 7]]);
+        let mut all: Vec<u32> = (0..4).flat_map(|rank| turns(rank, 4)).collect();
         all.sort_unstable();
         assert!(all.windows(2).all(|two| two[0] < two[1]), "{all:?}");
     }

@@ -86,8 +86,10 @@ impl SnapshotReceiver {
     /// Handles an announcement. Drops any earlier transfer for the group.
     pub async fn begin(
         &self,
-        (from, group): (NodeId, ShardId),
-        (kind, message): (Kind, &[u8]),
+        from: NodeId,
+        group: ShardId,
+        kind: Kind,
+        message: &[u8],
         endpoint: GroupEndpoint,
     ) -> Result<Bytes, GroupRejection> {
         let begin: SnapshotBegin = wire::message(message)?;
@@ -121,29 +123,29 @@ impl SnapshotReceiver {
     }
 
     /// Handles a chunk of an announced snapshot.
-    pub fn chunk(&self, from: (NodeId, ShardId), message: &Bytes, responder: PeerResponder) {
+    pub fn chunk(&self, from: NodeId, group: ShardId, message: &Bytes, responder: PeerResponder) {
         match SnapshotChunk::decode(message) {
-            Ok(chunk) => self.step(from, chunk.id, responder, |responder| Step::Chunk(chunk, responder)),
+            Ok(chunk) => self.step(from, group, chunk.id, responder, |responder| Step::Chunk(chunk, responder)),
             Err(rejection) => responder.send(wire::encode_rejection(rejection)),
         }
     }
 
     /// Handles the end of a transfer.
-    pub fn end(&self, from: (NodeId, ShardId), message: &[u8], responder: PeerResponder) {
+    pub fn end(&self, from: NodeId, group: ShardId, message: &[u8], responder: PeerResponder) {
         match wire::message(message) {
-            Ok(SnapshotEnd { id }) => self.step(from, id, responder, Step::End),
+            Ok(SnapshotEnd { id }) => self.step(from, group, id, responder, Step::End),
             Err(rejection) => responder.send(wire::encode_rejection(rejection)),
         }
     }
 
     /// Handles an abort from the sender.
-    pub fn abort(&self, (from, group): (NodeId, ShardId), message: &[u8]) {
+    pub fn abort(&self, from: NodeId, group: ShardId, message: &[u8]) {
         if let Ok(SnapshotEnd { id }) = wire::message(message) {
             self.forget(group, |incoming| incoming.id == id && incoming.from == from);
         }
     }
 
-    fn step(&self, (from, group): (NodeId, ShardId), id: u64, responder: PeerResponder, step: impl FnOnce(PeerResponder) -> Step) {
+    fn step(&self, from: NodeId, group: ShardId, id: u64, responder: PeerResponder, step: impl FnOnce(PeerResponder) -> Step) {
         let steps = self.incoming().get(&group).filter(|incoming| incoming.id == id && incoming.from == from).map(|one| one.steps.clone());
         match steps.as_ref().map(mpsc::Sender::try_reserve) {
             Some(Ok(permit)) => permit.send(step(responder)),

@@ -95,7 +95,7 @@ impl SnapshotSender {
         self.announce(wire::encode_request(self.network.group, self.kind, &begin)).await?;
         let bytes = self.send_chunks(data.into_reader()).await?;
         let end = wire::encode_request(self.network.group, Kind::SnapshotEnd, &SnapshotEnd { id: self.id });
-        let vote = match self.network.ask((self.target, Lane::Snapshot), end, self.install_timeout).await {
+        let vote = match self.network.ask(self.target, Lane::Snapshot, end, self.install_timeout).await {
             Err(AskError::Rejected(rejection @ GroupRejection::Damaged)) => {
                 return Err(self.pause_for_repair(io::Error::other(rejection)).await);
             }
@@ -111,7 +111,7 @@ impl SnapshotSender {
         let give_up_at = clock::monotonic() + BUSY_TIMEOUT;
         let mut pause = BUSY_PAUSE_FIRST;
         loop {
-            let response = self.network.ask::<()>((self.target, Lane::Snapshot), begin.clone(), CHUNK_TIMEOUT).await;
+            let response = self.network.ask::<()>(self.target, Lane::Snapshot, begin.clone(), CHUNK_TIMEOUT).await;
             if response != Err(AskError::Rejected(GroupRejection::Busy)) || clock::monotonic() >= give_up_at {
                 return response.map_err(|error| RPCError::from(error).into());
             }
@@ -154,7 +154,7 @@ impl SnapshotSender {
     }
 
     async fn ask<R: DeserializeOwned>(&self, body: Bytes, timeout: Duration) -> Result<R, StreamingError<TypeConfig>> {
-        let response = self.network.ask((self.target, Lane::Snapshot), body, timeout).await;
+        let response = self.network.ask(self.target, Lane::Snapshot, body, timeout).await;
         response.map_err(|error| RPCError::from(error).into())
     }
 }

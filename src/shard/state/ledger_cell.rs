@@ -107,7 +107,7 @@ impl LedgerCell {
     }
 
     /// Applies a command and queues its storage effects. Adds the number of evicted outcomes to `evicted`.
-    fn apply_command(&self, ledger: &mut Ledger, (command, at): (Command, LedgerTime), evicted: &mut u64) -> Applied {
+    fn apply_command(&self, ledger: &mut Ledger, command: Command, at: LedgerTime, evicted: &mut u64) -> Applied {
         let first_sequence = ledger.response_sequence() + 1;
         let applied = ledger.apply(command, at);
         let StorageEffects { responses, has_erased, evicted_outcomes } = ledger.take_storage_effects();
@@ -178,7 +178,7 @@ impl Content for LedgerCell {
         let mut ledger = self.ledger();
         let before = totals(&ledger);
         let mut evicted = 0;
-        let applied = commands.iter().map(|command| self.apply_command(&mut ledger, (command.clone(), at), &mut evicted)).collect();
+        let applied = commands.iter().map(|command| self.apply_command(&mut ledger, command.clone(), at, &mut evicted)).collect();
         if proposed == Proposed::Here {
             for ((counter, after), before) in self.outcome_counters.iter().zip(totals(&ledger)).zip(before) {
                 counter.increment(after - before);

@@ -64,7 +64,7 @@ impl Leader {
     async fn append(&self, prev_log_id: Option<LogId>, entries: Vec<Entry>, leader_commit: Option<LogId>) -> bool {
         let request = AppendEntriesRequest::<TypeConfig> { vote: self.vote, prev_log_id, entries, leader_commit };
         let body = wire::encode_request(SHARD, Kind::Append, &request);
-        let response = self.network.ask::<WireAppendResponse>((FOLLOWER, Lane::Raft), body, TIMEOUT).await;
+        let response = self.network.ask::<WireAppendResponse>(FOLLOWER, Lane::Raft, body, TIMEOUT).await;
         matches!(response, Ok(WireAppendResponse::Success))
     }
 
@@ -136,7 +136,7 @@ async fn dropped_snapshot_transfer_frees_the_receiver() {
     let leader = Leader::of_term(&cluster, 1);
     let announce = async |group| {
         let begin = SnapshotBegin { id: 1, vote: leader.vote, meta: SnapshotMeta::default(), length_bytes: 1 };
-        leader.network.ask::<()>((FOLLOWER, Lane::Snapshot), wire::encode_request(group, Kind::SnapshotBegin, &begin), TIMEOUT).await
+        leader.network.ask::<()>(FOLLOWER, Lane::Snapshot, wire::encode_request(group, Kind::SnapshotBegin, &begin), TIMEOUT).await
     };
     // This takes one of the receiver's two slots, and the dropped transfer takes the other.
     assert_eq!(announce(ShardId(1)).await, Ok(()));

@@ -68,7 +68,9 @@ pub(super) fn traced(user: &UserId, id: &EngagementId, window: WindowId) -> Opti
 /// Records a child of the delivery's root span, from `start` until now.
 fn record_child_span(
     name: &'static str,
-    (user, id, window): (&UserId, &EngagementId, WindowId),
+    user: &UserId,
+    id: &EngagementId,
+    window: WindowId,
     start: SystemTime,
     extra_attributes: Vec<KeyValue>,
 ) {
@@ -93,14 +95,14 @@ fn record_child_span(
 pub fn offered(user: &UserId, offer: &Offer) {
     if traces().is_some() {
         let count = vec![KeyValue::new("engage.offer", i64::from(offer.offer))];
-        record_child_span("offer", (user, &offer.id, offer.window), UNIX_EPOCH + Duration::from_millis(offer.at.0), count);
+        record_child_span("offer", user, &offer.id, offer.window, UNIX_EPOCH + Duration::from_millis(offer.at.0), count);
     }
 }
 
 /// Records an `ack` span, from receiving the device's message at `taken_at` until its confirm.
 pub fn confirmed(user: &UserId, confirm: &Confirm, taken_at: Instant) {
     if traces().is_some() {
-        record_child_span("ack", (user, &confirm.id, confirm.window), clock::cluster_time(taken_at), state_of(confirm));
+        record_child_span("ack", user, &confirm.id, confirm.window, clock::cluster_time(taken_at), state_of(confirm));
     }
 }
 
@@ -139,6 +141,6 @@ impl Commit {
             _ => return,
         };
         let what = vec![KeyValue::new("engage.command", command)];
-        record_child_span("commit", (&self.user, &self.id, window), clock::cluster_time(self.proposed_at), what);
+        record_child_span("commit", &self.user, &self.id, window, clock::cluster_time(self.proposed_at), what);
     }
 }

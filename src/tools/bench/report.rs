@@ -40,7 +40,7 @@ impl Report {
     }
 
     /// Adds the p50, p99, p99.9 and maximum of a latency histogram.
-    pub(crate) fn add_waits(&mut self, (key, label): (&str, &str), waits: &Waits) {
+    pub(crate) fn add_waits(&mut self, key: &str, label: &str, waits: &Waits) {
         for (word, part) in [("p50", 0.5), ("p99", 0.99), ("p999", 0.999)] {
             self.add(&format!("{key}_{word}_ms"), &format!("{label}, {word}, ms"), waits.quantile_ms(part));
         }

@@ -48,7 +48,7 @@ pub fn read_files(paths: &[impl AsRef<Path>]) -> Result<Vec<Entry>, HistoryError
         let (run, entries) = read_file(&path, process, left)?;
         left -= entries.len();
         if let Some((first_path, first, _)) = files.first() {
-            same_run((first_path, first), (&path, &run))?;
+            same_run(first_path, first, &path, &run)?;
         }
         files.push((path, run, entries));
     }
@@ -69,7 +69,7 @@ pub fn read_files(paths: &[impl AsRef<Path>]) -> Result<Vec<Entry>, HistoryError
 }
 
 /// Checks the settings that must match in all files of a run.
-fn same_run((first_path, first): (&Path, &Run), (path, run): (&Path, &Run)) -> Result<(), HistoryError> {
+fn same_run(first_path: &Path, first: &Run, path: &Path, run: &Run) -> Result<(), HistoryError> {
     let differences = [
         ("lease_ms", first.lease_ms == run.lease_ms),
         ("request_timeout_ms", first.request_timeout_ms == run.request_timeout_ms),

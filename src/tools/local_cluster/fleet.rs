@@ -120,7 +120,7 @@ impl Fleet {
         for process in others {
             apis.push(health::ready(process, limit).await?.0);
         }
-        health::replicated(&apis[0], (plan.count, limit), on_progress).await?;
+        health::replicated(&apis[0], plan.count, limit, on_progress).await?;
         Ok(Fleet { processes, secrets, apis, folder, _disks: disks })
     }
 
@@ -159,7 +159,7 @@ impl Fleet {
         let limit = WaitLimit::new(START_TIMEOUT);
         self.processes[node_index].start(&["serve"])?;
         drop(health::ready(&self.processes[node_index], limit).await?);
-        health::replicated(&self.apis[node_index], (self.processes.len(), limit), &|_| ()).await
+        health::replicated(&self.apis[node_index], self.processes.len(), limit, &|_| ()).await
     }
 
     /// Kills all nodes.

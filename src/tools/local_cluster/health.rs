@@ -70,7 +70,7 @@ pub(crate) async fn is_ready(api: &Api) -> bool {
 
 /// Waits until every shard has a leader and all its replicas. Then waits briefly for leaders to be balanced, so that
 /// the owner does not change just as the user opens the demo.
-pub(crate) async fn replicated(api: &Api, (count, limit): (usize, WaitLimit), on_progress: &dyn Fn(Progress)) -> Result<(), FleetError> {
+pub(crate) async fn replicated(api: &Api, count: usize, limit: WaitLimit, on_progress: &dyn Fn(Progress)) -> Result<(), FleetError> {
     let mut replicated_at = None;
     loop {
         if let Ok(Ok(cluster)) = tokio::time::timeout(RESPONSE_TIMEOUT, api.cluster()).await {

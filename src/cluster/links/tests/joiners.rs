@@ -39,7 +39,7 @@ async fn joiner_may_only_call_join() {
     for (kind, service) in [(Kind::Request, Service::Raft), (Kind::Message, Service::Join), (Kind::Request, Service::Meta)] {
         let before = node.links.refused_count(LinkRejection::Stranger);
         let (mut stream, _) = Forged::JOINER.dial(node.address).await.unwrap();
-        joiner_frame::write(&mut stream, (kind, service as u8), b"let me").await.unwrap();
+        joiner_frame::write(&mut stream, kind, service as u8, b"let me").await.unwrap();
         let mut response = Vec::new();
         tokio::time::timeout(SOON, stream.read_to_end(&mut response)).await.unwrap().unwrap();
         assert_eq!(response, b"");

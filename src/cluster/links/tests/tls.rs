@@ -17,7 +17,7 @@ fn authority() -> CertifiedIssuer<'static, KeyPair> {
 }
 
 /// Builds a TLS configuration for `host`, signed by `issuer` and trusting `trusted`.
-fn tls(folder: &Path, (issuer, trusted): (&CertifiedIssuer<'static, KeyPair>, &CertifiedIssuer<'static, KeyPair>), host: &str) -> LinkTls {
+fn tls(folder: &Path, issuer: &CertifiedIssuer<'static, KeyPair>, trusted: &CertifiedIssuer<'static, KeyPair>, host: &str) -> LinkTls {
     let mut params = CertificateParams::new([host.to_owned()]).unwrap();
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
     let key = KeyPair::generate().unwrap();
@@ -37,7 +37,7 @@ fn with(node: u64, tls: Option<LinkTls>) -> LinkConfig {
 async fn nodes_with_the_same_ca_link() {
     let folder = tempfile::tempdir().unwrap();
     let ca = authority();
-    let make = |host: &str| Some(tls(folder.path(), (&ca, &ca), host));
+    let make = |host: &str| Some(tls(folder.path(), &ca, &ca, host));
     let (one, two) = linked(with(1, make("127.0.0.1")), with(2, make("127.0.0.1"))).await;
     let long = vec![9; 3_000_000];
     assert!(one.ask(2, &long, SOON * 5).await.unwrap() == long);
@@ -53,8 +53,8 @@ async fn nodes_with_the_same_ca_link() {
 async fn wrong_ca_wrong_host_and_plaintext_are_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let (ca, other) = (authority(), authority());
-    let good = || Some(tls(folder.path(), (&ca, &ca), "127.0.0.1"));
-    let bad = [("another CA", Some(tls(folder.path(), (&other, &ca), "127.0.0.1"))), ("none", None)];
+    let good = || Some(tls(folder.path(), &ca, &ca, "127.0.0.1"));
+    let bad = [("another CA", Some(tls(folder.path(), &other, &ca, "127.0.0.1"))), ("none", None)];
     for (what, bad) in bad {
         let (one, two) = (Node::start(with(1, good())), Node::start(with(2, bad)));
         two.links.know(NodeId(1), one.address.to_string());
@@ -65,7 +65,7 @@ async fn wrong_ca_wrong_host_and_plaintext_are_rejected() {
         two.links.stop().await;
     }
     // The dialer verifies the host name.
-    let elsewhere = tls(folder.path(), (&ca, &ca), "127.0.0.2");
+    let elsewhere = tls(folder.path(), &ca, &ca, "127.0.0.2");
     let (one, two) = (Node::start(with(1, Some(elsewhere))), Node::start(with(2, good())));
     one.links.know(NodeId(2), two.address.to_string());
     two.links.know(NodeId(1), one.address.to_string());
@@ -77,7 +77,7 @@ async fn wrong_ca_wrong_host_and_plaintext_are_rejected() {
 fn errors_name_the_invalid_file() {
     let folder = tempfile::tempdir().unwrap();
     let ca = authority();
-    tls(folder.path(), (&ca, &ca), "127.0.0.1");
+    tls(folder.path(), &ca, &ca, "127.0.0.1");
     let [cert, key, ca_file, empty] = ["cert.pem", "key.pem", "ca.pem", "empty.pem"].map(|name| folder.path().join(name));
     fs::write(&empty, "").unwrap();
     let read = |cert: &Path, key: &Path, ca: &Path| {

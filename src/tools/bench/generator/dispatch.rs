@@ -19,7 +19,8 @@ const SLEEP_MAX: Duration = Duration::from_millis(100);
 pub(crate) fn start(
     shared: Arc<Shared>,
     users: Vec<mpsc::Sender<Instant>>,
-    (start, every): (Instant, Duration),
+    start: Instant,
+    every: Duration,
 ) -> std::io::Result<JoinHandle<()>> {
     std::thread::Builder::new().name("pace".to_owned()).spawn(move || {
         let mut due = start;

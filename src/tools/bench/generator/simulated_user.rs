@@ -135,7 +135,7 @@ impl SimulatedUser {
         let (context, name, begun) = (Rc::clone(&self.context), self.name.clone(), Rc::clone(&self.begun));
         let node_index = self.number + usize::try_from(number).unwrap_or(0);
         tokio::task::spawn_local(async move {
-            if !context.publish(node_index, (&name, number), intended).await {
+            if !context.publish(node_index, &name, number, intended).await {
                 // The publish failed. If its offer arrives anyway, it is acked but not counted.
                 if begun.borrow_mut().remove(&number).is_some() {
                     context.shared.in_flight_count.fetch_sub(1, Ordering::Relaxed);
@@ -155,7 +155,7 @@ impl SimulatedUser {
             .read(|text| {
                 server_message::each(text, |message| match message {
                     Some(message) if message.kind == "caught_up" => is_caught_up = true,
-                    Some(message) => actions.extend(action_for(&message, (held, confirmed), context)),
+                    Some(message) => actions.extend(action_for(&message, held, confirmed, context)),
                     None => context.tally.borrow_mut().error("a message that can't be read"),
                 });
             })
@@ -208,7 +208,8 @@ impl SimulatedUser {
 /// Returns the action that a message requires.
 fn action_for(
     message: &ServerMessage<'_>,
-    (held, confirmed): (&BTreeMap<u64, String>, &BTreeSet<u64>),
+    held: &BTreeMap<u64, String>,
+    confirmed: &BTreeSet<u64>,
     context: &WorkerContext,
 ) -> Option<Action> {
     let number = message.id.as_deref().and_then(body::number);

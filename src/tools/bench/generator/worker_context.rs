@@ -105,7 +105,7 @@ impl WorkerContext {
     }
 
     /// Retries a publish until a node accepts it or time runs out. Returns whether it was accepted.
-    pub(crate) async fn publish(&self, node_index: usize, (user, number): (&str, u64), intended: Instant) -> bool {
+    pub(crate) async fn publish(&self, node_index: usize, user: &str, number: u64, intended: Instant) -> bool {
         let give_up = clock::monotonic() + PUBLISH_TIMEOUT;
         for attempt in 0.. {
             match self.publish_once(node_index + attempt, user, number).await {

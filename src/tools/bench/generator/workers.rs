@@ -150,7 +150,8 @@ impl Workers {
     /// Waits until a counter reaches `count`, and reports progress.
     pub(crate) async fn reach(
         &self,
-        (count, what): (u64, &'static str),
+        count: u64,
+        what: &'static str,
         counter: impl Fn(&Shared) -> &AtomicU64,
         show: Show<'_>,
     ) -> Result<(), BenchError> {

@@ -52,7 +52,7 @@ pub(crate) async fn run(options: &Options, response_count: usize, show: Show<'_>
         options.user_count, options.payload_bytes, own.node_count
     ));
     // The store comes first, because reusing memory that the other part has freed would hide its growth.
-    response_store::measure(&mut report, (own, options), response_count, show).await?;
+    response_store::measure(&mut report, own, options, response_count, show).await?;
     measure_outcomes(&mut report, own, options, show).await?;
     Ok(report)
 }

@@ -92,7 +92,7 @@ async fn measure(nodes: &TargetNodes, options: &Options, campaign: &Campaign, sh
     let cpu_before = nodes.cpu_seconds();
     workers.shared.directive.send_modify(|directive| directive.from = Some(clock::monotonic()));
     nodes.api(0)?.put_campaign(campaign.id, &to_raw_value(&campaign.spec).expect("a JSON value serializes")).await?;
-    workers.reach((options.user_count as u64, "users reached"), |shared| &shared.reached_count, show).await?;
+    workers.reach(options.user_count as u64, "users reached", |shared| &shared.reached_count, show).await?;
     let cpu = nodes.cpu_seconds().zip(cpu_before).map(|(after, before)| after - before);
     let unfinished = deliver::drain(&workers).await;
     let skipped = workers.shared.skipped_count.load(Ordering::Relaxed);
@@ -108,7 +108,7 @@ async fn measure(nodes: &TargetNodes, options: &Options, campaign: &Campaign, sh
     }
     if options.rate.is_some() {
         report.add("deliveries", "other deliveries during the sweep", tally.offered.count() as f64);
-        report.add_waits(("publish_to_offer", "publish to offer during the sweep"), &tally.offered);
+        report.add_waits("publish_to_offer", "publish to offer during the sweep", &tally.offered);
         report.add("not_begun", "rounds skipped (too many in flight)", skipped as f64);
         report.series.push(("publish to offer".to_owned(), tally.offered.points()));
     }

@@ -131,7 +131,7 @@ impl Load {
         if let Some(cpu) = cpu {
             report.add("cpu_s_per_1000", "CPU s per 1,000 commits, nodes and writers", cpu / count.max(1) as f64 * 1_000.0);
         }
-        report.add_waits(("commit", "command to reply"), &waits);
+        report.add_waits("commit", "command to reply", &waits);
         report.add("failed", "failed commands", self.failed.load(Ordering::Relaxed) as f64);
         report.series.push(("command to reply".to_owned(), waits.points()));
         report

@@ -49,7 +49,7 @@ pub(crate) async fn begin(nodes: &TargetNodes, options: &Options, show: Show<'_>
     let plan = Plan { user_count: options.user_count, every };
     let workers =
         Workers::start(Shared::new(nodes, options), options.thread_count, move |context, share| run_worker(context, share, plan))?;
-    workers.reach((options.user_count as u64, "users connected"), |shared| &shared.connected_count, show).await?;
+    workers.reach(options.user_count as u64, "users connected", |shared| &shared.connected_count, show).await?;
     let begun = clock::monotonic();
     workers.shared.directive.send_replace(Directive { begun: Some(begun), from: Some(begun + options.warm_up), until: None, dead: None });
     Ok(workers)
@@ -103,13 +103,13 @@ pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
         let each = since as f64 / done.max(1) as f64;
         report.add(&format!("wakeups_{kind}_per_delivery"), &format!("thread wake-ups per delivery, {kind}"), each);
     }
-    report.add_waits(("publish_to_201", "publish to 201"), &tally.published);
-    report.add_waits(("publish_to_offer", "publish to offer"), &tally.offered);
+    report.add_waits("publish_to_201", "publish to 201", &tally.published);
+    report.add_waits("publish_to_offer", "publish to offer", &tally.offered);
     if options.slower_syncs.is_some() {
-        report.add_waits(("offer_on_slow_disk", "publish to offer, leader on the slow disk"), &tally.offered_on_slow_disk);
-        report.add_waits(("offer_elsewhere", "publish to offer, other leaders"), &tally.offered_elsewhere);
+        report.add_waits("offer_on_slow_disk", "publish to offer, leader on the slow disk", &tally.offered_on_slow_disk);
+        report.add_waits("offer_elsewhere", "publish to offer, other leaders", &tally.offered_elsewhere);
     }
-    report.add_waits(("publish_to_confirm", "publish to confirm"), &tally.confirmed);
+    report.add_waits("publish_to_confirm", "publish to confirm", &tally.confirmed);
     let (syncs, syncs_before) = (AllSyncs::of(&metrics), AllSyncs::of(&metrics_before));
     if let Some(count) = syncs.count_since(&syncs_before) {
         report.add("syncs_per_delivery", "syncs per delivery, all nodes", count / done.max(1) as f64);
@@ -178,7 +178,7 @@ async fn run_worker(context: Rc<WorkerContext>, share: WorkerShare, plan: Plan) 
         }
         None => {}
         Some(every) => {
-            if let Err(error) = dispatch::start(Arc::clone(&context.shared), senders.clone(), (begun, every)) {
+            if let Err(error) = dispatch::start(Arc::clone(&context.shared), senders.clone(), begun, every) {
                 context.tally.borrow_mut().error(format!("the pace: {error}"));
             }
         }

@@ -40,11 +40,11 @@ pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
         let led = led_by(nodes, victim).await?;
         let mine: Vec<Option<u32>> = shards.iter().map(|shard| Some(*shard).filter(|shard| led.contains(shard))).collect();
         marks.push(((clock::monotonic() - begun).as_secs_f64(), format!("{} killed", nodes.name(victim).unwrap_or_default())));
-        let took = outage(&workers, (nodes, victim), (mine, led.len())).await;
+        let took = outage(&workers, nodes, victim, mine, led.len()).await;
         lost += led.len() - took.len();
         took.iter().for_each(|took| outages.note(Duration::ZERO, *took));
         tokio::time::sleep(PAUSE).await;
-        let slowest = restart_and_rebalance(&workers, (nodes, victim), &shards).await?;
+        let slowest = restart_and_rebalance(&workers, nodes, victim, &shards).await?;
         let led = led_by(nodes, victim).await?;
         for (shard, took) in slowest {
             let waits = if led.contains(&shard) { &mut moved } else { &mut stayed };
@@ -93,20 +93,16 @@ pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
 }
 
 /// Kills a node and returns how long each shard that it led took to confirm again.
-async fn outage(
-    workers: &Workers,
-    (nodes, victim): (&TargetNodes, usize),
-    (shards, led_count): (Vec<Option<u32>>, usize),
-) -> Vec<Duration> {
+async fn outage(workers: &Workers, nodes: &TargetNodes, victim: usize, shards: Vec<Option<u32>>, led_count: usize) -> Vec<Duration> {
     workers.shared.directive.send_modify(|directive| directive.dead = Some(victim));
     let killed_at = clock::monotonic();
     nodes.kill(victim);
-    next_confirms(workers, killed_at, (shards, led_count)).await
+    next_confirms(workers, killed_at, shards, led_count).await
 }
 
 /// Waits until `count` shards have confirmed an exchange that started after `since`, and returns how long each took.
 /// `shards` has the shard of each tracked user.
-async fn next_confirms(workers: &Workers, since: Instant, (shards, count): (Vec<Option<u32>>, usize)) -> Vec<Duration> {
+async fn next_confirms(workers: &Workers, since: Instant, shards: Vec<Option<u32>>, count: usize) -> Vec<Duration> {
     *workers.shared.outage.lock().expect("lock is not poisoned") = Some(Outage { since, shards, took: Vec::new() });
     let took = || {
         let outage = workers.shared.outage.lock().expect("lock is not poisoned");
@@ -124,7 +120,8 @@ async fn next_confirms(workers: &Workers, since: Instant, (shards, count): (Vec<
 /// that time.
 async fn restart_and_rebalance(
     workers: &Workers,
-    (nodes, victim): (&TargetNodes, usize),
+    nodes: &TargetNodes,
+    victim: usize,
     shards: &[u32],
 ) -> Result<BTreeMap<u32, Duration>, BenchError> {
     let slowest = || workers.shared.slowest.lock().expect("lock is not poisoned");
@@ -132,7 +129,7 @@ async fn restart_and_rebalance(
     nodes.restart(victim).await?;
     // Include exchanges that a leader move delayed, even if they finish later.
     let shard_count = shards.iter().collect::<BTreeSet<_>>().len();
-    next_confirms(workers, clock::monotonic(), (shards.iter().copied().map(Some).collect(), shard_count)).await;
+    next_confirms(workers, clock::monotonic(), shards.iter().copied().map(Some).collect(), shard_count).await;
     let by_user = slowest().take().map(|slowest| slowest.took).unwrap_or_default();
     let mut of_shards = BTreeMap::new();
     for (shard, took) in shards.iter().zip(by_user).filter(|(_, took)| !took.is_zero()) {

@@ -27,12 +27,12 @@ const PAUSE: Duration = Duration::from_secs(5);
 pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let count = options.user_count;
     let workers = Workers::start(Shared::new(nodes, options), options.thread_count, move |context, share| hold(context, share, count))?;
-    workers.reach((WARM_COUNT.min(count) as u64, "users connected"), |shared| &shared.connected_count, show).await?;
+    workers.reach(WARM_COUNT.min(count) as u64, "users connected", |shared| &shared.connected_count, show).await?;
     tokio::time::sleep(Duration::from_secs(1)).await;
     let before = nodes.resident_bytes();
     let begun = clock::monotonic();
     workers.shared.directive.send_replace(Directive { begun: Some(begun), ..Directive::default() });
-    workers.reach((count as u64, "users connected"), |shared| &shared.connected_count, show).await?;
+    workers.reach(count as u64, "users connected", |shared| &shared.connected_count, show).await?;
     let took = clock::monotonic() - begun;
     show(Stage::step("all users connected, waiting for memory to stabilize"));
     tokio::time::sleep(PAUSE).await;

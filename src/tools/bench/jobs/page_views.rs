@@ -45,7 +45,7 @@ pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
     if let Some(bytes) = views.disk_bytes_per_view {
         report.add("disk_bytes_per_view", "bytes written to disk per view, all nodes", bytes);
     }
-    report.add_waits(("hello", "connect to caught_up"), &views.tally.caught_up);
+    report.add_waits("hello", "connect to caught_up", &views.tally.caught_up);
     report.add_guarantee_counts(&views.tally);
     report.series.push(("connect to caught_up".to_owned(), views.tally.caught_up.points()));
     report.broken.extend(views.failure());
@@ -87,7 +87,7 @@ pub(crate) async fn measure(nodes: &TargetNodes, options: &Options, pass_count: 
     let workers = Workers::start(shared, options.thread_count, move |context, share| browse(context, share, plan))?;
     // One wait per pass over the users, because each wait has a timeout.
     for pass in 1..=pass_count {
-        workers.reach(((pass * user_count) as u64, "page views"), |shared| &shared.exchange_count, show).await?;
+        workers.reach((pass * user_count) as u64, "page views", |shared| &shared.exchange_count, show).await?;
     }
     let (cpu, disk) = (nodes.cpu_seconds(), nodes.disk_written_bytes());
     let tally = workers.finish().await?;
@@ -110,7 +110,7 @@ async fn browse(context: Rc<WorkerContext>, share: WorkerShare, plan: Plan) -> T
             for pass in 0..pass_count {
                 let intended = begun + Duration::from_secs_f64((pass * user_count + number) as f64 / rate);
                 tokio::time::sleep_until(intended.into()).await;
-                let viewed = tokio::time::timeout(HELLO_TIMEOUT, view(&context, (number, pass), intended)).await;
+                let viewed = tokio::time::timeout(HELLO_TIMEOUT, view(&context, number, pass, intended)).await;
                 if let Err(error) = viewed.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
                     context.tally.borrow_mut().error(format!("page view: {}", error.kind()));
                 }
@@ -123,7 +123,7 @@ async fn browse(context: Rc<WorkerContext>, share: WorkerShare, plan: Plan) -> T
 }
 
 /// Connects, waits for `caught_up`, stays and closes. Like a load balancer, it picks another node for each view.
-async fn view(context: &WorkerContext, (number, pass): (usize, usize), intended: Instant) -> io::Result<()> {
+async fn view(context: &WorkerContext, number: usize, pass: usize, intended: Instant) -> io::Result<()> {
     let token = context.tagged_token(&user_name(number), [("plan".to_owned(), "free".to_owned())]);
     let mut socket = Socket::open(context.address_of(number + pass), context.rank_of(number)).await?;
     socket.send(&body::hello(&token, &[], &[])).await?;

@@ -36,9 +36,9 @@ const PAUSE: Duration = Duration::from_secs(2);
 
 pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     publish(nodes, options, show).await?;
-    let (first, first_peak) = storm(nodes, options, (options.waiting_count, "users caught up", show)).await?;
+    let (first, first_peak) = storm(nodes, options, options.waiting_count, "users caught up", show).await?;
     tokio::time::sleep(PAUSE).await;
-    let (second, _) = storm(nodes, options, (0, "users reconnected", show)).await?;
+    let (second, _) = storm(nodes, options, 0, "users reconnected", show).await?;
     tokio::time::sleep(PAUSE).await;
 
     let users = options.user_count;
@@ -95,20 +95,22 @@ async fn publish(nodes: &TargetNodes, options: &Options, show: Show<'_>) -> Resu
 async fn storm(
     nodes: &TargetNodes,
     options: &Options,
-    (waiting, what, show): (usize, &'static str, Show<'_>),
+    waiting: usize,
+    what: &'static str,
+    show: Show<'_>,
 ) -> Result<(Tally, Option<u64>), BenchError> {
     let count = options.user_count;
     let workers = Workers::start(Shared::new(nodes, options), options.thread_count, move |context, share| {
-        connect_all(context, share, (count, waiting))
+        connect_all(context, share, count, waiting)
     })?;
     let begun = clock::monotonic();
     workers.shared.directive.send_replace(Directive { begun: Some(begun), from: Some(begun), ..Directive::default() });
-    workers.reach((count as u64, what), |shared| &shared.connected_count, show).await?;
+    workers.reach(count as u64, what, |shared| &shared.connected_count, show).await?;
     let peak = nodes.peak_bytes();
     Ok((workers.finish().await?, peak))
 }
 
-async fn connect_all(context: Rc<WorkerContext>, share: WorkerShare, (count, waiting): (usize, usize)) -> Tally {
+async fn connect_all(context: Rc<WorkerContext>, share: WorkerShare, count: usize, waiting: usize) -> Tally {
     let mut directive = context.shared.directive.subscribe();
     let begun = directive
         .wait_for(|directive| directive.begun.is_some())

@@ -29,7 +29,8 @@ const QUIET_SNAPSHOTS: usize = 5;
 /// Loads `response_count` responses into new nodes and adds the figures to `report`.
 pub(crate) async fn measure(
     report: &mut Report,
-    (own, options): (Own, &Options),
+    own: Own,
+    options: &Options,
     response_count: usize,
     show: Show<'_>,
 ) -> Result<(), BenchError> {

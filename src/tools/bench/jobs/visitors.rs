@@ -67,7 +67,7 @@ pub async fn run_visitors(options: &Options, crowd: Crowd, show: Show<'_>) -> Re
         Workers::start(Shared::new(&nodes, options), options.thread_count, move |context, share| arrive(context, share, crowd, begun))?;
     for count in (0..crowd.count).step_by(STEP_COUNT).chain([crowd.count]) {
         let progress = |_: Stage| show(Stage::Count { done: count as u64, all: crowd.count as u64, what: "visitors" });
-        visitors.reach((count as u64, "visitors"), |shared| &shared.exchange_count, &progress).await?;
+        visitors.reach(count as u64, "visitors", |shared| &shared.exchange_count, &progress).await?;
     }
     let (at_end, ended) = (delivered(), clock::monotonic());
     let accepted_count = visitors.shared.reached_count.load(Ordering::Relaxed);

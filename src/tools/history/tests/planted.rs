@@ -55,7 +55,7 @@ fn window(session: u64, id: &str, opened_at: u64) -> Event {
     Event::Window { session, window: Window { id: id.to_owned(), opened_at, closes_at: opened_at + 1_000 } }
 }
 
-fn offer(key: Key, (step, at): (u64, u64), (data, payload): (Value, Value)) -> Event {
+fn offer(key: Key, step: u64, at: u64, data: Value, payload: Value) -> Event {
     Event::Offer { session: 3, key, offer: 2, step, at, data, payload }
 }
 
@@ -166,7 +166,7 @@ fn second_payload() -> Sample {
     let second = Publish { call: 2, user: "u".to_owned(), id: "x".to_owned(), payload: json!(2), ..Publish::default() };
     let sample = Sample::held().then(Event::Publish(second)).published(2, 409, "offered").withdraw(1, "moved").hello(3);
     let at = sample.at();
-    sample.then(offer(key(), (1, at), (json!(null), json!(2))))
+    sample.then(offer(key(), 1, at, json!(null), json!(2)))
 }
 
 fn offering() -> Vec<Planted> {
@@ -177,7 +177,7 @@ fn offering() -> Vec<Planted> {
     vec![
         ("restarts from the first step", "G4", half().hello(3).offer(3, 1)),
         ("resumes beyond the acked step", "G4", half().hello(3).offer(3, 4)),
-        ("resumes with data that was never sent", "G4", half().hello(3).then(offer(key(), (2, at), (json!({"step": 9}), payload())))),
+        ("resumes with data that was never sent", "G4", half().hello(3).then(offer(key(), 2, at, json!({"step": 9}), payload()))),
         ("a step back", "step fell", half().hello(3).offer(3, 2).withdraw(3, "moved").offer(3, 1)),
         ("held by two", "G5", two().offer(2, 1)),
         ("before the lease was over", "G5", two().end(1, Leave::Lost).wait(5).offer(2, 1)),
@@ -214,7 +214,7 @@ fn offering() -> Vec<Planted> {
         ("offered to the connection that holds it", "twice", Sample::held().offer(1, 1)),
         ("offered although listed in open", "twice", Sample::held().end(1, Leave::Lost).hello_with(3, &[key()]).offer(3, 1)),
         ("exceeds max_in_flight", "in flight", crowded),
-        ("payload was never published", "phantom", Sample::held().hello(3).then(offer(key(), (1, at), (json!(null), json!(1))))),
+        ("payload was never published", "phantom", Sample::held().hello(3).then(offer(key(), 1, at, json!(null), json!(1)))),
         ("engagement was never published", "phantom", Sample::held().offer_of(1, other())),
         ("offered before the publish", "phantom", Sample::new(Targets::Active).hello(1).offer(1, 1).publish(1)),
         ("to another user", "phantom", to_another_user()),

@@ -19,7 +19,7 @@ fn ack(session: u64, step: Option<u64>, number: i64) -> Event {
 }
 
 trait Answers {
-    fn confirmed(self, session: u64, number: i64, progress: (u64, &str), yours: bool) -> Sample;
+    fn confirmed(self, session: u64, number: i64, step: u64, state: &str, yours: bool) -> Sample;
     /// Records an ack in session 1 and its confirm. Step 3 completes the delivery.
     fn answer(self, step: u64, number: i64) -> Sample;
     fn erase(self, user: &str) -> Sample;
@@ -27,14 +27,14 @@ trait Answers {
 }
 
 impl Answers for Sample {
-    fn confirmed(self, session: u64, number: i64, (step, state): (u64, &str), yours: bool) -> Sample {
+    fn confirmed(self, session: u64, number: i64, step: u64, state: &str, yours: bool) -> Sample {
         let at = self.at();
         self.then(Event::Confirm { session, key: key(), step, state: state.to_owned(), yours, at, reference: Some(number), stored: None })
     }
 
     fn answer(self, step: u64, number: i64) -> Sample {
         let state = if step == 3 { "completed" } else { "in_progress" };
-        self.then(ack(1, Some(step), number)).confirmed(1, number, (step, state), step == 3)
+        self.then(ack(1, Some(step), number)).confirmed(1, number, step, state, step == 3)
     }
 
     fn erase(self, user: &str) -> Sample {
@@ -64,22 +64,22 @@ fn merged() -> Sample {
 }
 
 fn dismissed() -> Sample {
-    offered().answer(1, 1).then(ack(1, None, 2)).confirmed(1, 2, (1, "dismissed"), true)
+    offered().answer(1, 1).then(ack(1, None, 2)).confirmed(1, 2, 1, "dismissed", true)
 }
 
 /// Two devices sent step 1 concurrently.
 fn concurrent() -> Sample {
     let sent = offered().then(ack(1, Some(1), 1)).then(ack(2, Some(1), 2));
-    sent.confirmed(1, 1, (1, "in_progress"), false).confirmed(2, 2, (1, "in_progress"), false)
+    sent.confirmed(1, 1, 1, "in_progress", false).confirmed(2, 2, 1, "in_progress", false)
 }
 
 fn lower_step() -> Sample {
-    offered().answer(2, 1).then(ack(1, Some(1), 2)).confirmed(1, 2, (2, "in_progress"), false)
+    offered().answer(2, 1).then(ack(1, Some(1), 2)).confirmed(1, 2, 2, "in_progress", false)
 }
 
 /// The other device sent the last step after the delivery had settled.
 fn too_late() -> Sample {
-    offered().answer(3, 1).then(ack(2, Some(3), 2)).confirmed(2, 2, (3, "completed"), false)
+    offered().answer(3, 1).then(ack(2, Some(3), 2)).confirmed(2, 2, 3, "completed", false)
 }
 
 #[test]
@@ -171,7 +171,7 @@ fn valid_exports_pass() {
     let cases = [
         ("corrected and completed", one().answer(1, 2).answer(3, 3).export(&[completed(3)])),
         ("dismissed with data", dismissed().export(&[(key(), "dismissed", 1, json!(2))])),
-        ("last step without data", one().then(without_data).confirmed(1, 2, (3, "completed"), true).export(&[completed(1)])),
+        ("last step without data", one().then(without_data).confirmed(1, 2, 3, "completed", true).export(&[completed(1)])),
         ("unconfirmed ack was applied", unconfirmed().export(&[open(1, 2)])),
         ("unconfirmed ack was not applied", unconfirmed().export(&[open(1, 1)])),
         ("unconfirmed ack was applied late", unconfirmed().answer(1, 3).export(&[open(1, 2)])),
@@ -185,7 +185,7 @@ fn valid_exports_pass() {
             "confirm for either of two acks",
             offered().then(unnumbered(1, 1)).then(unnumbered(1, 2)).confirm_of_hello(1, 1, "in_progress").export(&[open(1, 1)]),
         ),
-        ("withdrawn before the ack", offered().then(ack(1, Some(1), 1)).confirmed(1, 1, (0, "withdrawn"), false).export(&[])),
+        ("withdrawn before the ack", offered().then(ack(1, Some(1), 1)).confirmed(1, 1, 0, "withdrawn", false).export(&[])),
         ("confirmed during the export", offered().then(export()).answer(1, 1).then(exported())),
         ("incomplete export", one().then(export())),
         ("moved by a merge", merged().export(&[open(1, 1)])),
@@ -221,7 +221,7 @@ fn erased_user_is_exempt_from_other_rules() {
 
 #[test]
 fn snoozed_delivery_resumes_with_the_data_of_its_dismiss() {
-    let snoozed = offered().answer(1, 1).then(ack(1, None, 2)).confirmed(1, 2, (1, "in_progress"), false);
+    let snoozed = offered().answer(1, 1).then(ack(1, None, 2)).confirmed(1, 2, 1, "in_progress", false);
     let resumed = |data| {
         let offer = Event::Offer { session: 1, key: key(), offer: 2, step: 2, at: snoozed.at(), data, payload: payload() };
         snoozed.clone().then(offer).broken()

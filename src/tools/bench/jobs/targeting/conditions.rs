@@ -43,8 +43,8 @@ pub(crate) async fn run(options: &Options, campaign_count: usize, show: Show<'_>
             report.add("cpu_ratio", "CPU per view, with / without campaigns", with / without);
         }
     }
-    report.add_waits(("baseline_hello", "connect to caught_up without campaigns"), &without.tally.caught_up);
-    report.add_waits(("hello", "connect to caught_up with campaigns"), &with.tally.caught_up);
+    report.add_waits("baseline_hello", "connect to caught_up without campaigns", &without.tally.caught_up);
+    report.add_waits("hello", "connect to caught_up with campaigns", &with.tally.caught_up);
     report.series.push(("without campaigns".to_owned(), without.tally.caught_up.points()));
     report.series.push(("with campaigns".to_owned(), with.tally.caught_up.points()));
     report.broken.extend([&first, &without, &with].into_iter().filter_map(Views::failure));

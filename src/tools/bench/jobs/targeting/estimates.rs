@@ -49,7 +49,7 @@ pub(crate) async fn run(options: &Options, show: Show<'_>) -> Result<Report, Ben
 
     let mut report = Report::new(format!("estimates, {all} users with attributes, beside {rate} deliveries/s"));
     report.add("estimates", "estimates", latencies.count() as f64);
-    report.add_waits(("estimate", "estimate"), &latencies);
+    report.add_waits("estimate", "estimate", &latencies);
     report.add("error_max_percent", "largest relative error of ten audiences of 10 %, %", error_max * 100.0);
     let points = tally.offered.points();
     let (without, with) = points.split_at(points.partition_point(|point| point.at_s < options.span.as_secs_f64()));

@@ -55,20 +55,20 @@ pub(crate) async fn run(options: &Options, show: Show<'_>) -> Result<Report, Ben
     put_triggered_campaign(&nodes, options.payload_bytes).await?;
     let plan = Plan { user_count, warm_up_count, rate };
     let workers = Workers::start(Shared::new(&nodes, options), options.thread_count, move |context, share| work(context, share, plan))?;
-    workers.reach((user_count as u64, "users connected"), |shared| &shared.connected_count, show).await?;
+    workers.reach(user_count as u64, "users connected", |shared| &shared.connected_count, show).await?;
     let begun = clock::monotonic();
     workers.shared.directive.send_replace(Directive { begun: Some(begun), from: Some(begun), ..Directive::default() });
     let part = (rate * PART_S).ceil() as usize;
     for first in (0..user_count).step_by(part) {
-        workers.reach((user_count.min(first + part) as u64, "events and publishes"), |shared| &shared.exchange_count, show).await?;
+        workers.reach(user_count.min(first + part) as u64, "events and publishes", |shared| &shared.exchange_count, show).await?;
     }
     let tally = workers.finish().await?;
 
     let mut report = Report::new(format!("triggers, {measured_count} users, {} nodes, target {rate}/s", nodes.addresses.len()));
     report.add("events", "triggering events", tally.triggered.count() as f64);
     report.add("publishes", "publishes", tally.offered.count() as f64);
-    report.add_waits(("event_to_offer", "event to offer"), &tally.triggered);
-    report.add_waits(("publish_to_offer", "publish to offer"), &tally.offered);
+    report.add_waits("event_to_offer", "event to offer", &tally.triggered);
+    report.add_waits("publish_to_offer", "publish to offer", &tally.offered);
     if tally.offered.count() > 0 {
         for (word, part) in [("p50", 0.5), ("p99", 0.99)] {
             let ratio = tally.triggered.quantile_ms(part) / tally.offered.quantile_ms(part);
