@@ -106,8 +106,13 @@ impl Role {
     }
 
     /// Returns whether a key with this role may use a route that requires `required`.
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub(crate) fn satisfies(self, required: Role) -> bool {
-        self == required || self == Role::Admin || (self, required) == (Role::Editor, Role::Read)
+        match self {
+            Role::Admin => true,
+            Role::Editor => required == Role::Editor || required == Role::Read,
+            Role::Publish | Role::Read => required == self,
+        }
     }
 }
 

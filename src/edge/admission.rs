@@ -55,7 +55,7 @@ pub fn admit(verifier: &Verifier, hello: Hello, origin: &HelloOrigin<'_>) -> Res
         (None, None) => return Err(Rejection::new(Code::Unauthorized, "the token is missing; hint: include it in the hello")),
     };
     let device = device_for(&claims, hello.device)?;
-    if hello.visitor_token.is_some() && matches!(claims.access, Access::Link { .. }) {
+    if hello.visitor_token.is_some() && claims.access.link_campaign().is_some() {
         return Err(Rejection::new(Code::Forbidden, "a link's token cannot merge a visitor"));
     }
     let mut acks = Vec::with_capacity(hello.acks.len() + hello.dismissals.len());
@@ -80,7 +80,7 @@ pub fn admit(verifier: &Verifier, hello: Hello, origin: &HelloOrigin<'_>) -> Res
         issued_at: claims.issued_at,
         revisions: hello.revisions,
         context: hello.context,
-        is_visitor: claims.access == Access::Visitor,
+        is_visitor: claims.access.is_visitor(),
     };
     Ok(Admitted {
         user: claims.user,
@@ -98,7 +98,7 @@ pub fn admit(verifier: &Verifier, hello: Hello, origin: &HelloOrigin<'_>) -> Res
 /// # Errors
 /// [`Code::Forbidden`] if the token may not use the named device.
 pub fn device_for(claims: &Claims, named: DeviceId) -> Result<DeviceId, Rejection> {
-    if let Access::Link { campaign_number } = claims.access {
+    if let Some(campaign_number) = claims.access.link_campaign() {
         return Ok(DeviceId::of_link(campaign_number));
     }
     if named.link_campaign().is_some() {
@@ -114,12 +114,20 @@ pub fn device_for(claims: &Claims, named: DeviceId) -> Result<DeviceId, Rejectio
 ///
 /// # Errors
 /// [`Code::Forbidden`], which rejects only this message.
+#[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
 pub fn permit(access: Access, message: &ClientMessage) -> Result<(), Rejection> {
-    match (access, message) {
-        (Access::Link { .. }, ClientMessage::Track { .. } | ClientMessage::Token(_) | ClientMessage::Seen(_)) => {
-            Err(message.refuse(Code::Forbidden, "a link's token does not allow this message"))
-        }
-        _ => Ok(()),
+    let is_allowed_for_links = match message {
+        ClientMessage::Track { .. } | ClientMessage::Token(_) | ClientMessage::Seen(_) => false,
+        ClientMessage::Hello(_)
+        | ClientMessage::Ack { .. }
+        | ClientMessage::Visible(_)
+        | ClientMessage::Ping { .. }
+        | ClientMessage::Defer(_)
+        | ClientMessage::Request { .. } => true,
+    };
+    match access {
+        Access::Link { .. } if !is_allowed_for_links => Err(message.refuse(Code::Forbidden, "a link's token does not allow this message")),
+        Access::User | Access::Visitor | Access::Link { .. } => Ok(()),
     }
 }
 

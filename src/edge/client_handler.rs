@@ -27,7 +27,7 @@ use crate::protocol::frame::{self, FRAME_MESSAGES_MAX};
 use crate::protocol::hello::Hello;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::ServerMessage;
-use crate::protocol::token::{Access, Claims};
+use crate::protocol::token::Claims;
 use crate::telemetry::names;
 use crate::util::clock;
 
@@ -268,13 +268,8 @@ impl ClientHandler {
             }
             ClientMessage::Track { event, reference } => {
                 let Some(OpenSession { user, issued_at, access, .. }) = &self.session else { return Ok(None) };
-                let event = ClientEvent {
-                    user: user.clone(),
-                    event: *event,
-                    issued_at: *issued_at,
-                    is_visitor: *access == Access::Visitor,
-                    reference,
-                };
+                let event =
+                    ClientEvent { user: user.clone(), event: *event, issued_at: *issued_at, is_visitor: access.is_visitor(), reference };
                 self.tracking.start(&self.edge.events, &self.open.queue, event).map(|()| None)
             }
             ClientMessage::Ping { reference } => {

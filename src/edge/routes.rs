@@ -94,7 +94,7 @@ impl Routes {
         // No campaign can be requested until the upgrade is complete.
         let responses: Vec<Item> = unsupported.map(|number| Item::Requested { number, reply: RequestReply::Unavailable }).collect();
         // An older node would drop a message that it cannot decode.
-        if version < Version::REQUESTS && matches!(message, ToOwner::RevokeLinks { .. }) {
+        if !message.is_supported_by(version) {
             return Ok(());
         }
         let message = message.for_version(version);

@@ -370,6 +370,7 @@ async fn admit<B: MessageBody + 'static>(
 
 /// Acquires a request permit, authenticates and authorizes the caller, and rejects unsupported dry runs. A read that
 /// needs a key also gets a [`Grant`].
+#[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
 async fn check_request(entry: &ApiRoute, request: &mut ServiceRequest) -> Result<(Permit, Option<Grant>), Problem> {
     let api =
         request.app_data::<web::Data<Api>>().cloned().ok_or_else(|| Problem::new(Code::Internal, "the API state is not configured"))?;
@@ -378,7 +379,11 @@ async fn check_request(entry: &ApiRoute, request: &mut ServiceRequest) -> Result
     let caller_by_body = if has_key_in_body { Some(Box::pin(api.write_keys.caller(&api.keys, request)).await?) } else { None };
     let permit = api.limits.requests.enter()?;
     let mut grant = None;
-    if let Access::Roles(roles) = entry.access {
+    let required_roles = match entry.access {
+        Access::Anyone => None,
+        Access::Roles(roles) => Some(roles),
+    };
+    if let Some(roles) = required_roles {
         let headers = request.headers();
         let has_session = sso::is_from_console(headers);
         let caller = match caller_by_body {

@@ -115,6 +115,7 @@ impl Query {
 
     /// Continues with the query in a form that an owner of `version` can decode. If there is none, breaks with the
     /// result to use instead, because the owner would not respond.
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub(crate) fn for_version(&self, version: Version) -> ControlFlow<Result<Answer, ReadError>, Query> {
         let (needed, fallback) = match self {
             Query::User(_)

@@ -62,19 +62,39 @@ impl DeviceMessage {
         DeviceMessage::Ack { ack: Ack::dismiss(key, data), number: 0 }
     }
 
-    /// Downgrades the message for a node before rule version 8.
-    fn downgrade(&mut self, version: Version) {
-        if let DeviceMessage::Defer(defer) = self {
-            defer.missing_step = 0;
+    /// Returns whether a node of `version` can decode the message, after a downgrade if necessary.
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
+    fn is_supported_by(&self, version: Version) -> bool {
+        match self {
+            DeviceMessage::Defer(_) => version.defers_deliveries(),
+            DeviceMessage::Request { .. } => version >= Version::REQUESTS,
+            DeviceMessage::Ack { .. }
+            | DeviceMessage::Dismiss { .. }
+            | DeviceMessage::Visible(_)
+            | DeviceMessage::Seen(_)
+            | DeviceMessage::DismissWithData { .. } => true,
         }
-        let DeviceMessage::Ack { ack, number } = self else { return };
-        ack.revision = 0;
-        if ack.is_dismiss {
-            let (key, number) = (ack.key(), *number);
-            *self = match ack.data.take().filter(|_| version.accepts_extended_device_messages()) {
-                Some(data) => DeviceMessage::DismissWithData { key, data, number },
-                None => DeviceMessage::Dismiss { key, number },
-            };
+    }
+
+    /// Downgrades the message for a node before rule version 8.
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
+    fn downgrade(&mut self, version: Version) {
+        match self {
+            DeviceMessage::Defer(defer) => defer.missing_step = 0,
+            DeviceMessage::Ack { ack, number } if ack.is_dismiss => {
+                let key = ack.key();
+                let number = *number;
+                *self = match ack.data.take().filter(|_| version.accepts_extended_device_messages()) {
+                    Some(data) => DeviceMessage::DismissWithData { key, data, number },
+                    None => DeviceMessage::Dismiss { key, number },
+                };
+            }
+            DeviceMessage::Ack { ack, .. } => ack.revision = 0,
+            DeviceMessage::Dismiss { .. }
+            | DeviceMessage::Visible(_)
+            | DeviceMessage::Seen(_)
+            | DeviceMessage::DismissWithData { .. }
+            | DeviceMessage::Request { .. } => {}
         }
     }
 
@@ -210,18 +230,33 @@ impl ToOwner {
 }
 
 impl ToOwner {
+    /// Returns whether a node of `version` can decode the result of [`ToOwner::for_version`].
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
+    pub(crate) fn is_supported_by(&self, version: Version) -> bool {
+        match self {
+            ToOwner::RevokeLinks { .. } => version >= Version::REQUESTS,
+            ToOwner::Attach { .. }
+            | ToOwner::Said { .. }
+            | ToOwner::Gone { .. }
+            | ToOwner::Posted { .. }
+            | ToOwner::Renew { .. }
+            | ToOwner::NewToken { .. } => true,
+        }
+    }
+
     /// Downgrades the message for an older node, which loses the fields and messages that the node does not support.
     #[must_use]
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub fn for_version(mut self, version: Version) -> ToOwner {
         if version >= Version::NEWEST {
             return self;
         }
-        if let ToOwner::Attach { said: messages, .. } | ToOwner::Said { said: messages, .. } | ToOwner::Posted { said: messages, .. } =
-            &mut self
-        {
-            messages.retain(|message| version.defers_deliveries() || !matches!(message, DeviceMessage::Defer(_)));
-            messages.retain(|message| version >= Version::REQUESTS || !message.is_request());
-            messages.iter_mut().filter(|_| version < Version::OFFLINE_ANSWERS).for_each(|message| message.downgrade(version));
+        match &mut self {
+            ToOwner::Attach { said: messages, .. } | ToOwner::Said { said: messages, .. } | ToOwner::Posted { said: messages, .. } => {
+                messages.retain(|message| message.is_supported_by(version));
+                messages.iter_mut().filter(|_| version < Version::OFFLINE_ANSWERS).for_each(|message| message.downgrade(version));
+            }
+            ToOwner::Gone { .. } | ToOwner::Renew { .. } | ToOwner::NewToken { .. } | ToOwner::RevokeLinks { .. } => {}
         }
         match self {
             ToOwner::NewToken { user, device, token } if !version.forwards_whole_token() => {
@@ -230,7 +265,12 @@ impl ToOwner {
             ToOwner::Attach { user, attempt, attach, said: messages } => {
                 ToOwner::Attach { user, attempt, attach: Box::new(attach.for_version(version)), said: messages }
             }
-            other => other,
+            ToOwner::Said { .. }
+            | ToOwner::Gone { .. }
+            | ToOwner::Posted { .. }
+            | ToOwner::Renew { .. }
+            | ToOwner::NewToken { .. }
+            | ToOwner::RevokeLinks { .. } => self,
         }
     }
 

@@ -23,16 +23,12 @@ impl Ledger {
             return Ok(command);
         };
         let Some(into) = user.merged_into() else { return Ok(command) };
-        let issued_at = match &command {
-            Command::Attach { attach, .. } => Some(attach.issued_at),
-            Command::Ack { by, .. } | Command::Dismiss { by, .. } | Command::DismissWithData { by, .. } => Some(by.issued_at),
-            Command::Track { track, .. } => Some(track.issued_at),
-            _ => None,
-        };
         // Sign-outs stay with the old ID, so it must reject its own tokens. A hello whose token has no issue time
         // counts as issued before any sign-out.
-        let is_dated = matches!(command, Command::Attach { .. }) && self.settings.version.merged_id_rejects_undated_token();
-        if issued_at.is_some_and(|issued_at| (issued_at > 0 || is_dated) && user.is_signed_out(issued_at)) {
+        if let Some(token) = command.sender_token()
+            && (token.issued_at > 0 || token.is_from_hello && self.settings.version.merged_id_rejects_undated_token())
+            && user.is_signed_out(token.issued_at)
+        {
             return Ok(command);
         }
         command.redirected(into).map_or(Ok(command), |redirected| Err(Box::new(redirected)))

@@ -45,13 +45,60 @@ impl Ledger {
 
     /// Returns whether a command should not wait for the upgrade delay: an erasure, which is complete only under the
     /// newest rules, or the save of a campaign, which must mean what this release documents.
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub(crate) fn needs_newest_rules(&self, command: &Command) -> bool {
         match command {
             Command::Forget { .. } | Command::ChangeCampaign { change: Change::Edit(_), .. } => true,
             Command::CopyCampaign(campaign) => {
                 self.campaigns.by_number(campaign.number).is_none_or(|known| known.revision < campaign.revision)
             }
-            _ => false,
+            Command::ChangeCampaign {
+                change:
+                    Change::Put(_)
+                    | Change::Pause(_)
+                    | Change::TakeBack
+                    | Change::Reached { .. }
+                    | Change::End
+                    | Change::Replace(_)
+                    | Change::Archive { .. }
+                    | Change::Winner(_)
+                    | Change::Filled { .. },
+                ..
+            }
+            | Command::Publish { .. }
+            | Command::Attach { .. }
+            | Command::Detach { .. }
+            | Command::Visible { .. }
+            | Command::Ack { .. }
+            | Command::Dismiss { .. }
+            | Command::Withdraw { .. }
+            | Command::Notice { .. }
+            | Command::Advance
+            | Command::Takeover { .. }
+            | Command::RenewLeases
+            | Command::Upgrade { .. }
+            | Command::DismissWithData { .. }
+            | Command::Reader { .. }
+            | Command::Reset { .. }
+            | Command::Note { .. }
+            | Command::DropCampaign { .. }
+            | Command::List { .. }
+            | Command::SignOut { .. }
+            | Command::Merge { .. }
+            | Command::ResponseStore { .. }
+            | Command::Defer { .. }
+            | Command::SetAttributes { .. }
+            | Command::Track { .. }
+            | Command::Test { .. }
+            | Command::Audit(_)
+            | Command::Identify { .. }
+            | Command::StartPicker { .. }
+            | Command::WithdrawPicker { .. }
+            | Command::TestVariant { .. }
+            | Command::SaveTeamSettings { .. }
+            | Command::CopyTeamSettings(_)
+            | Command::Request { .. }
+            | Command::VisitorResponses { .. } => false,
         }
     }
 

@@ -83,6 +83,7 @@ impl EdgeSender for LinkSender {
 
 /// Downgrades an item for an older node, which would drop the whole message if it contained an unknown item. Returns
 /// `None` if there is no older equivalent.
+#[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
 fn for_version(item: Item, version: Version) -> Option<Item> {
     match item {
         Item::NewToken(token) if !version.forwards_whole_token() => Some(Item::Renew { expires_at_ms: token.expires_at_ms }),
@@ -91,15 +92,46 @@ fn for_version(item: Item, version: Version) -> Option<Item> {
         // An older edge has no links, but lets a user's device have a reserved name.
         Item::FollowMerge(_) if version < Version::REQUESTS => Some(Item::Refused { why: AttachRefused::Merged, acks: Vec::new() }),
         Item::RevokeLink(_) if version < Version::REQUESTS => None,
-        Item::Do(Action::Grant { .. }) if !version.defers_deliveries() => None,
-        Item::Do(mut action) if version < Version::EXPERIMENTS => {
-            if let Action::Offer(offer) = &mut action {
-                offer.resume = offer.resume.filter(|_| version.defers_deliveries());
-                offer.variant = None;
-            }
-            Some(Item::Do(personalize::resolve(action)))
+        Item::Do(action) => action_for_version(action, version).map(Item::Do),
+        Item::Welcome { .. }
+        | Item::Resumed
+        | Item::Refused { .. }
+        | Item::NotNow
+        | Item::Answer { .. }
+        | Item::NotTaken { .. }
+        | Item::Noted { .. }
+        | Item::Notice { .. }
+        | Item::Renew { .. }
+        | Item::NewToken(_)
+        | Item::Visible(_)
+        | Item::EarlyWelcome { .. }
+        | Item::Probe
+        | Item::Requested { .. }
+        | Item::FollowMerge(_)
+        | Item::RevokeLink(_) => Some(item),
+    }
+}
+
+/// Like [`for_version`], for an action.
+#[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
+fn action_for_version(action: Action, version: Version) -> Option<Action> {
+    match action {
+        Action::Grant { .. } if !version.defers_deliveries() => None,
+        Action::Offer(mut offer) if version < Version::EXPERIMENTS => {
+            offer.resume = offer.resume.filter(|_| version.defers_deliveries());
+            offer.variant = None;
+            Some(personalize::resolve(Action::Offer(offer)))
         }
-        item => Some(item),
+        Action::PersonalUpdate { .. } if version < Version::EXPERIMENTS => Some(personalize::resolve(action)),
+        Action::Offer(_)
+        | Action::Progress { .. }
+        | Action::Withdraw { .. }
+        | Action::Window(_)
+        | Action::CaughtUp
+        | Action::Close(_)
+        | Action::Update { .. }
+        | Action::Grant { .. }
+        | Action::PersonalUpdate { .. } => Some(action),
     }
 }
 

@@ -47,6 +47,24 @@ pub enum Access {
     Link { campaign_number: u64 },
 }
 
+#[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
+impl Access {
+    /// Returns the number of the only campaign that the token can access, if it is a link's.
+    pub(crate) fn link_campaign(self) -> Option<u64> {
+        match self {
+            Access::Link { campaign_number } => Some(campaign_number),
+            Access::User | Access::Visitor => None,
+        }
+    }
+
+    pub(crate) fn is_visitor(self) -> bool {
+        match self {
+            Access::Visitor => true,
+            Access::User | Access::Link { .. } => false,
+        }
+    }
+}
+
 /// Why a token is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {

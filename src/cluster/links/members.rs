@@ -127,16 +127,18 @@ impl Members {
     ///
     /// # Errors
     /// [`LinkRejection`].
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub fn check_hello(&mut self, hello: &Hello<'_>) -> Result<(), LinkRejection> {
-        if hello.role == Role::Joiner {
-            return Ok(());
-        }
+        // The node with the higher ID makes the link. The other may only knock.
+        let from = hello.from.node;
+        let has_expected_role = match hello.role {
+            Role::Joiner => return Ok(()),
+            Role::Member => from > self.me,
+            Role::Knock => from < self.me,
+        };
         if hello.to != self.me {
             return Err(LinkRejection::WrongNode);
         }
-        // The node with the higher ID makes the link. The other may only knock.
-        let from = hello.from.node;
-        let has_expected_role = if hello.role == Role::Member { from > self.me } else { from < self.me };
         if from != self.me && !has_expected_role {
             return Err(LinkRejection::Broken);
         }

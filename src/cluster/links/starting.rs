@@ -81,8 +81,10 @@ impl Starting {
         let Starting { cluster_id, node, uuid, name, .. } = self;
         let identity = Identity { cluster_id, node: *node, uuid, run: EdgeId(0), name, extension: HelloExtension::default() };
         // A member retries and then reaches the links.
-        let check_dialer =
-            |hello: &Hello<'_>, _| if hello.role == Role::Joiner { Ok(None) } else { Err(RejectedDialer::from(LinkRejection::Busy)) };
+        let check_dialer = |hello: &Hello<'_>, _| match hello.role {
+            Role::Joiner => Ok(None),
+            Role::Member | Role::Knock => Err(RejectedDialer::from(LinkRejection::Busy)),
+        };
         handshake::accept(&mut stream, &Me { identity, secret: &self.secret }, check_dialer).await.ok()?;
         // Closing with an unread request would discard the handshake data already sent.
         read(&mut stream).await.ok().map(drop)

@@ -159,7 +159,9 @@ impl Membership {
             match decision {
                 Err(DecisionError::NotLeader { leader: Some(leader) }) if leader != me => hint = Some(leader),
                 Err(DecisionError::NotLeader { .. } | DecisionError::Unavailable) => tokio::time::sleep(PAUSE).await,
-                decided => return decided,
+                Ok(_) | Err(DecisionError::UnknownName | DecisionError::WouldLoseMajority { .. } | DecisionError::Unsupported) => {
+                    return decision;
+                }
             }
         }
         Err(DecisionError::Unavailable)

@@ -65,9 +65,13 @@ impl Membership {
     }
 
     /// Whether a peer runs a version that would not respond to the request.
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub(super) fn cannot_decode(&self, peer: NodeId, request: &Request) -> bool {
-        matches!(request, Request::SetProfile { .. })
-            && self.parts.directory.is_reachable(peer)
-            && self.parts.peers.version_of(peer) < Version::NODE_PROFILES
+        match request {
+            Request::SetProfile { .. } => {
+                self.parts.directory.is_reachable(peer) && self.parts.peers.version_of(peer) < Version::NODE_PROFILES
+            }
+            Request::Found { .. } | Request::Join(_) | Request::Announce { .. } | Request::Drain { .. } | Request::Remove { .. } => false,
+        }
     }
 }

@@ -110,8 +110,18 @@ pub trait MetaLog: Send + Sync {
 ///
 /// # Errors
 /// [`ProposeError`].
+#[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
 pub(crate) async fn propose(log: &dyn MetaLog, command: &Command) -> Result<Reply, ProposeError> {
-    let encoded = if matches!(command, Command::SetProfile { .. }) { format::encode_extended(command) } else { format::encode(command) };
+    let encoded = match command {
+        Command::SetProfile { .. } => format::encode_extended(command),
+        Command::Found { .. }
+        | Command::AddNode { .. }
+        | Command::Announce { .. }
+        | Command::Drain { .. }
+        | Command::Remove { .. }
+        | Command::Gone { .. }
+        | Command::SetPlacement { .. } => format::encode(command),
+    };
     let reply = log.propose(encoded).await?;
     // This process encoded the reply, so decoding should not fail.
     format::decode(&reply).map_err(|_| ProposeError::Unknown)

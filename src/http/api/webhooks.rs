@@ -167,7 +167,10 @@ fn problem(api: &Api, error: HookError) -> Problem {
 }
 
 pub(super) fn rights(request: &HttpRequest) -> Rights {
-    if request.extensions().get::<Caller>().is_some_and(|caller| caller.role == Role::Admin) { Rights::All } else { Rights::ChatOnly }
+    match request.extensions().get::<Caller>().map(|caller| caller.role) {
+        Some(Role::Admin) => Rights::All,
+        Some(Role::Editor | Role::Publish | Role::Read) | None => Rights::ChatOnly,
+    }
 }
 
 /// List webhooks

@@ -204,7 +204,7 @@ impl<'a> Poster<'a> {
             ClientMessage::Track { event, reference } => {
                 let (events, event) = (
                     Arc::clone(&self.edge.edge.events),
-                    ClientEvent { user, event: *event, issued_at: self.issued_at, is_visitor: self.access == Access::Visitor, reference },
+                    ClientEvent { user, event: *event, issued_at: self.issued_at, is_visitor: self.access.is_visitor(), reference },
                 );
                 // A task of its own, because the page that sent a beacon does not wait for the response.
                 PendingResponse::Tracked(tokio::spawn(async move { event.submit(&events).await }))
@@ -218,10 +218,19 @@ impl<'a> Poster<'a> {
     }
 
     /// Checks that the token allows the message, and returns the user that it goes to.
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     async fn recipient_of(&self, message: &ClientMessage) -> Result<UserId, Rejection> {
         admission::permit(self.access, message)?;
-        let concerns_connection = matches!(message, ClientMessage::Request { .. } | ClientMessage::Visible(_) | ClientMessage::Defer(_));
-        if !concerns_connection || !matches!(self.access, Access::Link { .. }) {
+        let concerns_connection = match message {
+            ClientMessage::Request { .. } | ClientMessage::Visible(_) | ClientMessage::Defer(_) => true,
+            ClientMessage::Hello(_)
+            | ClientMessage::Ack { .. }
+            | ClientMessage::Seen(_)
+            | ClientMessage::Token(_)
+            | ClientMessage::Ping { .. }
+            | ClientMessage::Track { .. } => false,
+        };
+        if !concerns_connection || self.access.link_campaign().is_none() {
             return Ok(self.user.clone());
         }
         // A link's connection follows merges. The ledgers redirect its acks themselves, and each checks the token.
@@ -262,7 +271,7 @@ impl<'a> Poster<'a> {
             return PendingResponse::Rejected(rejection);
         }
         // A visitor has only one token, and it must not extend a connection that was opened with a user's token.
-        if self.access == Access::Visitor {
+        if self.access.is_visitor() {
             return PendingResponse::Done;
         }
         let token = NewToken { expires_at_ms: claims.expires_at_ms, tags: claims.tags, issued_at: claims.issued_at };

@@ -102,14 +102,21 @@ impl CampaignOptions {
 impl CampaignSpec {
     /// Returns the lowest rule version that can decode the spec.
     #[must_use]
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub fn version(&self) -> Version {
-        let audience = if matches!(self.audience, Audience::Match(_)) { Version::TARGETING } else { Version::EXTENDED_COMMANDS };
+        let audience = match self.audience {
+            Audience::Everyone | Audience::Listed | Audience::Tags(_) => Version::EXTENDED_COMMANDS,
+            Audience::Match(_) => Version::TARGETING,
+        };
         let version = self.engagement.version().max(self.options.version()).max(audience);
         self.conditions().map(Condition::version).fold(version, Version::max)
     }
 
     fn conditions(&self) -> impl Iterator<Item = &Condition> {
-        let audience = if let Audience::Match(condition) = &self.audience { Some(condition) } else { None };
+        let audience = match &self.audience {
+            Audience::Everyone | Audience::Listed | Audience::Tags(_) => None,
+            Audience::Match(condition) => Some(condition),
+        };
         let trigger = self.options.trigger.iter().flat_map(|trigger| &trigger.condition);
         let goal = self.options.goal.iter().flat_map(|goal| &goal.condition);
         audience.into_iter().chain(trigger).chain(goal).chain(&self.engagement.show_on)

@@ -105,6 +105,7 @@ impl Part {
 
     /// Returns the lowest rule version that can decode this part.
     #[must_use]
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub fn version(&self) -> Version {
         let version_of = |item: &Moved| match item {
             Moved::Delivery(delivery) if delivery.is_requested => Version::REQUESTS,
@@ -123,7 +124,13 @@ impl Part {
             Moved::Targeting(targeting) => targeting.version(),
             Moved::Delivery(delivery) if delivery.was_snoozed || delivery.advanced_by != 0 => Version::EXTENDED_MERGE_PARTS,
             Moved::Settled(record) if record.campaign_delivery.is_some() => Version::EXTENDED_MERGE_PARTS,
-            _ => Version::MERGES,
+            Moved::Settled(_)
+            | Moved::Delivery(_)
+            | Moved::Spread(_)
+            | Moved::Listing(_)
+            | Moved::Shown(_)
+            | Moved::Key(_)
+            | Moved::Merge(_) => Version::MERGES,
         };
         self.items.iter().map(version_of).max().unwrap_or(Version::MERGES)
     }

@@ -164,28 +164,73 @@ impl Command {
         }
     }
 
+    /// Describes the client's token, if the command records anything about it.
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
+    pub(crate) fn sender_token(&self) -> Option<SenderToken> {
+        match self {
+            Command::Attach { attach, .. } => Some(SenderToken {
+                issued_at: attach.issued_at,
+                is_link: attach.device.link_campaign().is_some(),
+                is_visitor: attach.is_visitor,
+                is_from_hello: true,
+            }),
+            Command::Ack { by, .. } | Command::Dismiss { by, .. } | Command::DismissWithData { by, .. } => Some(SenderToken {
+                issued_at: by.issued_at,
+                is_link: by.device.link_campaign().is_some(),
+                is_visitor: false,
+                is_from_hello: false,
+            }),
+            Command::Track { track, .. } => {
+                Some(SenderToken { issued_at: track.issued_at, is_link: false, is_visitor: track.is_visitor, is_from_hello: false })
+            }
+            Command::Publish { .. }
+            | Command::Detach { .. }
+            | Command::Visible { .. }
+            | Command::Withdraw { .. }
+            | Command::Forget { .. }
+            | Command::Notice { .. }
+            | Command::Advance
+            | Command::Takeover { .. }
+            | Command::RenewLeases
+            | Command::Upgrade { .. }
+            | Command::Reader { .. }
+            | Command::Reset { .. }
+            | Command::Note { .. }
+            | Command::ChangeCampaign { .. }
+            | Command::CopyCampaign(_)
+            | Command::DropCampaign { .. }
+            | Command::List { .. }
+            | Command::SignOut { .. }
+            | Command::Merge { .. }
+            | Command::ResponseStore { .. }
+            | Command::Defer { .. }
+            | Command::SetAttributes { .. }
+            | Command::Test { .. }
+            | Command::Audit(_)
+            | Command::Identify { .. }
+            | Command::StartPicker { .. }
+            | Command::WithdrawPicker { .. }
+            | Command::TestVariant { .. }
+            | Command::SaveTeamSettings { .. }
+            | Command::CopyTeamSettings(_)
+            | Command::Request { .. }
+            | Command::VisitorResponses { .. } => None,
+        }
+    }
+
     /// Returns whether the command was sent through a link.
     pub(crate) fn is_from_link(&self) -> bool {
-        match self {
-            Command::Attach { attach: Attach { device, .. }, .. }
-            | Command::Ack { by: By { device, .. }, .. }
-            | Command::Dismiss { by: By { device, .. }, .. }
-            | Command::DismissWithData { by: By { device, .. }, .. } => device.link_campaign().is_some(),
-            _ => false,
-        }
+        self.sender_token().is_some_and(|token| token.is_link)
     }
 
     /// Returns whether the sender has a link's or a visitor's token, which older rules would take for a user's.
     fn has_limited_access(&self) -> bool {
-        match self {
-            Command::Attach { attach: Attach { is_visitor: true, .. }, .. }
-            | Command::Track { track: Track { is_visitor: true, .. }, .. } => true,
-            _ => self.is_from_link(),
-        }
+        self.sender_token().is_some_and(|token| token.is_link || token.is_visitor)
     }
 
     /// Downgrades the command for replicas of `version` if necessary. Returns `None` if it has no older equivalent.
     #[must_use]
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub fn for_version(self, version: Version) -> Option<Command> {
         match self {
             _ if self.version() <= version => Some(self),
@@ -219,11 +264,67 @@ impl Command {
             Command::Track { user, track } if !track.fits_4_fields() => {
                 Command::Track { user, track: Track { is_anonymous: false, occurred_at: None, ..track } }.for_version(version)
             }
-            _ => None,
+            Command::ChangeCampaign {
+                change:
+                    Change::Put(_)
+                    | Change::Pause(_)
+                    | Change::TakeBack
+                    | Change::Reached { .. }
+                    | Change::End
+                    | Change::Replace(_)
+                    | Change::Edit(_)
+                    | Change::Archive { .. }
+                    | Change::Winner(_),
+                ..
+            }
+            | Command::Merge {
+                step:
+                    MergeStep::Begin
+                    | MergeStep::Give { .. }
+                    | MergeStep::Take(_)
+                    | MergeStep::Given
+                    | MergeStep::Forget { .. }
+                    | MergeStep::End
+                    | MergeStep::GiveUp
+                    | MergeStep::EndAndKeep
+                    | MergeStep::Unlink,
+                ..
+            }
+            | Command::Publish { .. }
+            | Command::Detach { .. }
+            | Command::Visible { .. }
+            | Command::Withdraw { .. }
+            | Command::Forget { .. }
+            | Command::Notice { .. }
+            | Command::Advance
+            | Command::Takeover { .. }
+            | Command::RenewLeases
+            | Command::Upgrade { .. }
+            | Command::Reader { .. }
+            | Command::Reset { .. }
+            | Command::Note { .. }
+            | Command::CopyCampaign(_)
+            | Command::DropCampaign { .. }
+            | Command::List { .. }
+            | Command::SignOut { .. }
+            | Command::ResponseStore { .. }
+            | Command::Defer { .. }
+            | Command::SetAttributes { .. }
+            | Command::Track { .. }
+            | Command::Test { .. }
+            | Command::Audit(_)
+            | Command::StartPicker { .. }
+            | Command::WithdrawPicker { .. }
+            | Command::TestVariant { .. }
+            | Command::SaveTeamSettings { .. }
+            | Command::CopyTeamSettings(_)
+            | Command::Request { .. }
+            | Command::VisitorResponses { .. } => None,
         }
     }
 
     /// Readdresses the command to the merge target `user`. Returns `None` if it applies only to the old ID.
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub(crate) fn redirected(&self, user: &UserId) -> Option<Command> {
         let user = user.clone();
         // A link acts for the target, so the target's sign-out revokes it too.
@@ -246,12 +347,34 @@ impl Command {
             Command::TestVariant { campaign, variant, .. } => Command::TestVariant { user, campaign, variant },
             Command::StartPicker { .. } => Command::StartPicker { user },
             Command::WithdrawPicker { .. } => Command::WithdrawPicker { user },
-            _ => return None,
+            Command::Detach { .. }
+            | Command::Visible { .. }
+            | Command::Forget { .. }
+            | Command::Notice { .. }
+            | Command::Advance
+            | Command::Takeover { .. }
+            | Command::RenewLeases
+            | Command::Upgrade { .. }
+            | Command::Reader { .. }
+            | Command::Note { .. }
+            | Command::ChangeCampaign { .. }
+            | Command::CopyCampaign(_)
+            | Command::DropCampaign { .. }
+            | Command::SignOut { .. }
+            | Command::Merge { .. }
+            | Command::ResponseStore { .. }
+            | Command::Defer { .. }
+            | Command::Audit(_)
+            | Command::SaveTeamSettings { .. }
+            | Command::CopyTeamSettings(_)
+            | Command::Request { .. }
+            | Command::VisitorResponses { .. } => return None,
         })
     }
 
     /// Returns the lowest rule version that can decode this command.
     #[must_use]
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub fn version(&self) -> Version {
         match self {
             _ if self.has_limited_access() => Version::REQUESTS,
@@ -284,16 +407,34 @@ impl Command {
             Command::CopyCampaign(campaign) => campaign.version(),
             Command::Reader { .. }
             | Command::Note { .. }
-            | Command::ChangeCampaign { .. }
+            | Command::ChangeCampaign { change: Change::Pause(_) | Change::TakeBack | Change::Reached { .. }, .. }
             | Command::DropCampaign { .. }
             | Command::List { .. }
             | Command::SignOut { .. }
-            | Command::Merge { .. }
+            | Command::Merge { step: MergeStep::Begin | MergeStep::Give { .. } | MergeStep::Given, .. }
+            | Command::Merge { step: MergeStep::Forget { .. } | MergeStep::End | MergeStep::GiveUp, .. }
             | Command::DismissWithData { .. }
             | Command::Reset { .. } => Version::EXTENDED_COMMANDS,
-            _ => Version::RELEASED,
+            Command::Detach { .. }
+            | Command::Visible { .. }
+            | Command::Ack { .. }
+            | Command::Dismiss { .. }
+            | Command::Withdraw { .. }
+            | Command::Forget { .. }
+            | Command::Notice { .. }
+            | Command::Advance
+            | Command::RenewLeases => Version::RELEASED,
         }
     }
+}
+
+/// The properties of the token with which a client sent a command.
+pub(crate) struct SenderToken {
+    /// The issue time in Unix seconds, or 0 if unknown.
+    pub issued_at: u64,
+    pub is_from_hello: bool,
+    is_link: bool,
+    is_visitor: bool,
 }
 
 /// The contents of a hello.

@@ -52,6 +52,7 @@ impl From<PlainSummarySpec> for SummarySpec {
 impl ResponseQuery {
     /// Returns the query in a form that an owner with this rule version decodes, if there is one.
     #[must_use]
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub fn for_version(&self, version: Version) -> Option<ResponseQuery> {
         match self {
             _ if version < Version::RESPONSE_STORE => None,
@@ -69,7 +70,14 @@ impl ResponseQuery {
             ResponseQuery::Changed { campaign, range, after, .. } if version < Version::RESPONSE_SYNC => {
                 Some(ResponseQuery::Campaign { campaign: *campaign, range: *range, after: after.clone() })
             }
-            _ => Some(self.clone()),
+            ResponseQuery::Usage
+            | ResponseQuery::Campaign { .. }
+            | ResponseQuery::User { .. }
+            | ResponseQuery::PlainSummary { .. }
+            | ResponseQuery::Summary { .. }
+            | ResponseQuery::Tally { .. }
+            | ResponseQuery::Changed { .. }
+            | ResponseQuery::UnarchivedUsage => Some(self.clone()),
         }
     }
 }

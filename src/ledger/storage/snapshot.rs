@@ -221,7 +221,7 @@ impl HeadExtension {
 fn user_entry(known: &KnownUser<'_>, version: Version) -> Vec<u8> {
     match known {
         KnownUser::Cold(cold_user) if version == Version::NEWEST => cold_user.snapshot_entry(),
-        known => {
+        KnownUser::Hot(..) | KnownUser::Cold(_) => {
             // Record expiry times are not written, so any carry will do.
             let user = known.user(Millis(0));
             encode(&(known.id(), &*user, UserExtension(&user, version)))

@@ -131,10 +131,13 @@ impl TargetingQuery {
 
     /// Returns the lowest rule version that can decode the query.
     #[must_use]
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub fn version(&self) -> Version {
         match self {
             TargetingQuery::Capacity => Version::TARGETING_LIMITS,
-            TargetingQuery::History(_) => Version::REVISIONS,
+            TargetingQuery::History(HistoryQuery::Revisions { .. } | HistoryQuery::Layouts(_) | HistoryQuery::DryRun(_)) => {
+                Version::REVISIONS
+            }
             TargetingQuery::Sample(_) => Version::SAMPLE_QUERY,
             TargetingQuery::Picker(_) => Version::PICKER,
             TargetingQuery::Experiment(_) => Version::EXPERIMENTS,
@@ -143,7 +146,9 @@ impl TargetingQuery {
             TargetingQuery::TeamSettings | TargetingQuery::HeldByCap(_) => Version::CAP,
             TargetingQuery::Members(_) => Version::AUDIENCE_USERS,
             TargetingQuery::ForVisitors | TargetingQuery::RuleVersion => Version::REQUESTS,
-            _ => Version::TARGETING,
+            TargetingQuery::Triggers { .. } | TargetingQuery::Attributes(_) | TargetingQuery::Explain(_) | TargetingQuery::Audit { .. } => {
+                Version::TARGETING
+            }
         }
     }
 }

@@ -121,7 +121,15 @@ impl Rights {
     /// Returns whether the caller may see and change `hook`.
     #[must_use]
     pub fn cover(self, hook: &Hook) -> bool {
-        self == Rights::All || hook.format.is_some()
+        !self.is_chat_only() || hook.format.is_some()
+    }
+
+    #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
+    fn is_chat_only(self) -> bool {
+        match self {
+            Rights::All => false,
+            Rights::ChatOnly => true,
+        }
     }
 
     /// Returns the webhook if it exists and the caller may manage it.
@@ -289,7 +297,7 @@ impl Hooks {
 
     /// Checks that the caller may use these settings, and that the cluster supports them.
     async fn check(&self, spec: &WebhookSpec, rights: Rights) -> Result<(), HookError> {
-        if rights == Rights::ChatOnly {
+        if rights.is_chat_only() {
             let must = "must be `slack` or `teams` for an editor".to_owned();
             let format = spec.format.ok_or(HookError::Forbidden { field: "format", must })?;
             // A masked URL is never stored as a destination. `keeps_secret` checks it.

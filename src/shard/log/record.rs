@@ -45,10 +45,11 @@ fn encode_as<T: Serialize>(version: u8, key: &[u8], value: &T) -> Vec<u8> {
 
 /// Encodes a log entry. An entry that needs newer rules gets a higher record version, so that an older binary reports a
 /// version mismatch instead of damage.
+#[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
 pub fn encode_entry(key: &[u8], entry: &Entry) -> Vec<u8> {
     let needed = match &entry.payload {
         EntryPayload::Normal(Data::Commands(batch)) => batch.commands.iter().map(Command::version).max(),
-        _ => None,
+        EntryPayload::Normal(Data::Opaque(_)) | EntryPayload::Blank | EntryPayload::Membership(_) => None,
     };
     let newer_by = needed.map_or(0, |needed| needed.0 - Version::RELEASED.0);
     encode_as(VERSION + newer_by as u8, key, entry)
