@@ -3,6 +3,7 @@
 //! They are ordinary deliveries that are created when a campaign reaches the user, updated in place when it is edited,
 //! and withdrawn when it is withdrawn.
 
+use super::evaluated_change::EvaluatedChange;
 use super::registry::{Campaigns, Due, KNOWN_MAX, Listable};
 use crate::ledger::model::effect::{Action, PersonalValues};
 use crate::ledger::model::ids::EngagementId;
@@ -29,7 +30,7 @@ fn listings_max(version: Version) -> usize {
 impl User {
     /// Applies campaign edits and withdrawals to the user's listings and open deliveries.
     pub fn apply_campaign_changes(&mut self, context: &mut Context<'_>) {
-        if self.evaluated_change != context.campaigns.changes()
+        if !self.evaluated_change.is_complete_at(context.campaigns.changes())
             && let Some(profile) = &mut self.profile
         {
             profile.listed.retain(|listing| context.campaigns.is_current(&listing.id, listing.campaign_number));
@@ -66,7 +67,7 @@ impl User {
 
     /// Returns whether a campaign change may affect the user and has not been applied yet.
     pub fn is_behind_campaigns(&self, campaigns: &Campaigns, settings: &Settings, at: LedgerTime) -> bool {
-        let may_get_more = self.evaluated_change != campaigns.changes()
+        let may_get_more = !self.evaluated_change.is_complete_at(campaigns.changes())
             && (self.devices.is_present() || self.has_pending_listing(campaigns, at, settings.version));
         may_get_more || self.has_outdated_copies(campaigns, settings.window_length)
     }
@@ -88,14 +89,17 @@ impl User {
 
     /// Returns the campaign change count at the user's last visit, whether or not every delivery could be created.
     pub fn visited_change(&self) -> u64 {
-        self.evaluated_change.min(!self.evaluated_change)
+        self.evaluated_change.change_count()
     }
 
     /// Marks a connected user as visited even if a delivery has to wait, so that the sweep moves on to other users.
     pub fn mark_visited(&mut self, context: &Context<'_>) {
         let changes = context.campaigns.changes();
-        if context.settings.version.sweep_visits_connected_first() && !self.devices.is_empty() && self.evaluated_change != changes {
-            self.evaluated_change = !changes;
+        if context.settings.version.sweep_visits_connected_first()
+            && !self.devices.is_empty()
+            && !self.evaluated_change.is_complete_at(changes)
+        {
+            self.evaluated_change = EvaluatedChange::incomplete(changes);
         }
     }
 
@@ -114,7 +118,7 @@ impl User {
 
     /// Creates a delivery for each running campaign that targets the user and has not been delivered yet.
     pub fn join_campaigns(&mut self, context: &mut Context<'_>) {
-        if self.evaluated_change == context.campaigns.changes() || !self.may_get_campaigns() {
+        if self.evaluated_change.is_complete_at(context.campaigns.changes()) || !self.may_get_campaigns() {
             return;
         }
         // Wait for a merge in progress, because the old ID may already have settled these campaigns.
@@ -143,7 +147,7 @@ impl User {
             }
         }
         self.schedule_follow_ups(context);
-        self.evaluated_change = context.campaigns.changes();
+        self.evaluated_change = EvaluatedChange::complete(context.campaigns.changes());
     }
 
     /// Returns whether an open delivery, a record of this ID or the control group blocks the campaign.
@@ -249,7 +253,7 @@ impl User {
             totals.listed += 1;
             totals.waiting += i64::from(is_waiting);
         });
-        self.evaluated_change = 0;
+        self.evaluated_change.invalidate();
         ListReply::Listed
     }
 

@@ -153,7 +153,7 @@ impl User {
     pub(crate) fn reevaluate_follow_ups(&mut self, campaigns: &Campaigns, id: &EngagementId) -> bool {
         let is_followed = campaigns.followed.contains(id);
         if is_followed {
-            self.evaluated_change = 0;
+            self.evaluated_change.invalidate();
         }
         is_followed
     }

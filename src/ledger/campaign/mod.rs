@@ -17,6 +17,7 @@ pub(super) mod collection;
 pub(super) mod deliveries;
 mod eligibility;
 mod encoding;
+pub(super) mod evaluated_change;
 pub mod experiment;
 mod assignment;
 pub mod assignment_list;

@@ -369,7 +369,7 @@ impl User {
         }
         part.items.iter().for_each(|item| self.take(context, item.clone(), responses));
         // The new items may change which campaigns the user should receive.
-        self.evaluated_change = 0;
+        self.evaluated_change.invalidate();
         let taken = taken + part.items.len() as u32;
         let merges = self.profile.iter_mut().flat_map(|profile| &mut profile.merges);
         merges.filter(|merge| merge.from == *from).for_each(|merge| merge.stage = Stage::Taking(taken));

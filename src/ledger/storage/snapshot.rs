@@ -16,6 +16,7 @@ use super::store::{KnownUser, Store};
 use crate::ledger::audit::AuditLog;
 use crate::ledger::campaign::cleanup::Cleanup;
 use crate::ledger::campaign::collection::Collection;
+use crate::ledger::campaign::evaluated_change::EvaluatedChange;
 use crate::ledger::campaign::participation::Participations;
 use crate::ledger::campaign::registry::{CampaignSnapshot, Campaigns, CampaignsMeta};
 use crate::ledger::campaign::revisions::History;
@@ -253,7 +254,7 @@ impl Serialize for UserExtension<'_> {
 
 /// The decoded form of [`UserExtension`].
 pub(crate) type DecodedUserExtension =
-    (Option<WindowId>, u64, Option<Box<Profile>>, u64, LedgerTime, Option<Box<Targeting>>, Participations);
+    (Option<WindowId>, EvaluatedChange, Option<Box<Profile>>, u64, LedgerTime, Option<Box<Targeting>>, Participations);
 
 /// Decodes a [`DecodedUserExtension`] in the given snapshot format and returns the remaining bytes.
 fn read_newer(bytes: &[u8], format: u16) -> postcard::Result<(DecodedUserExtension, &[u8])> {

@@ -253,7 +253,7 @@ impl User {
             write_times.limit_removals(&targeting.write_times);
         }
         (targeting.attributes, targeting.write_times, targeting.updated_at) = (attributes, write_times, context.at);
-        self.evaluated_change = 0;
+        self.evaluated_change.invalidate();
         true
     }
 }

@@ -196,7 +196,7 @@ impl User {
                 Stage::Counting => drop(list.remove(index)),
                 Stage::Delayed { until, .. } => {
                     list[index].stage = Stage::Ready { until };
-                    self.evaluated_change = 0;
+                    self.evaluated_change.invalidate();
                     let has_delivery = self.replay.iter().any(|delivery| delivery.content.campaign() == Some(number));
                     if has_delivery && version.requires_eligibility_until_shown() {
                         self.mark_delivered(Some(number));

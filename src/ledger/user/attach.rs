@@ -71,7 +71,7 @@ impl User {
         if context.link_campaign(&attach.device).is_some() {
             return;
         }
-        self.evaluated_change = 0;
+        self.evaluated_change.invalidate();
         let newest = self
             .devices
             .iter()

@@ -50,7 +50,7 @@ impl User {
             self.settled.forget(at, context.settings.window_carry);
             extended.iter().for_each(|record| self.remember(record, context));
             // A campaign that repeats in each window may be due again.
-            self.evaluated_change = 0;
+            self.evaluated_change.invalidate();
         }
         if let Some(profile) = &mut self.profile {
             profile.pass_time(at);

@@ -9,6 +9,7 @@ use super::profile::{Profile, SignedOut};
 use super::replay::Replay;
 use super::settled::{REVISED, Settled};
 use super::spread::Spread;
+use crate::ledger::campaign::evaluated_change::EvaluatedChange;
 use crate::ledger::campaign::participation::Participations;
 use crate::ledger::merge::Merge;
 use crate::ledger::model::effect::{Action, CloseReason, WithdrawReason};
@@ -41,10 +42,8 @@ pub(crate) struct User {
     /// engagement's key, so later publishes get a new window ID. 0 if there is none.
     #[serde(skip)]
     pub reset_in: WindowId,
-    /// The campaign change count up to which the user has received all campaigns. Setting it to 0 forces a new
-    /// evaluation. The count is stored bitwise inverted if a connected user was visited but a delivery had to wait.
     #[serde(skip)]
-    pub evaluated_change: u64,
+    pub evaluated_change: EvaluatedChange,
     #[serde(skip)]
     pub profile: Option<Box<Profile>>,
     /// The issue time, in Unix seconds, of the token that supplied the user's tags. 0 if unknown or if there is none.
@@ -391,7 +390,7 @@ impl User {
         if self.next_repeat_at == LedgerTime(0) || self.next_repeat_at > at {
             return;
         }
-        self.evaluated_change = 0;
+        self.evaluated_change.invalidate();
         self.next_repeat_at = LedgerTime(0);
         let records: Vec<Settled> = self.settled.iter().filter(|record| record.campaign_delivery.is_some()).collect();
         records.iter().for_each(|record| self.schedule_repeat(record, at));
@@ -413,7 +412,9 @@ impl User {
         }
         self.record_ending(context, delivery, ending);
         // The user may receive the campaign again in its next window.
-        self.evaluated_change = if delivery.is_of_campaign() { 0 } else { self.evaluated_change };
+        if delivery.is_of_campaign() {
+            self.evaluated_change.invalidate();
+        }
         let device = ending.by.as_ref().map(|by| &by.device);
         // An erased user's answers must not reach the outcome log.
         let data = delivery.data().filter(|_| ending.reason != Some(Reason::UserForgotten)).cloned();
@@ -487,7 +488,7 @@ impl User {
         }
         self.reset_in = self.window.map(|window| window.id).unwrap_or_default();
         // If the engagement belongs to a campaign, the user receives it again.
-        self.evaluated_change = 0;
+        self.evaluated_change.invalidate();
     }
 
     /// Rejects tokens issued before `before`, in Unix seconds, and closes the connections that use them.
@@ -518,8 +519,9 @@ impl User {
             if let Some(profile) = self.profile.as_mut().filter(|_| !needs_tags) {
                 profile.tags = None;
             }
-            self.evaluated_change =
-                if self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty()) { self.evaluated_change } else { 0 };
+            if self.listings_count() == 0 {
+                self.evaluated_change.invalidate();
+            }
         }
         if let Some(profile) = &mut self.profile {
             // A visitor stays marked for as long as there is other state that has to expire.

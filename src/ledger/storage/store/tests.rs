@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::*;
+use crate::ledger::campaign::evaluated_change::EvaluatedChange;
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::reply::State;
@@ -159,7 +160,7 @@ fn imported_users_are_appended_to_their_chunks() {
 #[test]
 fn cold_user_has_the_snapshot_entry_of_a_hot_one() {
     for due in [None, Some(LedgerTime(1_900_000_000_000))] {
-        let user = User { due, evaluated_change: 7, ..settled_user(1) };
+        let user = User { due, evaluated_change: EvaluatedChange::complete(7), ..settled_user(1) };
         let chunk = ColdUsers::of(&[ColdUser::of(&id(1), user.clone())]);
         assert_eq!(chunk.get(&id(1)).unwrap().snapshot_entry(), encode(&(id(1), &user, UserExtension(&user, Version::NEWEST))));
     }
