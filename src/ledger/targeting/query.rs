@@ -21,6 +21,7 @@ use crate::ledger::campaign::sample::{MemberPage, MemberQuery, Sample, SampleQue
 use crate::ledger::campaign::team::TeamSettings;
 use crate::ledger::capacity::Capacity;
 use crate::ledger::ledger::Ledger;
+use crate::ledger::model::command::Command;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
@@ -135,8 +136,9 @@ impl TargetingQuery {
     pub fn version(&self) -> Version {
         match self {
             TargetingQuery::Capacity => Version::TARGETING_LIMITS,
-            TargetingQuery::History(HistoryQuery::Revisions { .. } | HistoryQuery::Layouts(_) | HistoryQuery::DryRun(_)) => {
-                Version::REVISIONS
+            TargetingQuery::History(HistoryQuery::Revisions { .. } | HistoryQuery::Layouts(_)) => Version::REVISIONS,
+            TargetingQuery::History(HistoryQuery::DryRun(commands)) => {
+                commands.iter().map(Command::version).fold(Version::REVISIONS, Version::max)
             }
             TargetingQuery::Sample(_) => Version::SAMPLE_QUERY,
             TargetingQuery::Picker(_) => Version::PICKER,

@@ -1,10 +1,12 @@
 //! Reads during and after an upgrade from rule version 1.
 
 use engage::ledger::Command;
+use engage::ledger::campaign::revisions::HistoryQuery;
 use engage::ledger::model::engagement::Engagement;
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
+use engage::ledger::targeting::query::TargetingQuery;
 
 use crate::formats::snapshots::{restored, snapshot_chunks};
 use crate::harness::*;
@@ -51,4 +53,11 @@ fn history_of_a_user_erased_under_rule_version_1_stays_hidden() {
     harness.advance(HOUR);
     harness.take_over();
     assert_eq!(history_len(&harness), 1);
+}
+
+#[test]
+fn dry_run_needs_the_version_of_its_commands() {
+    let dry_run = |command| TargetingQuery::History(HistoryQuery::DryRun(vec![command])).version();
+    assert_eq!(dry_run(Command::Advance), Version::EIGHTH);
+    assert_eq!(dry_run(Command::VisitorResponses { is_blocked: true }), Version::NINTH);
 }

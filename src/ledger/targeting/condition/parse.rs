@@ -127,7 +127,7 @@ impl Parser {
             "$campaign" if matches!(self.purpose, Purpose::Audience | Purpose::Stored) => self.campaign(json, level),
             "$campaign" => Err(invalid("is allowed only in a campaign's audience")),
             BY_VARIANT if matches!(self.purpose, Purpose::Filter | Purpose::Stored) => {
-                self.version = Version::EXPERIMENTS;
+                self.version = self.version.max(Version::EXPERIMENTS);
                 self.attribute(key, json, level)
             }
             _ if key.starts_with('$') => Err(invalid("is not an operator that combines conditions; hint: use $and, $or or $not")),
@@ -148,7 +148,8 @@ impl Parser {
         }
         let outer = std::mem::replace(&mut self.purpose, Purpose::History);
         let node = under("match", self.condition(&json["match"], level + 1))?;
-        (self.purpose, self.version) = (outer, Version::EXPERIMENTS);
+        self.purpose = outer;
+        self.version = self.version.max(Version::EXPERIMENTS);
         Ok(Node::Campaign(id, Box::new(node)))
     }
 
@@ -183,7 +184,7 @@ impl Parser {
         self.operator_count += operators.len();
         for key in operators.keys() {
             match key.as_str() {
-                "$contains" | "$startsWith" | "$endsWith" => self.version = Version::TEXT_OPERATORS,
+                "$contains" | "$startsWith" | "$endsWith" => self.version = self.version.max(Version::TEXT_OPERATORS),
                 "$olderThan" | "$newerThan" => self.depends_on_time = true,
                 _ => {}
             }
