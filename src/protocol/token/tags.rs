@@ -48,6 +48,8 @@ pub(super) fn read(claims: &Value, claim: &str) -> Result<Tags, TokenError> {
         Value::Null => return Ok(Tags::default()),
         Value::Object(fields) if claim == TAGS_CLAIM => fields.iter().map(|(name, value)| Tag::new(name, value)).collect(),
         Value::Object(fields) => Ok(usable_tags(fields)),
+        // PHP encodes an empty map as a list.
+        Value::Array(items) if items.is_empty() && claim != TAGS_CLAIM => Ok(Vec::new()),
         _ => Err("are not an object"),
     };
     let tags = tags.map_err(TokenError::Tags)?;

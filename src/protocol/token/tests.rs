@@ -206,6 +206,7 @@ fn provider_metadata_never_rejects_the_token() {
     for unusable in [json!([{"id": 1}]), json!([["a"]]), json!("two\nlines"), json!("x".repeat(1_020)), json!({"b": "x".repeat(2_000)})] {
         assert_eq!(tags(json!({"a": unusable, "plan": "pro"})), Tags::new([("plan", "pro")]).unwrap(), "{unusable}");
     }
+    assert_eq!(tags(json!([])), Tags::default());
     let long = "x".repeat(1_020);
     assert_eq!(tags(json!({"a": {"b": 1}, "plan": long})), Tags::new([("plan", long.as_str())]).unwrap());
 }
