@@ -149,6 +149,14 @@ impl Publish {
         self
     }
 
+    /// Checks the payload of a fire-and-forget publish, which has no field for warnings.
+    pub(crate) fn notice_warnings(&self, link_schemes: &[String]) -> Vec<Fault> {
+        let Publish::FireAndForget(notice) = self else { return Vec::new() };
+        let meaning = serde_json::from_slice(&notice.payload.0).unwrap_or(Value::Null);
+        let faults = kinds::read_with_schemes(&meaning, link_schemes).and_then(Result::err);
+        faults.into_iter().flatten().chain(kinds::misspelt(&meaning)).collect()
+    }
+
     /// Removes and returns the warnings.
     pub fn take_warnings(&mut self) -> Vec<Fault> {
         match self {

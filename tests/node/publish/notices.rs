@@ -99,3 +99,22 @@ async fn notices_are_not_deduplicated() {
         device.expect("notice").await;
     }
 }
+
+#[tokio::test]
+async fn notice_with_a_faulty_view_gets_a_warning() {
+    let api = Api::publisher(common());
+    let toast = json!({"kind": "toast", "title": "Saved"});
+    let cases = [
+        (json!(toast.to_string()), Some("encoding it twice")),
+        (json!({"kind": "Toast", "title": "Saved"}), Some("payload.kind")),
+        (json!({"kind": "toast", "titel": "Saved"}), Some("titel")),
+        (toast, None),
+    ];
+    for (payload, expected) in cases {
+        let sent = api.publish(&fresh("u"), &json!({"id": "flash", "payload": payload, "mode": "fire_and_forget"})).await.ok(202);
+        match expected {
+            Some(text) => assert!(sent["warnings"].to_string().contains(text), "{sent}"),
+            None => assert!(sent.get("warnings").is_none(), "{sent}"),
+        }
+    }
+}
