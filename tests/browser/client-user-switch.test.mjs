@@ -95,6 +95,20 @@ for (const app of ["tag", "<Engage>"]) {
     assert.equal(await field(page, "Why?").count(), 0);
   });
 
+  test(`${app} follows a sign-in that keeps the URL`, async () => {
+    const page = await openWithDraft(app);
+    const announcements = [
+      [bob, () => history.pushState(null, "", location.href)],
+      [ann, () => history.replaceState({ key: 1 }, "")],
+      [bob, () => dispatchEvent(new Event("engage-user-change"))],
+    ];
+    for (const [user, announce] of announcements) {
+      signIn(user);
+      await page.evaluate(announce);
+      await waitForUser(page, user);
+    }
+  });
+
   test(`${app} keeps the connection and input of an unchanged user`, async () => {
     const page = await openWithDraft(app);
     await navigateAndTrack(page, "viewed");
@@ -167,6 +181,13 @@ for (const app of ["tag", "<Engage>"]) {
     assert.match(takeFaults().join("\n"), /^engage: .* rejected the token: .*signature.*$/);
   });
 }
+
+test("<Engage> logs a value that is not a token once", async () => {
+  let calls = 0;
+  respond = () => (++calls < 3 ? JSON.stringify({ token: token(ann) }) : token(ann));
+  await open("<Engage>");
+  assert.match(takeFaults().join("\n"), /^engage: getToken: invalid token; hint: return the JWT itself.*$/);
+});
 
 test("<Engage> keeps a click from before the views have loaded", async () => {
   await context.addInitScript('window.beforeViews = () => document.querySelector("button").click();');

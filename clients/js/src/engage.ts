@@ -9,7 +9,7 @@ import { type LifeCycle, watchLifeCycle } from "./life-cycle.ts";
 import { createOfferHandlers } from "./offers.ts";
 import { type Pending, rejectPending, reportSaved, settlePending } from "./pending.ts";
 import { whenReady } from "./ready.ts";
-import { detectRejectedToken } from "./rejected-token.ts";
+import { detectInvalidToken, detectRejectedToken } from "./rejected-token.ts";
 import { createRequester } from "./requester.ts";
 import { createTabs, type Tabs } from "./tabs.ts";
 import { createTracker } from "./tracker.ts";
@@ -77,6 +77,7 @@ export const connect: Connect = (options) => {
     if (has("error")) emit("error", error);
     else console.error(`engage: ${error.message}`);
   });
+  const checkTokenFormat = detectInvalidToken((message) => has("error") || console.error(`engage: ${message}`));
 
   const requester = createRequester(environment, (request) => {
     // The tab that was used last gets the offer.
@@ -176,12 +177,18 @@ export const connect: Connect = (options) => {
 
   const canShow = (): boolean => has("offer") && isVisible() && screen.size < (options.show ?? Infinity);
 
+  /** Set between a delivery's `change` and its `offer`. A listener's `look` must not show the next one first. */
+  let isAnnouncing = false;
+
   /** Shows waiting offers, but only once the connection has caught up: another device may have shown them. */
   const show = (): void => {
+    if (isAnnouncing) return;
     while (engage.state.name === "open" && !isResting && canShow()) {
       const shown = next();
       if (!shown) return;
+      isAnnouncing = true;
       refresh();
+      isAnnouncing = false;
       emit("offer", shown.delivery);
       stands();
     }
@@ -225,6 +232,7 @@ export const connect: Connect = (options) => {
     if (state.name === "closed") abandon(state.code);
     if (before !== JSON.stringify(state)) emit("state", state);
     checkRejection(state);
+    checkTokenFormat(state);
     emit("change");
     show();
   };

@@ -7,7 +7,7 @@ import type { Machine, TimerName } from "./host.ts";
 import { createMachine, isRefusal } from "./machine.ts";
 import type { Kept } from "./storage.ts";
 import { openStream } from "./stream.ts";
-import { isToken } from "./token.ts";
+import { INVALID_TOKEN, isToken } from "./token.ts";
 import type { Options, State, TokenReason, Transport } from "./types.ts";
 import { openSocket, type Wire, type WireEvents } from "./websocket.ts";
 import type { ClientMessage, ServerMessage, WelcomeMessage } from "./wire.ts";
@@ -127,7 +127,7 @@ export function createLine({ transport = "auto", url, token, getToken }: Options
       // Closed, paused or given up meanwhile: nobody waits for it, and it must not take the lead from another tab.
       if (!/^[to]/.test(machine.phase())) return;
       // An error page, perhaps: the next answer may be a token again.
-      if (!token && !isToken(answer)) throw "getToken: invalid token";
+      if (!token && !isToken(answer)) throw INVALID_TOKEN;
       machine.hold();
       if (await events.identify(answer)) machine.connect(true);
       // A closed or paused client must not keep the token, which may be another user's.

@@ -1,8 +1,9 @@
 /**
- * Detects a token that the server keeps rejecting, which is a mistake in the app's setup.
+ * Detects mistakes in the app's setup: a token that the server keeps rejecting, or a value that is not a token.
  */
 import { failure } from "./error.ts";
 import { isRefusal } from "./machine.ts";
+import { INVALID_TOKEN } from "./token.ts";
 import type { EngageError, State } from "./types.ts";
 
 /** The first rejection may be an ordinary expiry. The second one is of the renewed token. */
@@ -19,5 +20,15 @@ export function detectRejectedToken(report: (error: EngageError) => void): (stat
       report(failure(state.code, `${url} rejected the token: ${state.reason}`, true));
     }
     url = state.name === "connecting" ? state.url : undefined;
+  };
+}
+
+/** Returns a `state` listener that calls `report` the first time that `getToken` returns something else. */
+export function detectInvalidToken(report: (message: string) => void): (state: State) => void {
+  let isReported = false;
+  return (state) => {
+    if (isReported || state.name !== "waiting" || state.reason !== INVALID_TOKEN) return;
+    isReported = true;
+    report(`${INVALID_TOKEN}; hint: return the JWT itself, not JSON or an error page`);
   };
 }

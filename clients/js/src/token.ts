@@ -32,3 +32,5 @@ export function claimsOf(token: string): Claims {
     return {};
   }
 }
+
+export const INVALID_TOKEN = "getToken: invalid token";

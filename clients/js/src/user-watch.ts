@@ -1,14 +1,14 @@
 /**
  * Notices a sign-in or sign-out without a page load, for the script tag and `<Engage>`. It checks the token after
- * navigation, when the tab becomes visible, and before a request.
+ * navigation, when the tab becomes visible, on the event `engage-user-change`, and before a request.
  */
 import { failure, quiet } from "./error.ts";
-import { claimsOf, isToken } from "./token.ts";
+import { claimsOf, INVALID_TOKEN, isToken } from "./token.ts";
 import type { Engage, Options } from "./types.ts";
 import { complain } from "./ui/complain.ts";
 import type { Calls } from "./with-calls.ts";
 
-/** The URL is polled, because `pushState` fires no event. */
+/** The history is polled, because `pushState` fires no event. */
 const POLL_MS = 250;
 /** The least time between two background checks. It doubles after each failure. */
 const SPACING_MS = 1000;
@@ -16,6 +16,7 @@ const SPACING_MAX_MS = 30_000;
 const TIMEOUT_MS = 10_000;
 /** The most events that wait for a check. */
 const HELD_MAX = 256;
+const USER_CHANGE = "engage-user-change";
 
 export type GetToken = NonNullable<Options["getToken"]>;
 
@@ -34,7 +35,7 @@ async function fetchToken(getToken: GetToken): Promise<string> {
       timer = setTimeout(() => reject(new Error(`there was no token within ${TIMEOUT_MS / 1000} s`)), TIMEOUT_MS);
       Promise.resolve(getToken("start")).then(resolve, reject);
     });
-    if (token && !isToken(token)) throw new Error("getToken: invalid token");
+    if (token && !isToken(token)) throw new Error(INVALID_TOKEN);
     return token ?? "";
   } finally {
     clearTimeout(timer);
@@ -53,14 +54,17 @@ function copyOf(properties: object | undefined): object | undefined {
 
 const userOf = (token: string | null | undefined): string | undefined => (token ? claimsOf(token).sub : "");
 
+/** A navigation to the same URL changes only the history's length or state. */
+const historyEntry = (): unknown[] => [location.href, history.length, history.state];
+
 /** `client` returns the current client. `replaceClient` must close it and create the next one before it returns. */
 export function watchUser(getToken: GetToken, client: () => Engage, replaceClient: () => void): UserWatch {
   /** The user of each client's first token, or an empty string if nobody was signed in. */
   const users = new WeakMap<Engage, string | undefined>();
   /** The token of the latest check, which saves the new client a round trip. */
   let firstToken: string | undefined;
-  let { href } = location;
-  /** Counts navigations and returns to the tab. */
+  let entry = historyEntry();
+  /** Counts navigations, returns to the tab and changes that the app announces. */
   let changes = 0;
   let checkedChanges = 0;
   let failures = 0;
@@ -80,8 +84,9 @@ export function watchUser(getToken: GetToken, client: () => Engage, replaceClien
   };
 
   const isStale = (): boolean => {
-    if (href !== location.href) changes++;
-    href = location.href;
+    const previous = entry;
+    entry = historyEntry();
+    if (entry.some((part, index) => !Object.is(part, previous[index]))) changes++;
     return isActive() && changes > checkedChanges;
   };
 
@@ -136,6 +141,7 @@ export function watchUser(getToken: GetToken, client: () => Engage, replaceClien
   for (const type of ["visibilitychange", "pagehide", "pageshow"]) {
     addEventListener(type, onPageEvent, { capture: true, signal });
   }
+  addEventListener(USER_CHANGE, () => changes++, { capture: true, signal });
 
   /** Waits until the user is known. If the check fails, as it does offline, the last known user gets the event. */
   const holdEvent: Engage["track"] = (event, properties) =>

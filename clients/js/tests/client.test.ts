@@ -486,6 +486,20 @@ describe("what does not belong on this page", () => {
     assert.deepEqual(results, [true]);
   });
 
+  test("look in a change listener keeps the limit of one message per page", async () => {
+    const offered: string[] = [];
+    let hasShown = false;
+    for (const id of ["one", "two", "three"]) world.server.publish("ann", { id, steps: 2 });
+    const client = world.connect({ when: () => !hasShown });
+    client.engage.on("change", () => client.engage.look());
+    client.engage.on("offer", ({ id }) => {
+      hasShown = true;
+      offered.push(id);
+    });
+    await client.offered("one");
+    assert.deepEqual(offered, ["one"]);
+  });
+
   test("is asked about again when the app says so, and when its payload changes", async () => {
     let isThere = false;
     for (const id of ["one", "two"]) world.server.publish("ann", { id, steps: 2, payload: "old" });
