@@ -21,7 +21,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stages: [format lint fuzz, clippy rust, s3 client, browser, simulation]
+        stages: [format lint subsets, clippy rust, s3 client, browser, simulation]
     env:
       # Ubuntu packages Chromium only as a snap.
       CHROMIUM: /usr/bin/google-chrome
