@@ -48,6 +48,7 @@ fn write(criterion: &mut Criterion) {
         ends_in: None,
         is_test: false,
         is_requested: false,
+        is_capped: false,
         id,
         window,
         scope: Scope::User,

@@ -136,7 +136,7 @@ pub struct ShardStatus {
     pub last_outcome: u64,
     /// Commands waiting to be proposed.
     pub queued_count: u64,
-    /// Users with unfinished merges.
+    /// Users with unfinished merges, plus the responses of merged IDs that have yet to be marked as duplicates.
     pub merging: usize,
     /// How far the ledger's time is ahead of cluster time.
     pub ledger_ahead_ms: u64,

@@ -171,6 +171,16 @@ mutants! {
     RequestIgnoresCompletion,
     /// A campaign that is not automatic is offered without a request.
     ManualCampaignOffered,
+    /// A replay replaces the completion before it.
+    RequestReplacesCompletion,
+    /// A person's unfinished response still counts after a later delivery has got data.
+    EarlierResponseCounts,
+    /// A dismissed checklist opens again without its ticks.
+    DismissalDropsTicks,
+    /// A requested delivery waits for a slot below `max_in_flight`.
+    RequestWaitsForSlot,
+    /// A request stays in force however long its device is away.
+    RequestNeverLapses,
 }
 
 /// Environment variable that holds the name of the active mutant, or [`NONE`].

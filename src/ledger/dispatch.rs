@@ -12,6 +12,7 @@ use super::model::reply::{
 };
 use super::outcomes::outcome::{NoticeOutcome, OutcomeKind};
 use super::outcomes::readers::Reader;
+use super::responses::{PendingDuplicate, ResponseChange, ResponseKey};
 use super::targeting::Identity;
 use super::user::context::{Context, OutcomeSubject};
 use super::user::state::{USER_BYTES, User};
@@ -196,6 +197,19 @@ impl Ledger {
 
     /// Applies one merge step. Only `Begin` and `Give` may create the user.
     fn merge(&mut self, id: &UserId, other: &UserId, step: &MergeStep, effects: &mut Vec<Effect>) -> MergeReply {
+        match *step {
+            MergeStep::MarkDuplicate { campaign, window } => {
+                self.change_responses(ResponseChange::MarkDuplicate(ResponseKey { campaign, user: id.clone(), window }, self.now));
+                return MergeReply::Done;
+            }
+            MergeStep::DuplicateMarked { campaign, window } => {
+                let marked = PendingDuplicate { key: ResponseKey { campaign, user: other.clone(), window }, user: id.clone() };
+                self.campaigns.collection.pending_duplicates.remove(&marked);
+                return MergeReply::Done;
+            }
+            MergeStep::Unlink => self.campaigns.collection.forget_user(other),
+            _ => {}
+        }
         if matches!(step, MergeStep::Begin | MergeStep::Give { .. }) {
             if !self.has_room_for_user() && self.users.hot(id).is_none() {
                 return MergeReply::Full;

@@ -62,10 +62,10 @@ impl Ledger {
         merging.flat_map(|(id, user)| user.open_merges().filter_map(move |merge| view(id, merge))).take(MERGES_MAX).collect()
     }
 
-    /// Returns the number of users with a merge in progress.
+    /// Returns the number of users with a merge in progress, plus the number of pending duplicates.
     #[must_use]
     pub fn merging_count(&self) -> usize {
-        self.merging.len()
+        self.merging.len() + self.campaigns.collection.pending_duplicates.len()
     }
 
     /// Returns the ID that `user` was merged into, if any.
@@ -137,7 +137,7 @@ impl Ledger {
     #[must_use]
     pub fn deliveries_at(&self, at: LedgerTime, user: &UserId, (after, limit): (u64, usize)) -> Vec<DeliveryView> {
         let Some(user) = self.user_with_campaign_changes(user) else { return Vec::new() };
-        let mut views = self.decodable(user.delivery_views(&self.campaigns, at.max(self.now)));
+        let mut views = self.decodable(user.delivery_views(&self.campaigns, at.max(self.now), self.settings.version));
         views.retain(|view| view.sequence > after);
         if let Some(last) = limit.checked_sub(1).and_then(|last| views.get(last)).map(|view| view.sequence) {
             views.retain(|view| view.sequence <= last);
@@ -149,7 +149,8 @@ impl Ledger {
     /// timeline can be slow, so it is left to the caller.
     #[must_use]
     pub fn engagement_parts(&self, user: &UserId, id: &EngagementId) -> Option<(Vec<DeliveryView>, OutcomeLog)> {
-        let deliveries = self.decodable(self.user_with_campaign_changes(user)?.engagement_views(&self.campaigns, id, self.now));
+        let deliveries =
+            self.decodable(self.user_with_campaign_changes(user)?.engagement_views(&self.campaigns, id, self.now, self.settings.version));
         if deliveries.is_empty() { None } else { Some((deliveries, self.outcomes.clone())) }
     }
 

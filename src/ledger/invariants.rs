@@ -211,7 +211,8 @@ impl Ledger {
             // A campaign's next round has its own window.
             let is_next_round = |delivery: &Delivery| {
                 // After a merge, the earlier round may have the higher window ID.
-                let is_later = delivery.window > record.window || !self.campaigns.is_blocked_by(&record.id, record);
+                let is_later =
+                    delivery.window > record.window || delivery.is_on_demand() || !self.campaigns.is_blocked_by(&record.id, record);
                 record.is_of_campaign && delivery.is_of_campaign() && is_later
             };
             let mut open = user.replay.of(&record.id).filter(|delivery| !is_next_round(delivery));
@@ -251,8 +252,8 @@ impl Ledger {
         };
         let candidates = user.candidates();
         for delivery in user.replay.iter() {
-            let waits = user.find_candidate(&candidates, delivery, &context).is_some();
-            ensure(!waits || delivery.has_reached_max_offers(), || {
+            let found = user.find_candidate(&candidates, delivery, &context);
+            ensure(found.is_none_or(|found| delivery.for_device(&candidates[found].device).has_reached_max_offers()), || {
                 format!("{} is not offered although a device has capacity", delivery.id())
             })?;
             ensure(user.next_grant(&context, delivery).is_none(), || format!("{} is not granted although it may resume", delivery.id()))?;

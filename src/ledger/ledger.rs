@@ -105,7 +105,7 @@ impl Ledger {
             Err(redirected) => Reply::Merged(redirected),
         });
         for campaign in self.campaigns.take_removed() {
-            self.remove_responses(ResponseChange::DropCampaign(campaign));
+            self.change_responses(ResponseChange::DropCampaign(campaign));
             self.history.remove_campaign(campaign);
         }
         if self.campaigns.take_has_withdrawn() {

@@ -21,6 +21,8 @@
 //! | Which campaigns does a user receive? | `User::join_campaigns` | `campaign/deliveries.rs` |
 //! | Does a campaign select a user? | `Subject::exclusions` | `campaign/selection.rs` |
 //! | What does a request or a link open? | `User::request` | `campaign/request.rs` |
+//! | When does a request lapse? | `User::update_requests` | `user/requested.rs` |
+//! | Which of a person's responses counts? | `User::count_once` | `campaign/unfinished.rs` |
 //! | When is a campaign's offer withdrawn? | `User::withdraw_ineligible` | `campaign/eligibility.rs` |
 //! | When does an event trigger a campaign? | `User::track` | `targeting/progress.rs` |
 //! | Which variant does a user get, and who converts? | `User::assign`, `User::convert` | `campaign/assignment.rs` |

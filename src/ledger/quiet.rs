@@ -18,7 +18,7 @@ impl Ledger {
     pub fn quiet_window(&self, command: &Command, at: LedgerTime) -> Option<Window> {
         let id = command.user().filter(|_| self.settings.version.welcomes_early() && !command.is_from_link())?;
         let user = self.users.hot(id)?;
-        let is_idle = user.has_nothing_to_show(&self.campaigns, at)
+        let is_idle = user.has_nothing_to_show(&self.campaigns, at, self.settings.version)
             && user.spreads.is_empty()
             && user.due.is_none_or(|due| due > at)
             && user.merged_into().is_none()
@@ -48,7 +48,7 @@ impl Ledger {
             && !command.is_from_link()
             && attach.acks.is_empty()
             && attach.open.is_empty()
-            && user.is_none_or(|user| user.has_nothing_to_show(&self.campaigns, at) && user.spreads.is_empty())
+            && user.is_none_or(|user| user.has_nothing_to_show(&self.campaigns, at, self.settings.version) && user.spreads.is_empty())
             && !self.has_campaign_for(id, user, attach, at)
     }
 
@@ -71,7 +71,7 @@ impl Ledger {
     fn has_campaign_for(&self, id: &UserId, user: Option<&User>, attach: &Attach, at: LedgerTime) -> bool {
         let subject = Subject::connecting(id, user, attach, &self.campaigns, at, self.settings.version);
         let campaigns = self.campaigns.for_user(&subject);
-        let is_new = |id| user.is_none_or(|user| !user.has_received(&self.campaigns, at, self.settings.version, id));
+        let is_new = |id| user.is_none_or(|user| user.may_receive(&self.campaigns, at, self.settings.version, id));
         campaigns.iter().any(|id| is_new(id) && self.campaigns.device_filter(id, at, self.settings.version).accepts(&attach.context))
     }
 }

@@ -117,6 +117,10 @@ fn for_version(item: Item, version: Version) -> Option<Item> {
 fn action_for_version(action: Action, version: Version) -> Option<Action> {
     match action {
         Action::Grant { .. } if !version.defers_deliveries() => None,
+        Action::Offer(mut offer) if offer.is_capped && version < Version::CAPPED_OFFERS => {
+            offer.is_capped = false;
+            action_for_version(Action::Offer(offer), version)
+        }
         Action::Offer(mut offer) if version < Version::EXPERIMENTS => {
             offer.resume = offer.resume.filter(|_| version.defers_deliveries());
             offer.variant = None;

@@ -256,6 +256,9 @@ fn write_offer(object: &mut Object<'_>, offer: &Offer) {
     if offer.is_requested {
         object.number("requested", true);
     }
+    if offer.is_capped {
+        object.number("capped", true);
+    }
     if let Some(ends_in) = offer.ends_in {
         object.number("ends_in_ms", ends_in.0);
     }

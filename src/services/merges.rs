@@ -6,10 +6,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tracing::{info, warn};
+use tracing::{debug, info, warn};
 
 use crate::interfaces::calls::{CallError, Users};
-use crate::interfaces::{Read, ReadError};
+use crate::interfaces::{Read, ReadError, ShardStatus};
 use crate::ledger::Command;
 use crate::ledger::merge::{MERGES_MAX, MergeStep, Part};
 use crate::ledger::model::command::{Ack, By};
@@ -17,7 +17,7 @@ use crate::ledger::model::ids::{EngagementId, ShardId, UserId, WindowId};
 use crate::ledger::model::reply::{AckReply, MergeReply, Reply};
 use crate::ledger::model::view::MergeView;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
-use crate::ledger::responses::{Response, ResponseRecord};
+use crate::ledger::responses::{PendingDuplicate, Response, ResponseRecord};
 
 /// Interval between checks for unfinished merges.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -297,7 +297,28 @@ impl Merges {
         }
     }
 
-    /// Finishes interrupted merges for the users that this node owns. Never returns.
+    /// Marks the responses of merged IDs that a later response has made duplicates (G15). Covers the shards that this
+    /// node replicates and that `is_selected` accepts. After a failure, the shard's owner tries again.
+    pub(crate) async fn mark_duplicates(&self, is_selected: impl Fn(&ShardStatus) -> bool) {
+        for shard in self.read.status().into_iter().filter(|shard| shard.merging > 0 && is_selected(shard)) {
+            if let Err(error) = self.mark_duplicates_of(shard.shard).await {
+                debug!(shard = shard.shard.0, %error, "failed to mark duplicate responses; retrying");
+            }
+        }
+    }
+
+    async fn mark_duplicates_of(&self, shard: ShardId) -> Result<(), MergeError> {
+        let ResponseReply::PendingDuplicates(pending) = self.read.responses(shard, &ResponseQuery::PendingDuplicates).await? else {
+            return Ok(());
+        };
+        for PendingDuplicate { key, user } in pending {
+            self.step(&key.user, &user, MergeStep::MarkDuplicate { campaign: key.campaign, window: key.window }).await?;
+            self.step(&user, &key.user, MergeStep::DuplicateMarked { campaign: key.campaign, window: key.window }).await?;
+        }
+        Ok(())
+    }
+
+    /// Finishes interrupted merges and marks pending duplicates for the users that this node owns. Never returns.
     pub async fn run_maintenance(self: Arc<Self>) {
         let mut before = Vec::new();
         // Consecutive failures, logged at powers of two.
@@ -326,6 +347,7 @@ impl Merges {
                 }
             }
             before = open;
+            self.mark_duplicates(|shard| shard.is_owner).await;
         }
     }
 }

@@ -7,7 +7,9 @@ use serde::{Deserialize, Serialize};
 use super::catalog::CatalogScope;
 use super::registry::{Campaigns, StoredCampaign};
 use super::selection::Subject;
-use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::model::version::Version;
+use crate::ledger::responses::PendingDuplicate;
 use crate::ledger::responses::record::Collector;
 use crate::ledger::storage::content::Content;
 use crate::ledger::storage::extensible::impl_extensible;
@@ -22,24 +24,44 @@ pub(crate) struct Collection {
     /// Whether the store is too full for the responses of visitors.
     #[serde(default)]
     pub blocks_visitors: bool,
+    /// Each entry replaces one of a user's unfinished responses, so their number is limited.
+    #[serde(default)]
+    pub pending_duplicates: BTreeSet<PendingDuplicate>,
 }
-impl_extensible!(Collection, released: 0, first: u64, as_released: |_| false, until 2: |collection| !collection.blocks_visitors);
+impl_extensible!(
+    Collection,
+    released: 0,
+    first: u64,
+    as_released: |_| false,
+    until 2: |collection| !collection.blocks_visitors && collection.pending_duplicates.is_empty(),
+    until 3: |collection| collection.pending_duplicates.is_empty()
+);
 
 impl Collection {
     pub(super) fn forget(&mut self, campaign: u64) {
         self.answered.remove(&campaign);
+    }
+
+    /// Removes the entries that name an erased user.
+    pub fn forget_user(&mut self, id: &UserId) {
+        self.pending_duplicates.retain(|pending| pending.user != *id && pending.key.user != *id);
     }
 }
 
 impl Campaigns {
     /// Returns the campaign that a delivery's answers belong to. A direct publish under a campaign's ID counts for that
     /// campaign.
-    pub fn collector_of(&self, content: &Content) -> Option<Collector> {
-        if self.by_id.is_empty() {
+    pub fn collector_of(&self, content: &Content, version: Version) -> Option<Collector> {
+        if self.by_id.is_empty() || content.campaign().is_none() && self.rejects_direct_responses(&content.id(), version) {
             return None;
         }
         let collector = self.by_id.get(&content.id())?.collector();
         content.campaign().is_none_or(|own| own == collector.campaign_number).then_some(collector)
+    }
+
+    /// Returns whether the campaign's responses are final, so that a direct publish of its ID must not add to them.
+    pub fn rejects_direct_responses(&self, id: &EngagementId, version: Version) -> bool {
+        version.archive_rejects_direct_responses() && self.get(id).is_some_and(|campaign| !campaign.keeps_user_state())
     }
 
     /// Records that a campaign has stored a response.

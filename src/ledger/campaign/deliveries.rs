@@ -128,7 +128,11 @@ impl User {
         let (mut selected, bytes_before) = (context.campaigns.for_user(&self.subject(context)), self.participations.bytes());
         selected.sort_by_key(|id| !context.campaigns.followed.contains(id));
         for id in selected {
-            if self.has_received(context.campaigns, context.at, context.settings.version, &id) {
+            if !self.may_receive(context.campaigns, context.at, context.settings.version, &id) {
+                continue;
+            }
+            if self.replay.of(&id).next().is_some() {
+                self.make_ordinary(context, &id);
                 continue;
             }
             // Every attach repeats this evaluation. A listed user's delivery waits for a matching device instead.
@@ -140,6 +144,7 @@ impl User {
             if self.reserve_campaign_delivery(context).is_err() {
                 return;
             }
+            self.clear_unfinished(context, &id);
             self.create_campaign_delivery(context, &id);
             // Another campaign may require or exclude the variant that was just assigned.
             if self.participations.bytes() > bytes_before && context.campaigns.followed.contains(&id) {
@@ -152,10 +157,16 @@ impl User {
 
     /// Returns whether an open delivery, a record of this ID or the control group blocks the campaign.
     pub(crate) fn has_received(&self, campaigns: &Campaigns, at: LedgerTime, version: Version, id: &EngagementId) -> bool {
-        self.spreads.iter().any(|spread| spread.is_of(id))
-            || self.replay.of(id).next().is_some()
+        self.replay.of(id).next().is_some() || !self.may_receive(campaigns, at, version, id)
+    }
+
+    /// The opposite of [`User::has_received`], except that a delivery which only a request has opened blocks nothing.
+    pub(crate) fn may_receive(&self, campaigns: &Campaigns, at: LedgerTime, version: Version, id: &EngagementId) -> bool {
+        let is_blocked = self.spreads.iter().any(|spread| spread.is_of(id))
+            || self.replay.of(id).any(|delivery| !delivery.is_on_demand())
             || self.settled.of(id).any(|record| record.blocks_campaign(campaigns, at, version))
-            || !self.participations.is_empty() && campaigns.get(id).is_some_and(|campaign| self.is_in_control(campaign))
+            || !self.participations.is_empty() && campaigns.get(id).is_some_and(|campaign| self.is_in_control(campaign));
+        !is_blocked
     }
 
     /// Removes the record of a delivery that expired before the user's turn. Returns whether that delivery had been

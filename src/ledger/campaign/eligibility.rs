@@ -20,7 +20,7 @@ impl Delivery {
 
     /// Returns whether this is a campaign delivery that the user has neither seen nor requested.
     fn depends_on_eligibility(&self) -> bool {
-        self.is_of_campaign() && !self.is_seen() && !self.is_requested
+        self.is_of_campaign() && !self.is_seen() && !self.is_exempt()
     }
 }
 
@@ -80,7 +80,7 @@ impl User {
 
 fn is_targeted(subject: &Subject<'_>, context: &Context<'_>, delivery: &Delivery) -> bool {
     let is_manual = || context.campaigns.of(&delivery.content).is_some_and(|stored| stored.snapshot.campaign.spec().options.is_manual);
-    if context.campaigns.is_surplus(delivery) || delivery.was_snoozed && !delivery.is_requested && is_manual() {
+    if context.campaigns.is_surplus(delivery) || delivery.was_snoozed && !delivery.is_exempt() && is_manual() {
         return false;
     }
     let ignores_edits = !context.settings.version.campaign_edit_affects_unseen() || !delivery.depends_on_eligibility();

@@ -106,6 +106,11 @@ impl Inquiry<'_> {
         if let Some(finding) = self.not_running(campaign) {
             return finding;
         }
+        let is_dormant = |delivery: &Delivery| delivery.waits_for_request() && delivery.holders().is_empty();
+        if self.user.replay.of(campaign.id()).any(is_dormant) {
+            let dormant = (Cause::OnRequest, "the user opened it and left; it resumes at the next request or link".into());
+            return self.settled(campaign).unwrap_or(dormant);
+        }
         if let Some(delivery) = self.user.replay.of(campaign.id()).next() {
             let storage = storage().filter(|_| delivery.state == State::Queued);
             let finding = storage.or_else(|| self.withheld(campaign, delivery));
@@ -146,11 +151,14 @@ impl Inquiry<'_> {
     fn open(&self, delivery: &Delivery) -> Finding {
         let (user, at) = (self.user, self.subject.at);
         let holder = delivery.holders().iter().find(|holder| holder.deferral.is_none());
-        match (user.waits(&self.ledger.campaigns, delivery, at), holder) {
+        match (user.waits(&self.ledger.campaigns, delivery, at, self.ledger.settings.version), holder) {
             (Some(Waits::Cap(Some(until))), _) => {
-                (Cause::Cap, format!("the user has reached the global cap; it can be shown in {}", self.until(until)).into())
+                let detail = format!("the user has reached the global cap; it can be shown in {}", self.until(until));
+                (Cause::Cap, (detail + &self.cap_holders(delivery)).into())
             }
-            (Some(Waits::Cap(None)), _) => (Cause::Cap, "the user's other offers fill the global cap".into()),
+            (Some(Waits::Cap(None)), _) => {
+                (Cause::Cap, format!("the user's other offers fill the global cap{}", self.cap_holders(delivery)).into())
+            }
             (Some(Waits::App), _) => (Cause::Page, "the user's device has it, but waits for the right page or for the app".into()),
             (Some(Waits::Group), _) => (Cause::Group, "another engagement of its group is on the user's screen".into()),
             (Some(Waits::Spacing(until)), _) => (
@@ -178,14 +186,26 @@ impl Inquiry<'_> {
         }
     }
 
+    /// Names the offers that count towards the cap, as the end of a sentence.
+    fn cap_holders(&self, waiting: &Delivery) -> String {
+        let pending = self.user.pending_offers(&self.ledger.campaigns, waiting, self.ledger.settings.version);
+        let describe = |offer: &Delivery| {
+            let device =
+                offer.holders().iter().find(|holder| holder.deferral.is_none()).map(|holder| &holder.device).or(offer.former().first())?;
+            Some(format!("; {} was offered to device {device}, which has neither shown nor deferred it", offer.id()))
+        };
+        pending.filter_map(describe).collect()
+    }
+
     fn settled(&self, campaign: &Campaign) -> Option<Finding> {
         let campaigns = &self.ledger.campaigns;
         let at = self.subject.at;
         let version = self.ledger.settings.version;
-        if !self.user.has_received(campaigns, at, version, campaign.id()) {
+        if self.user.may_receive(campaigns, at, version, campaign.id()) {
             return None;
         }
-        let Some(record) = self.user.settled.of(campaign.id()).max_by_key(|record| record.times.settled_at) else {
+        let Some(record) = self.user.settled.of(campaign.id()).max_by_key(|record| (!record.is_superseded(), record.times.settled_at))
+        else {
             return Some((Cause::Open, "an engagement with the same ID was published to the user's devices".into()));
         };
         let what = match record.state {
@@ -217,7 +237,7 @@ impl Inquiry<'_> {
     /// Describes the requirement that keeps an open delivery from being shown.
     fn withheld(&self, campaign: &Campaign, delivery: &Delivery) -> Option<Finding> {
         let is_enforced = self.ledger.settings.version.requires_eligibility_until_shown();
-        let (cause, detail) = self.excluded(campaign).filter(|_| !delivery.is_seen() && !delivery.is_requested)?;
+        let (cause, detail) = self.excluded(campaign).filter(|_| !delivery.is_seen() && !delivery.is_exempt())?;
         // The tags that the user had when the delivery was created probably return with the next connection.
         let needs_tags = detail.ends_with(TAGS_UNKNOWN);
         (!needs_tags && (is_enforced || delivery.holders().is_empty() && cause != Cause::Trigger)).then_some((cause, detail))

@@ -16,6 +16,7 @@ use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::question_map::{Origin, QuestionMap};
@@ -123,30 +124,54 @@ impl User {
         let campaigns: &Campaigns = context.campaigns;
         self.reevaluate_follow_ups(campaigns, &record.id);
         let Some(stored) = campaigns.by_id.get(&record.id).filter(|stored| !stored.remembered.is_empty()) else { return };
-        let Some(data) = data else { return self.store_result(campaigns, record, Vec::new(), None) };
+        let Some(data) = data else { return self.store_result(context, record, Vec::new(), None) };
         let Some(map) = campaigns.question_map(&record.id, context.settings.version) else {
-            return self.store_result(campaigns, record, valid_answers(&stored.remembered, data), None);
+            return self.store_result(context, record, valid_answers(&stored.remembered, data), None);
         };
         let campaign = &stored.snapshot.campaign;
         let is_remembered = |question: &&Question| question.can_be_remembered() && campaign.spec().options.remember.contains(&question.id);
         let questions: Vec<Question> =
             map.questions_seen(&campaign.origin(revision, record.arm)).iter().filter(is_remembered).cloned().collect();
-        self.store_result(campaigns, record, valid_answers(&questions, data), Some(revision));
+        self.store_result(context, record, valid_answers(&questions, data), Some(revision));
     }
 
-    /// Stores the results that follow-ups need from the records that expire now.
+    /// Stores the results that follow-ups and checklists need from the records that expire now.
     pub(crate) fn keep_followed_results(&mut self, context: &Context<'_>) {
-        let records = context.campaigns.followed.iter().flat_map(|id| self.settled.of(id));
+        let in_checklists = context.campaigns.in_checklists.iter().filter(|_| context.settings.version.keeps_ticks());
+        let records = context.campaigns.followed.iter().chain(in_checklists).flat_map(|id| self.settled.of(id));
         let expiring: Vec<Settled> = records.filter(|record| record.times.forget_at(context.settings.window_carry) <= context.at).collect();
-        expiring.iter().for_each(|record| self.store_result(context.campaigns, record, Vec::new(), None));
+        expiring.iter().for_each(|record| self.store_result(context, record, Vec::new(), None));
     }
 
-    fn store_result(&mut self, campaigns: &Campaigns, record: &Settled, answers: Vec<(String, Value)>, revision: Option<u64>) {
-        if let Some(campaign) = campaigns.get(&record.id).filter(|campaign| campaign.keeps_user_state()) {
-            let seen = revision.filter(|_| !answers.is_empty()).map(|revision| (revision, record.arm));
-            let result = CampaignResult::of(record, campaign).map(|result| CampaignResult { answers, seen, ..result });
-            self.participations.update(campaign.number, |own| own.add_result(result));
+    fn store_result(&mut self, context: &Context<'_>, record: &Settled, answers: Vec<(String, Value)>, revision: Option<u64>) {
+        let Some(campaign) = context.campaigns.get(&record.id).filter(|campaign| campaign.keeps_user_state()) else { return };
+        if self.is_abandoned_replay(campaign, record, context.settings.version) {
+            return;
         }
+        let seen = revision.filter(|_| !answers.is_empty()).map(|revision| (revision, record.arm));
+        let mut result = CampaignResult::of(record, campaign).map(|result| CampaignResult { answers, seen, ..result });
+        // The answers of an earlier delivery stay while its response is the one that counts.
+        let keeps_answers =
+            context.settings.version.counts_person_once() && !record.has_answers() && self.unfinished(context, campaign).has_responses();
+        self.participations.update(campaign.number, |own| {
+            if let Some((result, earlier)) = result.as_mut().zip(own.result.clone()).filter(|_| keeps_answers) {
+                (result.answers, result.seen) = (earlier.answers, earlier.seen);
+            }
+            own.add_result(result);
+        });
+    }
+
+    /// Returns whether the user has completed the campaign, in any round that the ledger remembers.
+    pub(super) fn has_completed(&self, campaign: &Campaign) -> bool {
+        let recorded = self.settled.of(campaign.id()).filter_map(|record| CampaignResult::of(&record, campaign));
+        let mut results = recorded.chain(self.participations.get(campaign.number).result);
+        campaign.keeps_user_state() && results.any(|result| result.state == State::Completed)
+    }
+
+    /// Returns whether the record must leave an earlier completion as the user's result.
+    fn is_abandoned_replay(&self, campaign: &Campaign, record: &Settled, version: Version) -> bool {
+        let yields = record.state == State::Withdrawn || record.is_superseded() && record.state != State::Completed;
+        version.requests_lapse() && yields && self.has_completed(campaign)
     }
 
     /// Forces a new evaluation of the campaigns if a follow-up tests this one. Returns whether one does.
@@ -174,7 +199,8 @@ impl User {
     /// Returns the fields that `$campaign` can test.
     pub(super) fn history(&self, campaign: &Campaign, subject: &Subject<'_>) -> Inputs {
         let mut own = self.participations.get(campaign.number);
-        self.settled.of(campaign.id()).for_each(|record| own.add_result(CampaignResult::of(&record, campaign)));
+        let records = self.settled.of(campaign.id()).filter(|record| !self.is_abandoned_replay(campaign, record, subject.version));
+        records.for_each(|record| own.add_result(CampaignResult::of(&record, campaign)));
         let open = self.replay.of(campaign.id()).map(|delivery| delivery.state).find(|state| *state > State::Queued);
         let result = own.result.filter(|result| result.has_user_input() || open.is_none());
         let winner = self.arm_after_winner(campaign).filter(|_| result.is_some() || open.is_some());

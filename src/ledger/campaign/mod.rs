@@ -8,7 +8,8 @@
 //! `cleanup` frees the data that a withdrawn campaign leaves behind, and [`revisions`] keeps the history of edits.
 //! [`catalog`] lists the stored campaigns, and [`team`] has the settings that apply to all of them.
 //! [`experiment`] and `assignment` split users into variants, and [`follow_up`] lets an audience test earlier results.
-//! `participation` stores a user's data for both. `request` opens a campaign that the user asks for.
+//! `participation` stores a user's data for both. `request` opens a campaign that the user asks for, `unfinished`
+//! counts the user once across such deliveries, and `checklist` keeps the ticks.
 
 pub mod registry;
 pub mod catalog;
@@ -25,6 +26,8 @@ pub mod follow_up;
 pub(super) mod participation;
 pub mod options;
 mod request;
+pub(super) mod unfinished;
+mod checklist;
 pub mod revisions;
 pub(super) mod selection;
 pub mod explain;

@@ -1,21 +1,27 @@
-//! A user's assignments and remembered results. They are stored apart from deliveries and records, and are kept until
-//! their campaign is deleted or archived.
+//! A user's assignments, remembered results and unfinished responses. They are stored apart from deliveries and records,
+//! and are kept until their campaign is deleted or archived.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::assignment::Assignment;
 use super::follow_up::CampaignResult;
+use super::unfinished::Unfinished;
+use crate::ledger::storage::extensible::impl_extensible;
 
 /// The size counted for the allocation that points to the packed bytes.
 const POINTER_BYTES: usize = 16;
 
 /// One user's part in one campaign.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub(crate) struct Participation {
     pub campaign_number: u64,
     pub assignment: Option<Assignment>,
     pub result: Option<CampaignResult>,
+    #[serde(default)]
+    pub unfinished: Option<Unfinished>,
 }
+impl_extensible!(Participation, released: 3, first: u64, as_released: |own| own.unfinished.is_none());
 
 /// All participations of a user. An assignment packs into about 13 bytes, or 22 with a conversion, and the outer box
 /// keeps `User` small.
@@ -48,14 +54,15 @@ impl Participations {
     /// Returns the entry for a campaign, or an empty one.
     pub fn get(&self, campaign_number: u64) -> Participation {
         let found = self.iter().find(|own| own.campaign_number == campaign_number);
-        found.unwrap_or(Participation { campaign_number, assignment: None, result: None })
+        found.unwrap_or(Participation { campaign_number, assignment: None, result: None, unfinished: None })
     }
 
     /// Changes the entry for a campaign. An entry that becomes empty is removed.
     pub fn update(&mut self, campaign_number: u64, change: impl FnOnce(&mut Participation)) {
         let mut changed = self.get(campaign_number);
         change(&mut changed);
-        let changed = Some(changed).filter(|changed| changed.assignment.is_some() || changed.result.is_some());
+        let changed =
+            Some(changed).filter(|changed| changed.assignment.is_some() || changed.result.is_some() || changed.unfinished.is_some());
         *self = changed.into_iter().chain(self.iter().filter(|own| own.campaign_number != campaign_number)).collect();
     }
 }

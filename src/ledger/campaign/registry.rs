@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::catalog::CatalogScope;
+use super::checklist::Item;
 use super::collection::Collection;
 use super::experiment::{Arm, Counters, Variant};
 use super::revisions::LazyMap;
@@ -75,6 +76,8 @@ pub(crate) struct Campaigns {
     ids: Arc<BTreeMap<u64, EngagementId>>,
     /// Derived: the campaigns that a follow-up names, unless the follow-up is withdrawn.
     pub(crate) followed: BTreeSet<EngagementId>,
+    /// Derived: the campaigns that a checklist's item requests, unless the checklist is withdrawn.
+    pub(super) in_checklists: BTreeSet<EngagementId>,
     /// The numbers of the campaigns that the current command removed. Empty between commands.
     removed: Vec<u64>,
     /// Whether the current command ended, archived or deleted a campaign. False between commands.
@@ -119,6 +122,8 @@ pub(super) struct StoredCampaign {
     pub asks_for_responses: bool,
     /// Derived: [`Campaign::show_on`], which parses the payload.
     show_on: Option<Condition>,
+    /// Derived: [`Campaign::checklist_items`], which parses the payloads.
+    pub checklist_items: Vec<Vec<Item>>,
     /// Derived: the payload for listings.
     brief_payload: Payload,
 }
@@ -338,8 +343,10 @@ impl Campaigns {
         self.has_filled = self.active.iter().any(|campaign| campaign.is_filled);
         let waiting = in_use.iter().filter(|snapshot| !snapshot.has_started);
         self.next_start = waiting.filter_map(|snapshot| snapshot.campaign.spec().starts_at).min();
-        let current = campaigns().filter(|campaign| !campaign.is_withdrawn());
-        self.followed = current.flat_map(|campaign| campaign.spec().audience.followed()).cloned().collect();
+        let current = || campaigns().filter(|campaign| !campaign.is_withdrawn());
+        self.followed = current().flat_map(|campaign| campaign.spec().audience.followed()).cloned().collect();
+        let items = current().filter_map(|campaign| by_id.get(campaign.id())).flat_map(|stored| stored.checklist_items.iter().flatten());
+        self.in_checklists = items.filter_map(|item| item.request.clone()).collect();
     }
 
     /// Returns the time from which outcomes are retained while they fit, so that the history of every campaign that
@@ -417,12 +424,13 @@ impl Campaigns {
     }
 
     /// Returns the cap if it applies to a delivery. Delaying only the variants of an experiment with a control group
-    /// would bias its result.
-    pub fn cap_of(&self, content: &Content) -> Option<Cap> {
+    /// would bias its result, until it has a winner.
+    pub fn cap_of(&self, content: &Content, version: Version) -> Option<Cap> {
         let cap = self.team.cap.filter(|_| content.campaign().is_some())?;
         let stored = self.of(content)?;
         let options = &stored.snapshot.campaign.spec().options;
-        let has_control = options.variants.iter().any(|variant| variant.is_control);
+        let has_winner = stored.snapshot.campaign.winner.is_some() && version.cap_follows_edits();
+        let has_control = !has_winner && options.variants.iter().any(|variant| variant.is_control);
         (!options.ignores_cap && !has_control && !stored.has_kind(&[CHECKLIST_KIND])).then_some(cap)
     }
 
@@ -483,7 +491,7 @@ impl Campaigns {
         let show_on = self.by_id.get(id).and_then(|stored| {
             stored.show_on.clone().or_else(|| (version.knows_checklists() && stored.has_kind(&[CHECKLIST_KIND])).then(web_only))
         });
-        DeviceFilter { show_on, link: None, at, version }
+        DeviceFilter::new(show_on, at, version)
     }
 
     pub fn get(&self, id: &EngagementId) -> Option<&Arc<Campaign>> {
@@ -685,6 +693,7 @@ impl StoredCampaign {
         let (asks_for_responses, remembered) = (snapshot.campaign.asks_for_responses(), snapshot.campaign.remembered_questions());
         StoredCampaign {
             show_on: snapshot.campaign.show_on(),
+            checklist_items: snapshot.campaign.checklist_items(),
             snapshot,
             content,
             variant_contents,
@@ -732,6 +741,7 @@ impl StoredCampaign {
             (self.content, self.variant_contents) = contents(&campaign);
             self.asks_for_responses = campaign.asks_for_responses();
             self.show_on = campaign.show_on();
+            self.checklist_items = campaign.checklist_items();
             self.brief_payload = brief_payload(&campaign.spec().engagement.payload);
             totals.steps.resize(usize::from(campaign.spec().engagement.steps), 0);
         }

@@ -1,7 +1,7 @@
 //! Requests: a user opens a campaign, from the app or through a link.
 //!
-//! A request uses the user's open delivery if there is one. Otherwise it begins a delivery under a new key, which
-//! supersedes the records of the earlier ones.
+//! A request uses the user's open delivery if there is one. Otherwise it begins a delivery under a new key. The records
+//! of the earlier deliveries stay in force until that one settles. `user::requested` decides how long a request lasts.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use super::options::OnRequest;
 use super::registry::Campaigns;
 use super::selection::Criteria;
 use super::{Campaign, CampaignState};
-use crate::ledger::model::effect::{Action, WithdrawReason};
+use crate::ledger::merge::is_done;
 use crate::ledger::model::ids::{DeviceId, EngagementId};
 use crate::ledger::model::reply::{RequestReply, State};
 use crate::ledger::model::time::{LedgerTime, Millis};
@@ -17,6 +17,7 @@ use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::context::Context;
 use crate::ledger::user::delivery::{Delivery, Ending};
 use crate::ledger::user::device::Device;
+use crate::ledger::user::requested::{Origin, Stage};
 use crate::ledger::user::settled::{Settled, Times};
 use crate::ledger::user::state::User;
 
@@ -33,7 +34,7 @@ impl Campaigns {
 }
 
 impl Campaign {
-    fn repeats_on_request(&self) -> bool {
+    pub(super) fn repeats_on_request(&self) -> bool {
         self.spec().options.on_request == Some(OnRequest::Repeat)
     }
 }
@@ -57,12 +58,29 @@ impl User {
         let Some(device) = self.devices.get(device).filter(|device| device.is_attached()).cloned() else {
             return RequestReply::NotAttached;
         };
-        let campaign = context.campaigns.get(id).filter(|campaign| self.may_request(context, &device, campaign));
-        let Some(campaign) = campaign.map(Arc::clone) else { return RequestReply::Unavailable };
+        let Some(campaign) = context.campaigns.get(id).map(Arc::clone) else { return RequestReply::Unavailable };
+        let requests_lapse = context.settings.version.requests_lapse();
+        if !self.may_request(context, &device, &campaign) {
+            let reports_completion = requests_lapse && !device.is_link && campaign.spec().options.on_request.is_some();
+            let is_completed = reports_completion && campaign.state(context.at) == CampaignState::Ended && self.has_completed(&campaign);
+            return if is_completed { RequestReply::Completed } else { RequestReply::Unavailable };
+        }
+        // An edit may have ended `repeat` while a replay was open.
+        if requests_lapse
+            && !campaign.repeats_on_request()
+            && self.is_in_force(context, id, State::Completed)
+            && !mutant!(RequestIgnoresCompletion)
+        {
+            return RequestReply::Completed;
+        }
+        if requests_lapse && !self.has_slot_for_request(&device, id) {
+            return RequestReply::Unavailable;
+        }
         let is_open = |delivery: &Delivery| delivery.content.campaign() == Some(campaign.number);
         // A delivery whose window has closed can stay on a screen, but cannot move.
         if let Some(index) = self.replay.position(|delivery| is_open(delivery) && delivery.is_overdue(context.at)) {
-            if self.replay.get(index).is_held_by(&device.id) {
+            let delivery = self.replay.get(index);
+            if delivery.is_held_by(&device.id) && (delivery.may_be_on_screen() || !requests_lapse) {
                 return RequestReply::Offered;
             }
             self.settle(context, index, Ending::because(State::Expired, Reason::WindowClosed));
@@ -88,27 +106,43 @@ impl User {
         if device.is_link {
             return device.id.link_campaign() == Some(campaign.number);
         }
-        let has_begun = self.replay.of(campaign.id()).any(|delivery| delivery.is_seen() || delivery.is_requested);
+        let has_begun = self.replay.of(campaign.id()).any(|delivery| delivery.is_seen() || delivery.is_exempt());
         campaign.spec().options.on_request.is_some()
             && context.campaigns.device_filter(campaign.id(), context.at, context.settings.version).accepts(&device.context)
             && (has_begun || self.subject(context).is_in_audience(Criteria::of(campaign)))
     }
 
+    /// Returns whether the device can hold the campaign, with one delivery more than its `max_in_flight`.
+    fn has_slot_for_request(&self, device: &Device, id: &EngagementId) -> bool {
+        let takes_slot = |other: &&Delivery| other.is_held_by(&device.id) || other.waiting_requester() == Some(&device.id);
+        self.replay.iter().filter(|other| !other.is_of(id)).filter(takes_slot).count() <= usize::from(device.max_in_flight)
+    }
+
+    /// Returns the records that keep the campaign from the user.
+    pub(crate) fn records_in_force(&self, context: &Context<'_>, id: &EngagementId) -> impl Iterator<Item = Settled> {
+        self.settled.of(id).filter(|record| record.blocks_campaign(context.campaigns, context.at, context.settings.version))
+    }
+
+    pub(crate) fn is_in_force(&self, context: &Context<'_>, id: &EngagementId, state: State) -> bool {
+        self.records_in_force(context, id).any(|record| record.state == state)
+    }
+
+    /// Returns whether the user has requested the delivery after a completion in this round.
+    pub(crate) fn is_replay(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
+        delivery.is_on_demand() && self.is_in_force(context, &delivery.id(), State::Completed)
+    }
+
     /// Assigns the user and creates a delivery, unless an earlier delivery or a limit prevents it.
     fn begin_requested(&mut self, context: &mut Context<'_>, campaign: &Campaign) -> Result<(), RequestReply> {
         let id = campaign.id();
-        let records: Vec<Settled> = self.settled.of(id).collect();
-        let blocking = || records.iter().filter(|record| record.blocks_campaign(context.campaigns, context.at, context.settings.version));
-        let is_completed = blocking().any(|record| record.state == State::Completed) && !mutant!(RequestIgnoresCompletion);
-        if is_completed && !campaign.repeats_on_request() {
+        if self.is_in_force(context, id, State::Completed) && !campaign.repeats_on_request() && !mutant!(RequestIgnoresCompletion) {
             return Err(RequestReply::Completed);
         }
-        let is_withdrawn = blocking().any(|record| record.reason == Some(Reason::Publisher));
-        let has_direct_publish = blocking().any(|record| !record.is_of_campaign)
+        let is_withdrawn = self.records_in_force(context, id).any(|record| record.reason == Some(Reason::Publisher));
+        let has_direct_publish = self.records_in_force(context, id).any(|record| !record.is_of_campaign)
             || self.replay.of(id).next().is_some()
             || self.spreads.iter().any(|spread| spread.is_of(id));
-        let is_own = |record: &&Settled| record.campaign_delivery.is_some_and(|past| past.campaign_number == campaign.number);
-        let begun_count = records.iter().filter(is_own).filter(|record| record.window.opened_at().plus(DAY) > context.at).count();
+        let begun_count = self.records_of(campaign).filter(|record| record.window.opened_at().plus(DAY) > context.at).count();
         let is_blocked = context.campaigns.is_blocked_for(id, &self.subject(context));
         if is_withdrawn || has_direct_publish || begun_count >= DAILY_MAX || is_blocked || self.reserve_campaign_delivery(context).is_err()
         {
@@ -117,11 +151,22 @@ impl User {
         self.create_campaign_delivery(context, id);
         // Another campaign may require or exclude the variant that was just assigned.
         self.reevaluate_follow_ups(context.campaigns, id);
-        if self.replay.of(id).next().is_some() {
-            let earlier: Vec<Settled> = self.settled.of(id).filter(|record| is_own(&record)).collect();
-            earlier.iter().for_each(|record| self.supersede(context, record));
+        let Some(index) = self.replay.position(|delivery| delivery.is_of(id)) else { return Ok(()) };
+        if context.settings.version.requests_lapse() && !mutant!(RequestReplacesCompletion) {
+            self.replay.get_mut(index).origin = Origin::Request;
+        } else {
+            self.supersede_records(context, campaign, |_| true);
         }
         Ok(())
+    }
+
+    pub(super) fn records_of(&self, campaign: &Campaign) -> impl Iterator<Item = Settled> {
+        self.settled.of(campaign.id()).filter(|record| record.campaign_delivery.is_some_and(|past| past.campaign_number == campaign.number))
+    }
+
+    pub(super) fn supersede_records(&mut self, context: &Context<'_>, campaign: &Campaign, is_selected: impl Fn(&Settled) -> bool) {
+        let selected: Vec<Settled> = self.records_of(campaign).filter(is_selected).collect();
+        selected.iter().for_each(|record| self.supersede(context, record));
     }
 
     /// Supersedes a stored record. One that was superseded earlier keeps its expiry.
@@ -133,27 +178,68 @@ impl User {
         }
     }
 
+    /// Supersedes either the record of a delivery that a request began, or the earlier ones. A completion outranks a
+    /// dismissal, which outranks an expiry. Among equals, the later one stays in force.
+    pub(crate) fn rank_against_earlier(&mut self, context: &Context<'_>, record: Settled) -> Settled {
+        let Some(campaign) = record.campaign_delivery.and_then(|past| context.campaigns.by_number(past.campaign_number)) else {
+            return record;
+        };
+        let is_outranked = match record.state {
+            State::Completed | State::Withdrawn => false,
+            State::Dismissed => self.is_in_force(context, &record.id, State::Completed),
+            _ => self.is_in_force(context, &record.id, State::Dismissed) || self.has_completed(campaign),
+        };
+        if is_outranked {
+            return record.superseded(context.at);
+        }
+        self.supersede_records(context, campaign, |earlier| is_done(record.state) || !is_done(earlier.state));
+        record
+    }
+
+    /// Makes a delivery that a request began an ordinary one, because the campaign now selects the user anyway.
+    pub(super) fn make_ordinary(&mut self, context: &mut Context<'_>, id: &EngagementId) {
+        let Some(index) = self.replay.position(|delivery| delivery.is_of(id) && delivery.is_on_demand()) else { return };
+        let delivery = self.replay.get_mut(index);
+        if delivery.origin == Origin::Request || context.campaigns.round_of(&delivery.content) > 0 {
+            delivery.origin = Origin::Ordinary;
+            let campaign = delivery.content.campaign();
+            self.mark_delivered(campaign);
+        }
+    }
+
+    /// Converts a request that rule version 9 stored, and restores the record that it superseded, if that still exists.
+    pub(crate) fn convert_stored_request(&mut self, context: &Context<'_>, delivery: &mut Delivery) {
+        match delivery.holders().first() {
+            Some(holder) => delivery.begin_request(holder.device.clone(), Stage::Inherited),
+            None => delivery.end_request(),
+        }
+        delivery.origin = Origin::Request;
+        self.evaluated_change.invalidate();
+        let Some(campaign) = context.campaigns.get(&delivery.id()) else { return };
+        let earlier = self.records_of(campaign).filter(|record| is_done(record.state) && record.is_of_round(context, campaign));
+        if let Some(record) = earlier.max_by_key(|record| (record.state == State::Completed, record.times.settled_at)) {
+            let closes_at = context.campaigns.counts_until(&record, context.settings.version);
+            self.remove_record(context, &record);
+            self.remember(&Settled { times: Times { closes_at, ..record.times }, reason: None, ..record }, context);
+        } else if campaign.repeats_on_request() && delivery.published_at.plus(DAY) <= context.at {
+            delivery.origin = Origin::Unknown;
+        }
+    }
+
     /// Lifts the delivery's waits, and takes it from the holders that keep it from the requesting device.
     fn move_to_requester(&mut self, context: &mut Context<'_>, index: usize, device: &Device) {
-        if device.is_visible() {
-            self.devices.put(device.clone());
-        }
         let delivery = self.replay.get_mut(index);
         delivery.is_requested = true;
+        if context.settings.version.requests_lapse() {
+            delivery.begin_request(device.id.clone(), Stage::Waiting);
+        }
         // Any other wait comes from a merge, after which the delivery may still be on a lost device's screen.
         if delivery.was_snoozed {
             delivery.waits_until = delivery.waits_until.min(context.at);
         }
-        for holder in delivery.holders().to_vec() {
-            // A deferred delivery waits for its page, so the device needs a new offer that is marked as requested.
-            let must_release = if holder.device == device.id { holder.deferral.is_some() } else { delivery.is_single_holder() };
-            if must_release && device.is_visible() {
-                if let Some(connection) = self.devices.connection_of(&holder.device) {
-                    let (id, window, at) = (delivery.id(), delivery.window, context.at);
-                    context.send(connection, Action::Withdraw { id, window, reason: WithdrawReason::Moved, at });
-                }
-                delivery.demote_holder(&holder.device);
-            }
+        if device.is_visible() {
+            self.devices.put(device.clone());
+            self.clear_way_for(context, index, &device.id);
         }
     }
 }

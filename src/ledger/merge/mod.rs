@@ -18,6 +18,7 @@ use std::sync::Arc;
 
 use self::aliases::KeyAlias;
 use super::campaign::participation::Participation;
+use super::campaign::unfinished::Unfinished;
 use super::model::effect::{Action, CloseReason};
 use super::model::engagement::Scope;
 use super::model::ids::{DeviceId, EngagementId, UserId, WindowId};
@@ -32,6 +33,7 @@ use super::user::context::Context;
 use super::user::delivery::{Delivery, Ending};
 use super::user::due::NEVER;
 use super::user::profile::{GroupShown, Listing, Profile};
+use super::user::requested::Origin;
 use super::user::settled::Settled;
 use super::user::spread::Spread;
 use super::user::state::User;
@@ -69,6 +71,10 @@ pub enum MergeStep {
     /// Target: like `Take`, with the stored responses of the part's deliveries, whose attributes and times the source's
     /// ledger does not know. Their data is omitted.
     TakeWithResponses(Arc<Part>, Vec<Response>),
+    /// Source, any time after the merge: marks its response as a duplicate. See [`super::responses::PendingDuplicate`].
+    MarkDuplicate { campaign: u64, window: WindowId },
+    /// Target: records that the source has done so.
+    DuplicateMarked { campaign: u64, window: WindowId },
 }
 
 /// A batch of items that moves from the source to the target.
@@ -108,6 +114,8 @@ impl Part {
     #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub fn version(&self) -> Version {
         let version_of = |item: &Moved| match item {
+            Moved::Unfinished { .. } => Version::ONCE_PER_PERSON,
+            Moved::Delivery(delivery) if !delivery.fits_21_fields() => Version::ONCE_PER_PERSON,
             Moved::Delivery(delivery) if delivery.is_requested => Version::REQUESTS,
             Moved::Delivery(Delivery { content, .. }) | Moved::Spread(Spread { content, .. }) if content.has_show_on() => {
                 Version::DEVICE_CONDITIONS
@@ -158,6 +166,10 @@ pub(crate) enum Moved {
         participation: Participation,
         window: Option<WindowId>,
     },
+    Unfinished {
+        campaign_number: u64,
+        unfinished: Unfinished,
+    },
 }
 
 impl Moved {
@@ -168,6 +180,7 @@ impl Moved {
             Moved::Delivery(delivery) => delivery.content.text_bytes() + delivery.data().map_or(0, |data| data.0.len()),
             Moved::Spread(spread) => spread.content.text_bytes(),
             Moved::Targeting(targeting) => targeting.bytes() as usize,
+            Moved::Unfinished { unfinished, .. } => unfinished.ticks.iter().map(String::len).sum(),
             Moved::Settled(_) | Moved::Listing(_) | Moved::Shown(_) | Moved::Key(_) | Moved::Merge(_) | Moved::Participation { .. } => 0,
         };
         ITEM_BYTES + texts
@@ -258,7 +271,8 @@ impl User {
                 self.forget(context);
                 MergeReply::Done
             }
-            MergeStep::End | MergeStep::EndAndKeep | MergeStep::GiveUp | MergeStep::Unlink => self.end_merge(other, step),
+            MergeStep::End | MergeStep::EndAndKeep | MergeStep::GiveUp | MergeStep::Unlink => self.end_merge(context, other, step),
+            MergeStep::MarkDuplicate { .. } | MergeStep::DuplicateMarked { .. } => unreachable!("`Ledger::merge` applies these"),
         }
     }
 
@@ -266,6 +280,7 @@ impl User {
         if let Some(into) = self.merged_into() {
             return MergeReply::Into(into.clone());
         }
+        self.store_unfinished(context);
         let merges = &mut self.profile.get_or_insert_default().merges;
         match merges.iter().position(|merge| merge.from == *from) {
             Some(index) => match merges[index].stage {
@@ -325,6 +340,7 @@ impl User {
         let real = self.replay.iter().filter(|delivery| !delivery.is_test);
         let mut deliveries: Vec<Delivery> = real.map(|delivery| delivery.without_holders(self.off_screens_at(delivery))).collect();
         deliveries.sort_by_key(|delivery| delivery.sequence);
+        let unfinished = self.move_unfinished(context);
         let participations = self.moved_participations(context);
         let User { settled, spreads, profile, .. } = std::mem::take(self);
         let Profile { listed, groups, signed_out, merges, key_aliases, targeting, .. } =
@@ -336,7 +352,8 @@ impl User {
             |record: Settled| if is_blocking_campaign(&record) { record } else { Settled { reason: Some(Reason::Reset), ..record } };
         let mut records: Vec<Settled> = settled.iter().map(void_if_stale).collect();
         records.sort_by_key(|record| record.sequence);
-        let moving = records.into_iter().map(Moved::Settled).chain(deliveries.into_iter().map(Moved::Delivery)).chain(participations);
+        let moving = unfinished.into_iter().chain(records.into_iter().map(Moved::Settled));
+        let moving = moving.chain(deliveries.into_iter().map(Moved::Delivery)).chain(participations);
         let moving = moving.chain(spreads.into_iter().map(Moved::Spread)).chain(listed.into_iter().map(Moved::Listing));
         let moving = moving.chain(groups.into_iter().map(Moved::Shown)).chain(key_aliases.into_iter().map(Moved::Key));
         let moving = moving.chain(merges.into_iter().map(Moved::Merge)).chain(targeting.map(Moved::Targeting)).collect();
@@ -356,7 +373,7 @@ impl User {
                 Moved::Participation { participation, .. } => {
                     self.participations.update(participation.campaign_number, |own| *own = participation)
                 }
-                Moved::Settled(_) | Moved::Shown(_) | Moved::Key(_) | Moved::Targeting(_) => {}
+                Moved::Settled(_) | Moved::Shown(_) | Moved::Key(_) | Moved::Targeting(_) | Moved::Unfinished { .. } => {}
             }
         }
     }
@@ -368,6 +385,7 @@ impl User {
             return MergeReply::Taken(taken);
         }
         part.items.iter().for_each(|item| self.take(context, item.clone(), responses));
+        self.restrict_to_requests(context);
         // The new items may change which campaigns the user should receive.
         self.evaluated_change.invalidate();
         let taken = taken + part.items.len() as u32;
@@ -376,7 +394,25 @@ impl User {
         MergeReply::Taken(taken)
     }
 
-    fn end_merge(&mut self, from: &UserId, step: &MergeStep) -> MergeReply {
+    /// Keeps a delivery that continues beside a record from being offered unasked.
+    fn restrict_to_requests(&mut self, context: &Context<'_>) {
+        let is_settled = |own: &Delivery| self.records_in_force(context, &own.id()).next().is_some();
+        let is_restricted = |own: &Delivery| own.is_of_campaign() && !own.is_on_demand() && is_settled(own);
+        let restricted: Vec<usize> = (0..self.replay.len()).filter(|index| is_restricted(self.replay.get(*index))).collect();
+        for index in restricted.into_iter().filter(|_| context.settings.version.requests_lapse()) {
+            self.replay.get_mut(index).origin = Origin::Request;
+        }
+    }
+
+    fn end_merge(&mut self, context: &mut Context<'_>, from: &UserId, step: &MergeStep) -> MergeReply {
+        if *step == MergeStep::Unlink {
+            self.unlink_unfinished(from);
+        }
+        // Only now is it certain which open deliveries stay.
+        let answered = self.replay.iter().filter(|own| own.data().is_some()).map(|own| (own.content.campaign(), own.window));
+        for (campaign, window) in Vec::from_iter(answered) {
+            self.count_once(context, campaign, window);
+        }
         let merges = &mut self.profile.get_or_insert_default().merges;
         let Some(index) = merges.iter().position(|merge| merge.from == *from) else { return MergeReply::Unknown };
         match (merges[index].stage, step) {
@@ -394,10 +430,14 @@ impl User {
         match item {
             Moved::Settled(record) => self.receive_record(context, record),
             Moved::Delivery(mut delivery) => {
+                if delivery.is_requested && delivery.request.is_none() && context.settings.version.requests_lapse() {
+                    self.convert_stored_request(context, &mut delivery);
+                }
                 self.receive_response(context, &mut delivery, responses);
                 self.receive_delivery(context, delivery);
             }
             Moved::Participation { participation, window } => self.receive_participation(context, participation, window),
+            Moved::Unfinished { campaign_number, unfinished } => self.receive_unfinished(context, campaign_number, unfinished),
             Moved::Spread(spread) => self.receive_spread(context, spread),
             Moved::Listing(listing) => self.receive_listing(context, listing),
             Moved::Shown(shown) => self.profile.get_or_insert_default().add_shown(shown),
@@ -430,7 +470,7 @@ impl User {
         self.count_for_spread(context, &mut record);
         let duplicate =
             self.replay.position(|own| own.is_of(&id) && own.content.scope() == record.scope && own.device() == device_of(&record));
-        if let Some(index) = duplicate {
+        if let Some(index) = duplicate.filter(|index| !continues_beside(context, self.replay.get(*index), &record)) {
             let own = self.replay.get(index).window;
             if !is_final(context, &record) {
                 return self.add_key_alias(context, &id, window, own);
@@ -441,8 +481,12 @@ impl User {
             let own_copy = self.replay.remove(index);
             extend_record(context, &mut record, own_copy.closes_at);
             record.inherit_data(&own_copy.to_settled(&discarded_by_merge(), context));
-            self.end(context, &own_copy, &discarded_by_merge());
+            self.discard(context, &own_copy, record.has_answers());
             self.add_key_alias(context, &id, own, window);
+            // A copy that a request began may have had a record beside it.
+            if own_copy.is_on_demand() {
+                return self.receive_record(context, record);
+            }
         } else if let Some(own) = self.blocking_record(context, &id, record.scope, device_of(&record)) {
             let repeats = |record: &Settled| {
                 record.campaign_delivery.is_some()
@@ -498,7 +542,10 @@ impl User {
         let duplicate = self.replay.position(|own| own.is_of(&id) && own.content.scope() == scope && own.device() == device.as_ref());
         if let Some(index) = duplicate {
             let own = self.replay.get(index).window;
-            if self.replay.get(index).progress() >= delivery.progress() {
+            let counts_once = context.settings.version.counts_person_once();
+            let progress = |copy: &Delivery| (copy.step, counts_once && copy.data().is_some(), copy.state);
+            if progress(self.replay.get(index)) >= progress(&delivery) {
+                self.replay.get_mut(index).inherit_request(&delivery);
                 if keeps_progress {
                     self.replay.get_mut(index).inherit_wait(&delivery);
                 }
@@ -506,23 +553,26 @@ impl User {
                     self.replay.get_mut(index).report_missing(context, delivery.step + 1);
                 }
                 self.add_key_alias(context, &id, window, own);
-                return self.end(context, &delivery, &discarded_by_merge());
+                return self.discard(context, &delivery, self.replay.get(index).data().is_some());
             }
             let own_copy = self.replay.remove(index);
             if keeps_progress && own_copy.holders().is_empty() {
                 delivery.inherit_wait(&own_copy);
             }
-            self.end(context, &own_copy, &discarded_by_merge());
+            delivery.inherit_request(&own_copy);
+            self.discard(context, &own_copy, delivery.data().is_some());
             self.add_key_alias(context, &id, own, window);
-        } else if let Some(own) = self.blocking_record(context, &id, scope, device.as_ref()) {
-            if delivery.is_requested && own.yields_to_request(context.campaigns) {
+        } else if let Some(own) = self.blocking_record(context, &id, scope, device.as_ref())
+            && !self.settled.of(&id).filter(|own| is_blocking(context, own)).all(|own| continues_beside(context, &delivery, &own))
+        {
+            if !context.settings.version.requests_lapse() && delivery.is_requested && own.yields_to_request(context.campaigns) {
                 self.supersede(context, &own);
                 return self.receive_delivery(context, delivery);
             }
             if is_final(context, &own) {
                 self.extend_stored_record(context, &own, delivery.closes_at);
                 self.add_key_alias(context, &id, window, own.window);
-                return self.end(context, &delivery, &discarded_by_merge());
+                return self.discard(context, &delivery, own.has_answers());
             }
             self.remove_record(context, &own);
             self.add_key_alias(context, &id, own.window, window);
@@ -536,6 +586,13 @@ impl User {
             return self.end(context, &delivery, &Ending::because(State::Dropped, Reason::BufferFull));
         }
         self.insert_or_drop(context, delivery, context.settings.merged_buffer());
+    }
+
+    /// Ends the copy that a merge does not keep. A campaign's response is a duplicate only if another one counts.
+    fn discard(&mut self, context: &mut Context<'_>, copy: &Delivery, is_other_answered: bool) {
+        let campaign = context.tracked_campaign(copy.content.campaign());
+        let is_duplicate = is_other_answered || campaign.is_none_or(|campaign| self.unfinished(context, campaign).has_responses());
+        self.end(context, copy, &Ending { is_duplicate, ..discarded_by_merge() });
     }
 
     /// Returns the position in the publish order. All deliveries and records of one publish share a position.
@@ -585,6 +642,12 @@ pub(super) fn is_final(context: &Context<'_>, record: &Settled) -> bool {
     is_done(record.state) || is_withdrawn && context.settings.version.withdrawal_survives_merge() && !mutant!(MergeBringsBack)
 }
 
+/// Returns whether a delivery that the user asked for stays open, while the record stays in force.
+fn continues_beside(context: &Context<'_>, delivery: &Delivery, record: &Settled) -> bool {
+    let yields = record.yields_to_request(context.campaigns) || delivery.is_on_demand() && !is_final(context, record);
+    context.settings.version.requests_lapse() && delivery.is_exempt() && yields
+}
+
 /// Returns whether `record` completed a campaign that `other` dismissed. The completion stays for follow-ups.
 fn outranks(context: &Context<'_>, record: &Settled, other: &Settled) -> bool {
     let applies = context.settings.version.completion_survives_merge() && record.campaign_delivery.is_some();
@@ -609,7 +672,7 @@ fn device_of(record: &Settled) -> Option<&DeviceId> {
 
 /// Returns the ending for the copy that a merge discards.
 pub(super) fn discarded_by_merge() -> Ending {
-    Ending::because(State::Withdrawn, Reason::Merged)
+    Ending { is_duplicate: true, ..Ending::because(State::Withdrawn, Reason::Merged) }
 }
 
 // Names of released versions.

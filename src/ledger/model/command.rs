@@ -287,7 +287,9 @@ impl Command {
                     | MergeStep::End
                     | MergeStep::GiveUp
                     | MergeStep::EndAndKeep
-                    | MergeStep::Unlink,
+                    | MergeStep::Unlink
+                    | MergeStep::MarkDuplicate { .. }
+                    | MergeStep::DuplicateMarked { .. },
                 ..
             }
             | Command::Publish { .. }
@@ -394,6 +396,7 @@ impl Command {
             Command::ResponseStore { .. }
             | Command::ChangeCampaign { change: Change::End, .. }
             | Command::Merge { step: MergeStep::EndAndKeep | MergeStep::Unlink, .. } => Version::RESPONSE_STORE,
+            Command::Merge { step: MergeStep::MarkDuplicate { .. } | MergeStep::DuplicateMarked { .. }, .. } => Version::ONCE_PER_PERSON,
             Command::Identify { .. } => Version::TIMED_WRITES,
             Command::Track { track, .. } if !track.fits_4_fields() => Version::TIMED_WRITES,
             Command::SetAttributes { .. } | Command::Track { .. } | Command::Test { .. } | Command::Audit(_) => Version::TARGETING,

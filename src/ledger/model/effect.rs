@@ -89,6 +89,9 @@ pub struct Offer {
     /// Whether the user asked for it, so that the device must not wait for a page.
     #[serde(default)]
     pub is_requested: bool,
+    /// Whether the offer counts towards the global cap until the device shows or defers it.
+    #[serde(default)]
+    pub is_capped: bool,
 }
 impl_extensible!(
     Offer,
@@ -97,7 +100,8 @@ impl_extensible!(
     as_released: |offer| offer.revision == 0 && offer.resume.is_none() && offer.fits_14_fields(),
     until 13: |offer| offer.resume.is_none() && offer.fits_14_fields(),
     until 14: Offer::fits_14_fields,
-    until 16: Offer::fits_16_fields
+    until 16: Offer::fits_16_fields,
+    until 19: |offer| !offer.is_capped
 );
 
 impl Offer {
@@ -106,7 +110,7 @@ impl Offer {
     }
 
     fn fits_16_fields(&self) -> bool {
-        self.ends_in.is_none() && !self.is_test && !self.is_requested
+        self.ends_in.is_none() && !self.is_test && !self.is_requested && !self.is_capped
     }
 }
 

@@ -35,8 +35,10 @@ impl Version {
     pub const EIGHTH: Version = Version(8);
     /// Rule version 9: archives, winners, merges and edits that keep results true, and the global cap.
     pub const NINTH: Version = Version(9);
+    /// Rule version 10: a campaign reaches and counts a person once, and requests lapse.
+    pub const TENTH: Version = Version(10);
     /// The newest rule version that this build supports.
-    pub const NEWEST: Version = Version::NINTH;
+    pub const NEWEST: Version = Version::TENTH;
 }
 
 // Rule version 1 only. Later versions replace these behaviours.
@@ -636,6 +638,40 @@ impl Version {
     /// A goal takes events that arrive late, for some time after its last user has matured.
     pub(crate) fn takes_late_goal_events(self) -> bool {
         self >= Version::NINTH
+    }
+}
+
+// Rule version 10 and later.
+impl Version {
+    /// The first version that decodes a request's device, a delivery's origin, unfinished responses and their duplicates.
+    pub(crate) const ONCE_PER_PERSON: Version = Version::TENTH;
+
+    /// A request belongs to one device, lapses, may exceed `max_in_flight`, and leaves the earlier records in force.
+    pub(crate) fn requests_lapse(self) -> bool {
+        self >= Version::ONCE_PER_PERSON
+    }
+
+    /// A person's unfinished responses become duplicates of a later one, and an only response never does.
+    pub(crate) fn counts_person_once(self) -> bool {
+        self >= Version::ONCE_PER_PERSON
+    }
+
+    /// A checklist's ticks only grow, and a completed campaign ticks the items that request it.
+    pub(crate) fn keeps_ticks(self) -> bool {
+        self >= Version::ONCE_PER_PERSON
+    }
+
+    /// The first version that decodes the mark on an offer that counts towards the cap.
+    pub(crate) const CAPPED_OFFERS: Version = Version::TENTH;
+
+    /// The cap applies to a shipped winner, and a longer period applies to the remembered showings.
+    pub(crate) fn cap_follows_edits(self) -> bool {
+        self >= Version::TENTH
+    }
+
+    /// A direct publish adds no response to an archived or deleted campaign of the same ID.
+    pub(crate) fn archive_rejects_direct_responses(self) -> bool {
+        self >= Version::TENTH
     }
 }
 

@@ -12,11 +12,12 @@ impl Ledger {
     /// Removes what remains of a user after `User::forget`: outcomes, responses and the ID in a sign-out.
     pub(crate) fn finish_erasure(&mut self, id: &UserId) {
         self.storage_effects.has_erased = true;
+        self.campaigns.collection.forget_user(id);
         if self.settings.version.erase_anonymizes_outcomes() {
             self.outcomes.anonymize(id);
         }
         if !mutant!(ErasureKeepsResponses) {
-            self.remove_responses(ResponseChange::EraseUser(id.clone()));
+            self.change_responses(ResponseChange::EraseUser(id.clone()));
         }
         if self.settings.version.hashes_erased_sign_outs() {
             self.hash_sign_out(id);

@@ -10,11 +10,12 @@ use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{EngagementId, GroupName, UserId, VariantId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
 use crate::ledger::model::view::{DeliveryView, DeviceView};
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::storage::extensible::impl_extensible;
-use crate::ledger::targeting::attributes::{Attributes, Value};
+use crate::ledger::targeting::attributes::{Attributes, Scalar, Value};
 use crate::ledger::user::state::User;
 
 /// Maximum number of outcomes in one page. Each has up to 4 KiB of data.
@@ -69,22 +70,27 @@ pub struct CampaignExport {
     pub is_converted: bool,
     pub state: Option<State>,
     pub settled_at: Option<LedgerTime>,
-    /// By question ID.
+    /// By question ID, or by item ID for the ticks of a dismissed checklist.
     pub answers: Vec<(String, Value)>,
 }
 
 impl CampaignExport {
-    fn of(Participation { campaign_number, assignment, result }: Participation, campaigns: &Campaigns) -> Option<CampaignExport> {
+    fn of(
+        Participation { campaign_number, assignment, result, unfinished }: Participation,
+        campaigns: &Campaigns,
+    ) -> Option<CampaignExport> {
         let id = campaigns.by_number(campaign_number)?.id();
-        Some(CampaignExport {
+        let ticks = unfinished.into_iter().flat_map(|own| own.ticks).map(|item| (item, Value::One(Scalar::Bool(true))));
+        let export = CampaignExport {
             id: id.clone(),
             variant: assignment.and_then(|assignment| campaigns.variant_id(id, assignment.arm)),
             assigned_at: assignment.map(|assignment| assignment.at),
             is_converted: assignment.is_some_and(|assignment| assignment.is_converted()),
             state: result.as_ref().map(|result| result.state),
             settled_at: result.as_ref().map(|result| result.at),
-            answers: result.map(|result| result.answers).unwrap_or_default(),
-        })
+            answers: result.into_iter().flat_map(|result| result.answers).chain(ticks).collect(),
+        };
+        (assignment.is_some() || export.state.is_some() || !export.answers.is_empty()).then_some(export)
     }
 }
 
@@ -112,12 +118,12 @@ impl Ledger {
     /// Returns a user's state, or `None` if the user is not in the ledger.
     #[must_use]
     pub fn user_state(&self, user: &UserId) -> Option<UserState> {
-        self.user_with_campaign_changes(user).as_deref().map(|user| user.export(&self.campaigns, self.now))
+        self.user_with_campaign_changes(user).as_deref().map(|user| user.export(&self.campaigns, self.now, self.settings.version))
     }
 }
 
 impl User {
-    fn export(&self, campaigns: &Campaigns, at: LedgerTime) -> UserState {
+    fn export(&self, campaigns: &Campaigns, at: LedgerTime, version: Version) -> UserState {
         let profile = self.profile.as_deref().cloned().unwrap_or_default();
         let contents =
             self.replay.iter().filter(|delivery| delivery.device().is_none() && !delivery.is_test).map(|delivery| &delivery.content);
@@ -130,7 +136,7 @@ impl User {
             listed_in: profile.listed.iter().map(|listing| listing.id.clone()).collect(),
             shown: profile.groups.iter().flat_map(|group| group.entries()).collect(),
             devices: self.view().devices,
-            deliveries: self.all_delivery_views(campaigns, at),
+            deliveries: self.all_delivery_views(campaigns, at, version),
             campaigns: self.participations.iter().filter_map(|own| CampaignExport::of(own, campaigns)).collect(),
             conversions: self
                 .participations

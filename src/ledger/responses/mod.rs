@@ -86,7 +86,7 @@ pub struct ResponseRecord {
     /// The time of the last change, which is later than `at` if the delivery ended or moved without new data. An import
     /// may set it to an earlier time in an open record.
     pub changed_at: LedgerTime,
-    /// Whether a merge discarded this delivery in favour of the other ID's copy. The API calls this a duplicate.
+    /// Whether another response of the person counts instead. The API calls this a duplicate.
     pub is_superseded: bool,
     /// Whether the data arrived after the delivery had settled (G12).
     #[serde(default)]
@@ -153,6 +153,12 @@ impl ResponseRecord {
         ResponseRecord { attributes: stored.attributes, started_at: stored.started_at, at, revision, ..self }
     }
 
+    /// Returns the record as a duplicate. One that already is keeps the time of its last change.
+    #[must_use]
+    pub fn as_duplicate(&self, at: LedgerTime) -> ResponseRecord {
+        ResponseRecord { is_superseded: true, changed_at: if self.is_superseded { self.changed_at } else { at }, ..self.clone() }
+    }
+
     /// Returns whether the record changed at or after `since`. Without a time, every record did.
     #[must_use]
     pub fn is_changed_since(&self, since: Option<LedgerTime>) -> bool {
@@ -173,6 +179,16 @@ pub enum ResponseChange {
     DropCampaign(u64),
     /// Stores the responses that the outcome log contains.
     Import(Box<Import>),
+    /// Applies [`ResponseRecord::as_duplicate`] to a response, if it exists.
+    MarkDuplicate(ResponseKey, LedgerTime),
+}
+
+/// A response of a merged ID that has become a duplicate, and whose shard has yet to mark it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct PendingDuplicate {
+    pub key: ResponseKey,
+    /// The user whose later response counts.
+    pub user: UserId,
 }
 
 /// The results of one command that concern the replica's storage instead of a connection.

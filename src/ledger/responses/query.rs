@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::question_map::QuestionMap;
 use super::questions::Question;
 use super::summary::{BY_LANGUAGE, Interval, SummarySpec, Tally};
-use super::{Response, ResponseKey};
+use super::{PendingDuplicate, Response, ResponseKey};
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
@@ -30,6 +30,8 @@ pub enum ResponseQuery {
     Changed { campaign: u64, range: TimeRange, since: LedgerTime, after: Option<ResponseKey> },
     /// Like `Usage`, without the entries of archived campaigns.
     UnarchivedUsage,
+    /// Returns [`ResponseReply::PendingDuplicates`].
+    PendingDuplicates,
 }
 
 /// A [`SummarySpec`] with one layout, and without a filter or cursor.
@@ -66,6 +68,7 @@ impl ResponseQuery {
                 is_plain.then(|| ResponseQuery::PlainSummary { spec, after: after.clone() })
             }
             ResponseQuery::UnarchivedUsage if version < Version::ARCHIVES => Some(ResponseQuery::Usage),
+            ResponseQuery::PendingDuplicates if version < Version::ONCE_PER_PERSON => None,
             ResponseQuery::Tally { .. } if version < Version::RESPONSE_SYNC => None,
             ResponseQuery::Changed { campaign, range, after, .. } if version < Version::RESPONSE_SYNC => {
                 Some(ResponseQuery::Campaign { campaign: *campaign, range: *range, after: after.clone() })
@@ -77,7 +80,8 @@ impl ResponseQuery {
             | ResponseQuery::Summary { .. }
             | ResponseQuery::Tally { .. }
             | ResponseQuery::Changed { .. }
-            | ResponseQuery::UnarchivedUsage => Some(self.clone()),
+            | ResponseQuery::UnarchivedUsage
+            | ResponseQuery::PendingDuplicates => Some(self.clone()),
         }
     }
 }
@@ -101,6 +105,7 @@ pub enum ResponseReply {
     },
     /// `Usage`, from a shard that blocks the responses of visitors.
     UsageWithoutVisitors(StoreUsage),
+    PendingDuplicates(Vec<PendingDuplicate>),
 }
 
 /// The contents of one shard's store.

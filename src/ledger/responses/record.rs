@@ -51,7 +51,7 @@ impl User {
             && !is_lost
             && let Some(mut response) = self.response_to(context, delivery, ending.state)
         {
-            response.record.is_superseded = ending.reason == Some(Reason::Merged);
+            response.record.is_superseded = ending.is_duplicate;
             let cause = match ending.by {
                 None => Cause::Server,
                 Some(_) if ending.has_new_data => Cause::User,
@@ -78,7 +78,7 @@ impl User {
         if !context.settings.version.stores_responses() || delivery.is_test {
             return None;
         }
-        let collector = context.campaigns.collector_of(&delivery.content)?;
+        let collector = context.campaigns.collector_of(&delivery.content, context.settings.version)?;
         let record = ResponseRecord {
             step: u32::from(delivery.data_step()),
             data: delivery.data().cloned(),
@@ -90,12 +90,15 @@ impl User {
     }
 
     /// Stores an answer that arrived after its delivery had settled.
-    pub(crate) fn record_late(&self, context: &mut Context<'_>, settled: &Settled, ack: &Ack, revision: u64) {
+    pub(crate) fn record_late(&self, context: &mut Context<'_>, settled: &Settled, ack: &Ack, revision: u64, is_duplicate: bool) {
+        if context.campaigns.rejects_direct_responses(&settled.id, context.settings.version) {
+            return;
+        }
         let record = ResponseRecord {
             step: ack.step,
             data: ack.data.clone(),
             revision,
-            is_superseded: settled.reason == Some(Reason::Merged),
+            is_superseded: is_duplicate,
             is_late: true,
             variant: context.campaigns.variant_id(&settled.id, settled.arm),
             ..ResponseRecord::new(settled.state, context.at)
@@ -162,17 +165,18 @@ impl Context<'_> {
     /// Removes the response of an open delivery that a merge has transferred. The target has stored its own copy.
     pub(crate) fn remove_moved_response(&mut self, delivery: &Delivery) {
         let has_response = self.settings.version.stores_responses() && delivery.has_answers();
-        if let Some(Collector { campaign_number: campaign, .. }) = self.campaigns.collector_of(&delivery.content).filter(|_| has_response) {
+        let collector = self.campaigns.collector_of(&delivery.content, self.settings.version);
+        if let Some(Collector { campaign_number: campaign, .. }) = collector.filter(|_| has_response) {
             self.responses.push(ResponseChange::Remove(ResponseKey { campaign, user: self.user.clone(), window: delivery.window }));
         }
     }
 }
 
 impl Ledger {
-    /// Queues a removal, unless the store has never held anything.
-    pub(crate) fn remove_responses(&mut self, removal: ResponseChange) {
+    /// Queues a change to stored responses, unless the store has never held anything.
+    pub(crate) fn change_responses(&mut self, change: ResponseChange) {
         if self.response_sequence > 0 || !self.storage_effects.responses.is_empty() {
-            self.storage_effects.responses.push(removal);
+            self.storage_effects.responses.push(change);
         }
     }
 

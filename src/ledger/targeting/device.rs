@@ -13,6 +13,7 @@ use crate::ledger::storage::content::Content;
 use crate::ledger::user::context::Context;
 use crate::ledger::user::delivery::Delivery;
 use crate::ledger::user::device::{Device, Devices};
+use crate::ledger::user::requested::{Request, Stage};
 
 /// Maximum number of keys in a device's context.
 pub const CONTEXT_KEYS_MAX: usize = 8;
@@ -64,21 +65,34 @@ pub(crate) struct DeviceFilter {
     pub show_on: Option<Condition>,
     /// The number of the campaign whose link is selected too.
     pub link: Option<u64>,
+    /// The device whose request is in force.
+    pub request: Option<Box<Request>>,
+    /// Whether no other device is selected.
+    pub is_on_demand: bool,
     pub at: LedgerTime,
     pub version: Version,
 }
 
 impl DeviceFilter {
+    pub fn new(show_on: Option<Condition>, at: LedgerTime, version: Version) -> DeviceFilter {
+        DeviceFilter { show_on, link: None, request: None, is_on_demand: false, at, version }
+    }
+
     pub fn of(content: &Content, context: &Context<'_>) -> DeviceFilter {
         match content.campaign() {
             Some(_) => context.campaigns.device_filter(&content.id(), context.at, context.settings.version),
-            None => DeviceFilter { show_on: content.show_on(), link: None, at: context.at, version: context.settings.version },
+            None => DeviceFilter::new(content.show_on(), context.at, context.settings.version),
         }
     }
 
-    /// Like [`DeviceFilter::of`], and also selects the campaign's link once the delivery was requested.
+    /// Like [`DeviceFilter::of`], and follows the delivery's request, which may come from the campaign's link.
     pub fn of_delivery(delivery: &Delivery, context: &Context<'_>) -> DeviceFilter {
-        DeviceFilter { link: delivery.content.campaign().filter(|_| delivery.is_requested), ..DeviceFilter::of(&delivery.content, context) }
+        DeviceFilter {
+            link: delivery.content.campaign().filter(|_| delivery.is_requested),
+            request: delivery.request.clone(),
+            is_on_demand: delivery.is_on_demand(),
+            ..DeviceFilter::of(&delivery.content, context)
+        }
     }
 
     /// Returns the values that `show_on` tests.
@@ -92,7 +106,12 @@ impl DeviceFilter {
     }
 
     pub fn selects(&self, device: &Device) -> bool {
-        if device.is_link { device.id.link_campaign() == self.link } else { self.accepts(&device.context) }
+        match &self.request {
+            Some(request) if device.is_link || self.is_on_demand => request.device == device.id,
+            None if self.is_on_demand => false,
+            None if device.is_link => device.id.link_campaign() == self.link,
+            _ => self.accepts(&device.context),
+        }
     }
 
     /// Returns whether any attached device matches.
@@ -100,8 +119,13 @@ impl DeviceFilter {
         devices.iter().any(|device| device.is_attached() && self.selects(device))
     }
 
-    /// Returns the matching device that is attached and became visible last.
+    /// Returns the matching device that is attached and became visible last, or a visible one that waits for its request.
     pub fn active<'a>(&self, devices: &'a Devices) -> Option<&'a Device> {
-        devices.iter().filter(|device| device.is_visible() && self.selects(device)).max_by_key(|device| device.visible_order)
+        let waits =
+            |device: &Device| self.request.as_ref().is_some_and(|request| request.stage == Stage::Waiting && request.device == device.id);
+        devices
+            .iter()
+            .filter(|device| device.is_visible() && self.selects(device))
+            .max_by_key(|device| (waits(device), device.visible_order))
     }
 }

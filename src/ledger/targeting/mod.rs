@@ -185,7 +185,7 @@ impl User {
         self.profile.as_ref()?.targeting.as_deref()
     }
 
-    fn targeting_mut(&mut self) -> Option<&mut Targeting> {
+    pub(crate) fn targeting_mut(&mut self) -> Option<&mut Targeting> {
         self.profile.as_mut()?.targeting.as_deref_mut()
     }
 

@@ -157,7 +157,7 @@ impl User {
         }
         let version = context.settings.version;
         campaigns.retain(|campaign| {
-            !self.has_received(context.campaigns, context.at, version, campaign.id()) || self.waits_for_trigger(context, campaign)
+            self.may_receive(context.campaigns, context.at, version, campaign.id()) || self.waits_for_trigger(context, campaign)
         });
         let targeting = self.targeting_for_update(if track.is_anonymous { Identity::Anonymous } else { Identity::Known });
         targeting.counted.insert(track.key, context.at);
@@ -197,7 +197,8 @@ impl User {
                 Stage::Delayed { until, .. } => {
                     list[index].stage = Stage::Ready { until };
                     self.evaluated_change.invalidate();
-                    let has_delivery = self.replay.iter().any(|delivery| delivery.content.campaign() == Some(number));
+                    let has_delivery =
+                        self.replay.iter().any(|delivery| delivery.content.campaign() == Some(number) && !delivery.is_on_demand());
                     if has_delivery && version.requires_eligibility_until_shown() {
                         self.mark_delivered(Some(number));
                     }
@@ -218,7 +219,7 @@ impl User {
 
     fn expire_unseen(&mut self, context: &mut Context<'_>, campaign: u64) {
         let is_late = |delivery: &Delivery| {
-            let is_unseen = !delivery.is_seen() && !delivery.is_requested;
+            let is_unseen = !delivery.is_seen() && !delivery.is_exempt();
             delivery.content.campaign() == Some(campaign) && is_unseen && context.campaigns.has_trigger(&delivery.content)
         };
         if let Some(index) = self.replay.position(is_late) {

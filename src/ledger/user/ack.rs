@@ -50,6 +50,9 @@ impl User {
                 other => other,
             };
         }
+        let ticked = ack.data.as_ref().and_then(|data| self.with_missing_ticks(context, delivery, Some(data)));
+        let ticked = ticked.map(|data| Ack { data: Some(data), ..ack.clone() });
+        let ack = ticked.as_ref().unwrap_or(ack);
         AckReply::Confirm(match ack.is_dismiss {
             true => self.dismiss(context, index, by, ack, step),
             false if step < delivery.step && !mutant!(StepFalls) => confirm(context, delivery, delivery.state, ack),
@@ -69,7 +72,7 @@ impl User {
         let delivery = self.replay.get_mut(index);
         let (state_before, step_before, was_seen) = (delivery.state, delivery.step, delivery.is_seen());
         let is_different = ack.data.as_ref() != delivery.data();
-        let has_data = delivery.accept_data(context.settings.version, device, ack, step);
+        let has_data = delivery.accept_data(context, device, ack, step);
         let is_corrected = context.settings.version.reports_corrected_answers() && step > 0 && has_data && is_different;
         let is_changed = step > step_before || has_data && is_different;
         if step > step_before || step == 0 {
@@ -96,9 +99,12 @@ impl User {
             );
         }
         let mut reply = confirm(context, delivery, state, ack);
+        if has_data {
+            self.count_once(context, content.campaign(), reply.window);
+        }
         // A snoozed delivery already counts as seen, and the group's spacing started then.
         if !was_seen {
-            self.record_shown(context, index);
+            self.record_shown(context, index, device);
             self.count_shown(context, content.campaign(), self.replay.get(index).arm);
         }
         if state != state_before && content.campaign().is_some() {
@@ -111,15 +117,15 @@ impl User {
             if is_changed {
                 self.record_progress(context, self.replay.get(index), Cause::User);
             }
-            self.send_progress(context, index, by);
+            self.send_progress(context, index, Some(by));
         }
         reply
     }
 
-    fn send_progress(&self, context: &mut Context<'_>, index: usize, by: &By) {
+    pub(crate) fn send_progress(&self, context: &mut Context<'_>, index: usize, by: Option<&By>) {
         let delivery = self.replay.get(index);
         for holder in delivery.holders() {
-            if let Some(connection) = self.devices.connection_to_notify(&holder.device, Some(by)) {
+            if let Some(connection) = self.devices.connection_to_notify(&holder.device, by) {
                 let (id, window, step, data) = (delivery.id(), delivery.window, u32::from(delivery.step), delivery.data().cloned());
                 context.send(connection, Action::Progress { id, window, step, data });
             }
@@ -145,7 +151,9 @@ impl User {
         delivery.clear_missing(context);
         let is_different = ack.data.as_ref() != delivery.data();
         let is_changed = is_different || step > delivery.data_step();
-        if delivery.accept_data(context.settings.version, &by.device, ack, step) && is_changed {
+        if delivery.accept_data(context, &by.device, ack, step) && is_changed {
+            let (campaign, window) = (delivery.content.campaign(), delivery.window);
+            self.count_once(context, campaign, window);
             let cause = if is_different { Cause::User } else { context.closing_cause() };
             self.record_progress(context, self.replay.get(index), cause);
         }
@@ -153,11 +161,11 @@ impl User {
             let content = self.replay.get(index).content.clone();
             // A dismissal implies that the user saw the delivery.
             context.campaigns.count(&content, |totals| totals.shown += i64::from(context.settings.version.dismiss_counts_as_seen()));
-            self.record_shown(context, index);
+            self.record_shown(context, index, &by.device);
             self.count_shown(context, content.campaign(), self.replay.get(index).arm);
         }
         let delivery = self.replay.get(index);
-        match delivery.content.snooze() {
+        match delivery.content.snooze().filter(|_| !self.is_replay(context, delivery)) {
             None => {
                 let mut reply = confirm(context, delivery, State::Dismissed, ack);
                 reply.yours = true;
@@ -174,7 +182,7 @@ impl User {
                 if !is_snoozed {
                     let delivery = self.replay.get_mut(index);
                     delivery.waits_until = context.at.plus(span);
-                    delivery.is_requested = false;
+                    delivery.end_request();
                     delivery.was_snoozed = context.settings.version.dismiss_counts_as_seen();
                     self.release_snoozed(context, index, by);
                 }

@@ -59,14 +59,15 @@ impl Delivery {
 
     /// Stores the data of an ack or dismiss, unless it is stale. Returns whether the data was accepted. Call this before
     /// advancing the step.
-    pub fn accept_data(&mut self, version: Version, device: &DeviceId, ack: &Ack, step: u8) -> bool {
-        if !version.keeps_offline_answers() {
+    pub fn accept_data(&mut self, context: &Context<'_>, device: &DeviceId, ack: &Ack, step: u8) -> bool {
+        if !context.settings.version.keeps_offline_answers() {
             return ack.data.as_ref().map(|data| self.set_data(data)).is_some();
         }
         let is_further = step > self.data_step();
         let is_source = self.source.as_ref().map_or_else(|| !self.is_advanced_by_another(device), |source| source.device == *device);
         let is_current = is_further || is_source || self.is_held_by(device) || self.data().is_none() || mutant!(StaleDataWins);
-        let accepted = ack.data.as_ref().filter(|_| is_current);
+        // A checklist's data has had the stored ticks added.
+        let accepted = ack.data.as_ref().filter(|_| is_current || context.keeps_ticks_of(self));
         let revision = match accepted {
             Some(data) if is_further || self.data() != Some(data) => {
                 self.set_data(data);
@@ -94,6 +95,11 @@ impl Settled {
     /// Returns whether this is the delivery's data.
     pub fn has_data(&self, data: &Payload) -> bool {
         self.data.is_some_and(|own| own.hash == hash_of(data))
+    }
+
+    /// Returns whether the delivery has data. Without details, which rule version 8 introduced, a finished step counts.
+    pub fn has_answers(&self) -> bool {
+        self.data.map_or(self.state != State::Completed && self.step > 0, |data| data.hash != 0)
     }
 
     /// Returns the step of the delivery's data, or `None` if it has none. A record from before rule version 8 is assumed
@@ -124,6 +130,7 @@ impl User {
     /// step. Returns the record, which is updated in that case.
     pub fn store_late_answer(&mut self, context: &mut Context<'_>, record: Settled, device: &DeviceId, ack: &Ack) -> Settled {
         let (Some(data), Ok(step)) = (&ack.data, u8::try_from(ack.step)) else { return record };
+        self.keep_late_ticks(context, &record, data);
         let is_enabled = context.settings.version.keeps_offline_answers() && !mutant!(LateAnswerDropped);
         let is_newer = step <= record.steps && Some(step) > record.data_step();
         if !is_enabled || !is_newer || !record.takes_late_answers(context.campaigns, context.settings.version) {
@@ -132,7 +139,8 @@ impl User {
         let sent_revision = record.data.map_or(0, |data| data.sent_revision);
         let newest_revision = context.campaigns.get(&record.id).map_or(0, |campaign| campaign.content_revision).max(sent_revision);
         let revision = answered_revision(ack, sent_revision, newest_revision);
-        self.record_late(context, &record, ack, revision);
+        let is_duplicate = self.count_late_answer(context, &record) || record.reason == Some(Reason::Merged);
+        self.record_late(context, &record, ack, revision, is_duplicate);
         let subject = OutcomeSubject { revision, ..OutcomeSubject::engagement(record.id.clone(), Some(record.window)) };
         context.report(
             OutcomeKind::Late,

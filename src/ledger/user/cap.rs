@@ -12,6 +12,7 @@ use crate::ledger::campaign::team::CAP_MAX;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
 use crate::ledger::storage::content::Content;
 
 /// Maximum number of connected users that an estimate examines.
@@ -45,31 +46,46 @@ pub(crate) struct CapWait {
 
 impl User {
     /// Returns whether the cap prevents an offer or a grant at `at`.
-    pub fn cap_wait(&self, campaigns: &Campaigns, delivery: &Delivery, at: LedgerTime) -> Option<CapWait> {
-        let cap_of = |any: &Delivery| campaigns.cap_of(&any.content).filter(|_| !any.is_seen() && !any.is_requested);
-        let cap = cap_of(delivery).filter(|_| !delivery.may_be_on_screen())?;
-        // An offer counts before its ack, or all offers would leave at once. A lost device may still show its offer.
-        let is_pending = |other: &&Delivery| {
-            let may_be_shown = other.may_be_on_screen() || !self.is_off_other_screens(other);
-            may_be_shown && other.sequence != delivery.sequence && cap_of(other).is_some()
-        };
-        let pending_count = if mutant!(CapIgnoresOffers) { 0 } else { self.replay.iter().filter(is_pending).count() };
+    pub fn cap_wait(&self, campaigns: &Campaigns, delivery: &Delivery, at: LedgerTime, version: Version) -> Option<CapWait> {
+        let may_wait = !delivery.is_seen() && !delivery.is_exempt() && !delivery.may_be_on_screen();
+        let cap = campaigns.cap_of(&delivery.content, version).filter(|_| may_wait)?;
+        let pending_count = if mutant!(CapIgnoresOffers) { 0 } else { self.pending_offers(campaigns, delivery, version).count() };
         let Some(shown_max) = usize::from(cap.max).checked_sub(pending_count + 1) else { return Some(CapWait { until: None }) };
         let until = self.targeting()?.showings.as_ref()?.times.iter().rev().nth(shown_max)?.plus(cap.per);
         (until > at).then_some(CapWait { until: Some(until) })
     }
 
+    /// Returns the other offers that count towards the cap. An offer counts before its ack, or all offers would leave at
+    /// once. A lost device may still show its offer.
+    pub fn pending_offers(&self, campaigns: &Campaigns, waiting: &Delivery, version: Version) -> impl Iterator<Item = &Delivery> {
+        self.replay.iter().filter(move |other| {
+            let may_be_shown = other.may_be_on_screen() || !self.is_off_other_screens(other);
+            let is_exempt = || other.is_exempt() && other.holders().iter().all(|holder| other.for_device(&holder.device).is_exempt());
+            let is_capped = || !other.is_seen() && !is_exempt() && campaigns.cap_of(&other.content, version).is_some();
+            may_be_shown && other.sequence != waiting.sequence && is_capped()
+        })
+    }
+
+    /// Keeps the showings for as long as the current period counts them.
+    pub(super) fn extend_showings(&mut self, context: &Context<'_>) {
+        let cap = context.campaigns.team.cap.filter(|_| context.settings.version.cap_follows_edits());
+        if let Some((cap, showings)) = cap.zip(self.targeting_mut().and_then(|targeting| targeting.showings.as_mut())) {
+            showings.expires_at = showings.times.last().map_or(showings.expires_at, |last| last.plus(cap.per).max(showings.expires_at));
+        }
+    }
+
     /// Counts the first showing of a delivery.
     pub(super) fn count_towards_cap(&mut self, context: &Context<'_>, content: &Content) {
-        if let Some(cap) = context.campaigns.cap_of(content) {
+        if let Some(cap) = context.campaigns.cap_of(content, context.settings.version) {
             let showing = Showings { times: vec![context.at], expires_at: context.at.plus(cap.per) };
             self.ensure_targeting().showings.get_or_insert_default().absorb(showing);
         }
     }
 
-    /// Returns whether the user has no delivery that the cap does not hold back, and no device has one.
-    pub fn has_nothing_to_show(&self, campaigns: &Campaigns, at: LedgerTime) -> bool {
-        self.replay.iter().all(|delivery| delivery.holders().is_empty() && self.cap_wait(campaigns, delivery, at).is_some())
+    /// Returns whether every delivery waits for the cap or for a request, and no device has one.
+    pub fn has_nothing_to_show(&self, campaigns: &Campaigns, at: LedgerTime, version: Version) -> bool {
+        let waits = |delivery: &Delivery| delivery.waits_for_request() || self.cap_wait(campaigns, delivery, at, version).is_some();
+        self.replay.iter().all(|delivery| delivery.holders().is_empty() && waits(delivery))
     }
 }
 
@@ -78,7 +94,9 @@ impl Ledger {
     #[must_use]
     pub fn held_by_cap(&self, campaign: &EngagementId, at: LedgerTime) -> u64 {
         let is_held = |user: &User| {
-            user.replay.of(campaign).any(|delivery| delivery.needs_turn() && user.cap_wait(&self.campaigns, delivery, at).is_some())
+            user.replay
+                .of(campaign)
+                .any(|delivery| delivery.needs_turn() && user.cap_wait(&self.campaigns, delivery, at, self.settings.version).is_some())
         };
         let sampled = self.connected.iter().take(SAMPLED_MAX).filter_map(|(_, id)| self.users.hot(id));
         let held_count = sampled.filter(|user| is_held(user)).count();

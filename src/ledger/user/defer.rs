@@ -22,7 +22,7 @@ impl User {
         let deferral = match holder.deferral {
             _ if defer.is_deferred => Some(Deferral::Waiting),
             // An earlier grant may be in flight, so the delivery keeps its turn.
-            None if self.may_resume(context, delivery) => None,
+            None if self.may_resume(context, &delivery.for_device(device)) => None,
             _ => Some(Deferral::Ready(defer.request)),
         };
         if !matches!(deferral, Some(Deferral::Ready(_))) {
@@ -48,14 +48,15 @@ impl User {
             let request = holder.pending_request()?;
             Some((holder.device.clone(), self.devices.connection_of(&holder.device)?, request))
         });
-        ready.filter(|_| self.may_resume(context, delivery))
+        ready.filter(|(device, ..)| self.may_resume(context, &delivery.for_device(device)))
     }
 
     /// Returns whether the delivery's group, the cap and the campaign allow a grant. A user who has seen the delivery may
     /// finish it even if its campaign is paused or no longer targets the user.
     fn may_resume(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
         let may_start = || context.campaigns.may_offer(&delivery.content, delivery.state) && self.is_still_targeted(context, delivery);
-        let waits = self.group_wait(delivery, context.at).is_some() || self.cap_wait(context.campaigns, delivery, context.at).is_some();
+        let waits = self.group_wait(delivery, context.at).is_some()
+            || self.cap_wait(context.campaigns, delivery, context.at, context.settings.version).is_some();
         !waits && (delivery.is_seen() || may_start())
     }
 }

@@ -6,6 +6,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::answers::DataSource;
 use super::context::Context;
 use super::due::NEVER;
+use super::requested::{Origin, Request};
 use super::settled::{CampaignDelivery, REVISED, Settled, Times};
 use crate::ledger::campaign::experiment::Arm;
 use crate::ledger::model::command::{By, Key};
@@ -70,9 +71,14 @@ pub(crate) struct Delivery {
     /// The campaign's variant. It fits in the struct's padding.
     #[serde(default)]
     pub arm: Option<Arm>,
-    /// Whether the user has asked for it, and has not snoozed it since. It fits in the struct's padding.
+    /// Whether a request is in force. A snooze ends it. It fits in the struct's padding.
     #[serde(default)]
     pub is_requested: bool,
+    #[serde(default)]
+    pub origin: Origin,
+    /// Set together with `is_requested`, from rule version 10.
+    #[serde(default)]
+    pub request: Option<Box<Request>>,
 }
 impl_extensible!(
     Delivery,
@@ -82,7 +88,8 @@ impl_extensible!(
     until 12: Delivery::fits_12_fields,
     until 14: Delivery::fits_14_fields,
     until 16: Delivery::fits_16_fields,
-    until 20: |delivery| !delivery.is_requested
+    until 20: |delivery| !delivery.is_exempt(),
+    until 21: Delivery::fits_21_fields
 );
 
 /// The parts of a delivery that are needed only once a device is involved.
@@ -148,7 +155,12 @@ impl Delivery {
 
     /// Returns whether rule version 7 can decode the delivery's own fields.
     pub fn fits_16_fields(&self) -> bool {
-        self.outdated_revision == 0 && self.source.is_none() && !self.is_target_missing && self.arm.is_none() && !self.is_requested
+        self.outdated_revision == 0 && self.source.is_none() && !self.is_target_missing && self.arm.is_none() && !self.is_exempt()
+    }
+
+    /// Returns whether rule version 9 can decode the delivery's own fields.
+    pub fn fits_21_fields(&self) -> bool {
+        !self.is_on_demand() && self.request.is_none()
     }
 
     /// Returns the revision that was last sent to a holder.
@@ -337,16 +349,16 @@ impl Delivery {
     /// Returns whether another offer would exceed `max_offers`.
     pub fn has_reached_max_offers(&self) -> bool {
         let max = self.content.max_offers();
-        max > 0 && self.offers >= max && !self.is_requested
+        max > 0 && self.offers >= max && !self.is_exempt()
     }
 
-    /// Records an offer to a device and returns the message.
-    pub fn offer_to(&mut self, device: &DeviceId, values: Option<PersonalValues>, context: &Context<'_>) -> Offer {
+    /// Records an offer to a device.
+    pub fn offer_to(&mut self, device: &DeviceId) {
         self.offers = self.offers.saturating_add(1);
         self.state = self.state.max(State::Offered);
         self.hold(device, self.offers);
         self.mark_content_sent();
-        self.offer_message(self.offers, values, context)
+        self.serve_request(device);
     }
 
     /// Makes the device a holder.
@@ -404,8 +416,9 @@ impl Delivery {
     /// Builds the message for the offer with this number.
     pub fn offer_message(&self, offer: u32, values: Option<PersonalValues>, context: &Context<'_>) -> Offer {
         let at = context.at;
-        let needs_grant = self.content.group_bytes().is_some() || context.campaigns.cap_of(&self.content).is_some();
-        let resume = if needs_grant && !self.is_requested { Resume::AfterGrant } else { Resume::Immediately };
+        let has_cap = context.campaigns.cap_of(&self.content, context.settings.version).is_some() && !self.is_exempt();
+        let resume =
+            if has_cap || self.content.group_bytes().is_some() && !self.is_exempt() { Resume::AfterGrant } else { Resume::Immediately };
         Offer {
             id: self.id(),
             window: self.window,
@@ -426,6 +439,7 @@ impl Delivery {
             ends_in: context.campaigns.message_ends_at(&self.content, context.settings.version).map(|ends_at| ends_at.since(at)),
             is_test: self.is_test && context.settings.version.marks_tests(),
             is_requested: self.is_requested,
+            is_capped: has_cap && !self.is_seen() && context.settings.version >= Version::CAPPED_OFFERS,
         }
     }
 
@@ -475,7 +489,7 @@ impl Delivery {
             round: context.campaigns.round_of(&self.content),
             was_offered: self.state > State::Queued,
             was_seen: is_seen,
-            is_cut_off: (ends_with_campaign || ends_with_trigger) && !self.is_requested,
+            is_cut_off: (ends_with_campaign || ends_with_trigger) && !self.is_exempt(),
         });
         let closes_at = match campaign_delivery.and(self.content.window()) {
             _ if self.content.is_forever() => LedgerTime(u64::MAX),
@@ -529,14 +543,16 @@ pub(crate) struct Ending {
     pub by: Option<By>,
     /// Whether that message has data that the response lacks.
     pub has_new_data: bool,
+    /// Whether a merge discards it in favour of a response that counts.
+    pub is_duplicate: bool,
 }
 
 impl Ending {
     pub fn by_user(state: State, by: &By) -> Ending {
-        Ending { state, reason: None, by: Some(by.clone()), has_new_data: false }
+        Ending { state, reason: None, by: Some(by.clone()), has_new_data: false, is_duplicate: false }
     }
 
     pub fn because(state: State, reason: Reason) -> Ending {
-        Ending { state, reason: Some(reason), by: None, has_new_data: false }
+        Ending { state, reason: Some(reason), by: None, has_new_data: false, is_duplicate: false }
     }
 }

@@ -24,6 +24,7 @@ impl User {
         for device in &expired_devices {
             self.drop_device(device);
         }
+        self.lapse_requests(context);
         self.expire_idle_visitor(context);
         let is_exempt = |delivery: &Delivery| mutant!(HeldNeverExpires) && !delivery.holders().is_empty();
         let has_ended = |user: &User, context: &Context<'_>, delivery: &Delivery| {
@@ -52,6 +53,7 @@ impl User {
             // A campaign that repeats in each window may be due again.
             self.evaluated_change.invalidate();
         }
+        self.extend_showings(context);
         if let Some(profile) = &mut self.profile {
             profile.pass_time(at);
         }
@@ -192,7 +194,8 @@ impl User {
         let repeat = Some(self.next_repeat_at).filter(|repeat_at| *repeat_at > at && self.may_get_campaigns());
         let profile = self.profile.as_ref().and_then(|profile| profile.next_due());
         let profile = profile.into_iter().chain(self.merge_wait_until(settings).filter(|until| *until > at));
-        let waits = waits.chain(repeat).chain(unseen).chain(spaced.filter(|until| *until > at)).chain(profile);
+        let requests = self.replay.iter().filter_map(|delivery| delivery.request.as_ref()?.lapses_at);
+        let waits = waits.chain(requests).chain(repeat).chain(unseen).chain(spaced.filter(|until| *until > at)).chain(profile);
         leases.chain(expiries).chain(waits).chain(spreads).chain(window).chain(self.settled.forget_due()).min()
     }
 }

@@ -4,6 +4,7 @@
 use super::context::Context;
 use super::delivery::Delivery;
 use super::state::User;
+use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::time::LedgerTime;
 
 /// Why a delivery's group holds it back.
@@ -26,14 +27,14 @@ impl User {
 
     /// Returns whether another delivery of the same group has a holder that has not deferred it.
     pub fn is_group_on_screen(&self, delivery: &Delivery) -> bool {
-        let Some(group) = delivery.content.group_bytes().filter(|_| !delivery.is_requested) else { return false };
+        let Some(group) = delivery.content.group_bytes().filter(|_| !delivery.is_exempt()) else { return false };
         let is_other = |other: &Delivery| other.sequence != delivery.sequence && other.content.group_bytes() == Some(group);
         self.replay.iter().any(|other| other.may_be_on_screen() && is_other(other))
     }
 
     /// Returns when the spacing interval ends. Spacing no longer applies once the user has seen the delivery.
     pub fn spaced_until(&self, delivery: &Delivery) -> Option<LedgerTime> {
-        let spacing = delivery.content.spacing().filter(|_| !delivery.is_seen() && !delivery.is_requested)?;
+        let spacing = delivery.content.spacing().filter(|_| !delivery.is_seen() && !delivery.is_exempt())?;
         let group = delivery.content.group()?;
         let shown_at = self.profile.as_ref()?.other_shown_at(&group, &delivery.id())?;
         Some(shown_at.plus(spacing))
@@ -41,11 +42,15 @@ impl User {
 
     /// Records that the user saw a delivery for the first time, which starts the spacing interval of its group,
     /// counts towards the cap and resets its trigger.
-    pub fn record_shown(&mut self, context: &Context<'_>, index: usize) {
-        let Delivery { ref content, published_at, is_requested, .. } = *self.replay.get(index);
-        let content = content.clone();
+    pub fn record_shown(&mut self, context: &Context<'_>, index: usize, device: &DeviceId) {
+        let delivery = self.replay.get(index);
+        let (content, published_at, is_exempt) = (delivery.content.clone(), delivery.published_at, delivery.for_device(device).is_exempt());
+        if context.keeps_ticks_of(delivery) {
+            // It can store the ticks of its offer now.
+            self.evaluated_change.invalidate();
+        }
         self.finish_trigger(content.campaign());
-        if !is_requested {
+        if !is_exempt {
             self.count_towards_cap(context, &content);
         }
         let Some(group) = content.group() else { return };

@@ -7,6 +7,7 @@
 //! - `state`: publish, withdraw, reset, sign-out, erase and settle.
 //! - `offer`, `groups`: which device is offered which delivery.
 //! - `defer`: deliveries that a device holds but does not show.
+//! - `requested`: how long a request lasts.
 //! - `missing`: tour stops whose target did not appear.
 //! - `ack`: acks, dismissals and snoozes.
 //! - `answers`: stale and late data.
@@ -27,6 +28,7 @@ pub(super) mod due;
 pub(super) mod offer;
 pub(super) mod groups;
 pub(super) mod defer;
+pub(super) mod requested;
 pub(super) mod cap;
 mod missing;
 pub(super) mod revise;

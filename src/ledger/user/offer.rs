@@ -10,11 +10,14 @@ use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ledger::targeting::device::DeviceFilter;
 
-/// An attached device and the number of additional offers that it can hold.
+/// An attached device and its capacity for more offers.
 pub(crate) struct Candidate {
     pub device: DeviceId,
     connection: ConnectionId,
+    /// Includes one slot beyond `max_in_flight`, which only a requested delivery can take.
     free_slots: usize,
+    /// The number of requested deliveries that the device has yet to get.
+    awaited_count: usize,
 }
 
 impl User {
@@ -32,7 +35,7 @@ impl User {
     /// Makes the user due when the cap lets a delivery through, or when a message that a device holds ends.
     fn schedule_campaign_timers(&mut self, context: &Context<'_>) {
         let due = |delivery: &Delivery| {
-            let capped_until = self.cap_wait(context.campaigns, delivery, context.at).and_then(|wait| wait.until);
+            let capped_until = self.cap_wait(context.campaigns, delivery, context.at, context.settings.version).and_then(|wait| wait.until);
             let ends_at = || context.campaigns.message_ends_at(&delivery.content, context.settings.version);
             capped_until.or_else(|| delivery.is_seen().then(ends_at).flatten())
         };
@@ -43,6 +46,12 @@ impl User {
 
     /// Returns whether a campaign that a follow-up tests changed its state, so that another pass is needed.
     fn fill_once(&mut self, context: &mut Context<'_>) -> bool {
+        if self.replay.copies_count() > 0 {
+            if !self.evaluated_change.is_complete_at(context.campaigns.changes()) {
+                self.tick_checklists(context);
+            }
+            self.update_requests(context);
+        }
         self.join_campaigns(context);
         self.expand_spreads(context);
         self.withdraw_ineligible(context);
@@ -59,15 +68,19 @@ impl User {
         while index < self.replay.len() {
             self.grant(context, index);
             let delivery = self.replay.get(index);
-            match self.find_candidate(&candidates, delivery, context).map(|found| &mut candidates[found]) {
+            let candidate = self.find_candidate(&candidates, delivery, context).map(|found| &mut candidates[found]);
+            let has_reached_max_offers =
+                candidate.as_ref().is_some_and(|found| delivery.for_device(&found.device).has_reached_max_offers());
+            match candidate {
                 None => index += 1,
-                // The last permitted offer is still on screen, so wait for its result.
-                Some(_) if delivery.has_reached_max_offers() && !delivery.holders().is_empty() => index += 1,
-                Some(_) if delivery.has_reached_max_offers() => {
+                // The last permitted offer is still on screen, or a request may still get another.
+                Some(_) if has_reached_max_offers && (!delivery.holders().is_empty() || delivery.is_requested) => index += 1,
+                Some(_) if has_reached_max_offers => {
                     is_history_changed |= self.reevaluate_follow_ups(context.campaigns, &delivery.id());
                     self.settle(context, index, Ending::because(State::Expired, Reason::MaxOffers))
                 }
                 Some(candidate) => {
+                    candidate.awaited_count -= usize::from(delivery.waiting_requester() == Some(&candidate.device));
                     let is_first = delivery.state == State::Queued && delivery.is_of_campaign();
                     is_history_changed |= is_first && self.reevaluate_follow_ups(context.campaigns, &delivery.id());
                     candidate.free_slots -= 1;
@@ -80,14 +93,21 @@ impl User {
 
     fn offer(&mut self, context: &mut Context<'_>, index: usize, candidate: &Candidate) {
         self.switch_to_winner(context, index);
-        let values = self.personal_values(context.campaigns, self.replay.get(index));
         let delivery = self.replay.get_mut(index);
         if delivery.state == State::Queued {
             context.campaigns.count(&delivery.content, |totals| totals.moved(State::Queued, State::Offered));
         }
-        let offer = delivery.offer_to(&candidate.device, values, context);
+        delivery.offer_to(&candidate.device);
+        let delivery = self.replay.get(index);
         context.report(OutcomeKind::Offered, OutcomeSubject::delivery(delivery, Some(&candidate.device)));
-        context.send(candidate.connection, Action::Offer(Box::new(offer)));
+        context.send(candidate.connection, self.offer_action(context, delivery, &candidate.device, delivery.offers));
+    }
+
+    /// Builds the message for the offer with this number.
+    pub fn offer_action(&self, context: &Context<'_>, delivery: &Delivery, device: &DeviceId, number: u32) -> Action {
+        let mut offer = delivery.for_device(device).offer_message(number, self.personal_values(context.campaigns, delivery), context);
+        offer.data = self.with_missing_ticks(context, delivery, delivery.data()).or(offer.data);
+        Action::Offer(Box::new(offer))
     }
 
     /// Returns the attached devices with their remaining capacity.
@@ -97,7 +117,8 @@ impl User {
             .map(|device| Candidate {
                 device: device.id.clone(),
                 connection: device.connection,
-                free_slots: usize::from(device.max_in_flight).saturating_sub(self.replay.held_count(&device.id)),
+                free_slots: (usize::from(device.max_in_flight) + 1).saturating_sub(self.replay.held_count(&device.id)),
+                awaited_count: self.replay.iter().filter(|delivery| delivery.waiting_requester() == Some(&device.id)).count(),
             })
             .collect()
     }
@@ -115,12 +136,15 @@ impl User {
             Some(active) => active.is_some_and(|active| active.id == candidate.device),
             None => self.devices.get(&candidate.device).is_some_and(|device| filter.selects(device)),
         };
-        let found = candidates.iter().position(|candidate| has_capacity(candidate) && is_target(candidate))?;
+        let available = candidates.iter().enumerate().filter(|(_, candidate)| has_capacity(candidate) && is_target(candidate));
+        // The requesting device goes first, because the others may have to wait.
+        let (found, candidate) = available.min_by_key(|(_, candidate)| !delivery.is_requested_by(&candidate.device))?;
+        let delivery = &delivery.for_device(&candidate.device);
         let may_start = self.is_off_other_screens(delivery)
             && context.campaigns.may_offer(&delivery.content, delivery.state)
             && self.is_still_targeted(context, delivery)
             && self.group_wait(delivery, context.at).is_none()
-            && self.cap_wait(context.campaigns, delivery, context.at).is_none();
+            && self.cap_wait(context.campaigns, delivery, context.at, context.settings.version).is_none();
         may_start.then_some(found)
     }
 
@@ -155,6 +179,10 @@ impl User {
 impl Candidate {
     /// Returns whether the device has capacity, does not hold the delivery yet, and the delivery is not another device's.
     fn can_hold(&self, delivery: &Delivery) -> bool {
-        self.free_slots > 0 && !delivery.is_held_by(&self.device) && delivery.device().is_none_or(|device| *device == self.device)
+        let is_requested = delivery.request.as_ref().is_some_and(|request| request.device == self.device) && !mutant!(RequestWaitsForSlot);
+        let reserved_count = if is_requested { 0 } else { self.awaited_count.max(1) };
+        self.free_slots > reserved_count
+            && !delivery.is_held_by(&self.device)
+            && delivery.device().is_none_or(|device| *device == self.device)
     }
 }

@@ -5,6 +5,7 @@
 use super::attach::Arrival;
 use super::context::Context;
 use super::delivery::Delivery;
+use super::device::Device;
 use super::state::{User, withdraw_reason};
 use crate::ledger::model::command::{Attach, Greeting, Key, Visibility};
 use crate::ledger::model::effect::{Action, WithdrawReason};
@@ -69,7 +70,8 @@ impl User {
             let may_show = attach.visibility == Visibility::Visible && self.is_off_other_screens(delivery);
             let is_deferred = holder.deferral.is_some();
             let is_late = delivery.is_overdue(context.at) && context.settings.version.lost_offer_ends_with_window();
-            let is_ineligible = self.is_ineligible_for(context, delivery);
+            let own = delivery.for_device(&attach.device);
+            let is_ineligible = self.is_ineligible_for(context, &own) || own.waits_for_request();
             if delivery.is_single_holder() && !may_show && !is_deferred {
                 // The device never showed it and may not now, so the offer passes to the next device.
                 self.replay.get_mut(index).undo_offer(&attach.device);
@@ -77,8 +79,7 @@ impl User {
                 held_count -= 1;
                 self.replay.get_mut(index).release(&attach.device);
             } else {
-                let offer = delivery.offer_message(holder.offer, self.personal_values(context.campaigns, delivery), context);
-                context.send(attach.connection, Action::Offer(Box::new(offer)));
+                context.send(attach.connection, self.offer_action(context, delivery, &attach.device, holder.offer));
             }
         }
     }
@@ -97,7 +98,7 @@ impl User {
         if delivery.is_held_by(device) {
             return send_progress_if_behind(context, attach, delivery, shown_step);
         }
-        if !self.may_hold(context, attach, delivery) {
+        if !self.may_hold(context, attach, &delivery.for_device(device), DeviceFilter::of_delivery(delivery, context)) {
             let reason = delivery.release_reason(context);
             // This withdraw may be lost too, so the device counts as a former holder until it reattaches.
             self.replay.get_mut(index).demote_holder(device);
@@ -123,15 +124,18 @@ impl User {
     }
 
     /// Returns whether the device may become the holder of a delivery that it shows but does not hold.
-    fn may_hold(&self, context: &Context<'_>, attach: &Attach, delivery: &Delivery) -> bool {
+    fn may_hold(&self, context: &Context<'_>, attach: &Attach, delivery: &Delivery, filter: DeviceFilter) -> bool {
         if delivery.is_waiting(context.at) || delivery.is_overdue(context.at) || self.is_group_on_screen(delivery) {
             return false;
         }
-        if self.cap_wait(context.campaigns, delivery, context.at).is_some() {
+        if self.cap_wait(context.campaigns, delivery, context.at, context.settings.version).is_some() {
             return false;
         }
-        let filter = DeviceFilter::of_delivery(delivery, context);
-        if !self.devices.get(&attach.device).is_some_and(|device| filter.selects(device)) || self.is_ineligible_for(context, delivery) {
+        // A view that is open outlasts its request.
+        let may_keep = |device: &Device| {
+            filter.selects(device) || context.settings.version.requests_lapse() && (device.is_link || filter.accepts(&device.context))
+        };
+        if !self.devices.get(&attach.device).is_some_and(may_keep) || self.is_ineligible_for(context, delivery) {
             return false;
         }
         if !delivery.is_single_holder() {
@@ -174,8 +178,10 @@ fn send_progress_if_behind(
         ShownStep::Unknown if delivery.is_single_holder() => delivery.is_advanced_by_another(device),
         ShownStep::Unknown => step > 0 && delivery.device().is_none(),
     };
-    // A checklist's ticks never advance the step, and this device's next ack would replace those that it missed.
-    if is_behind || delivery.has_data_from_another(device) && context.campaigns.is_checklist(&delivery.content, context.settings.version) {
+    // A checklist's ticks never advance the step. Those that the ledger added have no source.
+    let has_added_ticks = context.settings.version.keeps_ticks() && delivery.source.is_none() && delivery.data().is_some();
+    let may_lack_ticks = has_added_ticks || delivery.has_data_from_another(device);
+    if is_behind || may_lack_ticks && context.campaigns.is_checklist(&delivery.content, context.settings.version) {
         let (id, data) = (delivery.id(), delivery.data().cloned());
         context.send(*connection, Action::Progress { id, window: delivery.window, step, data });
     }

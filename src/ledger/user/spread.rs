@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::delivery::{Delivery, DeviceLinks, buffered_bytes};
+use super::requested::Origin;
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
@@ -77,6 +78,8 @@ impl Spread {
             is_target_missing: false,
             arm: None,
             is_requested: false,
+            origin: Origin::Ordinary,
+            request: None,
         }
     }
 

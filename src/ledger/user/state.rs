@@ -364,6 +364,7 @@ impl User {
         if delivery.is_test {
             return self.remember_test(&delivery, record);
         }
+        let record = if delivery.is_on_demand() { self.rank_against_earlier(context, record) } else { record };
         self.remember(&record, context);
         self.remember_answers(context, &record, delivery.data(), delivery.data_revision());
     }
@@ -411,6 +412,7 @@ impl User {
             context.campaigns.count(&delivery.content, |totals| totals.add_missing(delivery.step, -1));
         }
         self.record_ending(context, delivery, ending);
+        self.keep_unfinished(context, delivery, ending);
         // The user may receive the campaign again in its next window.
         if delivery.is_of_campaign() {
             self.evaluated_change.invalidate();
@@ -484,7 +486,7 @@ impl User {
         }
         self.settled.forget_all_of(id, context.settings.window_carry);
         if let Some(campaign) = context.campaigns.get(id) {
-            self.participations.update(campaign.number, |own| own.result = None);
+            self.participations.update(campaign.number, |own| (own.result, own.unfinished) = (None, None));
         }
         self.reset_in = self.window.map(|window| window.id).unwrap_or_default();
         // If the engagement belongs to a campaign, the user receives it again.

@@ -10,6 +10,7 @@ use crate::ledger::model::command::Visibility;
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
 use crate::ledger::model::view::{DeliveryView, DeviceView, OpenView, UserView, Waits};
 use crate::ledger::storage::content::Content;
 
@@ -31,31 +32,32 @@ impl User {
     }
 
     /// Returns the deliveries in open windows, in publish order.
-    pub fn delivery_views(&self, campaigns: &Campaigns, at: LedgerTime) -> Vec<DeliveryView> {
-        self.views(campaigns, at, |record| record.times.is_in_open_window(at), |_| true)
+    pub fn delivery_views(&self, campaigns: &Campaigns, at: LedgerTime, version: Version) -> Vec<DeliveryView> {
+        self.views(campaigns, at, version, |record| record.times.is_in_open_window(at), |_| true)
     }
 
     /// Returns all stored deliveries, in publish order.
-    pub fn all_delivery_views(&self, campaigns: &Campaigns, at: LedgerTime) -> Vec<DeliveryView> {
-        self.views(campaigns, at, |_| true, |_| true)
+    pub fn all_delivery_views(&self, campaigns: &Campaigns, at: LedgerTime, version: Version) -> Vec<DeliveryView> {
+        self.views(campaigns, at, version, |_| true, |_| true)
     }
 
     /// Returns all stored deliveries of one engagement ID, in publish order.
-    pub fn engagement_views(&self, campaigns: &Campaigns, id: &EngagementId, at: LedgerTime) -> Vec<DeliveryView> {
-        self.views(campaigns, at, |record| record.id == *id, |content| content.is_of(id))
+    pub fn engagement_views(&self, campaigns: &Campaigns, id: &EngagementId, at: LedgerTime, version: Version) -> Vec<DeliveryView> {
+        self.views(campaigns, at, version, |record| record.id == *id, |content| content.is_of(id))
     }
 
     fn views(
         &self,
         campaigns: &Campaigns,
         at: LedgerTime,
+        version: Version,
         of_settled: impl Fn(&Settled) -> bool,
         of_open: impl Fn(&Content) -> bool,
     ) -> Vec<DeliveryView> {
         let settled = self.settled.iter().filter(|record| of_settled(record)).map(|record| settled_view(record, campaigns));
         let open = self.replay.iter().filter(|delivery| !delivery.is_test && of_open(&delivery.content));
         let open = open.map(|delivery| DeliveryView {
-            waits: self.waits(campaigns, delivery, at),
+            waits: self.waits(campaigns, delivery, at, version),
             variant: campaigns.variant_id(&delivery.id(), delivery.arm),
             ..open_view(delivery, at)
         });
@@ -70,7 +72,7 @@ impl User {
 
 impl User {
     /// Returns why a delivery is held back.
-    pub fn waits(&self, campaigns: &Campaigns, delivery: &Delivery, at: LedgerTime) -> Option<Waits> {
+    pub fn waits(&self, campaigns: &Campaigns, delivery: &Delivery, at: LedgerTime, version: Version) -> Option<Waits> {
         if !delivery.needs_turn() {
             return (!delivery.may_be_on_screen()).then_some(Waits::App);
         }
@@ -78,7 +80,7 @@ impl User {
         if delivery.is_waiting(at) {
             return Some(if delivery.offers == 0 { Waits::NotBefore(until) } else { Waits::Snooze(until) });
         }
-        let cap = self.cap_wait(campaigns, delivery, at).map(|wait| Waits::Cap(wait.until));
+        let cap = self.cap_wait(campaigns, delivery, at, version).map(|wait| Waits::Cap(wait.until));
         cap.or(self.group_wait(delivery, at).map(|wait| match wait {
             GroupWait::OnScreen => Waits::Group,
             GroupWait::Spacing(until) => Waits::Spacing(until),

@@ -25,6 +25,7 @@ impl ResponseStore {
         match query {
             ResponseQuery::Usage => Ok(self.usage(CatalogScope::All)),
             ResponseQuery::UnarchivedUsage => Ok(self.usage(CatalogScope::Unarchived)),
+            ResponseQuery::PendingDuplicates => Ok(ResponseReply::PendingDuplicates(self.ledger.read(Ledger::pending_duplicates))),
             ResponseQuery::Campaign { campaign, range, after } => {
                 page(self.responses(&campaign.to_be_bytes(), after.as_ref()), |record| range.contains(record.at))
             }

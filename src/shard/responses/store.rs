@@ -197,6 +197,11 @@ impl ResponseStore {
                 let stored = self.skip_damage(self.table_for_writing()?.get(&key))?;
                 self.replace(totals, &key, stored.as_deref(), None)
             }
+            ResponseChange::MarkDuplicate(key, at) => {
+                let key = key.to_bytes();
+                let Some(stored) = self.skip_damage(self.table_for_writing()?.get(&key))? else { return Ok(()) };
+                self.replace(totals, &key, Some(&stored), Some(&encode(&decode::<ResponseRecord>(&stored)?.as_duplicate(at))))
+            }
             ResponseChange::EraseUser(user) => self.erase(totals, &user),
             ResponseChange::DropCampaign(campaign) => {
                 totals.campaigns.entry(campaign).and_modify(|campaign| campaign.is_dropped = true);

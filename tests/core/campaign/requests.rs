@@ -164,14 +164,15 @@ fn merge_keeps_a_requested_delivery_unless_once_was_completed() {
                 harness.close(name);
             }
             merge(&mut harness);
-            let is_offered = harness.attach("phone")[0] == "phone: offer nps #2 step 2/3";
+            assert_eq!(harness.attach("phone"), ["phone: caught up"]);
+            let is_offered = harness.request("phone", "nps").1 == ["phone: offer nps #2 step 2/3"];
             assert_eq!(is_offered, continues, "{mode:?}, settled by {settled}, completed: {is_completed}");
         }
     }
 }
 
 #[test]
-fn merge_keeps_the_delivery_that_superseded_a_completion() {
+fn replay_follows_its_device_through_a_merge() {
     let mut harness = visitor();
     put(&mut harness, manual(OnRequest::Repeat));
     harness.attach("phone");
@@ -181,5 +182,6 @@ fn merge_keeps_the_delivery_that_superseded_a_completion() {
     harness.ack("phone", "nps", 1);
     merge(&mut harness);
     harness.user = user("ann");
-    assert_eq!(harness.attach("laptop"), ["laptop: offer nps #2 step 2/3", "laptop: caught up"]);
+    assert_eq!(harness.attach("laptop"), ["laptop: caught up"]);
+    assert_eq!(harness.attach("phone"), ["phone: offer nps #2 step 2/3", "phone: caught up"]);
 }

@@ -22,25 +22,31 @@ use crate::harness::*;
 
 const DAY: u64 = 24 * HOUR;
 
-/// Applies all emitted changes to an empty store.
-pub fn store_of(harness: &Harness) -> BTreeMap<ResponseKey, ResponseRecord> {
-    fn upsert(store: &mut BTreeMap<ResponseKey, ResponseRecord>, Response { key, record }: Response, cause: Cause) {
+pub type Store = BTreeMap<ResponseKey, ResponseRecord>;
+
+/// Applies a change as a replica's response store does.
+pub fn apply_change(store: &mut Store, change: ResponseChange) {
+    fn upsert(store: &mut Store, Response { key, record }: Response, cause: Cause) {
         let record = match store.remove(&key) {
             Some(stored) => record.after(stored, cause),
             None => record,
         };
         store.insert(key, record);
     }
-    let mut store = BTreeMap::new();
-    for change in harness.response_changes.clone() {
-        match change {
-            ResponseChange::Put(response, cause) => upsert(&mut store, response, cause),
-            ResponseChange::Import(import) => import.responses().for_each(|(response, cause)| upsert(&mut store, response, cause)),
-            ResponseChange::Remove(removed) => store.retain(|key, _| *key != removed),
-            ResponseChange::EraseUser(user) => store.retain(|key, _| key.user != user),
-            ResponseChange::DropCampaign(campaign) => store.retain(|key, _| key.campaign != campaign),
-        }
+    match change {
+        ResponseChange::Put(response, cause) => upsert(store, response, cause),
+        ResponseChange::Import(import) => import.responses().for_each(|(response, cause)| upsert(store, response, cause)),
+        ResponseChange::Remove(removed) => store.retain(|key, _| *key != removed),
+        ResponseChange::EraseUser(user) => store.retain(|key, _| key.user != user),
+        ResponseChange::DropCampaign(campaign) => store.retain(|key, _| key.campaign != campaign),
+        ResponseChange::MarkDuplicate(key, at) => drop(store.entry(key).and_modify(|record| *record = record.as_duplicate(at))),
     }
+}
+
+/// Applies all emitted changes to an empty store.
+pub fn store_of(harness: &Harness) -> Store {
+    let mut store = Store::new();
+    harness.response_changes.iter().for_each(|change| apply_change(&mut store, change.clone()));
     assert_eq!(harness.ledger.response_sequence(), harness.response_changes.len() as u64);
     store
 }

@@ -4,3 +4,4 @@ pub mod properties;
 pub mod edge_model;
 pub mod owner_model;
 mod failover;
+mod people;

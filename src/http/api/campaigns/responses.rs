@@ -21,6 +21,7 @@ use crate::ledger::responses::filter::{ANSWER_PREFIX, ResponseFilter};
 use crate::ledger::responses::summary::{ATTRIBUTES_MAX, PageCursor};
 use crate::protocol::api::targeting;
 use crate::services::campaigns::{Campaigns, Page, Selection};
+use crate::services::merges::Merges;
 use crate::util::clock;
 
 use super::columns::{QuestionColumns, ResponseColumns};
@@ -207,6 +208,10 @@ pub(super) async fn select(
     let (id, range) = (input::campaign(request)?, query.time_range()?);
     let condition = query.text("match").map(targeting::condition_parameter).transpose()?;
     let campaign = campaigns.settings(&id).await.map_err(|error| to_problem(api, error))?;
+    // Results should not count a person twice while the owner has yet to mark a merged ID's response.
+    if let Some(merges) = request.app_data::<web::Data<Merges>>() {
+        merges.mark_duplicates(|_| true).await;
+    }
     let map = campaigns.question_map(&campaign).await?;
     if let Some(condition) = condition.as_ref().filter(|_| !map.questions.is_empty()) {
         let known = QuestionColumns::new(&campaign.spec().engagement.payload, map.clone()).names;

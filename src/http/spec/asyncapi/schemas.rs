@@ -144,7 +144,7 @@ fn hello() -> Value {
         "visitor_token": {"type": ["string", "null"], "description": "A visitor's token. That visitor is merged into the signed-in user before any offer. An invalid token or a failed merge does not fail the hello."},
         "device": about(enums::device_id(), "Device ID, generated and stored by the client. With a link's token, the server replaces it with a reserved ID."),
         "visible": {"type": ["boolean", "null"], "description": "Whether the app is visible. Defaults to `true`."},
-        "max_in_flight": {"type": ["integer", "null"], "minimum": 1, "maximum": MAX_IN_FLIGHT_MAX, "description": format!("Maximum number of unsettled offers on the connection. Defaults to {MAX_IN_FLIGHT_DEFAULT}.")},
+        "max_in_flight": {"type": ["integer", "null"], "minimum": 1, "maximum": MAX_IN_FLIGHT_MAX, "description": format!("Maximum number of unsettled offers on the connection. One requested offer may exceed it. Defaults to {MAX_IN_FLIGHT_DEFAULT}.")},
         "acks": {"type": ["array", "null"], "maxItems": HELLO_KEYS_MAX, "items": reference("HelloAck"), "description": "Acks that have not been confirmed yet. A rejected ack gets an `error` at the same position in the welcome."},
         "dismissals": {"type": ["array", "null"], "maxItems": HELLO_KEYS_MAX, "items": reference("HelloDismissal"), "description": "Dismisses that have not been confirmed yet. They are applied after `acks`."},
         "context": {"type": ["object", "null"], "maxProperties": CONTEXT_KEYS_MAX, "additionalProperties": {"type": ["string", "number", "boolean", "null"]}, "description": format!("Properties of the device for an engagement's `show_on`, up to {CONTEXT_MAX_BYTES} bytes. `platform` defaults to `web`.")},
@@ -228,7 +228,8 @@ fn offer() -> Value {
         "revision": revision(),
         "resume": reference("Resume"),
         "test": {"type": "boolean", "description": "Present and `true` if this is a test of a campaign."},
-        "requested": {"type": "boolean", "description": "Present and `true` if the user requested this delivery. The client then ignores the payload's `where`."},
+        "requested": {"type": "boolean", "description": "Present and `true` if the user has just requested this delivery on this device. The client then ignores the payload's `where`."},
+        "capped": {"type": "boolean", "description": "Present and `true` if the offer counts towards the global cap. A client that does not show it immediately should defer it."},
         "ends_in_ms": {"type": "integer", "minimum": 0, "description": "Time until a banner, toast or modal must leave the screen, even if it has settled."},
         "variant": {"type": "string", "description": "ID of the user's variant. Absent unless the campaign has variants."},
     });

@@ -1,0 +1,148 @@
+//! A checklist's ticks only grow: through stale acks, a dismissal, a request and a merge (G15).
+//!
+//! The ticks are the item IDs that are `true` in the delivery's data. The ledger ticks an item with `request` itself once
+//! the user has completed that campaign.
+
+use std::collections::BTreeMap;
+
+use serde_json::value::{RawValue, to_raw_value};
+
+use super::Campaign;
+use super::experiment::Arm;
+use super::registry::Campaigns;
+use crate::ledger::model::engagement::{CHECKLIST_KIND, Payload};
+use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::reply::State;
+use crate::ledger::responses::Cause;
+use crate::ledger::user::context::Context;
+use crate::ledger::user::delivery::Delivery;
+use crate::ledger::user::requested::Origin;
+use crate::ledger::user::settled::Settled;
+use crate::ledger::user::state::User;
+
+type Fields = BTreeMap<String, Box<RawValue>>;
+
+/// One item of a checklist.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Item {
+    id: String,
+    /// The campaign whose completion ticks the item.
+    pub request: Option<EngagementId>,
+}
+
+impl Item {
+    fn is_ticked_in(&self, fields: &Fields) -> bool {
+        fields.get(&self.id).is_some_and(|value| value.get() == "true")
+    }
+}
+
+impl Campaign {
+    /// Returns the items of the campaign's payload, and then of each variant's. Empty unless it is a checklist.
+    pub(super) fn checklist_items(&self) -> Vec<Vec<Item>> {
+        let own = items_of(&self.spec().engagement.payload);
+        if own.is_empty() {
+            return Vec::new();
+        }
+        let variants = self.spec().options.variants.iter().map(|variant| variant.payload.as_ref().map_or_else(|| own.clone(), items_of));
+        [own.clone()].into_iter().chain(variants).collect()
+    }
+}
+
+fn items_of(payload: &Payload) -> Vec<Item> {
+    let payload = serde_json::from_slice::<serde_json::Value>(&payload.0).unwrap_or_default();
+    let items = payload["items"].as_array().filter(|_| payload["kind"] == CHECKLIST_KIND).into_iter().flatten();
+    let item = |item: &serde_json::Value| {
+        let request = item["request"].as_str().and_then(|id| EngagementId::parse(id).ok());
+        Some(Item { id: item["id"].as_str()?.to_owned(), request })
+    };
+    items.filter_map(item).collect()
+}
+
+/// Returns `None` if the data is not an object.
+fn fields_of(data: Option<&Payload>) -> Option<Fields> {
+    data.map_or(Some(Fields::new()), |data| serde_json::from_slice(&data.0).ok())
+}
+
+impl Campaigns {
+    fn items(&self, id: &EngagementId, arm: Option<Arm>) -> &[Item] {
+        let items = self.by_id.get(id).and_then(|stored| stored.checklist_items.get(arm.map_or(0, |arm| arm.index() + 1)));
+        items.map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the IDs of the checklist's items that `data` ticks.
+    pub(super) fn ticked_items(&self, id: &EngagementId, arm: Option<Arm>, data: Option<&Payload>) -> Vec<String> {
+        let items = self.items(id, arm);
+        let fields = fields_of(data.filter(|_| !items.is_empty())).unwrap_or_default();
+        items.iter().filter(|item| item.is_ticked_in(&fields)).map(|item| item.id.clone()).collect()
+    }
+}
+
+impl Context<'_> {
+    /// Returns whether the delivery is a checklist whose ticks the ledger keeps.
+    pub(crate) fn keeps_ticks_of(&self, delivery: &Delivery) -> bool {
+        self.settings.version.keeps_ticks() && self.campaigns.is_checklist(&delivery.content, self.settings.version)
+    }
+}
+
+impl User {
+    /// Adds the ticks that the user has earned to `data`. Returns `None` if it has them all.
+    pub(crate) fn with_missing_ticks(&self, context: &Context<'_>, delivery: &Delivery, data: Option<&Payload>) -> Option<Payload> {
+        let campaign = context.keeps_ticks_of(delivery).then(|| context.tracked_campaign(delivery.content.campaign()))??;
+        let (mut fields, stored) = (fields_of(data)?, fields_of(delivery.data()).unwrap_or_default());
+        let kept = self.unfinished(context, campaign).ticks;
+        let is_completed = |id: &EngagementId| context.campaigns.get(id).is_some_and(|other| self.has_completed(other));
+        let is_earned =
+            |item: &&Item| item.is_ticked_in(&stored) || kept.contains(&item.id) || item.request.as_ref().is_some_and(is_completed);
+        let items = context.campaigns.items(campaign.id(), delivery.arm);
+        let missing: Vec<&Item> = items.iter().filter(|item| !item.is_ticked_in(&fields)).filter(is_earned).collect();
+        if missing.is_empty() {
+            return None;
+        }
+        let tick = to_raw_value(&true).ok()?;
+        fields.extend(missing.into_iter().map(|item| (item.id.clone(), tick.clone())));
+        serde_json::to_vec(&fields).ok().map(|json| Payload(json.into()))
+    }
+
+    /// Stores the missing ticks of each checklist that the user has seen, and sends them to its holders. An unseen one
+    /// gets them only in its offers, so that it has no response.
+    pub(crate) fn tick_checklists(&mut self, context: &mut Context<'_>) {
+        for index in 0..self.replay.len() {
+            let delivery = self.replay.get(index);
+            let Some(data) = delivery.is_seen().then(|| self.with_missing_ticks(context, delivery, delivery.data())).flatten() else {
+                continue;
+            };
+            let delivery = self.replay.get_mut(index);
+            delivery.set_data(&data);
+            delivery.source = None;
+            let (campaign, window) = (delivery.content.campaign(), delivery.window);
+            self.count_once(context, campaign, window);
+            self.record_progress(context, self.replay.get(index), Cause::User);
+            self.send_progress(context, index, None);
+        }
+    }
+
+    /// Keeps the ticks that arrive after a checklist was dismissed elsewhere or has expired.
+    pub(crate) fn keep_late_ticks(&mut self, context: &Context<'_>, record: &Settled, data: &Payload) {
+        let Some(campaign) = context.tracked_campaign(record.campaign_delivery.map(|past| past.campaign_number)) else { return };
+        let ticks = context.campaigns.ticked_items(&record.id, record.arm, Some(data));
+        if !ticks.is_empty() && record.state != State::Completed && record.is_of_round(context, campaign) {
+            self.update_unfinished(context, campaign, record.window_since(), |own| own.ticks.extend(ticks));
+            self.evaluated_change.invalidate();
+        }
+    }
+
+    /// Makes a checklist that a request has opened an ordinary delivery, at its first tick or when the request lapses.
+    pub(crate) fn keep_opened_checklist(&mut self, context: &Context<'_>, index: usize) {
+        let delivery = self.replay.get(index);
+        let is_opened = delivery.is_seen() && (delivery.data().is_some() || !delivery.is_requested);
+        if is_opened
+            && context.keeps_ticks_of(delivery)
+            && !self.is_replay(context, delivery)
+            && let Some(campaign) = context.tracked_campaign(delivery.content.campaign())
+        {
+            self.replay.get_mut(index).origin = Origin::Ordinary;
+            self.update_unfinished(context, campaign, context.at, |_| ());
+            self.supersede_records(context, campaign, |record| record.state != State::Completed);
+        }
+    }
+}

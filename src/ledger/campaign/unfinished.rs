@@ -1,0 +1,224 @@
+//! What a person's unfinished deliveries of a campaign leave for the next one: responses that become duplicates once it
+//! gets data, and a checklist's ticks (G15).
+//!
+//! A response that settled before a merge stays under its old ID, possibly on another shard. The ledger queues it as a
+//! [`PendingDuplicate`], which the merge service passes on.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::Campaign;
+use crate::ledger::ledger::Ledger;
+use crate::ledger::merge::{Moved, is_done};
+use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
+use crate::ledger::model::reply::State;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::responses::{PendingDuplicate, ResponseChange, ResponseKey};
+use crate::ledger::user::context::Context;
+use crate::ledger::user::delivery::{Delivery, Ending};
+use crate::ledger::user::settled::Settled;
+use crate::ledger::user::state::User;
+
+/// Maximum number of pending duplicates that one read returns.
+const PENDING_PER_READ: usize = 256;
+
+/// The leftovers of one round.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Unfinished {
+    round: u32,
+    /// The time from which the campaign's `window` counts.
+    since: LedgerTime,
+    /// The responses that count although they were not completed, with the merged ID that each is stored under. There
+    /// are several only after a merge.
+    responses: BTreeSet<(WindowId, Option<UserId>)>,
+    /// The IDs of the ticked items.
+    pub ticks: BTreeSet<String>,
+}
+
+impl Unfinished {
+    fn is_of_round(&self, campaign: &Campaign, at: LedgerTime) -> bool {
+        let engagement = &campaign.spec().engagement;
+        self.round >= campaign.round && (engagement.is_forever || engagement.window.is_none_or(|window| self.since.plus(window) > at))
+    }
+
+    fn is_empty(&self) -> bool {
+        self.responses.is_empty() && self.ticks.is_empty()
+    }
+
+    pub fn has_responses(&self) -> bool {
+        !self.responses.is_empty()
+    }
+}
+
+impl Settled {
+    /// Returns whether the delivery belongs to the campaign's current round, even if it is superseded.
+    pub(super) fn is_of_round(&self, context: &Context<'_>, campaign: &Campaign) -> bool {
+        self.campaign_delivery.is_some_and(|past| past.campaign_number == campaign.number && past.round >= campaign.round)
+            && context.campaigns.counts_until(self, context.settings.version) > context.at
+    }
+
+    pub(super) fn window_since(&self) -> LedgerTime {
+        if is_done(self.state) { self.times.settled_at } else { self.window.opened_at() }
+    }
+}
+
+impl Context<'_> {
+    /// Returns the campaign with this number, if the ledger keeps its leftovers.
+    pub(crate) fn tracked_campaign(&self, number: Option<u64>) -> Option<&Campaign> {
+        let campaign = self.campaigns.by_number(number.filter(|_| self.settings.version.counts_person_once())?)?;
+        campaign.keeps_user_state().then_some(campaign)
+    }
+}
+
+impl User {
+    /// Returns the leftovers of the current round. Rule version 9 did not store them, so the records stand in.
+    pub(crate) fn unfinished(&self, context: &Context<'_>, campaign: &Campaign) -> Unfinished {
+        let stored = self.participations.get(campaign.number).unfinished.filter(|own| own.is_of_round(campaign, context.at));
+        stored.unwrap_or_else(|| {
+            let mut derived = Unfinished { round: campaign.round, ..Unfinished::default() };
+            let answered = self.records_of(campaign).filter(|record| record.state != State::Completed && record.has_answers());
+            for record in answered.filter(|record| record.is_of_round(context, campaign) && !campaign.repeats_on_request()) {
+                derived.since = derived.since.max(record.window_since());
+                derived.responses.insert((record.window, None));
+            }
+            derived
+        })
+    }
+
+    /// Changes the leftovers. An entry that becomes empty stays, because the records no longer tell what counts.
+    pub(super) fn update_unfinished(
+        &mut self,
+        context: &Context<'_>,
+        campaign: &Campaign,
+        since: LedgerTime,
+        change: impl FnOnce(&mut Unfinished),
+    ) {
+        let mut unfinished = self.unfinished(context, campaign);
+        let was_empty = unfinished.is_empty();
+        unfinished.since = unfinished.since.max(since);
+        change(&mut unfinished);
+        if !was_empty || !unfinished.is_empty() {
+            self.participations.update(campaign.number, |own| own.unfinished = Some(unfinished));
+        }
+    }
+
+    /// Drops the leftovers, because a new round begins.
+    pub(crate) fn clear_unfinished(&mut self, context: &Context<'_>, id: &EngagementId) {
+        if let Some(campaign) = context.campaigns.get(id).filter(|campaign| self.participations.get(campaign.number).unfinished.is_some()) {
+            self.participations.update(campaign.number, |own| own.unfinished = None);
+        }
+    }
+
+    /// Stores what a delivery that ends leaves behind.
+    pub(crate) fn keep_unfinished(&mut self, context: &Context<'_>, delivery: &Delivery, ending: &Ending) {
+        let Some(campaign) = context.tracked_campaign(delivery.content.campaign()) else { return };
+        let since = if is_done(ending.state) { context.at } else { delivery.published_at };
+        self.update_unfinished(context, campaign, since, |own| {
+            if ending.state == State::Completed {
+                return own.ticks.clear();
+            }
+            if delivery.data().is_some() && !ending.is_duplicate && !campaign.repeats_on_request() {
+                own.responses.insert((delivery.window, None));
+            }
+            if !mutant!(DismissalDropsTicks) {
+                own.ticks.extend(context.campaigns.ticked_items(&delivery.id(), delivery.arm, delivery.data()));
+            }
+        });
+    }
+
+    /// Makes the person's earlier unfinished responses duplicates, because the delivery in `window` has data.
+    pub(crate) fn count_once(&mut self, context: &mut Context<'_>, campaign_number: Option<u64>, window: WindowId) {
+        let Some(campaign) = context.tracked_campaign(campaign_number).filter(|_| !mutant!(EarlierResponseCounts)) else { return };
+        let (campaign_number, mut earlier) = (campaign.number, BTreeSet::new());
+        self.update_unfinished(context, campaign, LedgerTime(0), |own| earlier = std::mem::take(&mut own.responses));
+        earlier.remove(&(window, None));
+        for (window, merged_id) in earlier {
+            let key = ResponseKey { campaign: campaign_number, user: merged_id.unwrap_or_else(|| context.user.clone()), window };
+            if key.user == *context.user {
+                context.responses.push(ResponseChange::MarkDuplicate(key, context.at));
+            } else {
+                context.campaigns.collection.pending_duplicates.insert(PendingDuplicate { key, user: context.user.clone() });
+            }
+        }
+    }
+
+    /// Lets a late answer count, unless a later or completed delivery has data. Returns whether it is a duplicate.
+    pub(crate) fn count_late_answer(&mut self, context: &mut Context<'_>, record: &Settled) -> bool {
+        let number = record.campaign_delivery.map(|past| past.campaign_number);
+        let counts_once = |campaign: &&Campaign| !campaign.repeats_on_request() && record.is_of_round(context, campaign);
+        let Some(campaign) = context.tracked_campaign(number).filter(counts_once) else { return false };
+        let (own, responses) = ((record.window, None), self.unfinished(context, campaign).responses);
+        if responses.contains(&own) {
+            return false;
+        }
+        let is_answered_completion =
+            |other: Settled| other.state == State::Completed && other.has_answers() && other.is_of_round(context, campaign);
+        if responses.last().is_some_and(|(window, _)| *window > record.window)
+            || self.replay.of(&record.id).any(|open| open.data().is_some())
+            || self.records_of(campaign).any(is_answered_completion)
+        {
+            return true;
+        }
+        self.count_once(context, number, record.window);
+        if let Some(campaign) = context.tracked_campaign(number) {
+            self.update_unfinished(context, campaign, record.window_since(), |unfinished| unfinished.responses.extend([own]));
+        }
+        false
+    }
+
+    /// Stores the leftovers that only records tell of, before a merge drops some of those.
+    pub(crate) fn store_unfinished(&mut self, context: &Context<'_>) {
+        let answered = self.settled.iter().filter(|record| record.state != State::Completed && record.has_answers());
+        let numbers: BTreeSet<Option<u64>> = answered.map(|record| record.campaign_delivery.map(|past| past.campaign_number)).collect();
+        for campaign in numbers.into_iter().filter_map(|number| context.tracked_campaign(number)) {
+            self.update_unfinished(context, campaign, LedgerTime(0), |_| ());
+        }
+    }
+
+    /// Removes the leftovers, and returns them as items of a merge, which must precede the deliveries and records.
+    pub(crate) fn move_unfinished(&mut self, context: &Context<'_>) -> Vec<Moved> {
+        self.store_unfinished(context);
+        let mut items = Vec::new();
+        for own in Vec::from_iter(self.participations.iter()) {
+            let Some(unfinished) = own.unfinished else { continue };
+            let responses = unfinished.responses.into_iter().map(|(window, merged_id)| (window, merged_id.or(Some(context.user.clone()))));
+            let unfinished = Unfinished { responses: responses.collect(), ..unfinished };
+            items.push(Moved::Unfinished { campaign_number: own.campaign_number, unfinished });
+            self.participations.update(own.campaign_number, |own| own.unfinished = None);
+        }
+        items
+    }
+
+    /// Adds the leftovers of a merged ID.
+    pub(crate) fn receive_unfinished(&mut self, context: &Context<'_>, campaign_number: u64, mut other: Unfinished) {
+        // The campaign may not have reached this shard yet.
+        if let Some(campaign) = context.campaigns.by_number(campaign_number) {
+            if !other.is_of_round(campaign, context.at) {
+                return;
+            }
+            let own = self.unfinished(context, campaign);
+            other.since = other.since.max(own.since);
+            other.responses.extend(own.responses);
+            other.ticks.extend(own.ticks);
+        }
+        self.participations.update(campaign_number, |own| own.unfinished = Some(other));
+    }
+
+    /// Removes a merged ID that is being erased from the leftovers.
+    pub(crate) fn unlink_unfinished(&mut self, erased: &UserId) {
+        let mut all = Vec::from_iter(self.participations.iter());
+        for unfinished in all.iter_mut().filter_map(|own| own.unfinished.as_mut()) {
+            unfinished.responses.retain(|(_, merged_id)| merged_id.as_ref() != Some(erased));
+        }
+        self.participations = all.into_iter().collect();
+    }
+}
+
+impl Ledger {
+    /// Returns some of the responses of merged IDs that have yet to be marked as duplicates.
+    #[must_use]
+    pub fn pending_duplicates(&self) -> Vec<PendingDuplicate> {
+        self.campaigns.collection.pending_duplicates.iter().take(PENDING_PER_READ).cloned().collect()
+    }
+}

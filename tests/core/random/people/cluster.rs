@@ -1,0 +1,161 @@
+//! One or two shards with their response stores, and the services that connect them.
+
+use engage::ledger::campaign::registry::CampaignFilter;
+use engage::ledger::campaign::{CampaignReply, Change};
+use engage::ledger::merge::MergeStep;
+use engage::ledger::model::effect::Effect;
+use engage::ledger::model::ids::{EngagementId, UserId};
+use engage::ledger::model::limits::Settings;
+use engage::ledger::model::reply::MergeReply;
+use engage::ledger::model::time::LedgerTime;
+use engage::ledger::model::version::Version;
+use engage::ledger::outcomes::outcome::Outcome;
+use engage::ledger::responses::summary::{Counter, SummarySpec};
+use engage::ledger::responses::{PendingDuplicate, Response};
+use engage::ledger::{Command, Ledger, Reply};
+
+use super::story::START;
+use crate::campaign::responses::{Store, apply_change};
+use crate::formats::snapshots::{restored, snapshot_chunks};
+
+#[derive(Default)]
+struct Shard {
+    ledger: Ledger,
+    store: Store,
+    last_read_outcome: u64,
+}
+
+pub struct Cluster {
+    shards: Vec<Shard>,
+    pub now: u64,
+    /// The effects that no screen has received yet.
+    pub effects: Vec<Effect>,
+}
+
+impl Cluster {
+    pub fn new(shard_count: usize, version: Version) -> Cluster {
+        let mut cluster = Cluster { shards: (0..shard_count).map(|_| Shard::default()).collect(), now: START, effects: Vec::new() };
+        cluster.broadcast(&Command::take_over(Settings { version, ..Settings::default() }));
+        cluster
+    }
+
+    pub fn settings(&self) -> Settings {
+        self.shards[0].ledger.settings().clone()
+    }
+
+    fn apply_on(&mut self, index: usize, command: Command) -> Reply {
+        let shard = &mut self.shards[index];
+        let applied = shard.ledger.apply(command, LedgerTime(self.now));
+        shard.ledger.take_storage_effects().responses.into_iter().for_each(|change| apply_change(&mut shard.store, change));
+        self.effects.extend(applied.effects);
+        applied.reply
+    }
+
+    /// Applies a command on its user's shard, and follows a merge.
+    pub fn apply(&mut self, command: Command) -> Reply {
+        let is_anonymous = command.user().is_some_and(|user| user.as_str() == "anonymous");
+        match self.apply_on(usize::from(is_anonymous) % self.shards.len(), command) {
+            Reply::Merged(redirected) => self.apply(*redirected),
+            reply => reply,
+        }
+    }
+
+    pub fn broadcast(&mut self, command: &Command) {
+        for index in 0..self.shards.len() {
+            self.apply_on(index, command.clone());
+        }
+    }
+
+    /// Returns whether the campaign has changed.
+    pub fn change_campaign(&mut self, id: &str, change: Change) -> bool {
+        let reply = self.apply(Command::ChangeCampaign { id: EngagementId::parse(id).unwrap(), change });
+        let Reply::Campaign(CampaignReply::Created(campaign) | CampaignReply::Changed(campaign)) = reply else { return false };
+        self.broadcast(&Command::CopyCampaign(campaign));
+        true
+    }
+
+    fn step(&mut self, user: &UserId, other: &UserId, step: MergeStep) -> MergeReply {
+        match self.apply(Command::Merge { user: user.clone(), other: other.clone(), step }) {
+            Reply::Merge(reply) => reply,
+            other => panic!("unexpected reply to a merge step: {other:?}"),
+        }
+    }
+
+    pub fn merge(&mut self, into: &UserId, from: &UserId) {
+        let mut reply = self.step(into, from, MergeStep::Begin);
+        while let MergeReply::Taken(taken) = reply
+            && let MergeReply::Part(part) = self.step(from, into, MergeStep::Give { taken })
+            && !part.is_empty()
+        {
+            reply = self.step(into, from, MergeStep::Take(part));
+        }
+        self.step(from, into, MergeStep::Given);
+        self.step(into, from, MergeStep::EndAndKeep);
+    }
+
+    pub fn erase(&mut self, user: &UserId) {
+        self.apply(Command::Forget { user: user.clone() });
+        for merge in self.shards[0].ledger.merges() {
+            self.step(&merge.from, user, MergeStep::Forget { taken: merge.taken });
+            self.step(user, &merge.from, MergeStep::End);
+        }
+    }
+
+    /// Lets time pass, and does the work that is due meanwhile.
+    pub fn wait(&mut self, span_ms: u64) {
+        let end = self.now + span_ms;
+        let next_due =
+            |cluster: &Cluster| cluster.shards.iter().zip(0..).filter_map(|(shard, index)| Some((shard.ledger.next_due()?, index))).min();
+        while let Some((due, index)) = next_due(self).filter(|(due, _)| due.0 <= end) {
+            self.now = self.now.max(due.0);
+            self.apply_on(index, Command::Advance);
+        }
+        self.now = end;
+        for PendingDuplicate { key, user } in Vec::from_iter(self.shards.iter().flat_map(|shard| shard.ledger.pending_duplicates())) {
+            self.step(&key.user, &user, MergeStep::MarkDuplicate { campaign: key.campaign, window: key.window });
+            self.step(&user, &key.user, MergeStep::DuplicateMarked { campaign: key.campaign, window: key.window });
+        }
+    }
+
+    pub fn restore_snapshots(&mut self) {
+        for shard in &mut self.shards {
+            shard.ledger = restored(&snapshot_chunks(&shard.ledger)).unwrap();
+        }
+    }
+
+    /// Checks the ledger's own invariants, which assume that merges stay on one shard.
+    pub fn check(&self) -> Result<(), String> {
+        match &self.shards[..] {
+            [shard] => shard.ledger.check().map_err(|violation| violation.0),
+            _ => Ok(()),
+        }
+    }
+
+    pub fn take_outcomes(&mut self) -> Vec<Outcome> {
+        let mut outcomes = Vec::new();
+        for Shard { ledger, last_read_outcome, .. } in &mut self.shards {
+            let feed = ledger.outcomes();
+            let unread = feed.after(feed.before_oldest().max(*last_read_outcome), usize::MAX).unwrap();
+            outcomes.extend(unread.into_iter().map(|(_, outcome)| outcome));
+            *last_read_outcome = feed.last();
+        }
+        outcomes
+    }
+
+    /// Returns the campaign's number and revision, and its total of completions.
+    pub fn campaign(&self, id: &str) -> (u64, u64, i64) {
+        let filter = CampaignFilter::Brief(EngagementId::parse(id).unwrap());
+        let views: Vec<_> = self.shards.iter().flat_map(|shard| shard.ledger.campaigns(&filter)).collect();
+        (views[0].campaign.number, views[0].campaign.revision, views.iter().map(|view| view.totals.completed).sum())
+    }
+
+    /// Returns the number of responses in the campaign's summary.
+    pub fn summary(&self, campaign: u64) -> u64 {
+        let spec = SummarySpec { campaign, ..SummarySpec::default() };
+        let mut counter = Counter::new(&spec);
+        for (key, record) in self.shards.iter().flat_map(|shard| &shard.store).filter(|(key, _)| key.campaign == campaign) {
+            counter.count(&Response { key: key.clone(), record: record.clone() });
+        }
+        counter.tally.groups.values().map(|group| group.responses).sum()
+    }
+}

@@ -1,0 +1,161 @@
+//! What one person has done with one campaign, and what G15 therefore allows.
+
+use std::collections::BTreeSet;
+use std::mem::take;
+use std::ops::RangeInclusive;
+
+use serde_json::Value;
+
+use super::story::{Kind, Plan};
+
+/// The answers that the person has begun and not finished.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub enum Draft {
+    #[default]
+    None,
+    Is(Value),
+    /// A merge has kept one of two attempts.
+    Unknown,
+}
+
+/// The current round.
+#[derive(Clone, Debug, Default)]
+pub struct Round {
+    pub is_completed: bool,
+    pub is_dismissed: bool,
+    pub is_expired: bool,
+    /// The rating of the latest completion, if it is certain.
+    pub completed_rating: Option<Value>,
+    pub ticks: BTreeSet<String>,
+    has_answers: bool,
+    answered_completions: u64,
+    /// Whether two merged IDs each had settled answers, and whether they may have had.
+    counts_twice: bool,
+    may_count_twice: bool,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct History {
+    pub round: Round,
+    pub draft: Draft,
+    pub has_ever_completed: bool,
+    /// Whether the campaign has ever been meant to reach the person unasked.
+    pub was_due: bool,
+    pub has_opened_checklist: bool,
+    /// The least and the most responses that count from earlier rounds.
+    earlier_responses: (u64, u64),
+}
+
+impl History {
+    pub fn answer(&mut self, data: &Value) {
+        self.draft = Draft::Is(data.clone());
+        self.tick(data);
+        self.round = Round { has_answers: true, counts_twice: false, may_count_twice: false, ..take(&mut self.round) };
+    }
+
+    /// Records data for an attempt that is over.
+    pub fn answer_late(&mut self) {
+        self.round = Round { has_answers: true, counts_twice: false, ..take(&mut self.round) };
+    }
+
+    pub fn tick(&mut self, data: &Value) {
+        self.round.ticks.extend(ticks_in(data));
+    }
+
+    pub fn finish(&mut self) {
+        self.round.completed_rating = match take(&mut self.draft) {
+            Draft::Is(data) => {
+                self.round.answered_completions += 1;
+                data.get("nps").cloned()
+            }
+            Draft::None | Draft::Unknown => None,
+        };
+        self.round.ticks.clear();
+        self.round.is_completed = true;
+        self.has_ever_completed = true;
+    }
+
+    pub fn dismiss(&mut self) {
+        self.draft = Draft::None;
+        self.round.is_dismissed = true;
+        self.has_opened_checklist = false;
+    }
+
+    pub fn expire(&mut self) {
+        self.draft = Draft::None;
+        self.round.is_expired = true;
+    }
+
+    /// Begins a new round. An open attempt continues in it.
+    pub fn begin_round(&mut self, plan: &Plan) {
+        let (least, most) = self.responses(plan).into_inner();
+        let round = take(&mut self.round);
+        self.earlier_responses = match &self.draft {
+            Draft::None => (least, most),
+            Draft::Is(_) => (self.earlier_responses.0 + round.answered_completions, most - 1),
+            Draft::Unknown => (self.earlier_responses.0 + round.answered_completions, most),
+        };
+        self.round.has_answers = matches!(self.draft, Draft::Is(_));
+    }
+
+    /// Adds what the person did under another ID.
+    pub fn merge(&mut self, other: History, plan: &Plan) {
+        let has_settled_answers = |one: &History| one.round.has_answers && one.draft == Draft::None;
+        let may_have_settled = |one: &History| plan.kind == Kind::Checklist || has_settled_answers(one);
+        let is_settled = |one: &History| one.round.is_completed || one.round.is_dismissed;
+        let (own, theirs) = (&self.round, &other.round);
+        let is_completed = own.is_completed || theirs.is_completed;
+        let round = Round {
+            is_completed,
+            is_dismissed: own.is_dismissed || theirs.is_dismissed,
+            is_expired: own.is_expired || theirs.is_expired,
+            completed_rating: own
+                .completed_rating
+                .clone()
+                .or(theirs.completed_rating.clone())
+                .filter(|_| own.is_completed != theirs.is_completed),
+            ticks: own.ticks.union(&theirs.ticks).filter(|_| !is_completed).cloned().collect(),
+            has_answers: own.has_answers || theirs.has_answers,
+            answered_completions: own.answered_completions + theirs.answered_completions,
+            counts_twice: has_settled_answers(self) && has_settled_answers(&other),
+            may_count_twice: may_have_settled(self) && may_have_settled(&other),
+        };
+        self.draft = match (take(&mut self.draft), other.draft.clone()) {
+            (Draft::None, Draft::None) => Draft::None,
+            (draft, Draft::None) if !is_settled(&other) => draft,
+            (Draft::None, draft) if !is_settled(self) => draft,
+            _ => Draft::Unknown,
+        };
+        self.round = round;
+        self.has_ever_completed |= other.has_ever_completed;
+        self.was_due |= other.was_due;
+        self.has_opened_checklist |= other.has_opened_checklist;
+        self.earlier_responses.0 += other.earlier_responses.0;
+        self.earlier_responses.1 += other.earlier_responses.1;
+    }
+
+    /// Returns how many responses a summary may count for the person.
+    pub fn responses(&self, plan: &Plan) -> RangeInclusive<u64> {
+        let round = &self.round;
+        let least = round.answered_completions.max(u64::from(round.has_answers) + u64::from(round.counts_twice));
+        // The server ticks items too.
+        let may_have_answers = round.has_answers || plan.kind == Kind::Checklist || self.draft == Draft::Unknown;
+        let most = if plan.repeats() { 1_000 } else { u64::from(may_have_answers) + u64::from(round.may_count_twice) };
+        self.earlier_responses.0 + least..=self.earlier_responses.1 + most
+    }
+
+    /// Returns why the campaign must not appear unasked, if it must not.
+    pub fn objection_to_offer(&self) -> Option<&'static str> {
+        match () {
+            () if self.round.is_completed => Some("what a person has completed returns unasked"),
+            () if self.has_opened_checklist => None,
+            () if self.round.is_dismissed => Some("what a person has dismissed returns unasked"),
+            () if !self.was_due => Some("a campaign that only a request has opened returns unasked"),
+            () => None,
+        }
+    }
+}
+
+pub fn ticks_in(data: &Value) -> BTreeSet<String> {
+    data.as_object().into_iter().flatten().filter(|(_, value)| **value == true).map(|(id, _)| id.clone()).collect()
+}
