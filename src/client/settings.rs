@@ -17,6 +17,9 @@ pub struct TeamSettings {
     /// Identifies the stored settings that these are based on.
     #[serde(skip)]
     pub etag: Option<String>,
+    /// Warnings about the settings that were just saved.
+    #[serde(default, skip_serializing)]
+    pub warnings: Vec<String>,
 }
 
 /// A user is shown at most `max` new campaigns in any period of `per`.

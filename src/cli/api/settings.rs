@@ -39,6 +39,7 @@ impl Settings {
         }
         if settings != before {
             settings = api.put_settings(&settings).await?;
+            output::warnings(&settings.warnings);
         }
         if self.options.json {
             return output::json(&settings);

@@ -15,6 +15,7 @@ use crate::services::campaigns::Campaigns;
 
 use super::campaigns::history::precondition;
 use super::delivery_responses::raw_json;
+use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
 use crate::http::request::body;
 use crate::http::state::Api;
@@ -62,7 +63,7 @@ pub async fn get(campaigns: web::Data<Campaigns>) -> Result<HttpResponse, Proble
     params(("If-Match" = Option<String>, Header, description = "The `ETag` of the settings that this change is based on.")),
     request_body(content = SettingsBody, example = json!({"theme": {"accent": "#0a7d55"}, "cap": {"max": 2, "per": "1d"}})),
     responses(
-        (status = 200, description = "The saved settings.", body = SettingsBody,
+        (status = 200, description = "The saved settings. A warning names the campaigns whose `ttl` the cap can outlast.", body = SettingsBody,
             headers(("ETag" = String, description = "Identifies these settings."))),
         (status = 412, description = "`precondition_failed`: the settings have changed since `If-Match`."),
     ),
@@ -81,6 +82,7 @@ pub async fn put(
     };
     let limits = body::BodyLimits { max_bytes: api.limits.bounds.body_max_bytes, timeout: api.limits.bounds.body_timeout };
     let settings = settings::read(&body::read_json(&request, payload, limits).await?)?;
+    warnings::warn(&request, Vec::from_iter(campaigns.cap_warning(settings.cap).await?));
     let saved = campaigns.save_team_settings(settings, expected).await.map_err(|error| api.unavailable(error))?;
     let conflict = "the settings were changed since you read them; hint: get them again, and repeat your change on that";
     saved.map(|saved| respond(&saved)).ok_or_else(|| Problem::new(Code::PreconditionFailed, conflict))

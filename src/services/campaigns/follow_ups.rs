@@ -1,4 +1,4 @@
-//! Finds follow-ups, and warns about `$campaign` rules that cannot match.
+//! Finds follow-ups, and warns about `$campaign` rules that cannot match or that miss users.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -44,7 +44,11 @@ impl Campaigns {
                         "names the archived campaign `{id}`, whose history is gone, so no user counts as having received it"
                     ));
                 }
-                Some(view) => warnings.extend(self.field_warnings(view, &condition.rules(Some(id))).await?),
+                Some(view) => {
+                    let rules = condition.rules(Some(id));
+                    warnings.extend(self.field_warnings(view, &rules).await?);
+                    warnings.extend(open_delivery_warning(&view.campaign, &rules));
+                }
                 None => warnings.push(format!("names the unknown campaign `{id}`, which no user has received; hint: check the ID")),
             }
         }
@@ -89,4 +93,23 @@ impl Campaigns {
         };
         Ok(names.into_iter().filter_map(warning).collect())
     }
+}
+
+/// Returns the warning about a followed campaign whose deliveries often stay open after the user has answered.
+fn open_delivery_warning(source: &Campaign, rules: &Rules<'_>) -> Option<String> {
+    // A withdrawn campaign has no open deliveries, and `variant` is known from the assignment.
+    if source.is_withdrawn() || rules.names().iter().all(|name| *name == "variant") {
+        return None;
+    }
+    let spec = source.spec();
+    let causes = [
+        (spec.engagement.snooze.is_some(), "snoozes when dismissed"),
+        (spec.options.on_request.is_some(), "opens on request"),
+        (spec.options.is_manual, "opens only by link"),
+    ];
+    let (_, cause) = causes.into_iter().find(|(applies, _)| *applies)?;
+    Some(format!(
+        "names the campaign `{}`, which {cause}; while a user leaves it open or snoozed, a follow-up sees no answers and no `at`, and `state` stays `offered`, `shown` or `in_progress`; hint: to reach these users, match those states too, or give that campaign a short `ttl`, after which their answers count",
+        source.id()
+    ))
 }

@@ -8,6 +8,7 @@
 
 mod answers;
 mod catalog;
+mod checklists;
 mod experiments;
 mod feed_answers;
 mod follow_ups;

@@ -4,12 +4,16 @@ use std::sync::Arc;
 
 use futures_util::future::try_join_all;
 
-use super::{CampaignError, Campaigns, HOME, map_partial_failure};
+use super::checklists::is_checklist;
+use super::{CampaignError, Campaigns, HOME, map_partial_failure, now};
 use crate::interfaces::ReadError;
 use crate::interfaces::calls::CallError;
+use crate::ledger::campaign::catalog::CatalogScope;
 use crate::ledger::campaign::registry::CampaignView;
-use crate::ledger::campaign::team::TeamSettings;
+use crate::ledger::campaign::team::{Cap, TeamSettings};
+use crate::ledger::campaign::{Campaign, CampaignState};
 use crate::ledger::model::ids::ShardId;
+use crate::ledger::model::time::Millis;
 use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ledger::{Command, Reply};
 
@@ -50,6 +54,27 @@ impl Campaigns {
         Ok(replies.into_iter().map(|reply| if let TargetingReply::HeldByCap(count) = reply { count } else { 0 }).sum())
     }
 
+    /// Returns the warning for a saved campaign whose `ttl` the cap can outlast.
+    pub(crate) async fn ttl_warning(&self, campaign: &Campaign) -> Result<Option<String>, ReadError> {
+        let Some(ttl) = capped_ttl(campaign) else { return Ok(None) };
+        let warning = "`engagement.ttl` can expire while the campaign waits for the global cap, so some users may not see it; hint: make it longer than the cap's period, or set `ignore_cap`";
+        Ok(self.team_settings().await?.cap.is_some_and(|cap| cap.per >= ttl).then(|| warning.to_owned()))
+    }
+
+    /// Returns the warning for a cap that can outlast the `ttl` of stored campaigns.
+    pub(crate) async fn cap_warning(&self, cap: Option<Cap>) -> Result<Option<String>, ReadError> {
+        let Some(cap) = cap else { return Ok(None) };
+        let views = self.definitions(CatalogScope::Unarchived).await?;
+        let outlasted = views.iter().filter(|view| capped_ttl(&view.campaign).is_some_and(|ttl| cap.per >= ttl));
+        let ids: Vec<String> = outlasted.map(|view| format!("`{}`", view.campaign.id())).collect();
+        Ok((!ids.is_empty()).then(|| {
+            format!(
+                "the cap can outlast the `ttl` of {}, so some users may not see those campaigns; hint: make each `ttl` longer than the cap's period, or set `ignore_cap`",
+                ids.join(", ")
+            )
+        }))
+    }
+
     async fn team_settings_of(&self, shard: ShardId) -> Result<Arc<TeamSettings>, ReadError> {
         match self.parts.read.targeting(shard, &TargetingQuery::TeamSettings).await? {
             TargetingReply::TeamSettings(settings) => Ok(settings),
@@ -67,4 +92,13 @@ impl Campaigns {
         let calls = shards.map(|shard| self.parts.users.call_shard(shard, Command::CopyTeamSettings(Arc::clone(settings))));
         try_join_all(calls).await.map(drop)
     }
+}
+
+/// Returns the `ttl` of an unfinished campaign whose deliveries wait for the cap. The ledger's `cap_of` has the same
+/// exemptions, except for manual campaigns, whose deliveries are all requested.
+fn capped_ttl(campaign: &Campaign) -> Option<Millis> {
+    let (engagement, options) = (&campaign.spec().engagement, &campaign.spec().options);
+    let ttl = engagement.ttl.filter(|_| campaign.state(now()) != CampaignState::Ended)?;
+    let has_control = campaign.winner.is_none() && options.variants.iter().any(|variant| variant.is_control);
+    (!options.ignores_cap && !options.is_manual && !has_control && !is_checklist(campaign)).then_some(ttl)
 }

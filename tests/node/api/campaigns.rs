@@ -245,6 +245,28 @@ async fn not_before_schedules_the_campaign_and_can_be_removed() {
 }
 
 #[tokio::test]
+async fn omitting_a_passed_end_warns_of_the_restart() {
+    let (api, id) = (Api::publisher(common()), fresh("campaign"));
+    let save = async |query: &str, ends_at: Option<i64>| {
+        let mut spec = for_tag(&id, &json!({"payload": 1}));
+        spec["ends_at"] = json!(ends_at.map(|seconds| seconds * 1_000));
+        let saved = put(&api, &format!("{id}{query}"), &spec).await.json();
+        json!([saved["state"], saved["warnings"].to_string().contains("`ends_at` is left out")])
+    };
+    let (past, future) = (Some(seconds_from_now(-3_600)), Some(seconds_from_now(3_600)));
+    assert_eq!(save("", future).await, json!(["running", false]));
+    assert_eq!(save("", None).await, json!(["running", false]));
+    assert_eq!(save("", past).await, json!(["ended", false]));
+    assert_eq!(save("?dry_run=true", future).await, json!(["running", false]));
+    assert_eq!(save("?dry_run=true", None).await, json!(["running", true]));
+    assert_eq!(save("", None).await, json!(["running", true]));
+
+    assert_eq!(save("", past).await, json!(["ended", false]));
+    api.delete(&format!("/v1/campaigns/{id}")).await.ok(200);
+    assert_eq!(save("", None).await, json!(["running", false]));
+}
+
+#[tokio::test]
 async fn stop_after_ends_the_campaign() {
     let (api, id) = (Api::publisher(common()), fresh("campaign"));
     let mut spec = for_tag(&id, &json!({"payload": 1}));
@@ -257,6 +279,8 @@ async fn stop_after_ends_the_campaign() {
     let has_ended = || async { (api.get(&format!("/v1/campaigns/{id}")).await.ok(200)["ended_by"] == "stop_after").then_some(()) };
     wait::until("the campaign ends", has_ended).await;
     connect_tagged(&fresh("bob"), "phone", &id).await.expect("caught_up").await;
+    spec["stop_after"] = Value::Null;
+    assert!(put(&api, &id, &spec).await.ok(200)["warnings"].to_string().contains("`stop_after` is left out"));
 }
 
 #[tokio::test]

@@ -59,3 +59,32 @@ async fn items_that_cannot_be_ticked_warn() {
     }
     assert!(!warnings.contains("items[1]"), "{warnings}");
 }
+
+#[tokio::test]
+async fn withdrawing_a_requested_campaign_names_its_checklists() {
+    let tour = start_survey().await;
+    let requesting = |id: &str| checklist(&json!([{"id": "tour", "text": "Take the tour", "request": id}]));
+    let (plain, in_variant, ended, unrelated) = (start_survey().await, start_survey().await, start_survey().await, start_survey().await);
+    plain.put_payload(&requesting(&tour.id)).await;
+    unrelated.put_payload(&requesting(&ended.id)).await;
+    ended.put_payload(&requesting(&tour.id)).await;
+    ended.patch(&json!({"ended": true})).await.ok(200);
+    let mut spec = in_variant.spec(1);
+    spec["engagement"]["payload"] = checklist(&json!([{"id": "tour", "text": "Read the guide"}]));
+    spec["variants"] = json!([{"id": "a", "weight": 1}, {"id": "b", "weight": 1, "payload": requesting(&tour.id)}]);
+    in_variant.put(&spec).await.ok(200);
+
+    assert!(tour.patch(&json!({"paused": true})).await.ok(200)["warnings"].is_null());
+    for (response, effect) in [
+        (tour.patch(&json!({"ended": true})).await, "only users who have already completed"),
+        (tour.patch(&json!({"archived": true})).await, "no more ticks"),
+        (tour.delete().await, "no more ticks"),
+    ] {
+        let warnings = response.ok(200)["warnings"].take();
+        assert_eq!(warnings.as_array().map(Vec::len), Some(2), "{warnings}");
+        for expected in [&format!("`{}`", plain.id), &format!("`{}`", in_variant.id), effect] {
+            assert!(warnings.to_string().contains(expected), "{warnings}");
+        }
+    }
+    assert!(plain.delete().await.ok(200)["warnings"].is_null());
+}

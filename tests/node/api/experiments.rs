@@ -293,3 +293,27 @@ async fn unmatchable_rules_and_unlisted_placeholders_warn() {
         assert_eq!(follow_up.put(settings).await.json()["warnings"].to_string().contains("cannot match"), is_warned, "{rule}");
     }
 }
+
+#[tokio::test]
+async fn follow_up_warns_if_its_source_often_stays_open() {
+    let (source, follow_up) = (Campaign::start(json!({})).await, Campaign::new(common()));
+    let warnings = async |rule: Value| {
+        let settings = json!({"draft": true, "audience": {"match": {"$campaign": {"id": source.id, "match": rule}}}});
+        follow_up.put(settings).await.json()["warnings"].to_string()
+    };
+    let dismissed = || json!({"state": "dismissed"});
+    assert_eq!(warnings(dismissed()).await, "null");
+    for (mut settings, cause) in [
+        (json!({"engagement": {"payload": 1, "steps": 2, "snooze": "1d"}}), "snoozes"),
+        (json!({"automatic": false}), "opens only by link"),
+        (json!({"automatic": false, "on_request": "once"}), "opens on request"),
+    ] {
+        settings["variants"] = json!([{"id": "a", "weight": 1}, {"id": "b", "weight": 1}]);
+        source.put(settings).await.ok(200);
+        let text = warnings(dismissed()).await;
+        assert!(text.contains(&format!("`{}`, which {cause}", source.id)), "{text}");
+        assert_eq!(warnings(json!({"variant": "a"})).await, "null");
+    }
+    source.patch(json!({"ended": true})).await;
+    assert_eq!(warnings(dismissed()).await, "null");
+}

@@ -3,6 +3,7 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 
+use super::targeting::Campaign;
 use crate::nodes::dedicated;
 use crate::support::api::{Api, ApiResponse};
 use crate::support::device::Device;
@@ -56,6 +57,41 @@ async fn cap_holds_back_the_lower_priority_and_explains_it() {
 
     put(&api, "*", json!({})).await.ok(200);
     assert_eq!(device.expect("offer").await["id"], "low");
+}
+
+#[tokio::test]
+async fn ttl_that_the_cap_can_outlast_warns() {
+    let node = dedicated(&[]);
+    let (api, short) = (Api::admin(&node), Campaign::new(&node));
+    let engagement = json!({"payload": 1, "ttl": "1d"});
+    assert!(short.put(json!({"engagement": engagement})).await.ok(201)["warnings"].is_null(), "there is no cap");
+    assert!(put(&api, "*", json!({"cap": {"max": 1, "per": "23h"}})).await.ok(200)["warnings"].is_null());
+    let saved = run(&["settings", "--cap", "1", "--per", "1d", "--url", &node.url()], &[("ENGAGE_API_KEY", ADMIN_KEY)]);
+    assert!(saved.stderr.contains(&format!("warning: the cap can outlast the `ttl` of `{}`", short.id)), "{}", saved.stderr);
+    let body = json!({"audience": "everyone", "engagement": engagement});
+    let dry_run = api.send(api.request(Method::PUT, &short.path("?dry_run=true")).json(&body)).await.ok(200);
+    assert!(dry_run["warnings"].to_string().contains("`engagement.ttl` can expire"), "{dry_run}");
+
+    let checklist = json!({"kind": "engage.checklist", "title": "Get started", "items": [{"id": "a", "text": "A"}]});
+    let variants = json!([{"id": "a", "weight": 1}, {"id": "none", "weight": 1, "control": true}]);
+    let with_control = json!({"engagement": engagement, "variants": variants});
+    for settings in [
+        json!({"engagement": {"payload": 1, "ttl": "25h"}}),
+        json!({"engagement": {"payload": checklist, "ttl": "1d"}}),
+        json!({"engagement": engagement, "ignore_cap": true}),
+        json!({"engagement": engagement, "automatic": false}),
+        with_control.clone(),
+    ] {
+        let created = Campaign::new(&node).put(settings).await.ok(201);
+        assert!(created["warnings"].is_null(), "{created}");
+    }
+    short.patch(json!({"ended": true})).await;
+    assert!(put(&api, "*", json!({"cap": {"max": 2, "per": "1d"}})).await.ok(200)["warnings"].is_null());
+
+    let shipped = Campaign::new(&node);
+    shipped.put(with_control.clone()).await.ok(201);
+    shipped.patch(json!({"winner": "a"})).await;
+    assert!(shipped.put(with_control).await.ok(200)["warnings"].to_string().contains("`engagement.ttl` can expire"));
 }
 
 #[tokio::test]

@@ -34,7 +34,7 @@ use crate::services::campaigns::{CampaignError, Campaigns, field_of};
 use crate::util::clock;
 
 use self::bodies::{CampaignBody, CampaignsBody};
-use crate::http::middleware::audit;
+use crate::http::middleware::{audit, warnings};
 use crate::http::problem::Problem;
 use crate::http::request::{body, input};
 use crate::http::spec::openapi::{enums, schemas};
@@ -88,7 +88,8 @@ pub(crate) fn to_problem(api: &Api, error: CampaignError) -> Problem {
     Problem::new(code, error.to_string())
 }
 
-async fn respond(campaigns: &Campaigns, view: CampaignView) -> Result<HttpResponse, Problem> {
+async fn respond(campaigns: &Campaigns, request: &HttpRequest, view: CampaignView) -> Result<HttpResponse, Problem> {
+    warnings::warn(request, campaigns.stranded_checklist_warnings(&view.campaign).await?);
     let storage = campaigns.storage().await?;
     Ok(HttpResponse::Ok().json(CampaignBody::new(view, &storage)))
 }
@@ -114,7 +115,7 @@ async fn read(api: &Api, request: &HttpRequest, payload: web::Payload, size: Siz
     params(schemas::CampaignPath),
     request_body(content = schemas::CampaignPause),
     responses(
-        (status = 200, description = "All shards have applied the change. A paused or ended campaign is not offered to any user.", body = CampaignBody),
+        (status = 200, description = "All shards have applied the change. A paused or ended campaign is not offered to any user. Ending or archiving it warns about each unfinished checklist that requests it.", body = CampaignBody),
         (status = 404, description = "`not_found`: the campaign does not exist."),
         (status = 409, description = "`campaign_ended`: the campaign has ended. `in_use`: it cannot be archived, because the audience of an unfinished campaign names it. `different_engagement`: it has another winner."),
     ),
@@ -137,7 +138,7 @@ pub async fn patch(
     };
     audit::set_action(&request, action);
     match campaigns.change(&id, change).await {
-        Ok((_, view)) => respond(&campaigns, view).await,
+        Ok((_, view)) => respond(&campaigns, &request, view).await,
         Err(error @ CampaignError::InUse) => {
             let follow_ups: Vec<String> = campaigns.follow_ups_of(&id).await?.iter().map(|id| format!("`{id}`")).collect();
             Err(Problem::new(Code::InUse, format!("{error}; hint: end or edit {} first", follow_ups.join(", "))))
@@ -154,13 +155,13 @@ pub async fn patch(
     delete, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "deleteCampaign",
     params(schemas::CampaignPath),
     responses(
-        (status = 200, description = "The deleted campaign and its totals.", body = CampaignBody),
+        (status = 200, description = "The deleted campaign and its totals. Warnings name the unfinished checklists that request it.", body = CampaignBody),
         (status = 404, description = "`not_found`: the campaign does not exist."),
     ),
 )]
 pub async fn delete(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let (_, view) = campaigns.change(&input::campaign(&request)?, Change::TakeBack).await.map_err(|error| to_problem(&api, error))?;
-    respond(&campaigns, view).await
+    respond(&campaigns, &request, view).await
 }
 
 /// Get a campaign

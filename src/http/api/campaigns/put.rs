@@ -4,13 +4,16 @@ use actix_web::http::StatusCode;
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
 use rand::RngExt as _;
 
-use crate::ledger::campaign::Change;
 use crate::ledger::campaign::registry::KNOWN_MAX;
 use crate::ledger::campaign::revisions::{Edit, Precondition};
+use crate::ledger::campaign::{Campaign, CampaignState, Change};
 use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::time::LedgerTime;
 use crate::protocol::api::campaign;
+use crate::protocol::kinds::Fault;
 use crate::protocol::personalize;
 use crate::services::campaigns::{CampaignError, Campaigns, PutOutcome, Saved};
+use crate::util::clock;
 use crate::util::rng::rng;
 
 use super::bodies::CampaignBody;
@@ -35,7 +38,8 @@ const VISITORS_DISABLED: &str = "`visitors` has no effect, because visitors are 
 ///
 /// The response is sent once all shards have applied the change. Repeating the last PUT changes nothing. A PUT to a
 /// deleted campaign creates a new campaign, which is offered to all of its users again. This removes the deleted
-/// campaign's responses and returns a warning.
+/// campaign's responses and returns a warning. A PUT also warns if it restarts an ended campaign by omitting `ends_at`
+/// or `stop_after`.
 #[utoipa::path(
     put, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "putCampaign",
     params(
@@ -89,7 +93,6 @@ pub async fn put(
     }
     let follow_ups = campaigns.follow_up_warnings(&spec.audience).await?;
     let no_visitors = (spec.options.is_for_visitors && api.visitors.is_none()).then(|| VISITORS_DISABLED.to_owned());
-    warnings::warn(&request, faults.iter().map(ToString::to_string).chain(follow_ups).chain(no_visitors).collect());
     let change = Change::Edit(Box::new(Edit { id: rng().random(), spec, author: author(&request), precondition, is_replacement: false }));
     let Saved { outcome, view, evicted } = match run {
         Run::Real => campaigns.commit(&id, change).await.map_err(|error| to_problem(&api, error))?,
@@ -100,6 +103,9 @@ pub async fn put(
         PutOutcome::Existing => (StatusCode::OK, if is_launch { "campaign.launch" } else { "campaign.update" }),
     };
     audit::set_action(&request, action);
+    faults.extend(before.and_then(|before| restart_warning(&before.campaign, &view.campaign)));
+    let short_ttl = campaigns.ttl_warning(&view.campaign).await?;
+    warnings::warn(&request, faults.iter().map(ToString::to_string).chain(follow_ups).chain(no_visitors).chain(short_ttl).collect());
     let mut response = HttpResponse::build(status);
     if run == Run::Real {
         response.insert_header(entity_tag(&view.campaign));
@@ -145,6 +151,22 @@ fn kept_warning(fields: &[&str]) -> String {
         "the launch keeps the draft's `{}`, which the request left out; hint: upgrade the client, or send null to remove a field",
         fields.join("`, `")
     )
+}
+
+/// Returns the warning for an edit that restarts a campaign by leaving out the limit that ended it. Raising the limit
+/// is the intended way to restart.
+fn restart_warning(before: &Campaign, after: &Campaign) -> Option<Fault> {
+    let now = LedgerTime(clock::cluster_ms());
+    if before.is_deleted() || before.state(now) != CampaignState::Ended || after.state(now) == CampaignState::Ended {
+        return None;
+    }
+    let omissions = [
+        ("ends_at", before.spec().ends_at.is_some_and(|ends_at| ends_at <= now) && after.spec().ends_at.is_none()),
+        ("stop_after", before.ended.is_some() && after.spec().stop_after.is_empty()),
+    ];
+    let (field, _) = omissions.into_iter().find(|(_, is_omitted)| *is_omitted)?;
+    let must = "is left out, which restarts the ended campaign; hint: to keep it ended, save it with the previous value";
+    Some(Fault { field: field.to_owned(), must: must.to_owned() })
 }
 
 /// Returns the warning about an eviction that removed results, or about those to come.
