@@ -10,7 +10,7 @@ import { formatList } from "@/lib/format";
 import { useConfirmUnload } from "@/lib/unload";
 import { Button } from "@/ui/Button";
 import { Checkbox, ProblemsContext } from "@/ui/Field";
-import { ErrorNotice, Notice } from "@/ui/Notice";
+import { ErrorNotice, Notice, Warnings } from "@/ui/Notice";
 import { Card } from "@/ui/Page";
 import {
   applySettings,
@@ -74,6 +74,7 @@ export function SettingsEditor({ initial }: { initial: Settings }): ReactNode {
             <ThemeFields value={form.theme} path="theme" set={setTheme} />
           </Card>
         </ProblemsContext>
+        <Warnings warnings={saving.data?.stored.warnings} />
         {conflict && <ConflictNotice {...conflict} />}
         {hasStatus(saving.error, 412) ? (
           <Notice tone="danger">A colleague saved at the same moment, so nothing was saved. Save again.</Notice>
