@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-DtiQePCu.js";import{lt as t,pr as n}from"./index-LZ9Bm8rt.js";var r=n();function i(){return r.jsx(t,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};
