@@ -28,6 +28,8 @@ export interface Shown {
   offer(): OfferMessage | undefined;
   /** Whoever has taken it keeps it back. */
   isWaiting(): boolean;
+  /** Whether the user has completed or dismissed it in this page. */
+  isDone(): boolean;
   /** The server tells how far another device is, or a new payload. Returns whether that is news. */
   changed(message: ProgressMessage | UpdateMessage): boolean;
   /** Returns whether it leaves the screen by that: a survey does, and a banner of which the app has said that it is over. */
@@ -122,6 +124,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
     delivery,
     offer: () => (last ? undefined : message),
     isWaiting: () => isWaiting,
+    isDone: () => isDone,
     granted: () => emit("resume"),
     markRequested: () => take({ ...message, requested: true }),
     changed(news) {

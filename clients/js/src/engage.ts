@@ -213,13 +213,16 @@ export const connect: Connect = (options) => {
   const confirmed = (message: ConfirmedMessage): void => {
     const key = keyOf(message);
     const confirmed = confirmedOf(message);
-    const leaves = screen.get(key)?.confirmed(confirmed, message.data);
+    const shown = screen.get(key);
+    const leaves = shown?.confirmed(confirmed, message.data);
     emit("confirm", confirmed);
     if (confirmed.settled) {
       queue.delete(key);
       requests.delete(key);
     }
-    if (confirmed.settled && !confirmed.yours) withdraw(key, /^[ew]/.test(confirmed.state) ? (confirmed.state as "expired" | "withdrawn") : "done_elsewhere");
+    // `yours` refers to the device, so it is also true if another tab has finished the delivery.
+    const hasEndedElsewhere = confirmed.settled && (!confirmed.yours || (leaves && !shown?.isDone()));
+    if (hasEndedElsewhere) withdraw(key, /^[ew]/.test(confirmed.state) ? (confirmed.state as "expired" | "withdrawn") : "done_elsewhere");
     else if (leaves) leave(key);
     refresh();
   };

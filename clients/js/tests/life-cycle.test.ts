@@ -105,6 +105,20 @@ describe("a restored page", () => {
       });
     }
   }
+
+  test("with an unconfirmed ack removes a survey that another tab has finished", async () => {
+    const page = openPage();
+    const stale = await page.offered("nps");
+    world.server.loseNextConfirm();
+    void stale.shown();
+    await cache(page);
+    const other = openPage();
+    const completed = outcome((await other.offered("nps")).complete(ANSWERS));
+    await world.until(() => completed.isSettled);
+    await restore(page);
+    await world.until(() => !page.engage.deliveries.length);
+    assert.equal(stale.signal.reason, "done_elsewhere");
+  });
 });
 
 describe("an offline answer", () => {
