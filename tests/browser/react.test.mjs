@@ -23,10 +23,11 @@ const Product = ({ url, first }) => {
   const [user, setUser] = useState(first);
   const [renders, setRenders] = useState(0);
   const navigate = (url) => history.pushState(null, "", url + "?renders=" + renders);
+  const other = renders ? ({ id }) => (document.title = id) : undefined;
   const getToken = () => fetch("/engage-token?user=" + user).then((answer) => answer.text());
   const signIn = (event) => (event.preventDefault(), setUser(new FormData(event.target).get("name") || null));
   return (
-    <Engage user={user} url={url} getToken={getToken} views={{ navigate }}>
+    <Engage user={user} url={url} getToken={getToken} views={{ navigate, other }}>
       <h1>{user ? "Hello, " + user : "Signed out"}</h1>
       <State />
       <button onClick={() => setRenders(renders + 1)}>Renders: {renders}</button>
@@ -106,6 +107,19 @@ for (const isRendered of [false, true]) {
     assert.equal(await panels(page).count(), 1, "the survey is over");
   });
 }
+
+test("a capped custom payload is deferred until the app passes `other`", async (t) => {
+  const user = person();
+  await node.api.call("PUT", "/v1/settings", { body: { cap: { max: 1, per: "1d" } } });
+  await node.api.call("PUT", "/v1/campaigns/custom", { body: { engagement: { payload: {} }, audience: "everyone" } });
+  t.after(() => Promise.all([node.api.call("DELETE", "/v1/campaigns/custom"), node.api.call("PUT", "/v1/settings", { body: {} })]));
+  const page = await open(user);
+  await node.api.publish(user, { id: "hello", payload: { kind: "toast", title: "Hello" } });
+  await page.getByRole("region", { name: "Hello" }).waitFor();
+  await until("the offer is deferred", async () => (await node.api.delivery(user, "custom"))?.waits?.for === "app");
+  await page.getByRole("button", { name: "Renders" }).click();
+  await page.waitForFunction(() => document.title === "custom");
+});
 
 test("who signs out is shown nothing more, and who signs in then is shown what is theirs", async () => {
   const [ann, bea] = [person(), person()];

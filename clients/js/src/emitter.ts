@@ -5,7 +5,7 @@ import { guarded } from "./error.ts";
 
 export interface Emitter<Events> {
   on<Name extends keyof Events>(name: Name, listener: (event: Events[Name]) => void): () => void;
-  has(name: keyof Events): boolean;
+  has(name: keyof Events, matches?: (listener: object) => boolean): boolean;
   /** Without an event where there is nothing to say of it. */
   emit<Name extends keyof Events>(name: Name, event?: Events[Name]): void;
 }
@@ -22,7 +22,7 @@ export function createEmitter<Events>(): Emitter<Events> {
         all.delete(one);
       };
     },
-    has: (name) => [...all].some((one) => one[0] === name),
+    has: (name, matches = () => true) => [...all].some(([wanted, listener]) => wanted === name && matches(listener)),
     emit(name, event) {
       for (const [wanted, listener] of [...all]) if (wanted === name) guarded(() => listener(event as never));
     },

@@ -13,7 +13,8 @@ import { detectInvalidToken, detectRejectedToken } from "./rejected-token.ts";
 import { createRequester } from "./requester.ts";
 import { createTabs, type Tabs } from "./tabs.ts";
 import { createTracker } from "./tracker.ts";
-import type { Confirmed, Connect, Engage, Events, WithdrawReason } from "./types.ts";
+import type { Confirmed, Connect, Delivery, Engage, Events, WithdrawReason } from "./types.ts";
+import { usesCap, type ViewListener } from "./view-gate.ts";
 import { createAllows, isAllowed } from "./when.ts";
 import { type ConfirmedMessage, keyOf, type OfferMessage } from "./wire.ts";
 import { confirmedOf } from "./words.ts";
@@ -143,6 +144,10 @@ export const connect: Connect = (options) => {
       refresh();
     });
 
+  /** An offer that nothing draws would hold the cap until it expires. */
+  const isAccepted = (delivery: Delivery): boolean =>
+    !usesCap(delivery) || has("offer", ({ accepts }: ViewListener) => accepts?.(delivery.payload) ?? true);
+
   /** The most important of what waits and belongs here now. */
   const next = (): Shown | undefined => {
     for (const [key, message] of [...queue].sort(([, one], [, other]) => +!!other.requested - +!!one.requested || other.priority - one.priority)) {
@@ -165,7 +170,7 @@ export const connect: Connect = (options) => {
           leave(key);
         },
       });
-      const belongs = !released.has(key) && isAllowed(engage, options, shown.delivery);
+      const belongs = !released.has(key) && isAccepted(shown.delivery) && isAllowed(engage, options, shown.delivery);
       if (!belongs) setDeferred(message, true);
       if (!belongs || !resume(message)) continue;
       queue.delete(key);

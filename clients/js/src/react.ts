@@ -54,7 +54,9 @@ export function Engage({ views, children, ...options }: EngageProps): ReactNode 
       const forwarded: ShowOptions = {
         lang,
         path: path && (() => (latest.current?.path ?? path)()),
-        other: (delivery) => latest.current?.other?.(delivery),
+        get other() {
+          return latest.current?.other;
+        },
         navigate: navigate && ((url) => (latest.current?.navigate ?? navigate)(url)),
       };
       mounted.signal.addEventListener("abort", show(client, forwarded).stop);
@@ -62,5 +64,10 @@ export function Engage({ views, children, ...options }: EngageProps): ReactNode 
     });
     return () => mounted.abort();
   }, [engage]);
+  // Capped offers with a custom payload wait until the app can draw them.
+  const hasOther = !!views?.other;
+  useEffect(() => {
+    if (hasOther) engage.look();
+  }, [engage, hasOther]);
   return createElement(EngageProvider, { engage, children });
 }

@@ -222,6 +222,11 @@ export interface Delivery<Payload = unknown, Data = unknown> {
   /** True if the user has requested the delivery. Show it now, ahead of others and on any page. `when` does not apply. */
   readonly requested?: boolean;
   /**
+   * True if the global cap applied to the offer. Until it is shown, it delays the user's other capped campaigns, so call
+   * {@link Delivery.defer} if you cannot show it now.
+   */
+  readonly capped?: boolean;
+  /**
    * When a campaign's banner, toast or modal must leave the screen, in ms since the epoch (local clock). The server
    * withdraws it then, unless it has settled. Remove a settled one yourself.
    */
@@ -271,15 +276,15 @@ export interface Delivery<Payload = unknown, Data = unknown> {
    */
   release(): void;
   /**
-   * Reports that the delivery is not on screen, so that it does not block its group. Unlike `release`, this keeps the
-   * `Delivery` and its slot. Call {@link Delivery.resume} before showing it.
+   * Reports that the delivery is not on screen, so that it does not block its group or the global cap. Unlike `release`,
+   * this keeps the `Delivery` and its slot. Call {@link Delivery.resume} before showing it.
    */
   defer(): void;
   /** Also reports that the target of the step `missing`, which starts at 1, did not appear. Campaigns count these reports. */
   defer(reason: { readonly missing?: number }): void;
   /**
-   * Returns whether the delivery may be shown now. A deferred delivery with a group must wait for its turn: this then
-   * returns false, and the `resume` event fires when the server grants the turn.
+   * Returns whether the delivery may be shown now. A deferred delivery that has a group or is capped must wait for its
+   * turn: this then returns false, and the `resume` event fires when the server grants the turn.
    */
   resume(): boolean;
   /**

@@ -1,5 +1,5 @@
 /**
- * Applies the app's `when` to the built-in views, on the web and in React Native.
+ * Applies the app's `when` and the global cap to the built-in views, on the web and in React Native.
  *
  * An offered delivery has already passed `when`, and the offer itself may have used up the app's limit, such as one
  * message per page. So `when` holds a view back only if it changes from true to false while the view waits.
@@ -25,3 +25,14 @@ export function mayOpen(engage: Engage, delivery: Delivery, recheck: () => void)
   phases.set(delivery, "allowed_while_waiting");
   return true;
 }
+
+/** Whether a view that was never on screen uses the global cap unless it is deferred. */
+export const usesCap = ({ capped, requested }: Delivery): boolean => !!capped && !requested;
+
+/** An `offer` listener of the built-in views. A capped offer that no listener accepts stays deferred in the client. */
+export interface ViewListener {
+  accepts?(payload: unknown): boolean;
+}
+
+export const accepting = (accepts: (payload: unknown) => boolean, listener: (delivery: Delivery) => void): typeof listener & ViewListener =>
+  Object.assign((delivery: Delivery) => listener(delivery), { accepts });

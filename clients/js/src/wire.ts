@@ -30,6 +30,8 @@ export interface OfferMessage extends Revised {
   readonly variant?: string;
   readonly test?: boolean;
   readonly requested?: boolean;
+  /** The global cap applies, and counts the offer unless it is deferred. */
+  readonly capped?: boolean;
   /** The time until a banner, toast or modal must leave the screen. */
   readonly ends_in_ms?: number;
   /** Set by the device, not by the server: the local time at which `ends_in_ms` runs out. */

@@ -7,7 +7,7 @@ import { hasInput } from "../../js/src/ui/answers.ts";
 import { asDelivery, NOTICE_WAIT_MS } from "../../js/src/ui/notice.ts";
 import { isRequestNotice, REQUEST_NOTICE_MS, requestNotice } from "../../js/src/ui/request-notice.ts";
 import { displaces, hasEnded, inTurn } from "../../js/src/ui/turns.ts";
-import { mayOpen } from "../../js/src/view-gate.ts";
+import { accepting, mayOpen, usesCap } from "../../js/src/view-gate.ts";
 import { type Draft, isRenderable, type ViewEvent } from "../../js/src/webview/bridge.ts";
 import { keyOf } from "../../js/src/wire.ts";
 import { belongsOn } from "./screens.ts";
@@ -136,7 +136,10 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
     const isBusy = current?.isFinished || Keyboard.isVisible();
     const order = inTurn(candidates());
     const ready = waiting().filter((one) => canOpen(one) && (one.requested || !isBusy) && mayOpen(engage, one, update));
-    const next = order.find((one) => ready.includes(one) && (!current || current.isFinished || displaces(order, one, current.subject)));
+    const fitting = order.filter((one) => ready.includes(one) && (!current || current.isFinished || displaces(order, one, current.subject)));
+    // A new view that cannot open yet must not hold the global cap.
+    for (const one of waiting()) if (usesCap(one) && one.state === "offered" && !fitting.includes(one)) one.defer();
+    const next = fitting.find((one) => one.resume());
     if (!next) return;
     if (current && !current.isFinished) displaced.add(current.subject);
     open(next);
@@ -160,9 +163,10 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
   };
 
   const keyboard = Keyboard.addListener("keyboardDidHide", update);
-  // The client counts as visible only while it has an `offer` listener.
-  const stops = (["offer", "change", "look"] as const).map((name) => engage.on(name, update));
-  stops.push(engage.on("notice", addNotice));
+  const watchGrants = (delivery: Delivery): void => void delivery.on("resume", update);
+  engage.deliveries.forEach(watchGrants);
+  // Each `offer` follows a `change`, which updates the views.
+  const stops = [engage.on("offer", accepting(isRenderable, watchGrants)), engage.on("change", update), engage.on("look", update), engage.on("notice", addNotice)];
   return {
     setScreen(next) {
       screen = next;

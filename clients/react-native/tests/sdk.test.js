@@ -347,6 +347,23 @@ test("when holds back a queued delivery and a notice, until look is called", asy
   await app.showing("Queued");
 });
 
+test("a capped offer is deferred while another view is open", async () => {
+  const setCap = (cap) => node.api.call("PUT", "/v1/settings", { body: { cap } });
+  await setCap({ max: 1, per: "1d" });
+  try {
+    await app.publish("first", banner("First"));
+    app.render();
+    const first = await app.showing("First");
+    await app.putCampaign({ payload: banner("Capped") });
+    await until("the offer is deferred", async () => (await node.api.delivery(app.user, app.user))?.waits?.for === "app");
+    await tap(first, "Close");
+    await app.showing("Capped");
+    await app.waitForDelivery("completed");
+  } finally {
+    await setCap(null);
+  }
+});
+
 test("an app that allows one message shows the first one", async () => {
   let hadOne = false;
   app.render({ when: () => !hadOne });

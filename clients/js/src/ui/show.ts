@@ -2,7 +2,7 @@
  * Shows what a client is offered: one thing in each slot, on the pages where it belongs. A view that waits for its page does not block its group.
  */
 import type { Delivery, Engage, Notice } from "../types.ts";
-import { mayOpen } from "../view-gate.ts";
+import { accepting, mayOpen, usesCap } from "../view-gate.ts";
 import { watchActivity } from "./activity.ts";
 import { createAnnouncer } from "./announcer.ts";
 import type { Answers } from "./answers.ts";
@@ -71,7 +71,7 @@ const formOf = (payload: unknown): string | false => canDraw(payload) && `${payl
 
 /** Draws what `engage` is offered, until it is stopped. */
 export function show(engage: Engage, options: ShowOptions = {}): { stop(): void } {
-  const { lang, path = () => location.pathname, other, navigate } = options;
+  const { lang, path = () => location.pathname, navigate } = options;
   const items = new Map<Delivery, Item>();
   const page = document.documentElement;
   const [host, announce] = createAnnouncer();
@@ -125,6 +125,14 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     if (!isInProgress || Date.now() - item.missingAt >= DEFER_AFTER_MS) item.delivery.defer({ missing });
   };
 
+  /** Frees the global cap while a new view waits for its slot or for a visible page. */
+  const deferIfCapped = ({ delivery, panel, wasSeen }: Item): void => {
+    if (wasSeen || !usesCap(delivery)) return;
+    // A tour's panel opens before its card appears, and must not continue without a grant.
+    if (panel.isOpen) panel.close();
+    delivery.defer();
+  };
+
   const look = (): void => {
     if (!timer || !items.size) return;
     // Some apps exchange all that is in a page.
@@ -167,7 +175,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     const blocks = (one: Item, other: Item): boolean => slotAt(one) === "center" || slotAt(one) === slotAt(other);
     const hides = (one: Item, other: Item): boolean => blocks(other, one) && displaces(order, one.delivery, other.delivery);
     for (const item of all) {
-      if (!engage.isVisible()) return;
+      if (!engage.isVisible()) return all.forEach(deferIfCapped);
       // Another device may have shown it meanwhile.
       if (!item.wasSeen && engage.state.name !== "open" && !isRequestNotice(item.delivery)) continue;
       const slot = slotAt(item);
@@ -175,6 +183,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
       // The toast about a late view must not hold that view back.
       const isStale = (other: Item): boolean => isRequestNotice(other.delivery) && attempts.isWaiting(item.delivery.id);
       const hasSlot = rivals.every((other) => hides(item, other) || isStale(other));
+      if (!item.panel.isOpen && !hasSlot) deferIfCapped(item);
       const parent = !item.panel.isOpen && hasSlot && spotFor(item);
       if (!parent || (modal && modal !== parent)) continue;
       const target = item.view.about?.();
@@ -239,7 +248,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     });
     if (!canDraw(payload)) {
       attempts.appeared(delivery.id);
-      return other?.(delivery);
+      return options.other?.(delivery);
     }
     if (engage.state.name === "open") for (const scheme of engage.state.linkSchemes ?? []) linkSchemes.add(scheme);
     let drawnIn: readonly string[];
@@ -297,7 +306,8 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   const opener = createOpener(engage, attempts, reportRequest, signal);
   const { request, openCampaign } = opener;
   engage.deliveries.forEach(take);
-  const stops = [engage.on("offer", take), engage.on("notice", takeNotice), engage.on("change", refresh)];
+  const onOffer = accepting((payload) => canDraw(payload) || !!options.other, take);
+  const stops = [engage.on("offer", onOffer), engage.on("notice", takeNotice), engage.on("change", refresh)];
   // Frameworks that take over a page that came from the server trip over elements that they don't know.
   const waiting = setTimeout(begin, LOADED_AFTER_MS);
   if (document.readyState === "complete") begin();
