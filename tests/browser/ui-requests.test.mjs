@@ -195,6 +195,23 @@ test("two tabs share a visitor, whose offline answer counts for the user who sig
   assert.deepEqual(await page.evaluate(() => Object.keys(localStorage).filter((key) => key.startsWith("engage:visitor"))), []);
 });
 
+test("a poll that a visitor answered does not return after a sign-in and a sign-out", async () => {
+  await putCampaign("feedback", { ...SURVEY, where: undefined }, { on_request: "once", visitors: true });
+  const visitor = await open({ attributes: "data-visitors" });
+  await answer(visitor, "once");
+  await visitor.close();
+  const signedIn = await open({ attributes: `data-token-url="/engage-token?user=${user}" data-merge-visitor` });
+  await signedIn.evaluate(() => engage.ready());
+  await signedIn.close();
+
+  const page = await open({ attributes: "data-visitors" });
+  const next = await page.evaluate(async () => (await engage.ready()).user);
+  await until("the offer is deferred", async () => (await node.api.delivery(next, "feedback"))?.waits?.for === "app");
+  assert.deepEqual([await feedbackField(page).count(), (await responsesOf("feedback")).length], [0, 1]);
+  await page.getByRole("link", { name: "Feedback" }).click();
+  await feedbackField(page).waitFor();
+});
+
 test("a visitor that the server has merged or rejects is replaced", async () => {
   await putCampaign("feedback", SURVEY, { on_request: "once", automatic: false, visitors: true });
   const page = await open({ attributes: "data-visitors" });

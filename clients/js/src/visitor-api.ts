@@ -5,14 +5,14 @@ import { inTime } from "./deadline.ts";
 import type { Found } from "./environment.ts";
 import { BATCH_MAX, EVENTS_KEY, trackMessageOf } from "./event-queue.ts";
 import type { QueuedEvent, Word } from "./hub.ts";
-import { fitting, KEPT, messageOf } from "./outbox.ts";
+import { type Answer, fitting, KEPT, messageOf } from "./outbox.ts";
 import { DEVICE_KEY } from "./session.ts";
 import { parseList } from "./storage.ts";
 import { claimsOf, isToken } from "./token.ts";
 import type { Environment, Options } from "./types.ts";
 import type { VisitorStore } from "./visitor-store.ts";
 import { addressOf } from "./websocket.ts";
-import { type ClientMessage, sizeOf } from "./wire.ts";
+import { type ClientMessage, type ConfirmMessage, sizeOf } from "./wire.ts";
 
 const TIMEOUT_MS = 10_000;
 /** The wait after a 429 without `Retry-After`. */
@@ -27,7 +27,7 @@ export interface VisitorApi {
   sendUnconfirmed(token: string): Promise<boolean>;
 }
 
-export function createVisitorApi({ url, device }: Options, environment: Found, store: VisitorStore): VisitorApi {
+export function createVisitorApi({ url, device }: Options, environment: Found, store: VisitorStore, onConfirm: (confirm: ConfirmMessage) => void): VisitorApi {
   const { fetch, now } = environment;
   const urls = [url].flat() as string[];
   let failures = 0;
@@ -53,8 +53,10 @@ export function createVisitorApi({ url, device }: Options, environment: Found, s
     if (!messages.length) return true;
     const batch = fitting(messages.slice(0, BATCH_MAX), sizeOf(JSON.stringify(identity)), (message) => message);
     const response = await call("messages", { method: "POST", body: JSON.stringify({ ...identity, messages: batch }) });
+    const answers = response.ok ? ((await response.json()) as Answer[]) : [];
+    for (const answer of answers) if (answer.type === "confirm") onConfirm(answer);
     // A rejected token will never be accepted, so there is no point in keeping its messages.
-    if (response.status !== 401 && (!response.ok || ((await response.json()) as { retry?: boolean }[]).some(({ retry }) => retry))) return false;
+    if (response.status !== 401 && (!response.ok || answers.some((answer) => answer.type === "error" && answer.retry))) return false;
     if (batch.length < messages.length) return sendList(key, identity, messages.slice(batch.length || 1));
     store.write(key);
     return true;

@@ -4,8 +4,9 @@
 import { findEnvironment } from "./environment.ts";
 import { connect as connectClient } from "./index.ts";
 import { claimsOf } from "./token.ts";
-import type { Engage, Options, TokenReason } from "./types.ts";
+import type { Delivery, Engage, Options, TokenReason } from "./types.ts";
 import { createVisitorApi } from "./visitor-api.ts";
+import { openVisitorHistory } from "./visitor-history.ts";
 import { openVisitorStore } from "./visitor-store.ts";
 
 /** Another process of the browser sees a write to localStorage only after a moment. The lock is held for that long. */
@@ -31,10 +32,12 @@ export interface VisitorOptions extends Options {
  */
 export function connect({ visitors, mergeVisitor, ...options }: VisitorOptions): Engage {
   const environment = findEnvironment(options.environment);
-  const { locks, setTimeout } = environment;
+  const { locks, now, setTimeout } = environment;
   const store = openVisitorStore(environment);
-  const api = createVisitorApi(options, environment, store);
-  const visitorKey = `engage:visitor:${[options.url].flat()[0]?.replace(/\/+$/, "")}`;
+  const url = [options.url].flat()[0]?.replace(/\/+$/, "");
+  const visitorKey = `engage:visitor:${url}`;
+  const history = openVisitorHistory(store, `engage:settled:${url}`, now);
+  const api = createVisitorApi(options, environment, store, history.recordConfirm);
   /** The token of the visitor that this client is connected as. */
   let visitor: string | undefined;
   /** The visitor that is ready to be merged, and the key under which it waits. */
@@ -67,6 +70,7 @@ export function connect({ visitors, mergeVisitor, ...options }: VisitorOptions):
     if (visitor || (await api.isActive())) visitor = stored ?? (await readOrCreateInTurn());
     // The server keeps answers that arrive after their campaign has ended.
     else if (stored) void api.sendUnconfirmed(stored);
+    if (visitor) history.recordVisit();
     return visitor;
   };
 
@@ -82,6 +86,7 @@ export function connect({ visitors, mergeVisitor, ...options }: VisitorOptions):
     }
     const token = store.read(key);
     merge = token && (await api.sendUnconfirmed(token)) ? { key, token } : undefined;
+    if (token) history.recordMerge();
   };
 
   const getToken = async (why: TokenReason): Promise<string | undefined> => {
@@ -91,6 +96,9 @@ export function connect({ visitors, mergeVisitor, ...options }: VisitorOptions):
     return token;
   };
 
+  // A hidden offer is deferred and never acked, so it has no response, and holds neither its group nor the cap.
+  const whenVisitor = (delivery: Delivery): boolean => !history.hides(delivery) && (!options.when || options.when(delivery));
+
   if (options.token) void prepareMerge(options.token);
   const engage = connectClient({
     ...options,
@@ -99,9 +107,25 @@ export function connect({ visitors, mergeVisitor, ...options }: VisitorOptions):
       mergeInHello = merge;
       return merge?.token ?? options.visitorToken;
     },
+    // Any `when` raises the default of `maxInFlight`, which only visitors need.
+    get when() {
+      return visitor ? whenVisitor : options.when;
+    },
   });
+  // An `offer` listener would count as the app's, and take offers that nothing draws.
+  const recorded = new WeakSet<Delivery>();
+  engage.on("change", () => {
+    for (const delivery of engage.deliveries) {
+      if (visitor && !recorded.has(delivery)) history.recordOffer(delivery);
+      recorded.add(delivery);
+    }
+  });
+  engage.on("confirm", (confirm) => visitor && history.recordConfirm(confirm));
   engage.on("state", (state) => {
-    if (state.name === "closed" && state.code === "merged") dropVisitor();
+    if (state.name === "closed" && state.code === "merged" && visitor) {
+      history.recordMerge();
+      dropVisitor();
+    }
     // Only the tab that has the connection has sent a hello.
     if (state.name !== "open" || !mergeInHello) return;
     store.write(mergeInHello.key);

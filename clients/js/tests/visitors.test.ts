@@ -138,3 +138,83 @@ test("a delayed merge stays with the first user", async () => {
   await signIn("ann", { mergeVisitor: true }).open();
   assert.deepEqual([mergedTokens().length, world.server.delivery("visitor-1", "nps")?.state], [1, "completed"]);
 });
+
+/** Lets `visitor-1` finish a poll, and merges that visitor into Ann. */
+async function finishAndSignIn(finish: "complete" | "dismiss" = "complete", fields = {}): Promise<void> {
+  world.server.publish("visitor-1", { id: "nps", steps: 2, ...fields });
+  const visitor = open();
+  const confirmed = outcome((await visitor.offered("nps"))[finish]());
+  await world.until(() => confirmed.isSettled);
+  await close(visitor);
+  await close(await signIn("ann", { mergeVisitor: true }).open());
+}
+
+/** Returns whether a new page shows the poll to `user`, who must be the browser's visitor. */
+async function showsPoll(user = "visitor-2"): Promise<boolean> {
+  world.server.publish(user, { id: "nps", steps: 2 });
+  const client = await open().open();
+  await close(client);
+  assert.equal(client.engage.user, user);
+  return client.ids.includes("nps");
+}
+
+for (const finish of ["complete", "dismiss"] as const) {
+  test(`${finish}: the next visitor defers the campaign, and a user still gets it`, async () => {
+    await finishAndSignIn(finish);
+    for (const id of ["nps", "other"]) world.server.publish("visitor-2", { id, steps: 2, group: "polls" });
+    const visitor = open();
+    await visitor.offered("other");
+    assert.deepEqual([visitor.ids, world.server.delivery("visitor-2", "nps")?.state], [["other"], "offered"]);
+    assert.doesNotMatch(browser.local.all.get(`engage:settled:${world.server.url}`) ?? "", /ann|visitor/);
+    world.server.publish("bea", { id: "nps" });
+    await signIn("bea").offered("nps");
+  });
+}
+
+test("an answer that is confirmed only at the sign-in hides the campaign", async () => {
+  await answerOffline();
+  await close(await signIn("ann", { mergeVisitor: true }).open());
+  assert.equal(await showsPoll(), false);
+});
+
+test("a merge by the backend hides the campaign, but the same visitor's next round does not", async () => {
+  const visitor = open();
+  for (const count of [1, 2]) {
+    world.server.reset("visitor-1", "nps");
+    world.server.publish("visitor-1", { id: "nps" });
+    await world.until(() => visitor.offers.length === count);
+    const confirmed = outcome((await visitor.offered("nps")).complete());
+    await world.until(() => confirmed.isSettled);
+  }
+  world.server.bye("merged", 4409);
+  await closeCode(visitor);
+  assert.equal(await showsPoll(), false);
+});
+
+test("a snoozed campaign is not hidden", async () => {
+  await finishAndSignIn("dismiss", { snooze: "1h" });
+  assert.equal(await showsPoll(), true);
+});
+
+test("a hidden campaign opens on request", async () => {
+  await finishAndSignIn();
+  world.server.addCampaign({ id: "nps", steps: 2, on_request: "repeat" });
+  assert.equal(await showsPoll(), false);
+  const visitor = await open().open();
+  void visitor.engage.request("nps");
+  await visitor.offered("nps");
+});
+
+for (const [window, days] of [["7d", 7], ["forever", 30]] as const) {
+  test(`with the window ${window}, a hidden campaign returns after ${days} days without a visit`, async () => {
+    await finishAndSignIn("complete", { window });
+    assert.equal(await showsPoll(), false);
+    await world.clock.pass(days * 86_400_000 + 1);
+    assert.equal(await showsPoll(), true);
+  });
+}
+
+test("unreadable stored campaigns are ignored", async () => {
+  browser.local.all.set(`engage:settled:${world.server.url}`, `{"at":${world.clock.now},"entries":[null]}`);
+  assert.equal(await showsPoll("visitor-1"), true);
+});
