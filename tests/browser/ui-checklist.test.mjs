@@ -5,8 +5,9 @@ import { after, before, test } from "node:test";
 import { complaints, openBrowser } from "./lib/browser.mjs";
 import { button, link, putCampaign, region } from "./lib/console.mjs";
 import { startNode } from "./lib/node.mjs";
+import { token } from "./lib/tokens.mjs";
 import { barriers } from "./lib/ui-axe.mjs";
-import { startPages } from "./lib/ui-site.mjs";
+import { openPage, said, startPages } from "./lib/ui-site.mjs";
 import { until } from "./lib/wait.mjs";
 
 const PHONE = { width: 375, height: 667 };
@@ -102,6 +103,29 @@ test("a tick on another page waits until the checklist has been shown", async (t
   await stored("cy", "shown", "a");
 });
 
+test("a tick that the server has added does not count as a showing", async (t) => {
+  const page = await openPage(browser, site.add());
+  t.after(() => page.close());
+  const items = [{ id: "tour", text: "tour", request: "tour" }, { id: "known", text: "known", done: "true" }, ...manual("a", "b")];
+  await page.evaluate((payload) => {
+    kit.show(client);
+    offer(payload, { id: "new", data: { tour: true } });
+    offer(payload, { id: "seen", data: { a: true } });
+  }, checklist(items, { where: "/elsewhere" }));
+  assert.deepEqual(await said(page), [["seen", "step", 0, { a: true, known: true }]]);
+});
+
+test("progress that ticks the last item completes the checklist", async (t) => {
+  await publish("fay", checklist([{ id: "tour", text: "tour", request: "tour" }], { thanks: "All set" }), { targets: "all" });
+  const page = await openApp(t, "fay");
+  await stored("fay", "shown");
+  const { window } = await node.api.delivery("fay", "start");
+  const messages = [{ type: "ack", id: "start", window, step: 0, data: { tour: true } }];
+  await fetch(`${node.url}/v1/messages`, { method: "POST", body: JSON.stringify({ token: token("fay"), device: "other", messages }) });
+  await page.getByText("All set").waitFor();
+  await stored("fay", "completed", "tour");
+});
+
 test("on a phone, a translated checklist makes way for other views", async (t) => {
   const items = Array.from({ length: 10 }, (_, index) => ({ id: `n${index}`, text: { en: "Task", ar: `مهمة ${index}` } }));
   await publish("di", checklist(items, { title: undefined, theme: { accent: "#0a7d55" } }));
@@ -138,6 +162,7 @@ test("a request ticks its item if the campaign was completed before, and reports
   const page = await openApp(t, "eve");
   await button(page, "missing").click();
   await page.getByRole("alert").getByText("This is not available right now.").waitFor();
-  await button(page, "tip").click();
+  // The server may have ticked the item already, which changes its name.
+  await button(page, /^(Done )?tip$/).click();
   await stored("eve", "shown", "tip");
 });

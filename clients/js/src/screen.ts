@@ -90,9 +90,10 @@ export function createScreen(outbox: Outbox, tell: DeviceEvents["tell"]): Screen
     active,
     change,
     // Deferred deliveries come last: after a lease has expired, the first delivery of a group in this list takes its turn.
+    // A requested delivery comes first, because it may exceed `max_in_flight`, and the list is limited.
     open: () =>
       [...held.values()]
-        .sort((one, other) => +!!one.request - +!!other.request)
+        .sort((one, other) => +!!one.request - +!!other.request || +!!other.offer.requested - +!!one.offer.requested)
         .slice(0, KEYS_MAX)
         .map(({ offer: { id, window, revision } }) => ({ id, window, revision })),
     setTabState(tab, waiting, requests) {

@@ -153,3 +153,14 @@ test("a follower's request survives the leader's crash", async () => {
   await follower.offered("nps");
   await world.until(() => result.value === "offered");
 });
+
+test("a hello keeps the requested delivery if the device holds more than a hello can list", async () => {
+  for (let index = 0; index < 256; index++) world.server.publish("ann", { id: `tip-${index}` });
+  const client = await world.connect({ maxInFlight: 256 }).open();
+  await request(client.engage, "feedback");
+  await client.offered("feedback");
+  client.engage.reconnect();
+  await world.until(() => world.heard("hello").length === 2);
+  const open = world.heard("hello")[1]?.open as { id: string }[];
+  assert.deepEqual([open.length, open.some(({ id }) => id === "feedback")], [256, true]);
+});

@@ -245,7 +245,7 @@ export class FakeLedger {
 
   private offer(one: Stored, to: Attached): void {
     const held = this.deliveries.filter(({ state, holders }) => !isSettled(state) && holders.has(to.device)).length;
-    if (one.holders.has(to.device) || held >= to.maxInFlight || (!one.requested && this.isGroupOnScreen(one))) return;
+    if (one.holders.has(to.device) || held >= to.maxInFlight + (one.requested ? 1 : 0) || (!one.requested && this.isGroupOnScreen(one))) return;
     one.holders.add(to.device);
     one.deferrals.delete(to.device);
     if (one.state === "queued") one.state = "offered";

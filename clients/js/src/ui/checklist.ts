@@ -27,7 +27,9 @@ export function createChecklist(stage: Stage): View {
   const remembered = memory?.read();
   const ticks = new Set(remembered?.[1]);
   let isCollapsed = !!remembered?.[0];
-  let isSeen = stage.isPreview || subject.data !== null;
+  const storedTicks = (): string[] => Object.entries(subject.data ?? {}).flatMap(([id, tick]) => (tick === true ? id : []));
+  // The server ticks items with `request` itself, also before the checklist is shown. Other ticks come from an ack.
+  let isSeen = stage.isPreview || payload().items.some(({ id, request }) => request === undefined && storedTicks().includes(id));
   let isDone = false;
   let isDismissed = false;
   /** The item whose campaign did not open, and the reason. */
@@ -35,7 +37,6 @@ export function createChecklist(stage: Stage): View {
 
   const remember = (): void => memory?.write(isDone || isDismissed ? undefined : [isCollapsed, [...ticks]]);
   const asData = (): Record<string, true> => Object.fromEntries([...ticks].map((id) => [id, true]));
-  const storedTicks = (): string[] => Object.entries(subject.data ?? {}).flatMap(([id, tick]) => (tick === true ? id : []));
 
   // A direct publish may have options under which an ack for step 0 would settle it, or be ignored.
   const canSaveTicks = (): boolean => subject.settleOn === "completed" && subject.nextStep === 1;
