@@ -124,8 +124,10 @@ impl Ledger {
         if frees_more && self.campaigns.changes() > 0 {
             self.schedule_cleanup();
         }
-        // The new rules may select other users, and may withdraw offers.
-        if Comparison::of(version) != Comparison::of(version_before) && self.campaigns.changes() > 0 {
+        // The new rules may select other users, withdraw offers, convert requests and tick items.
+        let affects_users =
+            Comparison::of(version) != Comparison::of(version_before) || version.requests_lapse() != version_before.requests_lapse();
+        if affects_users && self.campaigns.changes() > 0 {
             self.campaigns.start_sweep();
         }
         if version.stores_responses() && !version_before.stores_responses() {

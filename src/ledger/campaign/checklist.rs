@@ -113,12 +113,17 @@ impl User {
             };
             let delivery = self.replay.get_mut(index);
             delivery.set_data(&data);
-            delivery.source = None;
             let (campaign, window) = (delivery.content.campaign(), delivery.window);
             self.count_once(context, campaign, window);
             self.record_progress(context, self.replay.get(index), Cause::User);
-            self.send_progress(context, index, None);
+            self.share_ticks(context, index);
         }
+    }
+
+    /// Sends ticks that came from no single device to all holders. One that is offline gets them when it reconnects.
+    pub(crate) fn share_ticks(&mut self, context: &mut Context<'_>, index: usize) {
+        self.replay.get_mut(index).source = None;
+        self.send_progress(context, index, None);
     }
 
     /// Keeps the ticks that arrive after a checklist was dismissed elsewhere or has expired.

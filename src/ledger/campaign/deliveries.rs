@@ -69,7 +69,8 @@ impl User {
     pub fn is_behind_campaigns(&self, campaigns: &Campaigns, settings: &Settings, at: LedgerTime) -> bool {
         let may_get_more = !self.evaluated_change.is_complete_at(campaigns.changes())
             && (self.devices.is_present() || self.has_pending_listing(campaigns, at, settings.version));
-        may_get_more || self.has_outdated_copies(campaigns, settings.window_length)
+        let has_old_request = self.replay.iter().any(|delivery| delivery.has_old_request(settings.version));
+        may_get_more || has_old_request || self.has_outdated_copies(campaigns, settings.window_length)
     }
 
     /// Returns whether a listing needs work while the user is offline: its campaign is due for delivery, or is gone and

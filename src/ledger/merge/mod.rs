@@ -430,7 +430,7 @@ impl User {
         match item {
             Moved::Settled(record) => self.receive_record(context, record),
             Moved::Delivery(mut delivery) => {
-                if delivery.is_requested && delivery.request.is_none() && context.settings.version.requests_lapse() {
+                if delivery.has_old_request(context.settings.version) {
                     self.convert_stored_request(context, &mut delivery);
                 }
                 self.receive_response(context, &mut delivery, responses);

@@ -50,9 +50,14 @@ impl User {
                 other => other,
             };
         }
-        let ticked = ack.data.as_ref().and_then(|data| self.with_missing_ticks(context, delivery, Some(data)));
-        let ticked = ticked.map(|data| Ack { data: Some(data), ..ack.clone() });
-        let ack = ticked.as_ref().unwrap_or(ack);
+        if let Some(data) = ack.data.as_ref().and_then(|data| self.with_missing_ticks(context, delivery, Some(data))) {
+            let reply = self.ack_resolved(context, by, &Ack { data: Some(data), ..ack.clone() });
+            // The sender lacks some of the ticks too.
+            if let Some(index) = self.replay.find(&key, device) {
+                self.share_ticks(context, index);
+            }
+            return reply;
+        }
         AckReply::Confirm(match ack.is_dismiss {
             true => self.dismiss(context, index, by, ack, step),
             false if step < delivery.step && !mutant!(StepFalls) => confirm(context, delivery, delivery.state, ack),

@@ -11,6 +11,7 @@ use super::state::User;
 use crate::ledger::model::effect::{Action, WithdrawReason};
 use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::version::Version;
 
 /// A request lapses once its device has been away for this long.
 const AWAY_MAX: Millis = Millis(10 * 60_000);
@@ -66,6 +67,11 @@ impl Delivery {
         self.is_requested && self.request.as_ref().is_none_or(|request| request.device == *device)
     }
 
+    /// Returns whether the request was stored under rule version 9, and has yet to be converted.
+    pub fn has_old_request(&self, version: Version) -> bool {
+        self.is_requested && self.request.is_none() && version.requests_lapse()
+    }
+
     /// Returns the delivery without another device's request.
     pub fn for_device(&self, device: &DeviceId) -> Cow<'_, Delivery> {
         if !self.is_requested || self.is_requested_by(device) {
@@ -111,9 +117,7 @@ impl Delivery {
 impl User {
     /// Converts the requests of rule version 9, and ends those whose device has been away for too long.
     pub(super) fn lapse_requests(&mut self, context: &Context<'_>) {
-        while context.settings.version.requests_lapse()
-            && let Some(index) = self.replay.position(|delivery| delivery.is_requested && delivery.request.is_none())
-        {
+        while let Some(index) = self.replay.position(|delivery| delivery.has_old_request(context.settings.version)) {
             let mut delivery = self.replay.remove(index);
             self.convert_stored_request(context, &mut delivery);
             self.replay.insert(delivery);

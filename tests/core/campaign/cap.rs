@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use engage::ledger::campaign::explain::Cause;
 use engage::ledger::campaign::team::{Cap, TeamSettings};
-use engage::ledger::campaign::{Audience, CampaignSpec};
+use engage::ledger::campaign::{Audience, CampaignSpec, Change};
+use engage::ledger::model::ids::VariantId;
 use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::{Command, Reply};
 
 use super::archives::{named, save};
-use crate::audience::targeting::{explain, restart};
+use crate::audience::targeting::{change, explain, restart};
 use crate::campaign::campaigns::{id, nps, put};
 use crate::campaign::experiments::{experiment, sums};
 use crate::delivery::merges::{merge_between, user, visitor};
@@ -125,4 +126,32 @@ fn save_with_an_old_revision_is_rejected() {
     for _ in 0..2 {
         assert!(matches!(harness.apply(command(revision)).reply, Reply::TeamSettings(Some(saved)) if saved.cap.is_none()));
     }
+}
+
+#[test]
+fn explanation_names_the_offer_that_holds_the_cap() {
+    let mut harness = capped(1, &["nps", "a"]);
+    harness.attach("phone");
+    let (cause, detail) = explain(&harness);
+    assert_eq!(cause, Cause::Cap);
+    assert!(detail.contains("; a was offered to device phone"), "{detail}");
+}
+
+#[test]
+fn longer_period_applies_to_remembered_showings() {
+    let mut harness = capped(1, &["a", "b"]);
+    harness.attach("phone");
+    harness.ack("phone", "a", 3);
+    let settings = TeamSettings { cap: Some(Cap { max: 1, per: Millis(5 * HOUR) }), ..TeamSettings::default() };
+    harness.apply(Command::SaveTeamSettings { settings: Arc::new(settings), expected: None });
+    assert!(offers(&harness.advance(5 * HOUR - 1)).is_empty());
+    assert_eq!(offers(&harness.advance(1)), ["b"]);
+}
+
+#[test]
+fn shipped_winner_waits_for_the_cap() {
+    let mut harness = capped(1, &["a"]);
+    put(&mut harness, experiment([1, 0, 1]));
+    change(&mut harness, Change::Winner(VariantId::parse("a").unwrap()));
+    assert_eq!(offers(&harness.attach("phone")).len(), 1);
 }

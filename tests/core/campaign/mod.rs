@@ -6,6 +6,7 @@ mod archives;
 mod cap;
 mod quotas;
 mod requests;
+mod once_per_person;
 mod links;
 mod visitors;
 #[cfg(feature = "server")]

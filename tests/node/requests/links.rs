@@ -134,3 +134,28 @@ async fn erasure_of_either_id_revokes_a_link() {
         assert_eq!(rejection_of(&node, &page_hello(&link)).await, "unauthorized");
     }
 }
+
+#[tokio::test]
+async fn reminder_makes_the_responses_of_merged_ids_duplicates() {
+    let node = start_node();
+    let api = Api::admin(&node);
+    create_survey(&api, "nps", json!({})).await;
+    // Several IDs, so that some are on another shard than the user.
+    for id in ["anon-1", "anon-2", "anon-3"] {
+        let mut device = Hello::new(id, "phone").connect(&node).await;
+        let offer = device.offers_until_caught_up().await.remove(0);
+        device.ack_with_data(&offer, 1, &json!({"nps": 2})).await;
+        device.dismiss(&offer).await;
+        api.post("/v1/users/ann/merge", &json!({"from": id})).await.ok(200);
+    }
+    let counts = async || api.get("/v1/campaigns/nps/summary").await.ok(200)["groups"][0]["questions"]["nps"]["counts"].clone();
+    assert_eq!(counts().await, json!({"2": 3}));
+
+    let mut page = connect_idle(&node, &page_hello(&link_token(&api, "nps", "ann").await)).await;
+    let offer = requested_offer(&mut page, "nps").await;
+    page.ack_with_data(&offer, 1, &json!({"nps": 9})).await;
+    assert_eq!(counts().await, json!({"9": 1}));
+    let responses = api.get("/v1/campaigns/nps/responses").await.lines();
+    assert!(responses.iter().all(|row| (row["duplicate"] == true) == (row["user"] != "ann")), "{responses:?}");
+    assert_eq!(responses.len(), 4);
+}

@@ -14,7 +14,7 @@ pub enum Draft {
     #[default]
     None,
     Is(Value),
-    /// A merge has kept one of two attempts.
+    /// A merge has kept one of two attempts, or the server has ticked items.
     Unknown,
 }
 

@@ -334,6 +334,7 @@ impl World<'_> {
         if result == RequestReply::Offered {
             ensure(self.is_running(campaign) && !is_final, "a request opens what it must not")?;
             self.asked.insert((person, campaign), Asked { screen, away_since: None, is_awaited: self.is_upgraded() });
+            self.histories[person][campaign].has_opened_checklist |= plan.kind == Kind::Checklist;
             // The page needs a new offer for what it has deferred.
             self.pages.get_mut(&screen).unwrap().views.retain(|own, view| *own != campaign || !view.is_deferred);
         }
@@ -481,8 +482,12 @@ impl World<'_> {
             Edit::FillQuota | Edit::End => Change::End,
             Edit::Archive => Change::Archive { if_unchanged: None },
         };
+        let withdraws = matches!(change, Change::End | Change::Archive { .. });
         if !self.cluster.change_campaign(CAMPAIGNS[campaign], change) {
             return Ok(());
+        }
+        if withdraws {
+            self.histories.iter_mut().for_each(|histories| histories[campaign].expire());
         }
         if edit == Edit::Again {
             self.histories.iter_mut().for_each(|histories| histories[campaign].begin_round(&plan));
@@ -592,7 +597,11 @@ impl World<'_> {
             return Ok(());
         }
         view.is_drawn = true;
-        self.histories[page.person][campaign].has_opened_checklist |= plan.kind == Kind::Checklist && is_requested;
+        let history = &mut self.histories[page.person][campaign];
+        history.has_opened_checklist |= plan.kind == Kind::Checklist && is_requested;
+        if !view.ticks.is_empty() && history.draft == Draft::None {
+            history.draft = Draft::Unknown;
+        }
         if plan.kind == Kind::Banner {
             page.views.remove(&campaign);
         }
