@@ -106,10 +106,8 @@ impl Inquiry<'_> {
         if let Some(finding) = self.not_running(campaign) {
             return finding;
         }
-        let is_dormant = |delivery: &Delivery| delivery.waits_for_request() && delivery.holders().is_empty();
-        if self.user.replay.of(campaign.id()).any(is_dormant) {
-            let dormant = (Cause::OnRequest, "the user opened it and left; it resumes at the next request or link".into());
-            return self.settled(campaign).unwrap_or(dormant);
+        if let Some(finding) = self.abandoned(campaign) {
+            return finding;
         }
         if let Some(delivery) = self.user.replay.of(campaign.id()).next() {
             let storage = storage().filter(|_| delivery.state == State::Queued);
@@ -145,6 +143,21 @@ impl Inquiry<'_> {
             (CampaignState::Ended, Some(CampaignEnd::Reached(_))) => (Cause::Ended, "the campaign has reached its quota".into()),
             (CampaignState::Ended, Some(CampaignEnd::Archived { .. })) => (Cause::Ended, "the campaign is archived".into()),
             (CampaignState::Ended, _) => (Cause::Ended, "the campaign has ended".into()),
+        })
+    }
+
+    /// Describes a delivery that only a request has opened, and whose device has left.
+    fn abandoned(&self, campaign: &Campaign) -> Option<Finding> {
+        let delivery = self.user.replay.of(campaign.id()).find(|delivery| delivery.is_on_demand() && delivery.holders().is_empty())?;
+        let next = match delivery.request.as_deref() {
+            None => "it resumes at the next request or link".to_owned(),
+            Some(request) => {
+                format!("it resumes on device {} within {}, or at the next request", request.device, self.until(request.lapses_at?))
+            }
+        };
+        Some(match self.settled(campaign) {
+            Some((cause, detail)) => (cause, format!("{detail}. The user opened it again and left; {next}").into()),
+            None => (Cause::OnRequest, format!("the user opened it and left; {next}").into()),
         })
     }
 

@@ -128,6 +128,8 @@ impl StoreScan {
         }
         complete.extend(self.pending.take_if(|_| next.is_none()));
         self.after = next;
+        // The person's later answer is listed under another ID. A copy that a merge withdrew may have the only answer.
+        complete.retain(|Response { record, .. }| !record.is_superseded || record.state == State::Withdrawn);
         complete.into_iter().map(answer).collect()
     }
 }

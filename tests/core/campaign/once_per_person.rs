@@ -100,6 +100,7 @@ fn abandoned_request_becomes_ordinary_once_the_campaign_selects_the_user() {
     harness.request("phone", "nps");
     answer(&mut harness, 1, "[4]");
     harness.close("phone");
+    assert!(explain(&harness).1.contains("on device phone within 10 minutes"), "{:?}", explain(&harness));
     harness.advance(HOUR);
     assert_eq!(explain(&harness).0, Cause::OnRequest);
     harness.attach("phone");

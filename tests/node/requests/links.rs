@@ -157,5 +157,5 @@ async fn reminder_makes_the_responses_of_merged_ids_duplicates() {
     assert_eq!(counts().await, json!({"9": 1}));
     let responses = api.get("/v1/campaigns/nps/responses").await.lines();
     assert!(responses.iter().all(|row| (row["duplicate"] == true) == (row["user"] != "ann")), "{responses:?}");
-    assert_eq!(responses.len(), 4);
+    assert_eq!((responses.len(), api.get("/v1/campaigns/nps/answers").await.lines().len()), (4, 1));
 }
