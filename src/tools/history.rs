@@ -34,7 +34,7 @@
 //! | [`offer_count`] | `max offers` |
 //! | [`campaigns`] | `campaign` |
 //! | [`triggers`] | `trigger` |
-//! | [`requests`](rules::requests) | `request` |
+//! | [`requests`](rules::requests) | `G15`, `request` |
 //! | [`hooked`] | `webhook` |
 //! | [`replicas`] | `replicas agree` |
 //!
@@ -44,7 +44,7 @@
 //! Inconsistent entries are reported under the rule `history`, because a malformed history proves nothing.
 //!
 //! `tests/planted.rs` shows that each rule detects violations, and `tests/unusual.rs` guards against false positives.
-//! The other files in `tests/` have both kinds for G11 to G14, triggers and requests.
+//! The other files in `tests/` have both kinds for G11 to G15, triggers and requests.
 
 pub mod rules;
 #[cfg(test)]

@@ -77,6 +77,10 @@ pub struct Facts<'a> {
     pub campaigns: HashMap<&'a str, Vec<(&'a Value, Moment)>>,
     /// The campaigns that users can request, by ID.
     pub(super) requestable: HashMap<&'a str, Requestable>,
+    /// The first attempt to end, archive or delete each campaign.
+    pub(super) campaign_ends: HashMap<&'a str, usize>,
+    /// The version of the `rules` entry, or 0 without one.
+    pub(super) rule_version: u16,
     /// Whether the run finished and the outcome feed was read.
     pub has_end: bool,
     /// Violations of the `history` rule.
@@ -112,6 +116,8 @@ impl<'a> Facts<'a> {
             faults: Faults::default(),
             campaigns: HashMap::new(),
             requestable: HashMap::new(),
+            campaign_ends: HashMap::new(),
+            rule_version: 0,
             has_end: false,
             oddities: Vec::new(),
             index: Index::default(),
@@ -149,6 +155,10 @@ impl<'a> Facts<'a> {
             Event::Requestable { campaign, on_request, automatic } => {
                 self.requestable.insert(campaign, Requestable { on_request: *on_request, is_automatic: *automatic });
             }
+            Event::EndCampaign { id } | Event::Archive { id } | Event::DeleteCampaign { id } => {
+                self.campaign_ends.entry(id).or_insert(position);
+            }
+            Event::Rules { version } => self.rule_version = *version,
             Event::TakeBack { call, user, id } => {
                 let name = self.name(user, id);
                 self.call(Call { call: *call, place: position, name, publish: None, answered: None, refused: None, is_unknown: false });

@@ -156,10 +156,12 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::End { session, .. }
         | Event::Ended { session, .. } => session,
         Event::Run(_)
+        | Event::Rules { .. }
         | Event::Fault { .. }
         | Event::Outcome { .. }
         | Event::Last { .. }
         | Event::Campaign { .. }
+        | Event::EndCampaign { .. }
         | Event::DeleteCampaign { .. }
         | Event::Archive { .. }
         | Event::Archived { .. }

@@ -417,6 +417,13 @@ pub enum Event {
         session: Session,
         campaign: String,
     },
+    /// Every shard has at least this rule version throughout the run.
+    Rules {
+        version: u16,
+    },
+    EndCampaign {
+        id: String,
+    },
 }
 
 impl Event {
@@ -471,6 +478,8 @@ impl Event {
             Event::Request { .. } => "request",
             Event::Requested { .. } => "requested",
             Event::Link { .. } => "link",
+            Event::Rules { .. } => "rules",
+            Event::EndCampaign { .. } => "end_campaign",
         }
     }
 

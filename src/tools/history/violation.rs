@@ -79,6 +79,7 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
     };
     let is_of_campaign_or_user = |what: &Event| match what {
         Event::Campaign { id, .. }
+        | Event::EndCampaign { id }
         | Event::DeleteCampaign { id }
         | Event::Archive { id }
         | Event::Archived { id }

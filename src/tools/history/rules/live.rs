@@ -1,11 +1,12 @@
 //! Checks the offers on a single connection.
 //!
 //! - A delivery is not offered again without a withdraw or snooze in between. This includes keys in the hello's `open`.
-//! - The connection holds at most `max_in_flight` deliveries. A delivery with an unconfirmed ack may already be
-//!   settled, so it is not counted.
+//! - The connection holds at most `max_in_flight` deliveries. The offer of a campaign that its device has requested may
+//!   exceed that by one. A delivery with an unconfirmed ack may already be settled, so it is not counted.
 
 use std::collections::{HashMap, HashSet};
 
+use super::requests::has_requested;
 use crate::tools::history::Violation;
 use crate::tools::history::connection::Connection;
 use crate::tools::history::facts::Facts;
@@ -22,7 +23,8 @@ fn of_connection(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violatio
     // The highest unconfirmed step of each delivery. A client may send an ack before the previous one is confirmed.
     let mut acked: HashMap<&Key, u64> = HashMap::new();
     let mut found = Vec::new();
-    for Entry { t, what, .. } in connection.seen.iter().map(|position| &facts.entries[*position]) {
+    for position in connection.seen.iter().copied() {
+        let Entry { t, what, .. } = &facts.entries[position];
         match what {
             Event::Offer { session, key, .. } => {
                 let mut report = |rule, text| found.push(Violation::new(rule, *t, text).of(key).on(*session));
@@ -30,7 +32,7 @@ fn of_connection(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violatio
                     report("twice", format!("{key} was offered to session {session}, which already holds it"));
                 }
                 let (count, max) = (holds.iter().filter(|key| !acked.contains_key(*key)).count(), connection.max_in_flight);
-                if count > max {
+                if count > max && (count > max + 1 || !has_requested(facts, connection, &key.id, position)) {
                     report("in flight", format!("session {session} holds {count} deliveries including {key}, above its limit of {max}"));
                 }
             }

@@ -2,7 +2,9 @@
 //!
 //! - Every delivery needs a request, except the first of an automatic campaign. A request that had its response before
 //!   a delivery was acked cannot begin the next one.
-//! - With `once`, no delivery is offered after a completion. With `repeat`, a request never returns `completed`.
+//! - With `once`, no delivery is offered after a completion. With `repeat`, a request returns `completed` only
+//!   after the campaign has ended.
+//! - G15: after a completion, the campaign is offered only to a device that has requested it since.
 //! - A user's requests begin at most 20 deliveries of a campaign per day.
 //! - A link's connection receives only its own campaign, and only after the user has requested it.
 //!
@@ -18,10 +20,13 @@ use crate::tools::history::record::{Entry, Event, Key, OnRequest};
 const RULE: &str = "request";
 const PER_DAY_MAX: usize = 20;
 const DAY_MS: u64 = 24 * 3_600_000;
+/// Earlier rule versions offer a replay to every device.
+const G15_RULE_VERSION: u16 = 10;
 
 /// A request, with the indexes of its entries.
 pub(super) struct Request<'a> {
     pub id: &'a str,
+    device: &'a str,
     pub sent: usize,
     /// The first response, which may be an error.
     pub answered: Option<usize>,
@@ -68,6 +73,10 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
         found.extend(checker.offered_after_completion());
         found.extend(checker.wrong_results());
         found.extend(checker.too_many(name));
+        if facts.rule_version >= G15_RULE_VERSION {
+            let seen = name.keys.iter().flat_map(|key| &facts.keys[*key].seen);
+            found.extend(seen.filter_map(|position| checker.returned_unasked(*position)));
+        }
     }
     for Entry { what, .. } in facts.entries {
         let Event::Link { session, campaign } = what else { continue };
@@ -85,7 +94,7 @@ pub(super) fn of_connection<'a>(facts: &Facts<'a>, connection: &Connection<'a>) 
         let (reference, result) = match &facts.entries[position].what {
             Event::Request { id, reference, .. } => {
                 by_reference.insert(*reference, requests.len());
-                requests.push(Request { id, sent: position, answered: None, result: None });
+                requests.push(Request { id, device: connection.device, sent: position, answered: None, result: None });
                 continue;
             }
             Event::Requested { reference, result, .. } => (reference, Some((position, result.as_str()))),
@@ -98,6 +107,13 @@ pub(super) fn of_connection<'a>(facts: &Facts<'a>, connection: &Connection<'a>) 
         }
     }
     requests
+}
+
+/// Returns whether a connection's device may have requested a campaign before the entry at index `position`.
+pub(super) fn has_requested(facts: &Facts<'_>, connection: &Connection<'_>, id: &str, position: usize) -> bool {
+    let connections = facts.connections_of(connection.user, connection.device).iter().map(|index| &facts.connections[*index]);
+    let mut requests = connections.flat_map(|connection| of_connection(facts, connection));
+    requests.any(|request| request.id == id && !is_before(facts, position, request.sent))
 }
 
 /// Summarises a delivery. Returns `None` if no client received it.
@@ -124,6 +140,14 @@ fn is_before(facts: &Facts<'_>, first: usize, second: usize) -> bool {
     facts.order.is_before(facts.moment(first), facts.moment(second))
 }
 
+impl Request<'_> {
+    /// Returns whether the request may have caused an offer. `earlier_ack` was sent while an earlier delivery was open.
+    fn may_cause(&self, facts: &Facts<'_>, offer: usize, earlier_ack: Option<usize>) -> bool {
+        let is_used = self.result.zip(earlier_ack).is_some_and(|((answered, _), ack)| is_before(facts, answered, ack));
+        !is_used && !is_before(facts, offer, self.sent)
+    }
+}
+
 impl<'a> Checker<'_, 'a> {
     fn violation(&self, position: usize, key: &Key, text: String) -> Violation {
         Violation::new(RULE, self.facts.entries[position].t, text).of(key)
@@ -135,15 +159,30 @@ impl<'a> Checker<'_, 'a> {
             // A delivery that the user settled was still open when its first ack was sent.
             let previous = self.deliveries[..index].last().filter(|previous| previous.settled.is_some());
             let still_open = previous.and_then(|previous| previous.first_ack);
-            let may_be_cause = |request: &Request<'_>| {
-                let is_used = request.result.zip(still_open).is_some_and(|((answered, _), ack)| is_before(self.facts, answered, ack));
-                !is_used && !is_before(self.facts, delivery.first_offer, request.sent)
-            };
-            if !self.requests.iter().any(may_be_cause) {
+            if !self.requests.iter().any(|request| request.may_cause(self.facts, delivery.first_offer, still_open)) {
                 found.push(self.violation(delivery.first_offer, delivery.key, format!("{} was offered without a request", delivery.key)));
             }
         }
         found
+    }
+
+    /// Checks G15 for the entry at index `position`, if it is an offer.
+    fn returned_unasked(&self, position: usize) -> Option<Violation> {
+        let Entry { t, what: Event::Offer { session, key, at, .. }, .. } = &self.facts.entries[position] else { return None };
+        let connection = self.facts.connection(*session)?;
+        // The offer may have been in flight, and the ledger times of merged IDs are not comparable.
+        let is_completed_earlier = |delivery: &&Offered<'_>| {
+            let Some((confirm, "completed", completed_at)) = delivery.settled else { return false };
+            is_before(self.facts, confirm, connection.place) || is_before(self.facts, confirm, position) && completed_at < *at
+        };
+        let completed = self.deliveries.iter().filter(is_completed_earlier).max_by_key(|delivery| delivery.first_ack)?;
+        let is_cause =
+            |request: &Request<'_>| request.device == connection.device && request.may_cause(self.facts, position, completed.first_ack);
+        (!self.requests.iter().any(is_cause)).then(|| {
+            let text =
+                format!("{key} was offered to {}, which has not requested it since {} was completed", connection.device, completed.key);
+            Violation::new("G15", *t, text).of(key).on(*session)
+        })
     }
 
     /// Returns the delivery whose completion is final, with the index and ledger time of its confirm.
@@ -174,9 +213,10 @@ impl<'a> Checker<'_, 'a> {
                 delivery.first_ack.is_some_and(|ack| !is_before(self.facts, position, ack))
                     && delivery.settled.is_none_or(|(_, state, _)| state == "completed")
             };
+            let is_running = self.facts.campaign_ends.get(request.id).is_none_or(|end| is_before(self.facts, position, *end));
             let why = match result {
                 "offered" if completion.is_some_and(|(_, confirm, _)| is_before(self.facts, confirm, request.sent)) => "after a completion",
-                "completed" if self.campaign.on_request == OnRequest::Repeat => "although the campaign repeats",
+                "completed" if self.campaign.on_request == OnRequest::Repeat && is_running => "although the campaign repeats",
                 "completed" if !self.deliveries.iter().any(may_be_completed) => "without a completion",
                 _ => continue,
             };

@@ -8,13 +8,14 @@ use super::samples::{Sample, key, payload};
 use crate::tools::history::record::{Event, Fault, Key, Leave, Publish, Targets, Transport, Window};
 
 /// All rule names.
-pub const NAMES: [&str; 31] = [
+pub const NAMES: [&str; 32] = [
     "G1",
     "G10",
     "G11",
     "G12",
     "G13",
     "G14",
+    "G15",
     "G2",
     "G3",
     "G4",
@@ -256,6 +257,7 @@ fn running() -> Vec<Planted> {
         ("offered one event too early", "trigger", super::triggers::one_short().offer(1, 1)),
         ("two offers under a cap of one", "G14", super::cap::history("offered a 1, offered b 1")),
         ("manual campaign offered automatically", "request", super::requests::history("once manual, offer w1")),
+        ("completed campaign returns", "G15", super::requests::history("rules 10, repeat automatic, offer w1, completed w1, offer w2")),
         ("variant changes in a later round", "G13", super::variants::history("u has a w1, u has b w2")),
         ("replicas diverge", "replicas agree", Sample::held().replica("n1", 7, "aa").replica("n2", 7, "ab")),
         ("offer to an unknown session", "history", Sample::held().offer(9, 1)),
