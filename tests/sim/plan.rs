@@ -48,6 +48,8 @@ pub struct Plan {
     pub has_cap: bool,
     /// Whether users request campaigns.
     pub has_requests: bool,
+    /// Whether visitors get a campaign and sign in.
+    pub has_visitors: bool,
     /// The length of the safety phase, in which faults are injected. Afterwards all faults are healed, and every
     /// accepted delivery must settle.
     pub safety_ms: u64,
@@ -78,8 +80,22 @@ impl Plan {
         // Campaigns for everyone would reach the experiment's participants too.
         let has_cap = CAP_REMAINDERS.contains(&(seed % 37)) && !has_experiment;
         let has_requests = REQUEST_REMAINDERS.contains(&(seed % 47)) || (has_experiment && stream(seed, "requests").random_bool(0.5));
-        let plan =
-            Plan { seed, cluster, population, responses, trigger, has_experiment, has_archiving, has_cap, has_requests, safety_ms, faults };
+        // A full response store offers visitors nothing.
+        let has_visitors = has_requests && responses.store_bytes.is_none();
+        let plan = Plan {
+            seed,
+            cluster,
+            population,
+            responses,
+            trigger,
+            has_experiment,
+            has_archiving,
+            has_cap,
+            has_requests,
+            has_visitors,
+            safety_ms,
+            faults,
+        };
         if let Err(error) = rules::check(&plan) {
             panic!("the plan of seed {seed} breaks a rule: {error}");
         }

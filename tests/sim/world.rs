@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use engage::ledger::model::ids::ShardId;
 use engage::ledger::model::limits;
+use engage::ledger::model::version::Version;
 use engage::tools::history::record::{Clocks, Event, Overflow, Run};
 use engage::tools::history::recorder::Recorder;
 use engage::tools::history::{check_history, file};
@@ -41,6 +42,7 @@ use crate::workloads::requests;
 use crate::workloads::sign_ins;
 use crate::workloads::survey;
 use crate::workloads::triggers;
+use crate::workloads::visitors;
 use crate::workloads::webhook;
 
 /// The virtual time that each host runs per turn.
@@ -135,6 +137,7 @@ impl World {
         };
         let history = Recorder::begin_at(run, crate::determinism::time::now_us);
         let context = Context::new(client_net.clone(), history.clone(), &plan);
+        context.record(Event::Rules { version: Version::NEWEST.0 });
         let signals = Rc::new(Signals::default());
         let client_host = {
             let (client_net, context, signals, plan) = (client_net.clone(), context.clone(), Rc::clone(&signals), plan.clone());
@@ -273,6 +276,7 @@ async fn run_workloads(context: Context, signals: Rc<Signals>, plan: Plan) {
     workloads.extend(trigger.map(|trigger| triggers::start(&context, trigger, seed ^ 0x7472_6967)));
     workloads.extend(plan.has_cap.then(|| cap::start(&context, seed ^ 0x6361_7073)));
     workloads.extend(plan.has_requests.then(|| requests::start(&context, &plan)));
+    workloads.extend(plan.has_visitors.then(|| visitors::start(&context, seed)));
     while !signals.is_healed.get() {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }

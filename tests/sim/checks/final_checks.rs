@@ -1,7 +1,7 @@
 //! The liveness checks at the end of a run. All faults are healed, and users stay connected and complete every offer.
-//! Every accepted delivery must settle within a time limit, and the ledgers must free the user state of deleted and
-//! archived campaigns. Then the outcome feed, the campaign totals and the responses are read into the history for
-//! the checker.
+//! Every accepted delivery must settle within a time limit, unless it exists only through an abandoned request. The
+//! ledgers must free the user state of deleted and archived campaigns. Then the outcome feed, the campaign totals and
+//! the responses are read into the history for the checker.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,6 +19,7 @@ use crate::workloads::caller::{Caller, get, parse_json, parse_json_lines};
 use crate::workloads::campaigns;
 use crate::workloads::experiment;
 use crate::workloads::export;
+use crate::workloads::visitors;
 use crate::workloads::webhook;
 
 /// Every request must get a response within this virtual time after the faults end.
@@ -63,6 +64,7 @@ pub async fn run(context: &Context, workloads: Vec<tokio::task::JoinHandle<()>>,
         caller,
         open: BTreeSet::new(),
         settled: BTreeSet::new(),
+        abandoned: BTreeSet::new(),
         campaigns: BTreeSet::new(),
         keeps_deleted: checks.deleted_campaigns,
         triggers: Triggers::default(),
@@ -72,6 +74,7 @@ pub async fn run(context: &Context, workloads: Vec<tokio::task::JoinHandle<()>>,
     // Stop the users first. A device that connected later could complete deliveries that the reads below have missed.
     context.enter(Phase::Finished);
     wait_until_freed(context).await;
+    inspector.record_abandoned().await;
     archives::check_results(context, &mut inspector.caller).await;
     if checks.feed {
         inspector.read_feed().await;
@@ -134,6 +137,8 @@ struct Inspector {
     /// Accepted deliveries that are not yet known to be settled.
     open: BTreeSet<Key>,
     settled: BTreeSet<Key>,
+    /// Deliveries that may stay open, because they wait for the next request.
+    abandoned: BTreeSet<Key>,
     /// The campaigns that were or may have been created.
     campaigns: BTreeSet<String>,
     keeps_deleted: bool,
@@ -209,6 +214,7 @@ impl Inspector {
                 // The campaign must resume if the store has space again. Otherwise it would stay blocked forever.
                 if self.is_store_at_limit().await {
                     coverage::count("blocked_campaign_ended");
+                    self.context.record(Event::EndCampaign { id: id.clone() });
                     self.caller.read(&campaigns::end(&id)).await;
                 }
                 unsettled.push(format!("campaign {id} is blocked by the response store"));
@@ -222,19 +228,32 @@ impl Inspector {
             }
             for user in self.context.users() {
                 let response = self.caller.read(&get(&format!("/v1/users/{user}/engagements/{id}"))).await;
-                let state =
-                    response.map(|response| if response.status == 404 { Value::Null } else { parse_json(&response)["state"].clone() });
-                let is_done = match &state {
-                    Some(Value::Null) => is_ended || self.context.requests().is_manual(&id) || self.triggers.is_waiting(&id, &user),
-                    Some(state) => state.as_str().is_some_and(is_settled),
-                    None => false,
+                let Some(response) = response else {
+                    unsettled.push(format!("campaign {id} could not be read for {user}"));
+                    continue;
                 };
-                if !is_done {
-                    unsettled.push(format!("campaign {id} is {state:?} for {user}"));
+                let body = if response.status == 404 { Value::Null } else { parse_json(&response) };
+                let needs_request = self.context.requests().is_manual(&id) || self.triggers.is_waiting(&id, &user);
+                // Only a request begins a second delivery.
+                let is_only_requested = needs_request || body["deliveries"].is_array();
+                let is_unheld = body["holders"].as_array().is_some_and(Vec::is_empty);
+                match body["state"].as_str() {
+                    None if is_ended || needs_request || id == visitors::ID => {}
+                    Some(state) if is_settled(state) => {}
+                    Some(_) if is_only_requested && is_unheld && self.context.requests().may_be_abandoned(&user, &id) => {
+                        self.abandoned.extend(Key::of(&user, &body));
+                    }
+                    state => unsettled.push(format!("campaign {id} is {state:?} for {user}")),
                 }
             }
         }
         unsettled
+    }
+
+    /// Records the states of the abandoned deliveries, so that the checker does not report them as lost.
+    async fn record_abandoned(&mut self) {
+        self.open = std::mem::take(&mut self.abandoned);
+        coverage::add("abandoned_stayed_open", self.query_open(usize::MAX).await.len() as u64);
     }
 
     async fn is_store_at_limit(&mut self) -> bool {

@@ -12,9 +12,10 @@ use crate::clients::device_state::{NEVER, Pending, Shown};
 use crate::clients::record::{self, ConfirmMessage, ErrorMessage, number};
 use crate::context::{Phase, user_name};
 use crate::coverage;
-use crate::network::client_net::{Socket, SocketEvent, token};
+use crate::network::client_net::{Socket, SocketEvent};
 use crate::population::random_duration_ms;
 use crate::workloads::campaigns::is_campaign;
+use crate::workloads::visitors;
 
 /// The interval at which an idle device checks its state.
 const CHECK_INTERVAL_US: u64 = 500_000;
@@ -28,8 +29,10 @@ const SETTLING_THINK_MS: std::ops::Range<u64> = 10..150;
 const CORRECTION_CHANCE: f64 = 0.3;
 /// The chance that a device requests a campaign at a periodic check.
 const REQUEST_CHANCE: f64 = 0.06;
-/// The same for the first user, who can reach the daily limit.
+/// The same for visitors, and for the first user, who can reach the daily limit.
 const EAGER_REQUEST_CHANCE: f64 = 0.5;
+/// How long a user looks at a delivery before abandoning it.
+const GLANCE_US: u64 = 300_000;
 
 /// Describes how a connection ended, which determines when the device reconnects.
 #[derive(Default)]
@@ -198,6 +201,12 @@ impl<'a> Connection<'a> {
     fn on_offer(&mut self, key: Key, message: &Value) {
         coverage::add("offer_requested", u64::from(message["requested"] == true));
         coverage::add("offer_to_link", u64::from(self.device.link.is_some()));
+        if self.device.visitor_token.is_some() && key.id != visitors::ID {
+            self.device.context.report_violation(format!("{key} was offered to a visitor"));
+        }
+        if message["requested"] == true && self.device.abandons() {
+            return self.abandon(key);
+        }
         let ignores_offer = self.device.context.population().behavior.ignores_offer;
         let due_us = if self.device.claims {
             self.device.context.now_us()
@@ -209,7 +218,19 @@ impl<'a> Connection<'a> {
         self.device.state.show(key, Shown { step: number(message, "step"), steps: number(message, "steps"), due_us, is_seen: false });
     }
 
+    /// Reports a delivery as shown, and leaves shortly afterwards without an answer.
+    fn abandon(&mut self, key: Key) {
+        coverage::count("request_abandoned");
+        coverage::add("replay_abandoned", u64::from(self.device.completed.contains(&key.id)));
+        let (reference, session, sent_us) = (self.device.state.next_reference(), self.session, self.device.context.now_us());
+        self.leave_at_us = sent_us + GLANCE_US;
+        self.send_ack(Pending { key, step: Some(0), data: Value::Null, data_step: 0, reference, session, sent_us, retry_at_us: None });
+    }
+
     fn on_confirm(&mut self, confirm: &ConfirmMessage) {
+        if confirm.state == "completed" {
+            self.device.completed.insert(confirm.key.id.clone());
+        }
         let due_us = self.next_action_us();
         self.device.state.on_confirm(&confirm.as_confirmed(), due_us);
     }
@@ -244,6 +265,10 @@ impl<'a> Connection<'a> {
             coverage::count("gave_up_on_line");
             return Some(Departure::Leave(Leave::Lost));
         }
+        let is_abandoning = self.device.abandons_for_ms.is_some();
+        if self.device.has_left.get() || is_abandoning && now_us >= self.leave_at_us {
+            return Some(Departure::Leave(Leave::Closed));
+        }
         if self.was_welcomed {
             self.periodic_check(now_us);
             self.resend_due_acks(now_us);
@@ -254,7 +279,8 @@ impl<'a> Connection<'a> {
         if now_us < self.leave_at_us || !self.device.context.is_active() {
             return None;
         }
-        Some(if self.was_welcomed && self.device.chance(overlaps) {
+        // A merge would close a visitor's leftover connection, which the checker does not expect.
+        Some(if self.was_welcomed && self.device.visitor_token.is_none() && self.device.chance(overlaps) {
             Departure::Overlap
         } else if self.device.chance(drops_connection) {
             Departure::Leave(Leave::Lost)
@@ -290,16 +316,21 @@ impl<'a> Connection<'a> {
             self.socket.send_text(json!({"type": "ping", "ref": 1}).to_string());
         }
         if self.device.link.is_none() && self.device.chance(0.01) {
-            self.socket.send_text(json!({"type": "token", "token": token(&self.device.user)}).to_string());
+            self.socket.send_text(json!({"type": "token", "token": self.device.token()}).to_string());
         }
         if self.device.context.requests().is_enabled {
-            self.request_with_chance(if self.device.user == user_name(0) { EAGER_REQUEST_CHANCE } else { REQUEST_CHANCE });
+            let is_eager = self.device.user == user_name(0) || self.device.visitor_token.is_some();
+            self.request_with_chance(if is_eager { EAGER_REQUEST_CHANCE } else { REQUEST_CHANCE });
         }
     }
 
-    /// Requests a random campaign, or the link's. A failed request is not repeated.
+    /// Requests a random campaign, or the link's or the visitor's. A failed request is not repeated.
     fn request_with_chance(&mut self, chance: f64) {
-        let ids = self.device.link.as_ref().map_or_else(|| self.device.context.requests().ids(), |link| vec![link.campaign.clone()]);
+        let ids = match &self.device.link {
+            Some(link) => vec![link.campaign.clone()],
+            None if self.device.visitor_token.is_some() => vec![visitors::ID.to_owned()],
+            None => self.device.context.requests().ids(),
+        };
         if ids.is_empty() || !self.device.chance_while_active(chance) {
             return;
         }

@@ -1,6 +1,10 @@
 //! A simulated device. It repeatedly connects to a random node, sends a hello with its saved state, and stays for a
 //! while. It follows the protocol's rules for close codes and backoff.
 
+use std::cell::Cell;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
 use engage::tools::history::key::Key;
 use engage::tools::history::record::{Event, Transport};
 use rand::rngs::StdRng;
@@ -13,6 +17,7 @@ use crate::clients::record;
 use crate::context::{Context, Phase, sleep_ms};
 use crate::coverage;
 use crate::network::client_net::{Request, Socket, token};
+use crate::plan::stream;
 use crate::population::random_duration_ms;
 
 /// The protocol's reconnect backoff, with a maximum that suits a short run.
@@ -23,6 +28,9 @@ const MANUAL_RECONNECT_MS: std::ops::Range<u64> = 1_000..8_000;
 /// The chance that a device with something on its screen goes offline, and for how long. This outlasts most leases.
 const OFFLINE_CHANCE: f64 = 0.3;
 const OFFLINE_MS: std::ops::Range<u64> = 2_000..20_000;
+/// The chance that a user leaves a requested delivery unanswered, and how long the device then stays away.
+const ABANDON_CHANCE: f64 = 0.15;
+const ABANDONED_MS: std::ops::Range<u64> = 1_000..4_000;
 /// The first connections are spread over this period.
 const FIRST_CONNECT_MAX_MS: u64 = 3_000;
 
@@ -41,6 +49,17 @@ pub struct Device {
     /// Whether the device acks an offer immediately, before it renders it.
     pub claims: bool,
     pub link: Option<Link>,
+    /// The device's own token, if it is a visitor's.
+    pub visitor_token: Option<String>,
+    /// The token of a visitor that the hellos merge into the user, until the first welcome.
+    pub merged_token: Option<String>,
+    /// Once set, the device disconnects and never returns.
+    pub has_left: Rc<Cell<bool>>,
+    /// The engagements whose completion was confirmed to this device.
+    pub completed: BTreeSet<String>,
+    /// Set until the connection ends, if the user abandons a request: how long the device stays away afterwards.
+    pub abandons_for_ms: Option<u64>,
+    abandon_rng: StdRng,
     /// The node of the last connection attempt.
     node: Option<usize>,
     /// The number of consecutive attempts that got no welcome.
@@ -51,16 +70,40 @@ impl Device {
     pub fn new(context: Context, user: String, name: String, seed: u64) -> Device {
         let mut rng = StdRng::seed_from_u64(seed);
         let claims = rng.random_bool(context.population().behavior.claims);
-        Device { context, user, name, rng, state: DeviceState::default(), claims, link: None, node: None, failures: 0 }
+        Device {
+            context,
+            user,
+            name,
+            rng,
+            state: DeviceState::default(),
+            claims,
+            link: None,
+            visitor_token: None,
+            merged_token: None,
+            has_left: Rc::default(),
+            completed: BTreeSet::new(),
+            abandons_for_ms: None,
+            abandon_rng: stream(seed, "abandoned requests"),
+            node: None,
+            failures: 0,
+        }
     }
 
-    /// Connects and reconnects until the run is finished.
+    /// Connects and reconnects until the run is finished or the device has left.
     pub async fn run(mut self) {
         let first_ms = self.rng.random_range(0..FIRST_CONNECT_MAX_MS);
         sleep_ms(first_ms).await;
-        while self.context.phase() != Phase::Finished {
+        while self.context.phase() != Phase::Finished && !self.has_left.get() {
             let disconnect = self.connect_and_run().await;
+            self.merged_token.take_if(|_| disconnect.was_welcomed);
             let reconnect_delay_ms = self.reconnect_delay_ms(&disconnect);
+            if let Some(away_ms) = self.abandons_for_ms.take() {
+                if let Some(link) = &self.link {
+                    return self.context.requests().abandon(&self.user, &link.campaign);
+                }
+                self.state.screen.clear();
+                sleep_ms(away_ms).await;
+            }
             if !self.state.screen.is_empty() && self.chance_while_active(OFFLINE_CHANCE) {
                 self.answer_offline().await;
             }
@@ -87,8 +130,18 @@ impl Device {
         }
     }
 
-    fn token(&self) -> String {
-        self.link.as_ref().map_or_else(|| token(&self.user), |link| link.token.clone())
+    pub fn token(&self) -> String {
+        let issued = self.link.as_ref().map(|link| &link.token).or(self.visitor_token.as_ref());
+        issued.cloned().unwrap_or_else(|| token(&self.user))
+    }
+
+    /// Decides whether the user abandons a requested delivery.
+    pub fn abandons(&mut self) -> bool {
+        let abandons = self.context.is_active() && self.abandon_rng.random_bool(ABANDON_CHANCE);
+        if abandons {
+            self.abandons_for_ms = Some(self.abandon_rng.random_range(ABANDONED_MS));
+        }
+        abandons
     }
 
     /// Returns true with this probability.
@@ -164,10 +217,13 @@ impl Device {
         let (acks, dismissals): (Vec<Value>, Vec<Value>) =
             self.outbox_for_hello(session).into_iter().partition(|message| message["type"] == "ack");
         let open: Vec<Value> = open.iter().map(|key| json!({"id": key.id, "window": key.window})).collect();
-        let hello = json!({
+        let mut hello = json!({
             "type": "hello", "token": self.token(), "device": self.name, "visible": is_visible, "max_in_flight": max_in_flight,
             "acks": acks, "dismissals": dismissals, "open": open, "client": "engage-sim",
         });
+        if let Some(token) = &self.merged_token {
+            hello["visitor_token"] = json!(token);
+        }
         socket.send_text(hello.to_string());
         Connection::new(self, socket, session, is_visible).run().await
     }

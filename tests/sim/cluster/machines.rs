@@ -546,6 +546,7 @@ impl Machines {
         config.outcomes.max_bytes = self.responses.feed_bytes.map_or(config.outcomes.max_bytes, Size::from_bytes);
         config.responses.max_bytes = self.responses.store_bytes.map_or(config.responses.max_bytes, Size::from_bytes);
         config.privacy.erase_within = self.responses.erase_within_ms.map_or(config.privacy.erase_within, Span::from_ms);
+        config.visitors.enabled = true;
         config.limits.drain_spread = Span::from_ms(500);
         config.limits.drain_timeout = Span::from_ms(1_500);
         config

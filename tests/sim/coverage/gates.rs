@@ -89,6 +89,12 @@ pub const PATHS: &[(&str, u64)] = &[
     ("request_unavailable", 5),
     ("offer_requested", 50),
     ("offer_to_link", 5),
+    ("request_abandoned", 10),
+    ("replay_abandoned", 3),
+    ("abandoned_stayed_open", 1),
+    // Most of those seeds have visitors.
+    ("visitor_created", 5),
+    ("visitor_signed_in", 3),
     // Events count once. About four seeds in ten have a trigger, and each of those reaches all three paths.
     ("trigger_reached", 1),
     ("trigger_one_short", 1),

@@ -105,6 +105,7 @@ impl Workload {
         }
         if self.rng.random_bool(0.3) {
             sleep_ms(self.rng.random_range(BETWEEN_CHANGES_MS)).await;
+            self.context.record(Event::EndCampaign { id: id.to_owned() });
             self.send(end(id), "campaign_ended").await;
         }
         if self.context.archives().is_enabled && self.rng.random_bool(0.7) {

@@ -5,6 +5,7 @@ pub mod campaigns;
 pub mod cap;
 pub mod requests;
 pub mod sign_ins;
+pub mod visitors;
 pub mod survey;
 pub mod triggers;
 pub mod experiment;

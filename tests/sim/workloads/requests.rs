@@ -2,7 +2,7 @@
 //! paused meanwhile, and sometimes ended or archived. Other workloads let users request their campaigns too.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use engage::tools::history::record::{Event, OnRequest};
 use rand::rngs::StdRng;
@@ -14,6 +14,7 @@ use crate::clients::device::{Device, Link};
 use crate::context::{Context, sleep_ms, user_name};
 use crate::coverage;
 use crate::network::client_net::Request;
+use crate::plan::fault::{Fault, TimedFault};
 use crate::plan::{Plan, stream};
 use crate::workloads::archives;
 use crate::workloads::caller::{Caller, parse_json};
@@ -23,17 +24,28 @@ const CHANGES_MAX: u32 = 3;
 const BETWEEN_CHANGES_MS: std::ops::Range<u64> = 2_000..10_000;
 /// The time that the last requests get to arrive, so that none begins a delivery after the final checks.
 const LAST_REQUESTS_MS: u64 = 3_000;
+/// A request lapses after 10 minutes of absence. Clock jumps of half that total may cause it, together with clock skew.
+const LAPSING_JUMPS_MS: i64 = 5 * 60_000;
 
 /// The campaigns that users can request.
 pub struct Requests {
     pub is_enabled: bool,
     /// Whether each campaign is automatic, by ID.
     campaigns: RefCell<BTreeMap<String, bool>>,
+    /// The users and campaigns whose requesting device will not return.
+    abandoned: RefCell<BTreeSet<(String, String)>>,
+    may_lapse: bool,
 }
 
 impl Requests {
     pub fn new(plan: &Plan) -> Requests {
-        Requests { is_enabled: plan.has_requests, campaigns: RefCell::default() }
+        let jump_ms = |timed: &TimedFault| if let Fault::ClockJump { by_ms, .. } = timed.fault { by_ms.abs() } else { 0 };
+        Requests {
+            is_enabled: plan.has_requests,
+            campaigns: RefCell::default(),
+            abandoned: RefCell::default(),
+            may_lapse: plan.faults.iter().map(jump_ms).sum::<i64>() >= LAPSING_JUMPS_MS,
+        }
     }
 
     pub fn ids(&self) -> Vec<String> {
@@ -43,6 +55,16 @@ impl Requests {
     /// Returns whether a campaign is offered only on request.
     pub fn is_manual(&self, id: &str) -> bool {
         self.campaigns.borrow().get(id) == Some(&false)
+    }
+
+    /// Records that a device which may have requested the campaign has left permanently.
+    pub fn abandon(&self, user: &str, id: &str) {
+        self.abandoned.borrow_mut().insert((user.to_owned(), id.to_owned()));
+    }
+
+    /// Returns whether a user's request may have lost its device or lapsed.
+    pub fn may_be_abandoned(&self, user: &str, id: &str) -> bool {
+        self.may_lapse && self.campaigns.borrow().contains_key(id) || self.abandoned.borrow().contains(&(user.to_owned(), id.to_owned()))
     }
 }
 
@@ -106,6 +128,7 @@ impl Publisher {
         }
         if self.rng.random_bool(0.3) {
             self.wait().await;
+            self.context.record(Event::EndCampaign { id: self.id.to_owned() });
             self.send(end(self.id)).await?;
             if self.context.archives().is_enabled {
                 archives::archive(&self.context, &mut self.caller, self.id).await;
