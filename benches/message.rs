@@ -49,6 +49,7 @@ fn write(criterion: &mut Criterion) {
         is_test: false,
         is_requested: false,
         is_capped: false,
+        round: None,
         id,
         window,
         scope: Scope::User,

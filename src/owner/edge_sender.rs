@@ -117,8 +117,8 @@ fn for_version(item: Item, version: Version) -> Option<Item> {
 fn action_for_version(action: Action, version: Version) -> Option<Action> {
     match action {
         Action::Grant { .. } if !version.defers_deliveries() => None,
-        Action::Offer(mut offer) if offer.is_capped && version < Version::CAPPED_OFFERS => {
-            offer.is_capped = false;
+        Action::Offer(mut offer) if !offer.fits_19_fields() && version < Version::OFFER_ROUNDS => {
+            (offer.is_capped, offer.round) = (false, None);
             action_for_version(Action::Offer(offer), version)
         }
         Action::Offer(mut offer) if version < Version::EXPERIMENTS => {

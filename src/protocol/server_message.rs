@@ -259,6 +259,10 @@ fn write_offer(object: &mut Object<'_>, offer: &Offer) {
     if offer.is_capped {
         object.number("capped", true);
     }
+    if let Some(round) = offer.round {
+        object.text("round", &format!("{}.{}", round.campaign_number, round.number));
+        round.repeats_after.into_iter().for_each(|span| object.number("repeats_after_ms", span.0));
+    }
     if let Some(ends_in) = offer.ends_in {
         object.number("ends_in_ms", ends_in.0);
     }

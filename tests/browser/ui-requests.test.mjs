@@ -195,7 +195,7 @@ test("two tabs share a visitor, whose offline answer counts for the user who sig
   assert.deepEqual(await page.evaluate(() => Object.keys(localStorage).filter((key) => key.startsWith("engage:visitor"))), []);
 });
 
-test("a poll that a visitor answered does not return after a sign-in and a sign-out", async () => {
+test("a poll that a visitor answered returns after a sign-in and a sign-out only on request or in a new round", async () => {
   await putCampaign("feedback", { ...SURVEY, where: undefined }, { on_request: "once", visitors: true });
   const visitor = await open({ attributes: "data-visitors" });
   await answer(visitor, "once");
@@ -210,6 +210,12 @@ test("a poll that a visitor answered does not return after a sign-in and a sign-
   assert.deepEqual([await feedbackField(page).count(), (await responsesOf("feedback")).length], [0, 1]);
   await page.getByRole("link", { name: "Feedback" }).click();
   await feedbackField(page).waitFor();
+  await answer(page, "twice");
+  await until("the second answer is stored", async () => (await responsesOf("feedback")).length === 2);
+  await page.close();
+
+  await putCampaign("feedback", { ...SURVEY, where: undefined }, { on_request: "once", visitors: true, again: true });
+  await feedbackField(await open({ attributes: "data-visitors" })).waitFor();
 });
 
 test("a visitor that the server has merged or rejects is replaced", async () => {

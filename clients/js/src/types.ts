@@ -226,6 +226,10 @@ export interface Delivery<Payload = unknown, Data = unknown> {
    * {@link Delivery.defer} if you cannot show it now.
    */
   readonly capped?: boolean;
+  /** Identifies the round of a campaign that visitors get. It changes with `again`. */
+  readonly round?: string;
+  /** With `round`: how long after settling the campaign repeats. Absent if it does not repeat. */
+  readonly repeatsAfterMs?: number;
   /**
    * When a campaign's banner, toast or modal must leave the screen, in ms since the epoch (local clock). The server
    * withdraws it then, unless it has settled. Remove a settled one yourself.

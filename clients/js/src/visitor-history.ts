@@ -8,12 +8,15 @@ import type { VisitorStore } from "./visitor-store.ts";
 const ENTRIES_MAX = 100;
 /** The server expires a visitor after the same idle time. */
 const IDLE_MAX_MS = 30 * 86_400_000;
+const FOREVER_MS = Number.MAX_SAFE_INTEGER;
 
 interface Entry {
   readonly id: string;
   /** Only `merged` hides a campaign. Before the merge, the server decides whether it repeats. */
   readonly phase: "offered" | "settled" | "merged";
-  /** The offer's lifetime. A campaign with a `window` repeats that long after it has settled. */
+  /** Absent for a direct publish, and if the server is older than 0.5.0. */
+  readonly round: string | undefined;
+  /** How long after settling the campaign repeats. Without a round, the offer's lifetime stands in. */
   readonly lifetimeMs: number;
   readonly expiresAt: number;
 }
@@ -40,22 +43,23 @@ export function openVisitorHistory(store: VisitorStore, key: string, now: () => 
   const write = (entries: readonly Entry[]): void =>
     store.write(key, entries.length ? JSON.stringify({ at: now(), entries: entries.slice(-ENTRIES_MAX) }) : undefined);
 
-  const put = (id: string, phase: Entry["phase"], lifetimeMs: number): void =>
-    write([...read().filter((entry) => entry.id !== id), { id, phase, lifetimeMs, expiresAt: now() + lifetimeMs }]);
+  const put = (entry: Omit<Entry, "expiresAt">): void =>
+    write([...read().filter(({ id }) => id !== entry.id), { ...entry, expiresAt: now() + entry.lifetimeMs }]);
 
-  const find = (id: string): Entry | undefined => read().find((entry) => entry.id === id);
+  const isMerged = ({ id, round }: Delivery): boolean => read().some((entry) => entry.id === id && entry.phase === "merged" && entry.round === round);
 
   return {
     recordVisit: () => write(read()),
-    recordOffer({ id, expiresInMs }) {
-      if (find(id)?.phase !== "merged") put(id, "offered", expiresInMs);
+    recordOffer(delivery) {
+      const { id, round, repeatsAfterMs = FOREVER_MS, expiresInMs } = delivery;
+      if (!isMerged(delivery)) put({ id, phase: "offered", round, lifetimeMs: round ? repeatsAfterMs : expiresInMs });
     },
     recordConfirm({ id, state }) {
-      const entry = find(id);
-      if (entry?.phase === "offered" && (state === "completed" || state === "dismissed")) put(id, "settled", entry.lifetimeMs);
+      const entry = read().find((known) => known.id === id);
+      if (entry?.phase === "offered" && (state === "completed" || state === "dismissed")) put({ ...entry, phase: "settled" });
     },
     recordMerge: () => write(read().map((entry) => (entry.phase === "settled" ? { ...entry, phase: "merged" } : entry))),
     // A notice has no window, and never settles.
-    hides: ({ id, window }) => !!window && find(id)?.phase === "merged",
+    hides: (delivery) => !!delivery.window && isMerged(delivery),
   };
 }

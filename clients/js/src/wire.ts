@@ -32,6 +32,8 @@ export interface OfferMessage extends Revised {
   readonly requested?: boolean;
   /** The global cap applies, and counts the offer unless it is deferred. */
   readonly capped?: boolean;
+  readonly round?: string;
+  readonly repeats_after_ms?: number;
   /** The time until a banner, toast or modal must leave the screen. */
   readonly ends_in_ms?: number;
   /** Set by the device, not by the server: the local time at which `ends_in_ms` runs out. */

@@ -17,6 +17,7 @@ use super::selection::Subject;
 use super::team::{Cap, TeamSettings};
 use super::totals::Totals;
 use super::{Audience, Campaign, CampaignEnd, CampaignReply, CampaignState, Change, changed};
+use crate::ledger::model::effect::Round;
 use crate::ledger::model::engagement::{CHECKLIST_KIND, Engagement, Payload};
 use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
 use crate::ledger::model::reply::State;
@@ -525,6 +526,13 @@ impl Campaigns {
     pub fn round_of(&self, content: &Content) -> u32 {
         let known = self.by_id.get(&content.id()).map(|stored| &stored.snapshot.campaign);
         known.filter(|known| Some(known.number) == content.campaign()).map_or(0, |known| known.round)
+    }
+
+    /// Describes the current round of a delivery's campaign, if visitors get that campaign.
+    pub fn round_for_visitors(&self, content: &Content) -> Option<Round> {
+        let campaign = self.by_number(content.campaign()?).filter(|campaign| campaign.spec().options.is_for_visitors)?;
+        let repeats_after = content.window().filter(|_| !content.is_forever());
+        Some(Round { campaign_number: campaign.number, number: campaign.round, repeats_after })
     }
 
     /// Returns the scheduled start of a delivery's campaign.

@@ -92,6 +92,9 @@ pub struct Offer {
     /// Whether the offer counts towards the global cap until the device shows or defers it.
     #[serde(default)]
     pub is_capped: bool,
+    /// Set for a campaign that visitors get.
+    #[serde(default)]
+    pub round: Option<Round>,
 }
 impl_extensible!(
     Offer,
@@ -101,7 +104,7 @@ impl_extensible!(
     until 13: |offer| offer.resume.is_none() && offer.fits_14_fields(),
     until 14: Offer::fits_14_fields,
     until 16: Offer::fits_16_fields,
-    until 19: |offer| !offer.is_capped
+    until 19: Offer::fits_19_fields
 );
 
 impl Offer {
@@ -110,8 +113,22 @@ impl Offer {
     }
 
     fn fits_16_fields(&self) -> bool {
-        self.ends_in.is_none() && !self.is_test && !self.is_requested && !self.is_capped
+        self.ends_in.is_none() && !self.is_test && !self.is_requested && self.fits_19_fields()
     }
+
+    /// Returns whether rule version 9 can decode the offer.
+    pub(crate) fn fits_19_fields(&self) -> bool {
+        !self.is_capped && self.round.is_none()
+    }
+}
+
+/// A campaign's current round. A merge ends a visitor, so the browser itself must remember what was settled in it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Round {
+    pub campaign_number: u64,
+    pub number: u32,
+    /// How long after settling the campaign a user gets it again, if at all.
+    pub repeats_after: Option<Millis>,
 }
 
 /// When a device may show a delivery that it has deferred.

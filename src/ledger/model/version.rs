@@ -661,8 +661,8 @@ impl Version {
         self >= Version::ONCE_PER_PERSON
     }
 
-    /// The first version that decodes the mark on an offer that counts towards the cap.
-    pub(crate) const CAPPED_OFFERS: Version = Version::TENTH;
+    /// The first version that decodes an offer's round, and its mark if it counts towards the cap.
+    pub(crate) const OFFER_ROUNDS: Version = Version::TENTH;
 
     /// The cap applies to a shipped winner, and a longer period applies to the remembered showings.
     pub(crate) fn cap_follows_edits(self) -> bool {

@@ -439,7 +439,8 @@ impl Delivery {
             ends_in: context.campaigns.message_ends_at(&self.content, context.settings.version).map(|ends_at| ends_at.since(at)),
             is_test: self.is_test && context.settings.version.marks_tests(),
             is_requested: self.is_requested,
-            is_capped: has_cap && !self.is_seen() && context.settings.version >= Version::CAPPED_OFFERS,
+            is_capped: has_cap && !self.is_seen() && context.settings.version >= Version::OFFER_ROUNDS,
+            round: context.campaigns.round_for_visitors(&self.content).filter(|_| context.settings.version >= Version::OFFER_ROUNDS),
         }
     }
 
