@@ -8,6 +8,7 @@
 //! A lease is measured in ledger time, so a clock jump may end the lease of a *lost* connection early. For a live
 //! connection on a node that cannot reach the owner, the lease is measured in real time regardless of clocks (G6).
 
+use super::requests::has_requested;
 use crate::tools::history::Violation;
 use crate::tools::history::connection::Connection;
 use crate::tools::history::facts::{Delivery, Facts};
@@ -29,6 +30,7 @@ struct Offer {
     session: Session,
     t: u64,
     at: u64,
+    position: usize,
 }
 
 /// Returns the violations and the total number of moves between devices.
@@ -62,7 +64,7 @@ pub fn violations(facts: &Facts<'_>) -> (Vec<Violation>, usize) {
 /// Returns a delivery's offers in ledger time order.
 fn offers(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Offer> {
     let read = delivery.seen.iter().filter_map(|position| match &facts.entries[*position] {
-        Entry { t, what: Event::Offer { session, at, .. }, .. } => Some(Offer { session: *session, t: *t, at: *at }),
+        Entry { t, what: Event::Offer { session, at, .. }, .. } => Some(Offer { session: *session, t: *t, at: *at, position: *position }),
         _ => None,
     });
     let mut offers: Vec<Offer> = read.collect();
@@ -94,7 +96,7 @@ struct Move<'m, 'a> {
 
 impl Move<'_, '_> {
     fn violation(&self, holder: &Connection<'_>, second: &Connection<'_>) -> Violation {
-        let (key, Offer { session, t, at }) = (self.key, self.new);
+        let (key, Offer { session, t, at, .. }) = (self.key, self.new);
         let text = format!(
             "{key} was offered to {} (session {session}) at ledger time {at}, while {} (session {} on {}) had held it since {}",
             second.device, holder.device, holder.session, holder.node, self.old.at
@@ -213,11 +215,16 @@ impl Move<'_, '_> {
         let node_died = silenced.into_iter().any(|recorded| recorded.kind.silences() && went_dead(recorded.t));
         let is_hidden = connection.hidden.is_some_and(|t| self.before_new(t) && connection.over().is_none_or(|over| t <= over));
         let was_dead = lost.is_some_and(|t| self.in_flight(t)) || (connection.over().is_some() && self.was_silent(connection));
-        lost.is_some_and(went_dead) || node_died || (is_hidden && (was_dead || self.may_have_lost_withdraw()))
+        lost.is_some_and(went_dead) || node_died || (is_hidden || self.is_requested()) && (was_dead || self.may_have_lost_withdraw())
     }
 
-    /// Returns whether a broken link between nodes may have lost the withdraw for a hidden device. The withdraw then
-    /// arrives when the link recovers, at the latest when the lease expires.
+    /// Returns whether the second device has requested the delivery, which takes it from a visible holder too.
+    fn is_requested(&self) -> bool {
+        self.facts.connection(self.new.session).is_some_and(|second| has_requested(self.facts, second, &self.key.id, self.new.position))
+    }
+
+    /// Returns whether a broken link between nodes may have lost the holder's withdraw. The withdraw then arrives
+    /// when the link recovers, at the latest when the lease expires.
     fn may_have_lost_withdraw(&self) -> bool {
         let lease_us = self.facts.run.lease_ms.saturating_mul(1_000);
         self.facts.faults.of_links().meets(self.old.t, self.new.t, lease_us)

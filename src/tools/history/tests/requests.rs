@@ -22,6 +22,7 @@ pub fn history(steps: &str) -> Sample {
             session = number.parse().expect("a number");
             sample
         }
+        ["ended"] => sample.then(Event::Ended { session, code: None }),
         ["hello"] => sample.hello(session),
         ["rules", version] => sample.then(Event::Rules { version: version.parse().expect("a number") }),
         ["end"] => sample.then(Event::EndCampaign { id: id() }),
@@ -121,6 +122,14 @@ fn requested_offer_may_exceed_max_in_flight_by_one() {
         ("request 1, other a, other b, offer w1, offer w2", true),
     ] {
         assert_eq!(history(steps).broken().contains(&"in flight"), is_violation, "{steps}");
+    }
+}
+
+#[test]
+fn withdraw_for_a_request_may_be_lost_only_with_its_connection() {
+    for (steps, is_violation) in [("ended, on 2, request 1", false), ("ended, on 2", true), ("on 2, request 1", true)] {
+        let sample = history(&format!("repeat automatic, offer w1, on 2, hello, on 1, {steps}, wait, offer w1"));
+        assert_eq!(sample.with(|run| run.lease_ms = 60_000).broken().contains(&"G5"), is_violation, "{steps}");
     }
 }
 
