@@ -1,7 +1,7 @@
 //! A checklist's ticks only grow: through stale acks, a dismissal, a request and a merge (G15).
 //!
-//! The ticks are the item IDs that are `true` in the delivery's data. The ledger ticks an item with `request` itself once
-//! the user has completed that campaign.
+//! The ticks are the item IDs that are `true` in the delivery's data. The ledger ticks an item with `request` itself
+//! once the user has completed that campaign.
 
 use std::collections::BTreeMap;
 

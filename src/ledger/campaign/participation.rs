@@ -1,5 +1,5 @@
-//! A user's assignments, remembered results and unfinished responses. They are stored apart from deliveries and records,
-//! and are kept until their campaign is deleted or archived.
+//! A user's assignments, remembered results and unfinished responses. They are stored apart from deliveries and
+//! records, and are kept until their campaign is deleted or archived.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 

@@ -643,7 +643,7 @@ impl Version {
 
 // Rule version 10 and later.
 impl Version {
-    /// The first version that decodes a request's device, a delivery's origin, unfinished responses and their duplicates.
+    /// The first version that decodes a request's device, a delivery's origin, and unfinished responses.
     pub(crate) const ONCE_PER_PERSON: Version = Version::TENTH;
 
     /// A request belongs to one device, lapses, may exceed `max_in_flight`, and leaves the earlier records in force.

@@ -119,7 +119,7 @@ impl DeviceFilter {
         devices.iter().any(|device| device.is_attached() && self.selects(device))
     }
 
-    /// Returns the matching device that is attached and became visible last, or a visible one that waits for its request.
+    /// Returns the visible, matching device that waits for its request, or else the one that became visible last.
     pub fn active<'a>(&self, devices: &'a Devices) -> Option<&'a Device> {
         let waits =
             |device: &Device| self.request.as_ref().is_some_and(|request| request.stage == Stage::Waiting && request.device == device.id);

@@ -55,8 +55,8 @@ impl User {
         (until > at).then_some(CapWait { until: Some(until) })
     }
 
-    /// Returns the other offers that count towards the cap. An offer counts before its ack, or all offers would leave at
-    /// once. A lost device may still show its offer.
+    /// Returns the other offers that count towards the cap. An offer counts before its ack, or all offers would leave
+    /// at once. A lost device may still show its offer.
     pub fn pending_offers(&self, campaigns: &Campaigns, waiting: &Delivery, version: Version) -> impl Iterator<Item = &Delivery> {
         self.replay.iter().filter(move |other| {
             let may_be_shown = other.may_be_on_screen() || !self.is_off_other_screens(other);

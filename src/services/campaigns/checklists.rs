@@ -23,7 +23,7 @@ impl Campaigns {
         let has_item =
             |checklist: Value| checklist["items"].as_array().into_iter().flatten().any(|item| item["request"] == campaign.id().as_str());
         let mut warnings = Vec::new();
-        // A listing has no items and no variant payloads. At most `RUNNING_MAX` campaigns are read whole, one at a time.
+        // A listing has no items and no variant payloads. At most `RUNNING_MAX` campaigns are read whole, in turn.
         for CampaignView { campaign: other, .. } in self.definitions(CatalogScope::Unarchived).await? {
             if other.state(now()) == CampaignState::Ended || !is_checklist(&other) && other.spec().options.variants.is_empty() {
                 continue;

@@ -64,7 +64,7 @@ pub struct ResponseLine {
     /// Present if the answers arrived after the delivery had settled.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub late: Option<bool>,
-    /// Present if this response is unfinished, and another response of the same person counts instead. Summaries omit it.
+    /// Present if this response is unfinished, and another one of the same person counts instead. Summaries omit it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub duplicate: Option<bool>,
     /// The user's variant. Present if the campaign has variants.
