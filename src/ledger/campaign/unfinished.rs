@@ -148,23 +148,23 @@ impl User {
         let number = record.campaign_delivery.map(|past| past.campaign_number);
         let counts_once = |campaign: &&Campaign| !campaign.repeats_on_request() && record.is_of_round(context, campaign);
         let Some(campaign) = context.tracked_campaign(number).filter(counts_once) else { return false };
-        let (own, responses) = ((record.window, None), self.unfinished(context, campaign).responses);
-        if responses.contains(&own) {
+        let (campaign_number, mut unfinished) = (campaign.number, self.unfinished(context, campaign));
+        if unfinished.responses.contains(&(record.window, None)) {
             return false;
         }
         let is_answered_completion =
             |other: Settled| other.state == State::Completed && other.has_answers() && other.is_of_round(context, campaign);
-        if responses.last().is_some_and(|(window, _)| *window > record.window)
+        let is_duplicate = unfinished.responses.last().is_some_and(|(window, _)| *window > record.window)
             || self.replay.of(&record.id).any(|open| open.data().is_some())
-            || self.records_of(campaign).any(is_answered_completion)
-        {
-            return true;
+            || self.records_of(campaign).any(is_answered_completion);
+        if !is_duplicate {
+            self.count_once(context, number, record.window);
+            unfinished.responses = BTreeSet::from([(record.window, None)]);
         }
-        self.count_once(context, number, record.window);
-        if let Some(campaign) = context.tracked_campaign(number) {
-            self.update_unfinished(context, campaign, record.window_since(), |unfinished| unfinished.responses.extend([own]));
-        }
-        false
+        // It is stored even if it is empty, or the record would pass for a response that counts.
+        unfinished.since = unfinished.since.max(record.window_since());
+        self.participations.update(campaign_number, |own| own.unfinished = Some(unfinished));
+        is_duplicate
     }
 
     /// Stores the leftovers that only records tell of, before a merge drops some of those.

@@ -182,7 +182,8 @@ fn late_answer_counts_only_until_a_later_delivery_has_data() {
             assert_eq!(counted(&harness), ["[2]"]);
         }
         answer(&mut harness, 3, "[9]");
-        harness.ack_with("laptop", late);
+        harness.ack_with("laptop", late.clone());
+        harness.ack_with("laptop", Ack { step: 2, ..late });
         assert_eq!((counted(&harness), store_of(&harness).len()), (vec!["[9]".to_owned()], 2));
     }
 }

@@ -62,6 +62,13 @@ impl History {
         self.round.ticks.extend(ticks_in(data));
     }
 
+    /// Records that a checklist has opened with ticks, which are then its data.
+    pub fn see_ticks(&mut self) {
+        if self.draft == Draft::None {
+            (self.draft, self.round.counts_twice) = (Draft::Unknown, false);
+        }
+    }
+
     pub fn finish(&mut self) {
         self.round.completed_rating = match take(&mut self.draft) {
             Draft::Is(data) => {

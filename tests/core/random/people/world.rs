@@ -599,8 +599,8 @@ impl World<'_> {
         view.is_drawn = true;
         let history = &mut self.histories[page.person][campaign];
         history.has_opened_checklist |= plan.kind == Kind::Checklist && is_requested;
-        if !view.ticks.is_empty() && history.draft == Draft::None {
-            history.draft = Draft::Unknown;
+        if !view.ticks.is_empty() {
+            history.see_ticks();
         }
         if plan.kind == Kind::Banner {
             page.views.remove(&campaign);
