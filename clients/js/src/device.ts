@@ -213,8 +213,8 @@ export function createDevice(options: Options, environment: Found, host: DeviceE
       state = next;
       // It counts for the person, whatever their id is now.
       if (next.name === "closed" && next.code === "merged") flush();
-      // Unauthorized, token_expired, other_user or forbidden: each goes by the token.
-      if (next.name === "closed" && /^[utof]/.test(next.code)) resign();
+      // These depend on the token, and another tab may have a better one.
+      if (next.name === "closed" && ["unauthorized", "token_expired", "other_user", "forbidden"].includes(next.code)) resign();
       status();
       void pump();
     },

@@ -227,7 +227,7 @@ export const connect: Connect = (options) => {
     }
     // `yours` refers to the device, so it is also true if another tab has finished the delivery.
     const hasEndedElsewhere = confirmed.settled && (!confirmed.yours || (leaves && !shown?.isDone()));
-    if (hasEndedElsewhere) withdraw(key, /^[ew]/.test(confirmed.state) ? (confirmed.state as "expired" | "withdrawn") : "done_elsewhere");
+    if (hasEndedElsewhere) withdraw(key, confirmed.state === "expired" || confirmed.state === "withdrawn" ? confirmed.state : "done_elsewhere");
     else if (leaves) leave(key);
     refresh();
   };

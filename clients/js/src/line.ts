@@ -95,7 +95,7 @@ export function createLine({ transport = "auto", url, token, getToken }: Options
       closed(code, reason) {
         drop();
         // What forbids or objects says so by itself; of the others the last message knows more.
-        if (last && !/^[bf]/.test(code)) code = last.code;
+        if (last && code !== "bad_message" && code !== "forbidden") code = last.code;
         // The close frame only repeats the code. The error explains why the token was rejected.
         if (isRefusal(code)) reason = last?.message ?? reason;
         const end = (): unknown => mine === count && machine.phase() !== "paused" && machine.closed(code, last?.reason ?? reason);
@@ -125,7 +125,7 @@ export function createLine({ transport = "auto", url, token, getToken }: Options
       // The store is opened only now, so that a page without a token leaves nothing behind.
       await (recalled ??= recall());
       // Closed, paused or given up meanwhile: nobody waits for it, and it must not take the lead from another tab.
-      if (!/^[to]/.test(machine.phase())) return;
+      if (!["token", "opening", "open"].includes(machine.phase())) return;
       // An error page, perhaps: the next answer may be a token again.
       if (!token && !isToken(answer)) throw INVALID_TOKEN;
       machine.hold();

@@ -189,8 +189,7 @@ export const closeName = (code: number): string => CLOSE_NAMES[code] ?? "lost";
 /** One text for a key. No id holds a line break. */
 export const keyOf = (key: Key): string => key.window + "\n" + key.id;
 
-/** Completed, dismissed, dropped, expired or withdrawn; not queued, offered, shown or in progress. */
-export const isSettled = (state: DeliveryState): boolean => /^[cdew]/.test(state);
+export const isSettled = (state: DeliveryState): boolean => ["completed", "dismissed", "dropped", "expired", "withdrawn"].includes(state);
 
 /** An offer with the steps that are done since; the same one, if it knows of more. Who said no data has taken none back. */
 export const advanced = (offer: OfferMessage, step: number, data: unknown): OfferMessage =>
