@@ -160,9 +160,16 @@ fn estimated_size(item: &Item) -> usize {
 mod tests {
     use super::*;
     use crate::edge::testing::fakes::offer;
-    use crate::ledger::model::effect::PersonalValues;
+    use crate::ledger::model::effect::{PersonalValues, Round};
     use crate::ledger::model::engagement::{Payload, Scope};
     use crate::ledger::model::ids::VariantId;
+
+    #[test]
+    fn edge_of_rules_9_gets_no_round_or_cap_mark() {
+        let Action::Offer(mut marked) = offer("a", Scope::User, 1) else { unreachable!() };
+        (marked.is_capped, marked.round) = (true, Some(Round { campaign_number: 1, number: 0, repeats_after: None }));
+        assert_eq!(action_for_version(Action::Offer(marked), Version::NINTH), Some(offer("a", Scope::User, 1)));
+    }
 
     #[test]
     fn only_an_older_edge_gets_a_filled_payload() {
