@@ -8,12 +8,12 @@ import { fileURLToPath } from "node:url";
 
 const ROOT = resolve(dirname(fileURLToPath(import.meta.url)), "../../..");
 
-/** The `engage` binary: `ENGAGE_BIN`, else a build of this tree (release before debug, in cargo's target directory). */
+/** The `engage` binary: `ENGAGE_BIN`, else a build of this tree (release, debug or quick, in cargo's target directory). */
 export function binary() {
   const target = process.env.CARGO_TARGET_DIR ?? join(ROOT, "target");
   const places = process.env.ENGAGE_BIN
     ? [resolve(ROOT, process.env.ENGAGE_BIN)]
-    : [join(target, "release/engage"), join(target, "debug/engage")];
+    : ["release", "debug", "quick"].map((profile) => join(target, profile, "engage"));
   const found = places.find((place) => existsSync(place));
   if (!found) throw new Error(`no engage binary at ${places.join(" or ")}; hint: cargo build --bin engage, or set ENGAGE_BIN`);
   return found;
