@@ -1796,6 +1796,7 @@ export interface components {
         Octets: string;
         Offer: {
             at: number;
+            capped?: boolean;
             data: unknown;
             ends_in_ms?: number;
             expires_in_ms: number;
@@ -1803,9 +1804,11 @@ export interface components {
             offer: number;
             payload: unknown;
             priority: number;
+            repeats_after_ms?: number;
             requested?: boolean;
             resume?: components["schemas"]["Resume"];
             revision?: number;
+            round?: string;
             scope: components["schemas"]["Scope"];
             settle_on: components["schemas"]["SettleOn"];
             step: number;
