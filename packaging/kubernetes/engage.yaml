@@ -27,7 +27,8 @@ data:
     [log]
     format = "json"
 ---
-# Routes publishers and clients to ready pods. Point your Ingress or load balancer at this Service.
+# Routes publishers and clients to ready pods. It also serves /metrics and the console, so a public Ingress must forward
+# only the public routes. See Ingress in docs/operating/kubernetes.md.
 apiVersion: v1
 kind: Service
 metadata:

@@ -5,11 +5,13 @@
 
 Everything runs on loopback, with Debian's nginx and haproxy. Each publish must be taken, shown to its device and confirmed, and it says how many had to be sent twice by the publisher.
 300 more devices must all be back in the end, and it says how long they were away.
+Devices use the public port, which must forward only the page's public routes. Publishers use the internal port.
 """
 
 from __future__ import annotations
 
 import contextlib
+import fnmatch
 import functools
 import http.client
 import json
@@ -33,28 +35,46 @@ from crowd import Crowd
 EVERY_SECONDS = 0.2
 # Devices that are connected through each proxy.
 CROWD = 150
+MANUAL = (nodes.ROOT / "docs/operating/proxies.md").read_text()
+# Paths that the OpenAPI document does not list. A campaign ID can contain dots and encoded slashes.
+MORE_PUBLIC_PATHS = ["/s/assets/survey.js", "/s/assets/survey.css", "/s?answer=9", "/s/%C3%A4%20v1..2%20%2F%201", "/engage-ui.js?token-url=/../token"]
+MORE_PRIVATE_PATHS = [
+    "/",
+    "//metrics",
+    "/%6detrics",
+    "/metrics?/s",
+    "/v1/import",
+    "/s/../metrics",
+    "/s/%2e%2E/metrics",
+    "/s/..%2Fmetrics",
+    "/console/../s",
+    "/console/%2E./s/nps",
+    "/v1/users/ann%2F..%2f..%2F..%2Fs",
+]
 
 
 def documented(language: str) -> str:
-    blocks = re.findall(rf"```{language}\n(.*?)```", (nodes.ROOT / "docs/operating/proxies.md").read_text(), re.DOTALL)
+    blocks = re.findall(rf"```{language}\n(.*?)```", MANUAL, re.DOTALL)
     assert len(blocks) == 1, f"{len(blocks)} blocks of {language}"
     return str(blocks[0])
 
 
 class Proxy(nodes.Program):
-    def __init__(self, name: str, folder: pathlib.Path, ports: list[int], own: int) -> None:
-        self.name, self.port = name, own
+    def __init__(self, name: str, folder: pathlib.Path, ports: list[int]) -> None:
+        self.name = name
+        self.public_port, self.internal_port = nodes.free_ports(2)
         settings = documented("nginx" if name == "nginx" else "haproxy")
         for index, port in enumerate(ports):
             settings = settings.replace(f"n{index + 1}:7400", f"127.0.0.1:{port}")
+        settings = settings.replace("127.0.0.1:8080", f"127.0.0.1:{self.internal_port}")
         file = folder / f"{name}.conf"
         if name == "nginx":
-            settings = settings.replace("listen 80;", f"listen 127.0.0.1:{own};")
+            settings = settings.replace("listen 80;", f"listen 127.0.0.1:{self.public_port};")
             paths = "".join(f"{kind}_temp_path {folder}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
             file.write_text(f"daemon off; pid {folder}/nginx.pid; error_log stderr; events {{}} http {{ access_log off; {paths}\n{settings}}}\n")
             command = ["nginx", "-e", "stderr", "-p", str(folder), "-c", str(file)]
         else:
-            file.write_text(settings.replace("bind :80", f"bind 127.0.0.1:{own}"))
+            file.write_text(settings.replace("bind :80", f"bind 127.0.0.1:{self.public_port}"))
             command = ["haproxy", "-db", "-f", str(file)]
         super().__init__(command, folder / f"{name}.log", {"PATH": "/usr/sbin:/usr/bin:/bin"})
 
@@ -132,14 +152,14 @@ def going_through(proxy: Proxy, folder: pathlib.Path, env: dict[str, str]) -> It
     """Two people with a device each, and who publishes to them. And a crowd that nothing is published to."""
     proxy.start()
     socket_user, stream_user = f"{proxy.name}-socket", f"{proxy.name}-stream"
-    url = f"http://127.0.0.1:{proxy.port}"
+    url = f"http://127.0.0.1:{proxy.public_port}"
     token = subprocess.run([str(nodes.binary()), "token", "--user", stream_user], env=env, capture_output=True, text=True, check=True).stdout.strip()
-    stream = Stream(proxy.port, stream_user, token)
+    stream = Stream(proxy.public_port, stream_user, token)
     device = nodes.Program([str(nodes.binary()), "connect", "--url", url, "--user", socket_user, "--device", "phone", "--ack"], folder / f"{proxy.name}-device.log", env)
-    publishers = [Publisher(proxy.port, user) for user in (socket_user, stream_user)]
-    crowd = Crowd(proxy.port, proxy.name, CROWD)
+    publishers = [Publisher(proxy.internal_port, user) for user in (socket_user, stream_user)]
+    crowd = Crowd(proxy.public_port, proxy.name, CROWD)
     try:
-        nodes.wait_for(f"{proxy.name} lets nobody through:\n{proxy.said()}", lambda: nodes.get(proxy.port, "/readyz")[0] == 200, 20)
+        nodes.wait_for(f"{proxy.name} lets nobody through:\n{proxy.said()}", lambda: nodes.get(proxy.internal_port, "/readyz")[0] == 200, 20)
         device.start()
         stream.start()
         for publisher in publishers:
@@ -155,8 +175,23 @@ def going_through(proxy: Proxy, folder: pathlib.Path, env: dict[str, str]) -> It
         proxy.end()
 
 
+def check_public_routes(proxy: Proxy) -> list[str]:
+    """Requests every route through the public port. Returns those that the proxy handles differently than the manual's table."""
+    listed = re.findall(r"`(/[^`]*)`", "".join(re.findall(r"^\| `/.*", MANUAL, re.MULTILINE)))
+    routes = [re.sub(r"\{\w+\}", "x", path) for path in nodes.call(proxy.internal_port, "/openapi.json")["paths"]]
+    public = [path for path in routes if any(fnmatch.fnmatchcase(path, pattern) for pattern in listed)] + MORE_PUBLIC_PATHS
+    failures = []
+    for path in routes + MORE_PUBLIC_PATHS + MORE_PRIVATE_PATHS:
+        status, body = nodes.get(proxy.public_port, path)
+        # The heading tells the proxy's own 404 from a node's.
+        is_forwarded = "<h1>404 Not Found</h1>" not in body
+        if is_forwarded != (path in public):
+            failures.append(f"{proxy.name}: the public port {'forwards' if is_forwarded else 'rejects'} {path} ({status})")
+    return failures
+
+
 def is_settled(proxy: Proxy, user: str, id: str) -> bool:
-    return str(nodes.call(proxy.port, f"/v1/users/{user}/engagements/{id}")["state"]) == "completed"
+    return str(nodes.call(proxy.internal_port, f"/v1/users/{user}/engagements/{id}")["state"]) == "completed"
 
 
 def judge(proxy: Proxy, publishers: list[Publisher], stream: Stream, device: nodes.Program, crowd: Crowd) -> list[str]:
@@ -199,8 +234,10 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as place, nodes.cluster(pathlib.Path(place), 3) as three, contextlib.ExitStack() as stack:
         folder = pathlib.Path(place)
         ports = [node.port for node in three]
-        proxies = [Proxy(name, folder, ports, own) for name, own in zip(names, nodes.free_ports(len(names)), strict=True)]
+        proxies = [Proxy(name, folder, ports) for name in names]
         crowds = [(proxy, *stack.enter_context(going_through(proxy, folder, three[0].env))) for proxy in proxies]
+        for proxy in proxies:
+            failures += check_public_routes(proxy)
         time.sleep(1)
         for node in three:
             assert node.stop() == 0, node.said()

@@ -49,7 +49,8 @@ storage:
   # Defaults to the cluster's default storage class.
   className: ""
 
-# The Service for publishers and clients. Point your Ingress or load balancer at it.
+# The Service for publishers and clients. It also serves /metrics and the console, so a public Ingress must forward only
+# the public routes. See Ingress in docs/operating/kubernetes.md.
 service:
   type: ClusterIP
   annotations: {}
