@@ -22,9 +22,9 @@ export function createEmitter<Events>(): Emitter<Events> {
         all.delete(one);
       };
     },
-    has: (name, matches = () => true) => [...all].some(([wanted, listener]) => wanted === name && matches(listener)),
+    has: (name, matches = () => true) => [...all].some(([eventName, listener]) => eventName === name && matches(listener)),
     emit(name, event) {
-      for (const [wanted, listener] of [...all]) if (wanted === name) guarded(() => listener(event as never));
+      for (const [eventName, listener] of [...all]) if (eventName === name) guarded(() => listener(event as never));
     },
   };
 }

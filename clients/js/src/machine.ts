@@ -116,8 +116,8 @@ export function createMachine(host: Host, { urls, transports, canRenew }: Settin
   const fail = (code: string, reason: string): void => {
     if (phase === "closed" || phase === "paused") return;
     if (phase === "open" && now() - openAt >= STABLE_MS) failures = 0;
-    // A server that says no to the token was reached.
-    if (phase === "opening" && !isRefusal(code)) {
+    // A rejected token or a rate limit shows that the transport works, so neither counts towards the fallback.
+    if (phase === "opening" && !isRefusal(code) && code !== "rate_limited") {
       tries++;
       // Nobody reads what was said on a connection that was refused or lost.
       if (code === "timeout") unreadAt = now();

@@ -32,6 +32,7 @@ export function createVisitorApi({ url, device }: Options, environment: Found, s
   const urls = [url].flat() as string[];
   let failures = 0;
   let limitedUntil = 0;
+  let limitDetail = "";
 
   /** After a failure, the next call goes to the next URL. */
   const call = async (path: string, init?: RequestInit): Promise<Response> => {
@@ -80,8 +81,11 @@ export function createVisitorApi({ url, device }: Options, environment: Found, s
           throw unexpected(response);
         }
         limitedUntil = now() + (Number(response.headers.get("retry-after")) * 1000 || LIMITED_MS);
+        // A proxy's 429 may have any body.
+        const problem = (await response.json().catch(() => null)) as { detail?: string } | null;
+        limitDetail = problem?.detail ?? "too many requests";
       }
-      throw new Error("this address has created too many visitors; hint: raise visitors.per_address");
+      throw new Error(`/v1/visitors returned 429: ${limitDetail}`);
     },
     async sendUnconfirmed(token) {
       const identity = { token, device: device ?? store.read(DEVICE_KEY) };

@@ -186,6 +186,14 @@ describe("after a loss", () => {
     assert.deepEqual(bench.done(), ["open b websocket"]);
   });
 
+  test("a hello that is rate limited is retried at the next address", () => {
+    const bench = new Bench({ urls: ["a", "b"], random: () => 0 }).start();
+    bench.done();
+    bench.machine.bye(1_000);
+    bench.lose("rate_limited").pass(1_000);
+    assert.deepEqual(bench.done(), ["open b websocket"]);
+  });
+
   test("a connection that stood for a while makes the next wait short again, one that didn't does not", () => {
     const bench = new Bench({ random: () => 0.999999 }).start();
     for (let turn = 0; turn < 5; turn++) bench.again();

@@ -30,7 +30,8 @@ const fetchWithVisitors: typeof fetch = async (url, init) => {
   if (!`${url}`.endsWith("/v1/visitors")) return world.server.environment.fetch(url, init);
   if (init?.method !== "POST") return Response.json({ active: route.isActive });
   const user = `visitor-${++route.posts}`;
-  return route.isLimited ? new Response(null, { status: 429, headers: { "retry-after": "600" } }) : Response.json({ user, token: world.server.token(user) });
+  if (route.isLimited) return Response.json({ detail: "the node is overloaded" }, { status: 429, headers: { "retry-after": "600" } });
+  return Response.json({ user, token: world.server.token(user) });
 };
 
 function open(options: Partial<VisitorOptions> = {}): Client {
@@ -96,6 +97,33 @@ test("a rate limit is respected", async () => {
   route.isLimited = false;
   assert.equal(route.posts, 1);
   await client.open();
+});
+
+test("a rate limit's error has the server's detail", async () => {
+  route.isLimited = true;
+  const messages = new Set<string>();
+  open().engage.on("error", ({ message }) => messages.add(message));
+  await world.clock.pass(10_000);
+  assert.equal(messages.size, 1);
+  assert.match([...messages].join(), /429: the node is overloaded$/);
+});
+
+test("a visitor who is turned away waits, and keeps its token and transport", async () => {
+  let hellos = 0;
+  const bye = { type: "bye", code: "rate_limited", reason: "overloaded", reconnect: true, after_ms: 40_000 };
+  class BusySocket extends world.server.environment.WebSocket {
+    override send(text: string): void {
+      if (JSON.parse(text).type === "hello" && ++hellos <= 2) {
+        this.onmessage?.({ data: JSON.stringify(bye) });
+        this.close(4429);
+      } else super.send(text);
+    }
+  }
+  const { engage } = open({ environment: { WebSocket: BusySocket } });
+  await world.clock.pass(79_000);
+  assert.deepEqual([hellos, engage.state.name === "waiting" && engage.state.code], [2, "rate_limited"]);
+  await world.until(() => engage.state.name === "open");
+  assert.deepEqual([engage.user, route.posts, engage.state.name === "open" && engage.state.transport], ["visitor-1", 1, "websocket"]);
 });
 
 for (const cause of ["rejected", "merged"]) {

@@ -21,7 +21,8 @@ export interface Screen {
   /** Replaces the card with an empty one, which `draw` fills. */
   showCard(draw: (panel: Panel) => void): void;
   showMessage(message: Message): void;
-  setOffline(isOffline: boolean): void;
+  /** Sets the line below the card, or clears it. */
+  setStatus(phrase?: "offline" | "busy"): void;
 }
 
 const CARD_RULES = [
@@ -108,8 +109,8 @@ export function createScreen(main: HTMLElement): Screen {
     },
     showCard,
     showMessage,
-    setOffline(isOffline) {
-      const text = isOffline ? phrases.text("offline") : "";
+    setStatus(phrase) {
+      const text = phrase ? phrases.text(phrase) : "";
       // Setting the same text again would repeat the announcement.
       if (status.textContent !== text) status.textContent = text;
     },
