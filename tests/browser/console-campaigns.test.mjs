@@ -184,3 +184,34 @@ test("a read key sees storage warnings, and can change nothing", async (t) => {
   await button(page, "More").click();
   await expectText(page.getByRole("menuitem"), /^Download as file View outcomes$/);
 });
+
+test("a campaign that is blocked for visitors names the limit, and is not shown as blocked for users", async (t) => {
+  const { node, people } = await setUp(t, { "visitors.enabled": true });
+  // The audience needs a known user who is not connected.
+  await putCampaign(node.api, "other", SURVEY);
+  await people.answer("ann", "other", 0);
+  people.disconnect("ann");
+  await until("Ann has left", async () => (await node.api.call("GET", "/v1/users/ann")).body.devices.length === 0);
+  await putCampaign(node.api, "poll", SURVEY, { visitors: true });
+  const page = await openConsole(t, browser, node);
+  for (const [blocked_by, setting] of [
+    ["visitor_storage", "responses.max_bytes"],
+    ["visitor_ledger", "limits.ledger_bytes_per_shard"],
+  ]) {
+    await page.route(/\/v1\/campaigns(\/poll)?(\?|$)/, async (route) => {
+      const json = await (await route.fetch()).json();
+      for (const campaign of json.campaigns ?? [json]) Object.assign(campaign, { blocked_by });
+      await route.fulfill({ json });
+    });
+    await page.reload();
+    await expectText(page.getByRole("row"), "Visitors blocked");
+    await link(page, "poll").click();
+    for (const text of ["Signed-in users still get it", setting, "Waiting for users"]) {
+      await expectText(page.getByRole("main"), text);
+    }
+    assert.doesNotMatch(await page.getByRole("main").innerText(), /Blocked|Campaigns are blocked/);
+    await checkPage(page, `campaign-${blocked_by}`);
+    await link(page, "Campaigns").click();
+  }
+  await page.unrouteAll({ behavior: "wait" });
+});

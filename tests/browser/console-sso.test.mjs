@@ -192,6 +192,12 @@ test("an admin ends a colleague's sessions on every node", async (t) => {
   await page.getByText("Your login is no longer valid").waitFor();
   await signIn(page, "leaver");
   assert.equal((await callerOf(cluster.nodes[1], ended)).status, 401);
+
+  const json = { name: "editor", warnings: ["`editor` is an API key"] };
+  await admin.route("**/v1/sso/sign-out", (route) => route.fulfill({ json }));
+  await field(admin, "Colleague").fill("editor");
+  await button(admin, "End sessions").click();
+  await expectText(admin.getByRole("main"), "is an API key");
 });
 
 test("single sign-on replaces the session of an API key", async (t) => {

@@ -26,16 +26,22 @@ export function WithCampaignLinks({ text }: { text: string }): ReactNode {
   });
 }
 
-/** Suggests campaigns to archive. It uses their totals, because only an admin can read the cluster's health. */
-export function LedgerWarning({ campaigns }: { campaigns: Campaign[] }): ReactNode {
+/**
+ * Suggests `campaigns` to archive if the ledger blocks any of `shown`. It uses their totals, because only an admin can
+ * read the cluster's health.
+ */
+export function LedgerWarning({ campaigns, shown }: { campaigns: Campaign[]; shown: Campaign[] }): ReactNode {
+  const blocksUsers = shown.some(({ blocked_by }) => blocked_by === "ledger");
+  if (!blocksUsers && !shown.some(({ blocked_by }) => blocked_by === "visitor_ledger")) return null;
   const largest = campaigns
     .filter(({ state, deleted_at, totals }) => state === "ended" && !deleted_at && totals.offered > 0)
     .sort((a, b) => b.totals.offered - a.totals.offered)
     .slice(0, SUGGESTIONS_MAX);
   return (
     <Notice tone="warning">
-      <strong>Campaigns are blocked by a shard's memory limit.</strong> Archiving a campaign frees its memory and keeps
-      its results. {largest.length > 0 ? "Start with these ended campaigns: " : "No ended campaign is left to archive"}
+      <strong>{blocksUsers ? "Campaigns" : "Visitors"} are blocked by a shard's memory limit.</strong> Archiving a
+      campaign frees its memory and keeps its results.{" "}
+      {largest.length > 0 ? "Start with these ended campaigns: " : "No ended campaign is left to archive"}
       {largest.map((campaign, index) => (
         <Fragment key={campaign.id}>
           {index > 0 && ", "}

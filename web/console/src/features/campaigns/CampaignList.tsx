@@ -14,7 +14,7 @@ import { TextField } from "@/ui/Field";
 import { Loaded } from "@/ui/Page";
 import { type Column, numberColumn } from "@/ui/Table";
 import { CampaignScore } from "./CampaignScore";
-import { describeSchedule, nameOf, StatusBadge, statusOf } from "./CampaignStatus";
+import { describeSchedule, isBlockedForVisitorsOnly, nameOf, StatusBadge, statusOf } from "./CampaignStatus";
 
 const TABS = ["all", "running", "scheduled", "paused", "draft", "ended", "archived", "deleted"] as const;
 type Tab = (typeof TABS)[number];
@@ -28,7 +28,8 @@ function summarize(campaign: Campaign): string {
 }
 
 function matchesSearch(campaign: Campaign, search: string): boolean {
-  const texts = [campaign.id, campaign.name, statusOf(campaign), campaign.blocked_by && "blocked", summarize(campaign)];
+  const blocked = isBlockedForVisitorsOnly(campaign) ? "visitors blocked" : campaign.blocked_by && "blocked";
+  const texts = [campaign.id, campaign.name, statusOf(campaign), blocked, summarize(campaign)];
   return texts.some((text) => text?.toLowerCase().includes(search.trim().toLowerCase()));
 }
 

@@ -47,7 +47,7 @@ export default function CampaignListPage(): ReactNode {
   return (
     <Page title="Campaigns" description={isEmpty && `No campaigns yet. ${nextStep}`} actions={actions}>
       {query.data && <StorageWarning storage={query.data.storage} />}
-      {campaigns?.some(({ blocked_by }) => blocked_by === "ledger") && <LedgerWarning campaigns={campaigns} />}
+      {campaigns && <LedgerWarning campaigns={campaigns} shown={campaigns} />}
       <Suspense>{unsaved.length > 0 && <UnsavedCard records={unsaved} />}</Suspense>
       <Loaded query={query}>{(list) => !isEmpty && !isUndecided && <CampaignList campaigns={list.campaigns} />}</Loaded>
       {isEmpty && (

@@ -61,7 +61,7 @@ function CampaignTabs({ campaign }: { campaign: Campaign }): ReactNode {
     <Page title={nameOf(campaign)} description={description} actions={<CampaignActions campaign={campaign} />}>
       <StatusNotice campaign={campaign} />
       <CreationWarnings id={campaign.id} />
-      {list.data && campaign.blocked_by === "ledger" && <LedgerWarning campaigns={list.data.campaigns} />}
+      {list.data && <LedgerWarning campaigns={list.data.campaigns} shown={[campaign]} />}
       {list.data && <StorageWarning storage={list.data.storage} />}
       {list.error && <Notice tone="warning">Could not check the response store: {list.error.message}.</Notice>}
       <nav className="tabs" aria-label="Campaign">

@@ -21,6 +21,12 @@ const BLOCKED_BY: Record<string, string> = {
   ledger: "cannot reach some users, because a shard is at or near its memory limit",
 };
 
+export const isBlockedForVisitorsOnly = ({ blocked_by }: Campaign): boolean =>
+  blocked_by === "visitor_storage" || blocked_by === "visitor_ledger";
+
+export const isBlockedForUsers = (campaign: Campaign): boolean =>
+  Boolean(campaign.blocked_by) && !isBlockedForVisitorsOnly(campaign);
+
 /** The API reports an archived or deleted campaign as `ended`. */
 export function statusOf({ deleted_at, archived_at, state }: Campaign): Status {
   if (deleted_at) return "deleted";
@@ -40,7 +46,8 @@ export function StatusBadge({ campaign }: { campaign: Campaign }): ReactNode {
   return (
     <>
       <Badge tone={TONES[status]}>{humanize(status)}</Badge>{" "}
-      {campaign.blocked_by && <Badge tone="danger">Blocked</Badge>}
+      {isBlockedForUsers(campaign) && <Badge tone="danger">Blocked</Badge>}
+      {isBlockedForVisitorsOnly(campaign) && <Badge tone="warning">Visitors blocked</Badge>}
     </>
   );
 }
@@ -67,12 +74,33 @@ export function StatusNotice({ campaign }: { campaign: Campaign }): ReactNode {
   if (ended_by) {
     return <Notice>This campaign {ENDED_BY[ended_by] ?? "ended"}. Its results are kept until you delete it.</Notice>;
   }
+  if (isBlockedForVisitorsOnly(campaign)) return <VisitorsBlockedNotice campaign={campaign} />;
   if (blocked_by) {
     const problem = BLOCKED_BY[blocked_by] ?? `is blocked by ${blocked_by}`;
     return <Notice tone="danger">This campaign {problem}. Users who have it open can finish.</Notice>;
   }
   if (held_by_cap) return <CapNotice count={held_by_cap} />;
   return state === "draft" && <Notice>This campaign is a draft. Users do not get it until it is launched.</Notice>;
+}
+
+function VisitorsBlockedNotice({ campaign: { blocked_by, held_by_cap } }: { campaign: Campaign }): ReactNode {
+  return (
+    <>
+      {blocked_by === "visitor_storage" ? (
+        <Notice tone="warning">
+          This campaign is not being offered to more visitors, because the response store is at least half full.
+          Signed-in users still get it, because the other half is reserved for them. Delete campaigns that you no longer
+          need, or ask an operator to raise <code>responses.max_bytes</code>.
+        </Notice>
+      ) : (
+        <Notice tone="warning">
+          This campaign cannot reach some visitors, because a shard has used at least half of its memory limit.
+          Signed-in users still get it, because the other half is reserved for them.
+        </Notice>
+      )}
+      {held_by_cap ? <CapNotice count={held_by_cap} /> : null}
+    </>
+  );
 }
 
 function CapNotice({ count }: { count: number }): ReactNode {

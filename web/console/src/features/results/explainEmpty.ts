@@ -1,6 +1,7 @@
 // Finds the reasons why a running campaign has not been shown to anyone.
 
 import type { Campaign, Schemas } from "@/api/types";
+import { isBlockedForUsers } from "@/features/campaigns/CampaignStatus";
 import { asBuiltIn } from "@/features/content/payload";
 import { describeTrigger } from "@/features/targeting/describe";
 import { findCloseMatch } from "@/lib/closeMatch";
@@ -81,7 +82,7 @@ export function explainEmpty(campaign: Campaign, estimate?: Estimate, events?: E
   const opening = isManual ? explainManual(campaign) : explainTrigger(campaign, events);
   const reasons = [explainAudience(campaign, estimate), opening].filter((one) => one !== null);
   // The page's own notices explain these two.
-  if (reasons.length > 0 || campaign.blocked_by || campaign.held_by_cap) return reasons;
+  if (reasons.length > 0 || isBlockedForUsers(campaign) || campaign.held_by_cap) return reasons;
   const text = "Users in the audience get it when they are in the app on a matching device, and it is their turn.";
   return [{ title: "Waiting for users", text: `${text} A user's page explains why that user does not have it.` }];
 }

@@ -3,7 +3,7 @@ import { type ReactNode, type SyntheticEvent, useState } from "react";
 import { api, bodyOf } from "@/api/client";
 import { Button } from "@/ui/Button";
 import { TextField } from "@/ui/Field";
-import { ErrorNotice, Notice } from "@/ui/Notice";
+import { ErrorNotice, Notice, Warnings } from "@/ui/Notice";
 import { Card } from "@/ui/Page";
 
 /** Lets an admin end a colleague's single sign-on sessions. */
@@ -29,10 +29,11 @@ export function SignOutCard(): ReactNode {
           onChange={setName}
         />
         <ErrorNotice error={signOut.error} isWrite />
+        <Warnings warnings={signOut.data?.warnings} />
         {signOut.data && (
           <Notice tone="good">
-            Any sessions of <strong>{signOut.data.name}</strong> have ended. Check the spelling, because Engage has no
-            list of colleagues to compare it with.
+            Any single sign-on sessions of <strong>{signOut.data.name}</strong> have ended. Check the spelling, because
+            Engage has no list of colleagues to compare it with.
           </Notice>
         )}
         <div className="row">

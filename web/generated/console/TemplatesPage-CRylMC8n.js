@@ -1,1 +1,0 @@
-import{TemplateGallery as e}from"./TemplateGallery-CeyH0UeD.js";import{lt as t,pr as n}from"./index-BtrxFK2r.js";var r=n();function i(){return r.jsx(t,{title:`New campaign`,description:`Choose a template. You can change everything before you launch it.`,children:r.jsx(e,{})})}export{i as default};

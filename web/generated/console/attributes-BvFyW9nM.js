@@ -1,1 +1,0 @@
-import{Tn as e,Un as t,wn as n}from"./index-BtrxFK2r.js";var r=t({queryKey:[`attributes`],queryFn:({signal:t})=>e(n.GET(`/v1/attributes`,{signal:t})),staleTime:6e4});export{r as t};

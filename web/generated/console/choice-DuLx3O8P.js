@@ -1,1 +1,0 @@
-import{Dn as e,On as t,f as n,kn as r}from"./index-BtrxFK2r.js";var i=t=>`${e}record-${t}`,a=({path:e,name:t})=>r(i(e),t);function o(e,r){let a=n(e).filter(e=>e.path===r);return a.find(({name:e})=>e===t(i(r)))??a[0]??null}export{o as n,a as t};

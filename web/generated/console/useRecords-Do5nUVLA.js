@@ -1,1 +1,0 @@
-import{r}from"./rolldown-runtime-BLXQ4ufn.js";import{bn as t,f as n,h as e,mr as i,p as a}from"./index-BtrxFK2r.js";var o=r(i(),1);function s(){return o.useSyncExternalStore(e,a),n(t().name)}export{s as t};
