@@ -83,7 +83,8 @@ impl Network {
             while let Ok((dialer, from)) = listener.accept().await {
                 let (links, processes) = (Arc::clone(&links), Arc::clone(&processes));
                 tokio::spawn(async move {
-                    let Some(dialing) = owner_of(from, address, &processes) else { return };
+                    // The lookup is slow on a busy machine. On the runtime's only thread, it would stall every link.
+                    let Ok(Some(dialing)) = tokio::task::spawn_blocking(move || owner_of(from, address, &processes)).await else { return };
                     connect(dialer, node, Pair { dialing, dialed: index }, links).await;
                 });
             }
