@@ -84,6 +84,14 @@ test("an NPS survey is begun from an email and finished in the app", async (t) =
   await app.getByRole("heading", { name: "You have already answered this survey." }).waitFor();
 });
 
+test("the script tag has the public address", async (t) => {
+  const publicUrl = "https://app.example/engage";
+  const own = await startNode({ settings: { "http.public_url": `${publicUrl}/` } });
+  t.after(() => own.remove());
+  const page = await openConsole(t, browser, own);
+  await expectText(region(page, "Install Engage"), `src="${publicUrl}/engage-ui.js" data-url="${publicUrl}"`);
+});
+
 test("signed-out visitors see a maintenance banner until they close it", async (t) => {
   const page = await openConsole(t, browser, node, { path: "/new?template=maintenance&step=audience" });
   await field(page, "Also show to signed-out visitors").check();

@@ -2006,6 +2006,7 @@ export interface components {
         };
         RequestResult: "offered" | "completed" | "unavailable";
         Requested: {
+            busy?: boolean;
             id: string;
             ref?: number;
             result: components["schemas"]["RequestResult"];

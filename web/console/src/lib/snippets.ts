@@ -2,10 +2,11 @@
 
 import { NODE_URL } from "@/api/client";
 
-const URL_ATTRIBUTE = NODE_URL.pathname === "/" ? "" : ` data-url="${NODE_URL.href.slice(0, -1)}"`;
-
 export const escapeHtml = (text: string): string => text.replace(/[&<>"]/g, (sign) => `&#${sign.charCodeAt(0)};`);
 
-/** `identity` is the attribute that gives the script its token. */
-export const scriptTag = (identity: string): string =>
-  `<script type="module" src="${NODE_URL.href}engage-ui.js"${URL_ATTRIBUTE} ${identity}></script>`;
+/** `identity` is the attribute that gives the script its token. Without `publicUrl`, the tag has the console's node. */
+export function scriptTag(identity: string, publicUrl: string | null | undefined): string {
+  const url = (publicUrl ?? NODE_URL.href).replace(/\/+$/, "");
+  const urlAttribute = new URL(url).pathname === "/" ? "" : ` data-url="${url}"`;
+  return `<script type="module" src="${url}/engage-ui.js"${urlAttribute} ${identity}></script>`;
+}

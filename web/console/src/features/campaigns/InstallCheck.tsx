@@ -1,5 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
+import { useCaller } from "@/api/caller";
 import { api, bodyOf } from "@/api/client";
 import { REFRESH_MS } from "@/api/queryClient";
 import { SampleLink } from "@/features/sample/SampleLink";
@@ -11,6 +12,7 @@ import { Loaded } from "@/ui/Page";
 
 /** Shows the script tag, and whether any device is connected. */
 export function InstallCheck(): ReactNode {
+  const { public_url } = useCaller();
   const query = useQuery({
     queryKey: ["connections"],
     queryFn: ({ signal }) => bodyOf(api.GET("/v1/connections", { signal })),
@@ -31,10 +33,10 @@ export function InstallCheck(): ReactNode {
       </Loaded>
       <p className="muted">
         Add this tag to your pages once, for all campaigns. Serve <code>/engage-token</code> from your own server, and
-        add your site's origin to <code>http.allowed_origins</code>. If users reach Engage at another URL, change it in
-        the tag.
+        add your site's origin to <code>http.allowed_origins</code>. If users reach Engage at another URL, set{" "}
+        <code>http.public_url</code>.
       </p>
-      <CopyableText text={scriptTag('data-token-url="/engage-token"')} label="Copy script tag" />
+      <CopyableText text={scriptTag('data-token-url="/engage-token"', public_url)} label="Copy script tag" />
       <SampleLink />
     </div>
   );

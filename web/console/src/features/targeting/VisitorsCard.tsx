@@ -8,6 +8,7 @@ import { Card } from "@/ui/Page";
 import type { TargetingStepProps } from "./form";
 
 export function VisitorsCard({ form, onChange, definition }: TargetingStepProps): ReactNode {
+  const { public_url } = useCaller();
   const hasVariants = Boolean(definition.variants?.length);
   return (
     <Card title="Visitors">
@@ -33,7 +34,7 @@ export function VisitorsCard({ form, onChange, definition }: TargetingStepProps)
           <p className="muted">
             Add this tag to your public pages, and their origin to <code>http.allowed_origins</code>.
           </p>
-          <CopyableText text={scriptTag("data-visitors")} label="Copy script tag" />
+          <CopyableText text={scriptTag("data-visitors", public_url)} label="Copy script tag" />
         </>
       )}
     </Card>
