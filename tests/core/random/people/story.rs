@@ -208,8 +208,8 @@ fn event() -> impl Strategy<Value = Event> {
 }
 
 impl Plan {
-    pub fn has(&self, wanted: Trait) -> bool {
-        self.traits.contains(&wanted)
+    pub fn has(&self, option: Trait) -> bool {
+        self.traits.contains(&option)
     }
 
     pub fn repeats(&self) -> bool {
@@ -247,8 +247,8 @@ impl Plan {
 
     /// Lists every field, so that a new option does not compile until it is generated.
     pub fn spec(&self, campaign: usize, edition: u64, again: bool) -> CampaignSpec {
-        let span = |wanted, span_ms| self.has(wanted).then_some(Millis(span_ms));
-        let names = |wanted, name: &str| Vec::from_iter(self.has(wanted).then(|| name.to_owned()));
+        let span = |option, span_ms| self.has(option).then_some(Millis(span_ms));
+        let names = |option, name: &str| Vec::from_iter(self.has(option).then(|| name.to_owned()));
         let variant = |id, is_control| Variant { id: VariantId::parse(id).unwrap(), weight: 1, payload: None, is_control };
         let has_variants = self.has(Trait::Variants) || self.has(Trait::Control);
         let engagement = Engagement {
