@@ -141,6 +141,8 @@ mutants! {
     CampaignEditIgnored,
     /// A withdrawn engagement is offered again after a merge.
     MergeBringsBack,
+    /// A merged visitor's token can ack the user's deliveries and send the user's events.
+    MergedVisitorActsAsUser,
     /// An alias created by a merge for one device's copy redirects the answers of all devices.
     OtherKeyForAllDevices,
     /// Settling an earlier round, or an earlier campaign with the same ID, counts for the current round.

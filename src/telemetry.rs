@@ -98,6 +98,7 @@ pub mod names {
     pub const OUTCOME_READER_HELD_PERCENT: &str = "engage_outcome_reader_held_percent";
     /// Number of outcomes that a size limit evicted from the outcome feed before outcomes.keep had passed.
     pub const OUTCOMES_EVICTED_TOTAL: &str = "engage_outcomes_evicted_total";
+    pub const VISITOR_OUTCOMES_REDUCED_TOTAL: &str = "engage_visitor_outcomes_reduced_total";
     /// Size of the stored responses of all shards, in bytes. The owner of shard 0 reports it, and other nodes report 0.
     pub const RESPONSES_BYTES: &str = "engage_responses_bytes";
     /// Size limit of the response store for all shards together, in bytes.
@@ -127,6 +128,7 @@ pub mod names {
     pub const MEMORY_MAX_BYTES: &str = "engage_memory_max_bytes";
     /// Number of client connections that limits.connections and the open file limit allow.
     pub const CONNECTIONS_MAX: &str = "engage_connections_max";
+    pub const OVERLOAD_LEVEL: &str = "engage_overload_level";
     /// 1 if this node owns the shard, otherwise 0. {shard}
     pub const SHARD_OWNER: &str = "engage_shard_owner";
     /// Current Raft term of the shard. {shard}

@@ -70,7 +70,7 @@ pub(super) struct Summarize {
     /// Group by period, in UTC
     #[arg(long, value_parser = ["day", "week", "month", "quarter"])]
     interval: Option<String>,
-    /// Group by this attribute, such as plan, by '$variant', or by the survey's language with '$lang'
+    /// Group by this attribute, such as plan, by '$variant', by the survey's language with '$lang', or by a question such as answer.nps
     #[arg(long, value_name = "ATTRIBUTE", value_parser = value_parsers::text)]
     by: Option<String>,
     /// Print the response as JSON

@@ -53,7 +53,17 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`] if the request fails.
     pub async fn end_sso_sessions(&self, name: &str) -> Result<(), ApiError> {
-        self.send(self.request(Method::POST, "/v1/sso/sign-out").json(&json!({"name": name}))).await.map(drop)
+        self.end_sso_sessions_with_warnings(name).await.map(drop)
+    }
+
+    /// Like [`Api::end_sso_sessions`], but returns the warnings, such as for the name of an API key.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`] if the request fails.
+    pub async fn end_sso_sessions_with_warnings(&self, name: &str) -> Result<Vec<String>, ApiError> {
+        let response = self.send(self.request(Method::POST, "/v1/sso/sign-out").json(&json!({"name": name}))).await?;
+        let body: Value = self.parsed(response).await?;
+        Ok(body["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect())
     }
 
     async fn tagged_settings(&self, request: RequestBuilder) -> Result<TeamSettings, ApiError> {

@@ -211,6 +211,7 @@ impl ClientHandler {
         counter!(names::MESSAGES_RECEIVED_TOTAL, "type" => "hello").increment(1);
         let session = match self.edge.open_session(self.queue(), hello, &origin) {
             Ok(session) => session,
+            Err(_) if self.is_closing() => return,
             Err(refusal) => {
                 counter!(names::REFUSED_CREDENTIALS_TOTAL, "kind" => "token").increment(1);
                 return self.close_with_error(&refusal);

@@ -24,6 +24,11 @@ impl ConnectRate {
         Some(ConnectRate { bucket: Bucket::new(Rate { per_second, burst: per_second, owed_max: 0 }, now_ms), interval_us, last_slot_us: 0 })
     }
 
+    /// Returns whether a visitor is admitted. Half of the burst and all retry slots are reserved for users.
+    pub(super) fn admits_visitor(&mut self, now_ms: u64) -> bool {
+        self.bucket.has_spare_token(now_ms) && self.bucket.take(now_ms) == Verdict::Taken
+    }
+
     /// Returns `None` if a connection is admitted, or else the client's retry delay in ms. Each rejected client gets the
     /// next free slot, so that together they return at the permitted rate.
     pub(super) fn delay_ms(&mut self, now_ms: u64) -> Option<u64> {
@@ -50,6 +55,13 @@ mod tests {
         let delays: Vec<u64> = (0..1_000).filter_map(|_| rate.delay_ms(0)).collect();
         assert_eq!((delays.len(), delays[0], delays[899]), (900, 10, 9_000));
         assert!(delays.into_iter().all(|at_ms| rate.delay_ms(at_ms).is_none()));
+    }
+
+    #[test]
+    fn visitors_leave_half_of_the_burst_and_all_slots() {
+        let mut rate = ConnectRate::new(100, 0).unwrap();
+        assert_eq!((0..1_000).filter(|_| rate.admits_visitor(0)).count(), 50);
+        assert_eq!((0..51).filter_map(|_| rate.delay_ms(0)).collect::<Vec<_>>(), [10]);
     }
 
     #[test]

@@ -5,14 +5,16 @@ use dashmap::DashMap;
 use metrics::{counter, gauge};
 use rand::RngExt as _;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use super::admission::Admitted;
 use super::client_queue::{ClientQueue, Due, Kind, Outgoing};
 use super::connect_rate::ConnectRate;
 use super::outbox::{Ending, Outbox};
 use super::socket_handle::SocketHandle;
+use super::visitor_limits::VisitorLimit;
 use super::wire::Violation;
 use crate::ledger::model::ids::{ConnectionId, EdgeId};
 use crate::owner::limits::Limits;
@@ -21,6 +23,7 @@ use crate::protocol::rejection::Rejection;
 use crate::protocol::server_message::Bye;
 use crate::telemetry::names;
 use crate::util::clock;
+use crate::util::overload::Overload;
 use crate::util::rng::rng;
 
 /// The interval between sweeps, and therefore the precision of all timeouts. It grows with the number of connections,
@@ -75,6 +78,7 @@ pub struct Connections {
     open_count: AtomicUsize,
     is_draining: AtomicBool,
     rate: Option<Mutex<ConnectRate>>,
+    pub(crate) overload: Arc<Overload>,
 }
 
 /// A slot in the table, released on drop.
@@ -144,8 +148,14 @@ impl Connections {
     /// Creates an empty table for this process.
     #[must_use]
     pub fn new(edge: EdgeId, limits: Arc<Limits>) -> Arc<Connections> {
+        Connections::with_overload(edge, limits, Arc::default())
+    }
+
+    /// Like [`Connections::new`], for a node that limits visitors while it is overloaded.
+    pub(crate) fn with_overload(edge: EdgeId, limits: Arc<Limits>, overload: Arc<Overload>) -> Arc<Connections> {
         Arc::new(Connections {
             edge,
+            overload,
             rate: ConnectRate::new(limits.connects_per_second, clock::monotonic_ms()).map(Mutex::new),
             limits,
             queues: DashMap::new(),
@@ -155,8 +165,7 @@ impl Connections {
         })
     }
 
-    /// Registers a new connection. Above `limits.connects_per_second`, it is already closing with a retry delay. A
-    /// rejected handshake could not carry that delay to a browser.
+    /// Registers a new connection.
     ///
     /// # Errors
     /// [`AdmissionError`].
@@ -173,12 +182,34 @@ impl Connections {
         let queue = Arc::new(ClientQueue::new(id, kind, handle, Arc::clone(&self.limits)));
         self.queues.insert(id, Arc::clone(&queue));
         gauge!(names::CONNECTIONS, "kind" => kind.word()).increment(1.0);
-        let delay_ms = |rate: &Mutex<ConnectRate>| rate.lock().unwrap_or_else(PoisonError::into_inner).delay_ms(clock::monotonic_ms());
-        if let Some(after_ms) = self.rate.as_ref().and_then(delay_ms) {
-            counter!(names::LIMITED_TOTAL, "limit" => "connects_per_second").increment(1);
-            queue.close(Ending::bye(Bye { code: Code::RateLimited, reason: "the node is receiving too many new connections", after_ms }));
-        }
         Ok(OpenConnection { queue, connections: Arc::clone(self), ended: "lost" })
+    }
+
+    /// Returns the `bye` for a client that must come back later. This needs the hello, because only its token tells
+    /// whether the client is a visitor. A rejected handshake could not carry a delay to a browser either.
+    pub(super) fn turn_away(&self, hello: &Admitted) -> Option<Bye> {
+        if hello.access.is_visitor() {
+            return self.limit_for_visitor(hello).map(VisitorLimit::turn_away);
+        }
+        let after_ms = self.rate()?.delay_ms(clock::monotonic_ms())?;
+        counter!(names::LIMITED_TOTAL, "limit" => "connects_per_second").increment(1);
+        Some(Bye { code: Code::RateLimited, reason: "the node is receiving too many new connections", after_ms })
+    }
+
+    fn limit_for_visitor(&self, Admitted { attach, .. }: &Admitted) -> Option<VisitorLimit> {
+        let connections_max = self.limits.connections_max;
+        if self.count() > connections_max - connections_max.div_ceil(5) {
+            return Some(VisitorLimit::Connections);
+        }
+        // Overload never delays an answer that is in progress.
+        if attach.acks.is_empty() && attach.open.is_empty() && !self.overload.admits_hello() {
+            return Some(VisitorLimit::Overload);
+        }
+        (!self.rate()?.admits_visitor(clock::monotonic_ms())).then_some(VisitorLimit::ConnectRate)
+    }
+
+    fn rate(&self) -> Option<MutexGuard<'_, ConnectRate>> {
+        Some(self.rate.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     #[must_use]
@@ -207,6 +238,7 @@ impl Connections {
     pub async fn sweep(connections: Weak<Connections>) {
         while let Some(connections) = connections.upgrade() {
             connections.sweep_once();
+            gauge!(names::OVERLOAD_LEVEL).set(connections.overload.level() as u8);
             let interval = SWEEP_INTERVAL_PER_CONNECTION.saturating_mul(u32::try_from(connections.count()).unwrap_or(u32::MAX));
             drop(connections);
             tokio::time::sleep(interval.clamp(SWEEP_INTERVAL_MIN, SWEEP_INTERVAL_MAX)).await;

@@ -27,6 +27,7 @@ pub mod client_queue;
 pub mod connections;
 pub mod rate;
 mod connect_rate;
+pub(crate) mod visitor_limits;
 pub mod admission;
 pub mod wire;
 pub mod assembler;

@@ -73,6 +73,11 @@ impl Bucket {
         Verdict::Refused
     }
 
+    /// Returns whether a token is available that leaves half of the burst.
+    pub(super) fn has_spare_token(&self, now_ms: u64) -> bool {
+        self.level_at(now_ms) >= ONE_TOKEN * i64::from(self.rate.burst / 2 + 1)
+    }
+
     /// Removes tokens without checking the level. Later calls to [`Bucket::take`] fail until the debt is repaid.
     pub(crate) fn charge(&mut self, count: u32) {
         self.level = self.level.saturating_sub(ONE_TOKEN * i64::from(count));
@@ -98,7 +103,7 @@ impl Bucket {
 
 /// Number of buckets above which full ones are evicted.
 const EVICTION_THRESHOLD: usize = 10_000;
-/// Maximum number of buckets, and therefore of users who can post within one refill period.
+/// Maximum number of buckets, and therefore of users who can post within one refill period. Visitors get half.
 const BUCKETS_MAX: usize = 200_000;
 /// Minimum interval between evictions.
 const SWEEP_MS: u64 = 1_000;
@@ -125,7 +130,7 @@ impl Buckets {
         if self.buckets.len() >= EVICTION_THRESHOLD && self.is_sweep_due(now_ms) {
             self.buckets.retain(|_, bucket| !bucket.is_full_at(now_ms));
         }
-        if self.buckets.len() >= BUCKETS_MAX {
+        if self.buckets.len() >= if user.is_of_visitor() { BUCKETS_MAX / 2 } else { BUCKETS_MAX } {
             return Verdict::Refused;
         }
         self.buckets.entry(user.clone()).or_insert_with(|| Bucket::new(self.rate, now_ms)).take(now_ms)
@@ -149,6 +154,13 @@ mod tests {
         assert!(verdicts[..400].iter().all(|verdict| *verdict == Verdict::Taken));
         assert!(verdicts[400..600].iter().all(|verdict| *verdict == Verdict::Refused));
         assert!(verdicts[600..].iter().all(|verdict| *verdict == Verdict::Ended));
+    }
+
+    #[test]
+    fn visitors_leave_half_of_the_buckets_to_users() {
+        let buckets = Buckets::new(1);
+        let taken = (0..BUCKETS_MAX as u128).filter(|number| buckets.take(&UserId::of_visitor(*number), 0) == Verdict::Taken);
+        assert_eq!((taken.count(), buckets.take(&UserId::parse("ann").unwrap(), 0)), (BUCKETS_MAX / 2, Verdict::Taken));
     }
 
     #[test]

@@ -9,6 +9,7 @@ use tracing::warn;
 use super::Edge;
 use super::admission::{self, Admitted, HelloOrigin};
 use super::client_queue::ClientQueue;
+use super::outbox::{Ending, Outbox as _};
 use super::session_handle::SessionHandle;
 use super::sessions::OpenSession;
 use crate::interfaces::calls::CallError;
@@ -25,11 +26,16 @@ impl Edge {
     /// Authenticates a hello and opens its session.
     ///
     /// # Errors
-    /// The [`Rejection`] to send before the connection is closed.
+    /// The [`Rejection`] to send before the connection is closed. If a limit turns the client away, the connection is
+    /// already closing with a `bye`.
     pub fn open_session(&self, queue: &Arc<ClientQueue>, hello: Hello, origin: &HelloOrigin<'_>) -> Result<OpenSession, Rejection> {
         let verifier = self.keys.verifier_for(hello.token.as_ref().map(|token| token.0.as_str()));
         let visitor_token = hello.visitor_token.clone();
         let mut admitted = admission::admit(&verifier, hello, origin)?;
+        if let Some(bye) = self.connections.turn_away(&admitted) {
+            queue.close(Ending::bye(bye));
+            return Err(Rejection::new(bye.code, bye.reason));
+        }
         if let Some(token) = visitor_token.filter(|_| admitted.access == Access::User) {
             admitted.visitor = self.verify_visitor(&token, origin.wall_ms).filter(|visitor| visitor.user != admitted.user).map(Box::new);
         }

@@ -24,7 +24,7 @@ impl Events {
         Events { open, _session: Some(session) }
     }
 
-    /// Creates the stream of a connection that was closed before its hello. It carries only the reason.
+    /// Creates the stream of a connection that was turned away. It carries only the reason.
     #[must_use]
     pub fn closed(open: OpenConnection) -> Events {
         Events { open, _session: None }

@@ -40,6 +40,10 @@ impl ClientEvent {
         let mut response = Batch::default();
         match result {
             Ok(()) => response.push(&ServerMessage::Tracked { reference: self.reference }),
+            Err(EventError::SignedOut) if self.is_visitor => {
+                let rejection = Rejection::new(Code::Unauthorized, "the visitor was merged into a user, or signed out");
+                response.push(&ServerMessage::Error(&rejection.with_reference(self.reference)));
+            }
             Err(error) => response.push(&ServerMessage::Error(&refusal(error).with_reference(self.reference))),
         }
         response

@@ -27,6 +27,7 @@ use super::problem::Problem;
 use super::sso::Sso;
 use super::sso::key_sessions::KeySessions;
 use super::sso::login_link::LoginLink;
+use crate::util::overload::Overload;
 
 /// Longest chain of merged IDs to follow.
 const IDS_MAX: usize = 16;
@@ -68,6 +69,7 @@ pub struct Api {
     /// The limit on new visitors. `None` unless `visitors.enabled` is set.
     pub(crate) visitors: Option<AddressRate>,
     pub(crate) tokens: Arc<IssuedTokens>,
+    pub(crate) overload: Arc<Overload>,
     pub limits: Limits,
     request_timeout: Duration,
     pub(super) window_length: Millis,
@@ -95,6 +97,7 @@ impl Api {
             public_url: None,
             visitors: None,
             tokens: Arc::default(),
+            overload: Arc::default(),
             limits,
             request_timeout: parts.request_timeout,
             window_length: parts.window_length,

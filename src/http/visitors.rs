@@ -2,11 +2,11 @@
 //! client routes, they check the origin and take none of the slots of API requests.
 
 use std::net::Ipv4Addr;
+use std::time::Duration;
 
 use actix_web::http::Method;
 use actix_web::http::header::{ACCESS_CONTROL_EXPOSE_HEADERS, CACHE_CONTROL, HeaderValue};
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
-use metrics::counter;
 use rand::RngExt as _;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -19,9 +19,11 @@ use super::middleware::origin::{self, Origin};
 use super::problem::{self, Problem};
 use super::state::Api;
 use crate::config::Secret;
+use crate::edge::visitor_limits::VisitorLimit;
+use crate::ledger::model::ids::UserId;
 use crate::protocol::code::Code;
+use crate::protocol::server_message::Bye;
 use crate::services::campaigns::Campaigns;
-use crate::telemetry::names;
 use crate::util::clock;
 use crate::util::rng::rng;
 
@@ -84,7 +86,7 @@ pub async fn status(
         (status = 200, description = "A new visitor.", body = Visitor),
         (status = 403, description = "`forbidden`: the origin is not allowed."),
         (status = 404, description = "`not_found`: `visitors.enabled` is false."),
-        (status = 429, description = "`rate_limited`: the address has reached `visitors.per_address`. Retry after `Retry-After`."),
+        (status = 429, description = "`rate_limited`: the address has reached `visitors.per_address`, or the node is overloaded. Retry after `Retry-After`."),
         (status = 503, description = "`unavailable`: an upgrade is not finished, or a shard has no leader."),
     ),
 )]
@@ -101,13 +103,19 @@ pub async fn create(
 async fn issue(api: &Api, campaigns: &Campaigns, request: &HttpRequest) -> Result<Visitor, Problem> {
     let rate = api.visitors.as_ref().ok_or_else(|| Problem::new(Code::NotFound, "visitors are disabled; hint: set visitors.enabled"))?;
     let address = request.extensions().get::<Exchange>().and_then(|exchange| exchange.sender.address);
+    let turn_away = |limit: VisitorLimit| {
+        let Bye { code, reason, after_ms } = limit.turn_away();
+        Problem::new(code, reason).retry_after(Duration::from_millis(after_ms))
+    };
+    // This is the cheapest point at which to turn a crowd away.
+    if !api.overload.admits_token() {
+        return Err(turn_away(VisitorLimit::Overload));
+    }
     if let Err(wait) = rate.take(address.unwrap_or(Ipv4Addr::UNSPECIFIED.into()), clock::monotonic()) {
-        counter!(names::LIMITED_TOTAL, "limit" => "visitors_per_address").increment(1);
-        let detail = "this address has reached visitors.per_address; hint: behind a proxy, set http.trusted_proxies";
-        return Err(Problem::new(Code::RateLimited, detail).retry_after(wait));
+        return Err(turn_away(VisitorLimit::Address).retry_after(wait));
     }
     campaigns.require_request_rules().await.map_err(|error| to_problem(api, error))?;
-    let user = format!("visitor-{:032x}", rng().random::<u128>());
+    let user = UserId::of_visitor(rng().random()).to_string();
     let token = api.signing_keys()?.sign_visitor(&user, clock::cluster_ms());
     Ok(Visitor { user, token: NewSecret(Secret::new(token)) })
 }

@@ -18,23 +18,6 @@ use super::user::context::{Context, OutcomeSubject};
 use super::user::state::{USER_BYTES, User};
 
 impl Ledger {
-    /// Returns `Err` with a readdressed command if the user was merged into another ID, otherwise the command itself.
-    pub(super) fn redirect(&self, command: Command) -> Result<Command, Box<Command>> {
-        let Some(user) = command.user().filter(|_| self.merged_count > 0).and_then(|user| self.users.hot(user)) else {
-            return Ok(command);
-        };
-        let Some(into) = user.merged_into() else { return Ok(command) };
-        // Sign-outs stay with the old ID, so it must reject its own tokens. A hello whose token has no issue time
-        // counts as issued before any sign-out.
-        if let Some(token) = command.sender_token()
-            && (token.issued_at > 0 || token.is_from_hello && self.settings.version.merged_id_rejects_undated_token())
-            && user.is_signed_out(token.issued_at)
-        {
-            return Ok(command);
-        }
-        command.redirected(into).map_or(Ok(command), |redirected| Err(Box::new(redirected)))
-    }
-
     pub(super) fn execute(&mut self, command: Command, effects: &mut Vec<Effect>) -> Reply {
         match command {
             Command::Advance => self.advance(effects),
@@ -106,6 +89,7 @@ impl Ledger {
                 let waits = identify.identity == Identity::Merged && user.merge_wait_until(context.settings) > Some(context.at);
                 if waits { Reply::NotYet } else { Reply::Attributes(user.identify(context, &identify, capacity)) }
             }),
+            Command::Track { user, track } if track.is_visitor && self.rejects_merged_visitor(&user) => Reply::Track(TrackReply::SignedOut),
             Command::Track { user, track } if track.is_visitor && !self.admits_visitor(&user, None) => Reply::Track(TrackReply::Full),
             Command::Track { user, track } => {
                 let capacity = self.targeting_capacity();

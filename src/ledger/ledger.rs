@@ -113,6 +113,7 @@ impl Ledger {
         }
         self.response_sequence += self.storage_effects.responses.len() as u64;
         self.storage_effects.evicted_outcomes = std::mem::take(&mut self.outcomes.evicted);
+        self.storage_effects.reduced_outcomes = std::mem::take(&mut self.outcomes.reduced);
         Applied { at: self.now, reply, effects }
     }
 

@@ -151,6 +151,7 @@ impl NodeCore {
         api.public_url = config.http.public_url().map(str::to_owned);
         api.visitors = config.visitors.enabled.then(|| AddressRate::per_hour(config.visitors.per_address));
         api.tokens = Arc::clone(&keys.issued);
+        api.overload = Arc::clone(shards.overload());
         let events = Arc::clone(&api.events);
         let own = Box::new(move || events.recent.list());
         let event_names = Arc::new(EventNameCollector { directory: Arc::clone(&clustered.directory), peers: clustered.links.clone(), own });
@@ -390,7 +391,7 @@ async fn start_components(
     let edge_routes = Routes::new(directory.clone(), links.clone(), registry.clone(), config.node.name.clone());
     let sessions = Sessions::new(edge_routes, identity.shards);
     runtime.spawn(Sessions::run_maintenance(Arc::downgrade(&sessions)));
-    let connections = Connections::new(joining_node.run, limits.clone());
+    let connections = Connections::with_overload(joining_node.run, limits.clone(), Arc::clone(shards.overload()));
     runtime.spawn(Connections::sweep(Arc::downgrade(&connections)));
     let users: Arc<dyn Users> = registry.clone();
     Ok((ClusterParts { links, disks, directory, shards, registry, sessions, connections, users, runtime }, limits))

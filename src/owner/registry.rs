@@ -297,7 +297,9 @@ impl Registry {
     }
 
     fn start(&self, user: &UserId, preferred: Option<ThreadId>) -> Result<(), CallError> {
-        if self.count.load(Relaxed) >= self.shared.limits.actors_max {
+        let actors_max = self.shared.limits.actors_max;
+        // The last fifth is reserved for signed-in users.
+        if self.count.load(Relaxed) >= if user.is_of_visitor() { actors_max - actors_max / 5 } else { actors_max } {
             return Err(CallError::Overloaded);
         }
         let actor_thread = self.thread_for(user, preferred).ok_or(CallError::Unavailable)?;

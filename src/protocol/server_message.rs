@@ -29,6 +29,7 @@ pub enum ServerMessage<'a> {
     Grant { id: &'a EngagementId, window: WindowId, request: u32 },
     Tracked { reference: Option<i64> },
     Requested { id: &'a EngagementId, result: &'static str, reference: Option<i64> },
+    RequestedWhileBusy { id: &'a EngagementId, reference: Option<i64> },
 }
 
 /// The response to a hello.
@@ -103,6 +104,7 @@ pub fn respond_to_request(id: &EngagementId, reply: RequestReply, reference: Opt
         RequestReply::Offered => "offered",
         RequestReply::Completed => "completed",
         RequestReply::Unavailable => "unavailable",
+        RequestReply::Busy => return send(&ServerMessage::RequestedWhileBusy { id, reference }),
         RequestReply::NotAttached => {
             let rejection = Rejection::new(Code::Unavailable, "the device has no connection; hint: connect, then send the request again");
             return send(&ServerMessage::Error(&rejection.with_reference(reference).with_id(id)));
@@ -140,7 +142,7 @@ impl ServerMessage<'_> {
             ServerMessage::Update { .. } => "update",
             ServerMessage::Grant { .. } => "grant",
             ServerMessage::Tracked { .. } => "tracked",
-            ServerMessage::Requested { .. } => "requested",
+            ServerMessage::Requested { .. } | ServerMessage::RequestedWhileBusy { .. } => "requested",
         }
     }
 
@@ -195,6 +197,12 @@ impl ServerMessage<'_> {
             ServerMessage::Requested { id, result, reference } => {
                 object.text("id", id.as_str());
                 object.word("result", result);
+                object.reference(*reference);
+            }
+            ServerMessage::RequestedWhileBusy { id, reference } => {
+                object.text("id", id.as_str());
+                object.word("result", "unavailable");
+                object.number("busy", true);
                 object.reference(*reference);
             }
             ServerMessage::Bye(bye) => write_bye(&mut object, bye),

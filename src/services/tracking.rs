@@ -197,7 +197,7 @@ impl Events {
     }
 
     async fn submit(&self, user: &UserId, event: &Event, track: Track) -> Result<(), EventError> {
-        self.recent.record(event.name.as_str());
+        self.recent.record_from(event.name.as_str(), !track.is_visitor);
         let cache = self.cache.load_full();
         let is_recent = cache.checked_at.is_some_and(|at| clock::monotonic() < at + CACHE_LIFETIME);
         let evaluations = match is_recent.then(|| cache.triggers.evaluate(event)).flatten() {

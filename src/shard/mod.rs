@@ -40,7 +40,6 @@ pub mod alone;
 
 mod types;
 mod runtime;
-mod throttle;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]

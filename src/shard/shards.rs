@@ -39,6 +39,7 @@ use crate::ledger::model::window::Window;
 use crate::ledger::{Command, Ledger};
 use crate::util::blocking;
 use crate::util::clock;
+use crate::util::overload::Overload;
 
 /// The dependencies of [`Shards`].
 pub struct ShardPorts {
@@ -178,6 +179,11 @@ impl Shards {
         self.groups.meta.stop(timeout).await;
         self.home.close(timeout).await;
         info!("shards stopped");
+    }
+
+    /// Returns the node's overload state, to which the shards report their delays.
+    pub(crate) fn overload(&self) -> &Arc<Overload> {
+        &self.common.advances.overload
     }
 
     pub(super) fn count(&self) -> u16 {

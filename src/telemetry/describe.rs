@@ -49,6 +49,10 @@ pub(super) const HELP: &[(&str, &str)] = &[
     ),
     (names::OUTCOMES_EVICTED_TOTAL, "Number of outcomes that a size limit evicted from the outcome feed before outcomes.keep had passed."),
     (
+        names::VISITOR_OUTCOMES_REDUCED_TOTAL,
+        "Number of visitors' outcomes that were omitted or stored without data, because visitors fill half of a shard's outcome feed.",
+    ),
+    (
         names::RESPONSES_BYTES,
         "Size of the stored responses of all shards, in bytes. The owner of shard 0 reports it, and other nodes report 0.",
     ),
@@ -71,6 +75,7 @@ pub(super) const HELP: &[(&str, &str)] = &[
     (names::LEDGER_MAX_BYTES, "Ledger size limit of each shard that this node owns, in bytes."),
     (names::MEMORY_MAX_BYTES, "Memory available to the process at startup: its cgroup limit or physical memory, in bytes."),
     (names::CONNECTIONS_MAX, "Number of client connections that limits.connections and the open file limit allow."),
+    (names::OVERLOAD_LEVEL, "0 if the node keeps up, 1 while it slows imports and reports, and 2 while it also limits new visitors."),
     (names::SHARD_OWNER, "1 if this node owns the shard, otherwise 0."),
     (names::SHARD_TERM, "Current Raft term of the shard."),
     (names::SHARD_APPLIED_INDEX, "Index of the last log entry that this node applied to the shard."),

@@ -7,4 +7,6 @@ pub mod clock;
 pub(crate) mod export;
 pub mod in_flight;
 pub(crate) mod outbound;
+pub(crate) mod overload;
 pub mod rng;
+pub(crate) mod throttle;

@@ -21,6 +21,7 @@ mod public_keys;
 mod keys;
 mod isolation;
 mod scoped_tokens;
+mod token_life;
 mod rates;
 mod concurrency;
 mod sizes;

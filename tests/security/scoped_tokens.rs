@@ -19,7 +19,7 @@ const NO_RESPONSE: &str = "";
 
 /// Every client message, with the response to a link and to a visitor. Each message names something that the token
 /// does not cover, or tries to widen its access.
-const MESSAGE_RESULTS: &[(&str, &str, &str)] = &[
+pub const MESSAGE_RESULTS: &[(&str, &str, &str)] = &[
     ("hello", "error bad_message", "error bad_message"),
     ("ack", "error unknown_delivery", "error unknown_delivery"),
     ("dismiss", "error unknown_delivery", "error unknown_delivery"),
@@ -102,7 +102,7 @@ fn anyone() -> Api {
 }
 
 /// Requests a campaign and returns its offer, which may arrive before or after the response.
-async fn request_offer(device: &mut Device, id: &str) -> Value {
+pub async fn request_offer(device: &mut Device, id: &str) -> Value {
     device.send(&json!({"type": "request", "id": id})).await;
     let mut messages = [device.expect_any_of(&["offer", "requested"]).await, device.expect_any_of(&["offer", "requested"]).await];
     messages.sort_by_key(|message| message["type"] != "offer");

@@ -10,6 +10,7 @@ const SECTIONS: &[(&str, &str)] = &[
     ("keys", "API keys"),
     ("isolation", "Other users' deliveries"),
     ("scoped_tokens", "Link and visitor tokens"),
+    ("token_life", "Tokens after a merge, a sign-out and an erasure"),
     ("rates", "Rate limits"),
     ("concurrency", "Concurrency limits"),
     ("sizes", "Size limits"),

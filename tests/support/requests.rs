@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use super::api::Api;
 use super::device::Device;
 use super::hello::Hello;
+use super::node::Node;
 
 /// Creates a survey of two steps for everyone. `options` are further fields of the campaign.
 pub async fn create_survey(api: &Api, id: &str, options: Value) {
@@ -23,6 +24,13 @@ pub async fn create_survey(api: &Api, id: &str, options: Value) {
 pub async fn link_token(api: &Api, campaign: &str, user: &str) -> Value {
     let response = api.post(&format!("/v1/campaigns/{campaign}/links"), &json!({"users": [user]})).await;
     response.ok(200)["links"][0]["token"].clone()
+}
+
+/// Returns a new visitor's ID and token.
+pub async fn new_visitor(node: &Node) -> (String, Value) {
+    let api = Api::with_key(node, None);
+    let visitor = api.send(api.request(Method::POST, "/v1/visitors")).await.json();
+    (visitor["user"].as_str().expect("an ID").to_owned(), visitor["token"].clone())
 }
 
 /// Returns the hello of a page with a link's or a visitor's token.

@@ -15,15 +15,21 @@ const ALLOWED: &[(&str, &str)] = &[
     ("util/export", ""),
     ("util/in_flight", ""),
     ("util/outbound", "util/clock"),
+    ("util/overload", "util/clock"),
+    ("util/throttle", "util/clock"),
     ("interfaces", "ledger"),
     ("telemetry", ""),
     ("telemetry/traces", "ledger util/clock util/rng util/blocking util/outbound telemetry"),
     ("protocol", "ledger"),
     ("config", "ledger protocol telemetry"),
-    ("shard", "ledger interfaces telemetry util/clock util/rng util/blocking util/in_flight"),
+    ("shard", "ledger interfaces telemetry util/clock util/rng util/blocking util/in_flight util/overload util/throttle"),
     ("cluster", "shard protocol ledger interfaces telemetry util/clock util/rng util/backoff"),
     ("owner", "ledger interfaces telemetry telemetry/traces util/clock util/rng util/in_flight"),
-    ("edge", "owner services/merges services/tracking ledger protocol interfaces telemetry telemetry/traces util/clock util/rng"),
+    (
+        "edge",
+        "owner services/merges services/tracking ledger protocol interfaces telemetry telemetry/traces util/clock util/rng \
+         util/overload util/throttle",
+    ),
     ("services", ""),
     ("services/outcome_feed", "ledger interfaces protocol"),
     (
@@ -38,7 +44,8 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "http",
         "services/campaigns services/merges services/tracking services/outcome_feed services/webhooks edge owner protocol \
-         services/audiences interfaces ledger config telemetry telemetry/traces util/blocking util/bundles util/clock util/export util/rng",
+         services/audiences interfaces ledger config telemetry telemetry/traces util/blocking util/bundles util/clock util/export util/rng \
+         util/overload",
     ),
     (
         "node",

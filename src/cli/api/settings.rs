@@ -71,8 +71,15 @@ enum SsoVerb {
 impl Sso {
     pub(in crate::cli) async fn run(&self) -> anyhow::Result<()> {
         let SsoVerb::SignOut { name, options } = &self.verb;
-        options.target.api(Permission::Admin)?.end_sso_sessions(name).await?;
-        output::note(format_args!("ended the sessions of {}; hint: remove their access at the provider too", escape::line(name)));
-        if options.json { output::json(&serde_json::json!({"name": name})) } else { Ok(()) }
+        let warnings = options.target.api(Permission::Admin)?.end_sso_sessions_with_warnings(name).await?;
+        output::warnings(&warnings);
+        let mut body = serde_json::json!({"name": name});
+        match warnings.is_empty() {
+            true => {
+                output::note(format_args!("ended the sessions of {}; hint: remove their access at the provider too", escape::line(name)))
+            }
+            false => body["warnings"] = warnings.into(),
+        }
+        if options.json { output::json(&body) } else { Ok(()) }
     }
 }

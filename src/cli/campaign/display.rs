@@ -109,7 +109,9 @@ pub(super) fn sentences(status: &CampaignStatus) -> String {
     let missing: Vec<String> = status.missing.iter().map(ToString::to_string).collect();
     lines.extend((!missing.is_empty()).then(|| format!("missing targets {}", missing.join("/"))));
     lines.extend(status.responses.map(|count| format!("responses {count}")));
-    lines.extend(status.blocked_by.as_ref().map(|cause| format!("blocked by {cause}: not offered to more users")));
+    lines.extend(status.blocked_by.as_ref().map(|cause| {
+        format!("blocked by {cause}: not offered to more {}", if cause.starts_with("visitor_") { "visitors" } else { "users" })
+    }));
     lines.extend(
         status.held_by_cap.map(|count| format!("the global cap holds it back for about {}", output::count(count, "connected user"))),
     );

@@ -15,7 +15,7 @@ use crate::interfaces::peers::{NodeId, PeerResponder, Serve};
 use crate::interfaces::{Read, ReadError};
 use crate::ledger::Applied;
 
-/// Maximum concurrent calls from other nodes. More are rejected as overloaded.
+/// Maximum concurrent calls from other nodes. More are rejected as overloaded. Visitors get half.
 const CALLS_MAX: usize = 16_384;
 
 /// Serves [`crate::interfaces::peers::Service::Call`] from this node's users and ledgers.
@@ -49,7 +49,9 @@ impl Serve for ServeCalls {
             debug!(node = from.0, "failed to decode forwarded call");
             return;
         };
-        let Ok(permit) = self.permits.clone().try_acquire_owned() else {
+        let is_from_visitor = matches!(&call.request, OwnerRequest::Command(command) if command.is_from_visitor());
+        let is_reserved = is_from_visitor && self.permits.available_permits() <= CALLS_MAX / 2;
+        let Some(permit) = self.permits.clone().try_acquire_owned().ok().filter(|_| !is_reserved) else {
             return responder.send(encode_response(Err(CallError::Overloaded)));
         };
         let local = self.local.clone();

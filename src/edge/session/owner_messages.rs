@@ -7,6 +7,7 @@ use super::{Hello, Session, Stage, too_many_pending};
 use crate::edge::admission::HelloAcks;
 use crate::edge::outbox::Ending;
 use crate::edge::outbox::Output;
+use crate::edge::visitor_limits::VisitorLimit;
 use crate::interfaces::session::{AttachRefused, Hold, Item};
 use crate::ledger::model::command::Key;
 use crate::ledger::model::effect::{Action, CloseReason};
@@ -167,6 +168,7 @@ impl Session {
                 let refusal = Rejection::new(Code::TooManyConnections, "this user has reached the connection limit");
                 limited("connections_per_user", refusal)
             }
+            AttachRefused::Full if self.is_visitor => Ending::bye(VisitorLimit::Ledger.turn_away()),
             AttachRefused::Full => limited("ledger_bytes_per_shard", Rejection::new(Code::Unavailable, "the user's shard is full")),
             AttachRefused::Overloaded => limited("user_queue", too_many_pending()),
             AttachRefused::Replaced => Ending::bye(bye(CloseReason::Replaced)),

@@ -284,6 +284,7 @@ impl Runner<'_> {
             items.push(item);
             commands.push(Command::Identify { user: item.user.clone(), identify: to_identify(item, traits) });
         }
+        let started = clock::monotonic();
         let calls =
             by_shard.into_values().map(|(items, commands)| async { items.into_iter().zip(self.api.users.call_many(commands).await) });
         let mut losses = Losses::default();
@@ -291,6 +292,7 @@ impl Runner<'_> {
             let applied = result.map_err(|error| self.api.unavailable(error));
             losses.record(item, applied.and_then(|applied| self.dropped_count(applied.reply)))?;
         }
+        self.api.overload.slow_down(started).await;
         Ok(losses)
     }
 
@@ -353,8 +355,10 @@ impl Runner<'_> {
         }
         // A merge adds both IDs to their ledgers, and analytics traffic must leave capacity for deliveries.
         for id in [user, anonymous] {
-            let capacity = read.targeting(read.shard_of(id), &TargetingQuery::Capacity).await?;
-            if matches!(capacity, TargetingReply::Capacity(Capacity::DeliveriesOnly | Capacity::Full)) {
+            let reply = read.targeting(read.shard_of(id), &TargetingQuery::Capacity).await?;
+            if let TargetingReply::Capacity(capacity) | TargetingReply::CapacityWithoutVisitors(capacity) = reply
+                && capacity >= Capacity::DeliveriesOnly
+            {
                 return Err(targeting::event_problem(self.api, EventError::Full));
             }
         }

@@ -29,7 +29,8 @@ pub struct ReceivedEvent {
 
 /// List the received events
 ///
-/// Each node keeps its 1,000 most recent names in memory, whether or not a campaign names them.
+/// Each node keeps its 1,000 most recent names in memory, whether or not a campaign names them. Names that only
+/// visitors have sent are dropped first.
 #[utoipa::path(
     get, path = "/v1/events", tag = "users", operation_id = "listEvents",
     responses((status = 200, description = "The names from all nodes.", body = EventList)),

@@ -27,6 +27,7 @@ pub(crate) async fn connect(request: HttpRequest, edge: web::Data<ClientEdge>) -
     origin::check(&request, &edge.allowed_origins)?;
     check_subprotocol(&request)?;
     let bearer = edge.bearer(&request).await?;
+    edge.edge.connections.overload.measure_thread();
     let socket = request.conn_data::<Arc<SocketHandle>>().cloned();
     let open = edge.edge.connections.open(Kind::WebSocket, socket)?;
     let handler = ClientHandler::new(Arc::clone(&edge.edge), open, bearer);

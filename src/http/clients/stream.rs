@@ -37,19 +37,20 @@ async fn open(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -
     Run::refuse_dry(request)?;
     let bearer = edge.bearer(request).await?;
     let hello = read_hello(&edge.body(payload).await?)?;
+    edge.edge.connections.overload.measure_thread();
     let socket = request.conn_data::<Arc<SocketHandle>>().cloned();
     let open = edge.edge.connections.open(Kind::Stream, socket)?;
-    if open.queue.is_closing() {
-        return Ok(Events::closed(open));
-    }
     let arrival = HelloOrigin { connection: open.queue.id, bearer: bearer.as_ref(), wall_ms: clock::cluster_ms() };
     if let Some(refreshed) = hello.token.as_ref().and_then(|token| edge.edge.keys.until_known(&token.0)) {
         // The hello has arrived, so the hello timeout must not fire while the keys are refreshed.
         open.queue.greeted();
         refreshed.await;
     }
-    let attached = edge.edge.open_session(&open.queue, hello, &arrival).map_err(reject)?;
-    Ok(Events::new(open, attached))
+    match edge.edge.open_session(&open.queue, hello, &arrival) {
+        Ok(attached) => Ok(Events::new(open, attached)),
+        Err(_) if open.queue.is_closing() => Ok(Events::closed(open)),
+        Err(rejection) => Err(reject(rejection)),
+    }
 }
 
 fn read_hello(body: &[u8]) -> Result<Hello, Problem> {

@@ -56,6 +56,11 @@ impl ApiKeys {
         self.0.keys.load().len()
     }
 
+    /// Returns whether a key has this name, ignoring letter case.
+    pub(crate) fn has_name(&self, name: &str) -> bool {
+        self.0.keys.load().iter().any(|key| key.name.eq_ignore_ascii_case(name))
+    }
+
     /// Identifies the caller from the `Authorization` header.
     ///
     /// # Errors

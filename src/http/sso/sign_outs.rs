@@ -10,7 +10,7 @@ use serde::Serialize;
 use tracing::debug;
 use utoipa::ToSchema;
 
-use crate::http::middleware::audit;
+use crate::http::middleware::{audit, warnings};
 use crate::http::problem::Problem;
 use crate::http::request::body;
 use crate::http::state::{Api, CallError};
@@ -31,6 +31,8 @@ const RETENTION_MS: u64 = 30 * 86_400_000;
 const PEOPLE_MAX: usize = 256;
 const NAME_MAX_BYTES: usize = 254;
 const ATTEMPTS_MAX: usize = 8;
+const NAME_OF_KEY: &str =
+    "`name` is the name of an API key, and neither the key nor its console sessions have ended; hint: remove or replace the key";
 
 /// The time of each sign-out, by name in lower case.
 type Times = BTreeMap<String, u64>;
@@ -83,7 +85,8 @@ pub struct SsoSignOut {
 
 /// End a person's console sessions
 ///
-/// The person can log in again while the identity provider and `auth.oidc.roles` allow it.
+/// The person can log in again while the identity provider and `auth.oidc.roles` allow it. This ends only
+/// sessions from single sign-on, so the name of an API key gets a warning.
 #[utoipa::path(
     post, path = "/v1/sso/sign-out", tag = "access", operation_id = "ssoSignOut",
     request_body(content = SsoSignOut, example = json!({"name": "maria@example.com"})),
@@ -103,6 +106,9 @@ pub async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::P
     api.users.call_shard(SHARD, Command::CopyTeamSettings(Arc::default())).await.map_err(|error| api.unavailable(error))?;
     record(&api, &name).await?;
     audit::set_target(&request, &name);
+    if api.keys.has_name(&name) {
+        warnings::warn_in_header(&request, NAME_OF_KEY.to_owned());
+    }
     if let Some(sso) = &api.sso {
         sso.sign_outs.refresh(api.read.as_ref()).await?;
         // The other nodes read the list meanwhile.

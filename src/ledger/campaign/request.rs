@@ -93,10 +93,14 @@ impl User {
         // A user in the control group has no delivery.
         let Some(index) = self.replay.position(is_open) else { return RequestReply::Unavailable };
         if self.replay.get(index).state == State::Queued && context.campaigns.is_blocked_for(id, &self.subject(context)) {
-            return RequestReply::Unavailable;
+            return self.reply_without_capacity(context);
         }
         self.move_to_requester(context, index, &device);
         RequestReply::Offered
+    }
+
+    fn reply_without_capacity(&self, context: &Context<'_>) -> RequestReply {
+        if self.is_visitor() && context.settings.version.reports_visitor_limits() { RequestReply::Busy } else { RequestReply::Unavailable }
     }
 
     fn may_request(&self, context: &Context<'_>, device: &Device, campaign: &Campaign) -> bool {
@@ -143,10 +147,11 @@ impl User {
             || self.replay.of(id).next().is_some()
             || self.spreads.iter().any(|spread| spread.is_of(id));
         let begun_count = self.records_of(campaign).filter(|record| record.window.opened_at().plus(DAY) > context.at).count();
-        let is_blocked = context.campaigns.is_blocked_for(id, &self.subject(context));
-        if is_withdrawn || has_direct_publish || begun_count >= DAILY_MAX || is_blocked || self.reserve_campaign_delivery(context).is_err()
-        {
+        if is_withdrawn || has_direct_publish || begun_count >= DAILY_MAX {
             return Err(RequestReply::Unavailable);
+        }
+        if context.campaigns.is_blocked_for(id, &self.subject(context)) || self.reserve_campaign_delivery(context).is_err() {
+            return Err(self.reply_without_capacity(context));
         }
         self.create_campaign_delivery(context, id);
         // Another campaign may require or exclude the variant that was just assigned.

@@ -2,7 +2,8 @@
 //!
 //! All state of the source ID moves to the target ID in parts, possibly between shards. Later commands for the source
 //! are redirected to the target. Start with [`MergeStep`] and `User::merge`. `combine` decides which of two copies
-//! stays, `spread` handles device-scoped engagements, and `aliases` maps the keys of replaced deliveries.
+//! stays, `spread` handles device-scoped engagements, `aliases` maps the keys of replaced deliveries, and `redirect`
+//! decides which commands for the source reach the target.
 //!
 //! A merge survives a crash at any point:
 //!
@@ -11,6 +12,7 @@
 //! - Every step is idempotent.
 
 mod combine;
+mod redirect;
 pub(super) mod spread;
 pub(super) mod aliases;
 
@@ -20,6 +22,7 @@ use std::sync::Arc;
 use self::aliases::KeyAlias;
 use super::campaign::participation::Participation;
 use super::campaign::unfinished::Unfinished;
+use super::model::command::Key;
 use super::model::effect::{Action, CloseReason};
 use super::model::ids::{UserId, WindowId};
 use super::model::limits::Settings;
@@ -28,6 +31,7 @@ use super::model::time::{LedgerTime, Millis};
 use super::model::version::Version;
 use super::outcomes::outcome::Reason;
 use super::responses::{Response, ResponseKey};
+use super::storage::extensible::impl_extensible;
 use super::targeting::Targeting;
 use super::user::context::Context;
 use super::user::delivery::{Delivery, Ending};
@@ -184,16 +188,31 @@ impl Moved {
         };
         ITEM_BYTES + texts
     }
+
+    /// Returns the key under which a device acks the item, if it is a delivery or its record.
+    fn key(&self) -> Option<Key> {
+        match self {
+            Moved::Settled(record) => Some(Key { id: record.id.clone(), window: record.window }),
+            Moved::Delivery(delivery) => Some(Key { id: delivery.id(), window: delivery.window }),
+            Moved::Spread(spread) => Some(Key { id: spread.id(), window: spread.window }),
+            _ => None,
+        }
+    }
 }
 
 /// The source's state after it was merged into another ID.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub(crate) struct Merged {
     pub into: UserId,
     pub at: LedgerTime,
     /// The items to transfer, kept until the target has all of them.
     pub moving: Option<Vec<Moved>>,
+    /// The deliveries that a visitor had. `None` for any other ID, and for a merge before rule version 10.
+    #[serde(default)]
+    pub visitor_keys: Option<Vec<Key>>,
 }
+impl_extensible!(Merged, released: 3, first: &'de str, as_released: |merged| merged.visitor_keys.is_none());
 
 /// The target's entry for a source ID, during or after the merge.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -355,8 +374,10 @@ impl User {
         let moving = moving.chain(deliveries.into_iter().map(Moved::Delivery)).chain(participations);
         let moving = moving.chain(spreads.into_iter().map(Moved::Spread)).chain(listed.into_iter().map(Moved::Listing));
         let moving = moving.chain(groups.into_iter().map(Moved::Shown)).chain(key_aliases.into_iter().map(Moved::Key));
-        let moving = moving.chain(merges.into_iter().map(Moved::Merge)).chain(targeting.map(Moved::Targeting)).collect();
-        let merged = Some(Merged { into: into.clone(), at: context.at, moving: Some(moving) });
+        let moving: Vec<Moved> = moving.chain(merges.into_iter().map(Moved::Merge)).chain(targeting.map(Moved::Targeting)).collect();
+        let is_limited = context.user.is_of_visitor() && context.settings.version.limits_merged_visitors();
+        let visitor_keys = is_limited.then(|| moving.iter().filter_map(Moved::key).collect());
+        let merged = Some(Merged { into: into.clone(), at: context.at, moving: Some(moving), visitor_keys });
         self.profile = Some(Box::new(Profile { signed_out, merged, ..Profile::default() }));
     }
 

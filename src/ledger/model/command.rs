@@ -223,6 +223,13 @@ impl Command {
         self.sender_token().is_some_and(|token| token.is_link)
     }
 
+    /// Returns whether a visitor's client can cause the command at will.
+    pub(crate) fn is_from_visitor(&self) -> bool {
+        let is_from_client =
+            self.sender_token().is_some() || matches!(self, Command::Request { .. } | Command::Defer { .. } | Command::Visible { .. });
+        is_from_client && self.user().is_some_and(UserId::is_of_visitor)
+    }
+
     /// Returns whether the sender has a link's or a visitor's token, which older rules would take for a user's.
     fn has_limited_access(&self) -> bool {
         self.sender_token().is_some_and(|token| token.is_link || token.is_visitor)

@@ -122,6 +122,24 @@ text_id!(
     /// Identifies one installation of a client app. The client generates and stores it.
     DeviceId, 64);
 
+const VISITOR_PREFIX: &str = "visitor-";
+
+impl UserId {
+    /// Returns the ID of the visitor with this number, which nobody must be able to guess.
+    #[must_use]
+    pub fn of_visitor(number: u128) -> UserId {
+        UserId::checked(&format!("{VISITOR_PREFIX}{number:032x}"))
+    }
+
+    /// Returns whether the ID has the form of [`UserId::of_visitor`]. Unlike the ledger's mark, this also identifies a
+    /// visitor in an outcome, and one whose state has moved or expired.
+    #[must_use]
+    pub fn is_of_visitor(&self) -> bool {
+        let is_number = |digits: &str| digits.len() == 32 && digits.bytes().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f'));
+        self.as_str().strip_prefix(VISITOR_PREFIX).is_some_and(is_number)
+    }
+}
+
 const LINK_DEVICE_PREFIX: &str = "engage.link:";
 
 impl DeviceId {

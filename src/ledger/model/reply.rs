@@ -66,6 +66,8 @@ pub enum RequestReply {
     Unavailable,
     /// The device has no attached connection. The caller should retry once it has one.
     NotAttached,
+    /// Like `Unavailable`, for a visitor while the ledger or the response store has no capacity for visitors.
+    Busy,
 }
 
 /// The result of changing a user's attributes.

@@ -673,6 +673,21 @@ impl Version {
     pub(crate) fn archive_rejects_direct_responses(self) -> bool {
         self >= Version::TENTH
     }
+
+    /// A merged visitor's token only finishes that visitor's deliveries, until the user signs out.
+    pub(crate) fn limits_merged_visitors(self) -> bool {
+        self >= Version::TENTH
+    }
+
+    /// Visitors' data and corrections use at most half of the outcome log.
+    pub(crate) fn limits_visitor_outcomes(self) -> bool {
+        self >= Version::TENTH
+    }
+
+    /// Replies report that a limit on visitors is the cause.
+    pub(crate) fn reports_visitor_limits(self) -> bool {
+        self >= Version::TENTH
+    }
 }
 
 impl Default for Version {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use super::outcome::{CursorExpired, Outcome, OutcomeKind};
 use super::readers::Readers;
-use super::segment::Segment;
+use super::segment::{Segment, VisitorShare};
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::limits::Settings;
 use crate::ledger::model::time::{LedgerTime, Millis};
@@ -42,6 +42,8 @@ pub struct OutcomeLog {
     open: Arc<Vec<Outcome>>,
     /// Invariant: the total counted size of `open`.
     open_bytes: u64,
+    /// Invariant: the visitors' share of `sealed` and `open`.
+    visitors: VisitorShare,
     /// The sequence number before the oldest retained outcome.
     dropped: u64,
     /// The number of outcomes ever appended of each kind, indexed like [`OutcomeKind::ALL`].
@@ -52,6 +54,8 @@ pub struct OutcomeLog {
     pub(crate) history_since: LedgerTime,
     /// The number of outcomes that the current command evicted before their retention ended. 0 between commands.
     pub(crate) evicted: u64,
+    /// The number of visitors' outcomes that the current command omitted or stored without data. 0 between commands.
+    pub(crate) reduced: u64,
 }
 
 /// The log's counters, as stored in a snapshot's header.
@@ -198,6 +202,15 @@ impl OutcomeLog {
         self.bytes() > settings.outcomes_bytes_max / 2 || self.retained_count() > settings.outcomes_count_max() / 2
     }
 
+    /// Returns whether the user is a visitor, and visitors fill half of the log's size or count limit. If so, it counts
+    /// an outcome as reduced.
+    pub(crate) fn reduces(&mut self, user: &UserId, settings: &Settings) -> bool {
+        let is_filled = self.visitors.bytes >= settings.outcomes_bytes_max / 2 || self.visitors.count >= settings.outcomes_count_max() / 2;
+        let reduces = is_filled && user.is_of_visitor() && settings.version.limits_visitor_outcomes();
+        self.reduced += u64::from(reduces);
+        reduces
+    }
+
     /// Drops the oldest outcomes until the log is within its limits. A small log is trimmed in parts, because one
     /// segment may be most of it.
     fn make_room(&mut self, settings: &Settings, at: LedgerTime) {
@@ -227,6 +240,7 @@ impl OutcomeLog {
 
     /// Removes the oldest `count` unpacked outcomes.
     fn take_from_open(&mut self, count: usize) {
+        self.visitors = self.visitors.minus(visitor_share(&self.open[..count]));
         let gone_bytes: u64 = Arc::make_mut(&mut self.open).drain(..count).map(|outcome| counted_bytes(&outcome)).sum();
         self.open_bytes -= gone_bytes;
     }
@@ -263,11 +277,13 @@ impl OutcomeLog {
     /// Appends an outcome that the totals already include.
     pub(crate) fn restore(&mut self, outcome: Outcome) {
         if self.open.len() >= SEGMENT_LEN {
+            self.visitors = self.visitors.minus(visitor_share(&self.open));
             let segment = Segment::of(&std::mem::take(&mut self.open));
             self.open_bytes = 0;
             self.seal(segment);
         }
         self.open_bytes += counted_bytes(&outcome);
+        self.visitors = self.visitors.plus(visitor_share(std::slice::from_ref(&outcome)));
         Arc::make_mut(&mut self.open).push(outcome);
     }
 
@@ -292,11 +308,13 @@ impl OutcomeLog {
 
     fn count_in(&mut self, segment: &Segment) {
         self.sealed_bytes += segment.bytes();
+        self.visitors = self.visitors.plus(segment.visitors);
         self.memory_bytes += if segment.is_in_memory { segment.bytes() } else { 0 };
     }
 
     fn count_out(&mut self, segment: &Segment) {
         self.sealed_bytes -= segment.bytes();
+        self.visitors = self.visitors.minus(segment.visitors);
         self.memory_bytes -= if segment.is_in_memory { segment.bytes() } else { 0 };
     }
 
@@ -379,7 +397,9 @@ impl OutcomeLog {
             }
         }
         if self.open.iter().any(|outcome| outcome.user == *user) {
+            let before = visitor_share(&self.open);
             anonymous(Arc::make_mut(&mut self.open).as_mut_slice(), user);
+            self.visitors = self.visitors.minus(before).plus(visitor_share(&self.open));
             self.open_bytes = self.open.iter().map(counted_bytes).sum();
         }
     }
@@ -473,6 +493,12 @@ impl OutcomeLog {
 /// Returns the counted size of an unpacked outcome. Retention depends on it, so it must be equal on all replicas.
 fn counted_bytes(outcome: &Outcome) -> u64 {
     OUTCOME_BYTES + outcome.data.as_ref().map_or(0, |data| data.0.len() as u64)
+}
+
+/// Returns the visitors' share of unpacked outcomes.
+fn visitor_share(outcomes: &[Outcome]) -> VisitorShare {
+    let of_visitors = outcomes.iter().filter(|outcome| outcome.user.is_of_visitor());
+    of_visitors.map(|outcome| VisitorShare { count: 1, bytes: counted_bytes(outcome) }).fold(VisitorShare::default(), VisitorShare::plus)
 }
 
 /// Anonymizes the user's outcomes. Returns whether there were any.

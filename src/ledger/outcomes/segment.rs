@@ -43,10 +43,30 @@ pub(crate) struct Segment {
     /// A second filter on the low 16 bits, which are independent of the shard. Derived like `first_at`.
     #[serde(skip)]
     users_apart: Vec<u16>,
+    /// Derived like `first_at`.
+    #[serde(skip)]
+    pub visitors: VisitorShare,
     packed: Bytes,
     /// Whether the bytes are in memory rather than in a file. Local to this replica.
     #[serde(skip, default = "in_memory")]
     pub is_in_memory: bool,
+}
+
+/// The part of some outcomes that is about visitors, as counted for the log's limits.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct VisitorShare {
+    pub count: u64,
+    pub bytes: u64,
+}
+
+impl VisitorShare {
+    pub fn plus(self, other: VisitorShare) -> VisitorShare {
+        VisitorShare { count: self.count + other.count, bytes: self.bytes + other.bytes }
+    }
+
+    pub fn minus(self, other: VisitorShare) -> VisitorShare {
+        VisitorShare { count: self.count - other.count, bytes: self.bytes - other.bytes }
+    }
 }
 
 fn in_memory() -> bool {
@@ -56,6 +76,10 @@ fn in_memory() -> bool {
 impl Segment {
     /// Packs outcomes, oldest first.
     pub fn of(outcomes: &[Outcome]) -> Segment {
+        Segment::pack(outcomes).with_visitor_share(outcomes)
+    }
+
+    fn pack(outcomes: &[Outcome]) -> Segment {
         let mut columns = Columns::with_capacity(outcomes.len(), outcomes.iter().filter(|outcome| outcome.variant.is_some()).count());
         outcomes.iter().for_each(|outcome| columns.put(outcome));
         Segment {
@@ -64,15 +88,27 @@ impl Segment {
             first_at: outcomes.first().map_or(LedgerTime(0), |outcome| outcome.at),
             users: hashes(outcomes, first_bits),
             users_apart: hashes(outcomes, last_bits),
+            visitors: VisitorShare::default(),
             packed: lz4_flex::compress_prepend_size(&columns.into_bytes()).into(),
             is_in_memory: true,
         }
     }
 
+    /// Measures what the segment would save without visitors. An estimate would depend on how well users' data compresses.
+    fn with_visitor_share(self, outcomes: &[Outcome]) -> Segment {
+        let count = outcomes.iter().filter(|outcome| outcome.user.is_of_visitor()).count() as u64;
+        if count == 0 {
+            return self;
+        }
+        let of_users: Vec<Outcome> = outcomes.iter().filter(|outcome| !outcome.user.is_of_visitor()).cloned().collect();
+        let bytes = self.bytes().saturating_sub(Segment::pack(&of_users).bytes());
+        Segment { visitors: VisitorShare { count, bytes }, ..self }
+    }
+
     /// Validates a deserialized segment and restores its derived fields. Returns `None` if it is corrupt.
     pub fn checked(self) -> Option<Segment> {
         let outcomes = self.unpack()?;
-        Some(Segment { first_at: outcomes.first()?.at, users_apart: hashes(&outcomes, last_bits), ..self })
+        Some(Segment { first_at: outcomes.first()?.at, users_apart: hashes(&outcomes, last_bits), ..self }.with_visitor_share(&outcomes))
     }
 
     /// Returns the compressed bytes.

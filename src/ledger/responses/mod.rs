@@ -200,4 +200,6 @@ pub struct StorageEffects {
     pub has_erased: bool,
     /// The number of outcomes that were evicted before their retention ended.
     pub evicted_outcomes: u64,
+    /// The number of visitors' outcomes that were omitted or stored without data.
+    pub reduced_outcomes: u64,
 }

@@ -6,8 +6,8 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use serde_json::value::RawValue;
+use serde_json::{Map, Value};
 
 use super::ResponseRecord;
 use super::json::{self, Text};
@@ -256,6 +256,22 @@ impl QuestionMap {
             None => format!("{}:{value}", Value::from(&**name)),
         };
         Cow::Owned(format!("{{{}}}", fields.iter().map(field).collect::<Vec<_>>().join(",")).into_bytes())
+    }
+
+    /// Returns only the valid answers, with the keys that the summary uses.
+    pub(crate) fn valid_answers(&self, origin: &Origin, data: &[u8]) -> Map<String, Value> {
+        let fields = json::fields(data);
+        let mut answers = self.answers(origin, &fields);
+        self.add_earlier_answers(origin, &fields, &mut answers);
+        let entry = |answered: &Answered<'_>| {
+            let Answer::Valid(_) = answered.answer? else { return None };
+            let given = || serde_json::from_str(json::field(&fields, &answered.question.id)?.get()).ok();
+            // Any value fits a question without an answer, so its value must not be shown.
+            let value =
+                if answered.question.kind == QuestionKind::Info { Value::Null } else { self.selected_keys(answered).or_else(given)? };
+            Some((self.questions[answered.target.question].key.clone(), value))
+        };
+        answers.iter().filter_map(entry).collect()
     }
 
     /// Returns a valid choice, list of choices or button as its keys.

@@ -196,6 +196,15 @@ impl Question {
     }
 }
 
+/// Returns whether the text has the form of a language tag, such as `en` or `pt-BR`.
+pub(crate) fn is_language(tag: &str) -> bool {
+    let mut parts = tag.split('-');
+    let is_first = parts.next().is_some_and(|first| matches!(first.len(), 2..=3) && first.bytes().all(|byte| byte.is_ascii_alphabetic()));
+    is_first
+        && tag.split('-').count() <= 5
+        && parts.all(|part| matches!(part.len(), 1..=8) && part.bytes().all(|byte| byte.is_ascii_alphanumeric()))
+}
+
 /// Returns the answers in `data` that fit one of the questions, by question ID.
 pub(crate) fn valid_answers(questions: &[Question], data: &Payload) -> Vec<(String, attributes::Value)> {
     let fields = json::fields(&data.0);

@@ -1,5 +1,6 @@
 //! Counts responses by period, attribute and answer. Each shard counts its own, and the [`Tally`]s are then added.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
@@ -9,17 +10,17 @@ use time::{Date, OffsetDateTime};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::Response;
-use super::filter::{Matcher, ResponseFilter};
+use super::filter::{ANSWER_PREFIX, Matcher, ResponseFilter};
 use super::json::{self, Text};
 use super::query::TimeRange;
 use super::question_map::{Answered, Origin, QuestionMap};
-use super::questions::{Answer, first_unanswered};
+use super::questions::{Answer, QuestionKind, first_unanswered, is_language};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 
 /// Maximum number of attribute names that a summary lists.
 pub const ATTRIBUTES_MAX: usize = 100;
-/// The answer that holds the language of a survey. Unlike other answers, a summary can group by it.
+/// The answer that holds the language of a survey.
 pub const BY_LANGUAGE: &str = "$lang";
 /// The name of a response's variant, for grouping and in filters.
 pub const BY_VARIANT: &str = "$variant";
@@ -34,7 +35,7 @@ pub struct SummarySpec {
     pub range: TimeRange,
     pub filter: Option<ResponseFilter>,
     pub interval: Option<Interval>,
-    /// The attribute to group by, [`BY_LANGUAGE`] or [`BY_VARIANT`].
+    /// The attribute to group by, a question's key after [`ANSWER_PREFIX`], [`BY_LANGUAGE`] or [`BY_VARIANT`].
     pub by: Option<String>,
     /// If above 0, this many of the newest responses are returned and nothing is counted.
     pub newest: usize,
@@ -43,6 +44,35 @@ pub struct SummarySpec {
     /// Skips the responses that last changed before this. Earlier releases lack the field, so the query carries it.
     #[serde(skip)]
     pub changed_since: Option<LedgerTime>,
+}
+
+impl SummarySpec {
+    /// Returns whether `by` names something that the clients of a built-in view send, and that anyone can make up.
+    pub(crate) fn is_by_client_data(&self) -> bool {
+        self.by.as_deref() == Some(BY_LANGUAGE) && !self.map.questions.is_empty() || self.by_question().is_some()
+    }
+
+    /// Returns the index in the map of the question that `by` names.
+    fn by_question(&self) -> Option<usize> {
+        let key = self.by.as_deref()?.strip_prefix(ANSWER_PREFIX)?;
+        self.map.questions.iter().position(|question| question.key == key)
+    }
+
+    /// Returns the groups in which a response counts, if [`SummarySpec::is_by_client_data`]. An invalid value has none.
+    fn valid_values(&self, data: &[(Text<'_>, &RawValue)], answers: &[Answered<'_>]) -> Vec<String> {
+        let text = |name: &str| serde_json::from_str::<String>(json::field(data, name)?.get()).ok();
+        let Some(index) = self.by_question() else { return text(BY_LANGUAGE).filter(|tag| is_language(tag)).into_iter().collect() };
+        match answers.iter().find(|answered| answered.target.question == index) {
+            Some(Answered { question, .. }) if matches!(question.kind, QuestionKind::Text { .. }) => {
+                text(&question.id).into_iter().collect()
+            }
+            Some(Answered { target, answer: Some(Answer::Valid(bits)), .. }) => {
+                let selected = target.labels.iter().enumerate().filter(|(bit, _)| bits & 1 << bit != 0);
+                selected.map(|(_, label)| self.map.questions[index].labels[*label].key.clone()).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
 }
 
 /// A response's position among a campaign's responses. A newer response has a higher one.
@@ -209,6 +239,10 @@ impl Tally {
         let period = spec.interval.map(|interval| interval.start_of(record.at));
         let values = match spec.by.as_deref() {
             Some(BY_VARIANT) => vec![record.variant.as_ref().map(ToString::to_string)],
+            _ if spec.is_by_client_data() => match spec.valid_values(&data, &answers) {
+                values if values.is_empty() => vec![None],
+                values => values.into_iter().map(Some).collect(),
+            },
             by => group_values(by.and_then(|name| json::field(if is_by_language { &data } else { &attributes }, name))),
         };
         for value in values {
@@ -257,6 +291,30 @@ impl Tally {
             *own = Progress { skipped: own.skipped + other.skipped, left: own.left + other.left, open: own.open + other.open };
         }
         other.newest.iter().for_each(|response| self.keep_if_newest(spec, response));
+    }
+
+    /// Keeps the most frequent values of `by` that fit in these limits, and counts the others as missing.
+    pub(crate) fn keep_frequent_values(&mut self, values_max: usize, groups_max: usize) {
+        let mut sizes: BTreeMap<&str, (u64, usize)> = BTreeMap::new();
+        for (key, group) in &self.groups {
+            if let Some((responses, groups)) = key.value.as_deref().map(|value| sizes.entry(value).or_default()) {
+                *responses += group.responses;
+                *groups += 1;
+            }
+        }
+        let mut ranked = Vec::from_iter(sizes);
+        // Among equally rare values, the short ones are more likely to be real.
+        ranked.sort_by_key(|(value, (responses, _))| (Reverse(*responses), value.len()));
+        // Each period may need a group for the missing value.
+        let mut group_count = self.groups.keys().map(|key| key.period).collect::<BTreeSet<_>>().len();
+        let fitting = ranked.into_iter().take(values_max).take_while(|(_, (_, groups))| {
+            group_count += groups;
+            group_count <= groups_max
+        });
+        let kept: BTreeSet<String> = fitting.map(|(value, _)| value.to_owned()).collect();
+        for (GroupKey { period, value }, group) in std::mem::take(&mut self.groups) {
+            self.groups.entry(GroupKey { period, value: value.filter(|value| kept.contains(value)) }).or_default().add(&group);
+        }
     }
 
     /// Returns the approximate memory use.

@@ -105,6 +105,8 @@ pub enum TargetingReply {
     /// Each payload is reduced to its `kind`.
     ForVisitors(Vec<Campaign>),
     RuleVersion(Version),
+    /// `Capacity`, from a shard whose ledger has none for visitors.
+    CapacityWithoutVisitors(Capacity),
 }
 
 impl TargetingQuery {
@@ -188,6 +190,9 @@ impl Ledger {
             TargetingQuery::HeldByCap(campaign) => TargetingReply::HeldByCap(self.held_by_cap(campaign, at)),
             TargetingQuery::ForVisitors => TargetingReply::ForVisitors(self.campaigns_for_visitors(at)),
             TargetingQuery::RuleVersion => TargetingReply::RuleVersion(self.settings.version),
+            TargetingQuery::Capacity if self.settings.version.reports_visitor_limits() && self.blocks_visitors() => {
+                TargetingReply::CapacityWithoutVisitors(self.capacity())
+            }
             TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
             TargetingQuery::History(query) => TargetingReply::History(self.query_history(query, at)),
             TargetingQuery::Members(query) => TargetingReply::Members(self.population(at).members(query)),

@@ -215,8 +215,9 @@ impl User {
 }
 
 /// Returns whether a corrected answer is reported as an outcome, and counts it if so.
-fn count_correction(context: &Context<'_>, delivery: &mut Delivery) -> bool {
-    let is_reported = delivery.corrections < CORRECTIONS_MAX;
+fn count_correction(context: &mut Context<'_>, delivery: &mut Delivery) -> bool {
+    let is_reported =
+        delivery.corrections < CORRECTIONS_MAX && (delivery.is_test || !context.outcomes.reduces(context.user, context.settings));
     delivery.corrections += u8::from(is_reported && context.settings.version.limits_corrected_answers());
     is_reported
 }

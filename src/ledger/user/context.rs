@@ -81,7 +81,7 @@ impl Context<'_> {
         if is_test {
             return;
         }
-        let data = data.filter(|_| self.settings.version.outcomes_carry_data());
+        let data = data.filter(|_| self.settings.version.outcomes_carry_data() && !self.outcomes.reduces(self.user, self.settings));
         let revision = if data.is_some() && self.settings.version.reads_answers_as_seen() { revision } else { 0 };
         let (at, user, variant) = (self.at, self.user.clone(), self.campaigns.variant_id(&id, arm));
         let outcome = Outcome { at, what, user, device, id, window, step, reason, data, is_anonymous: false, variant, revision };

@@ -6,6 +6,7 @@ use std::cmp::Reverse;
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::merge::aliases::KeyAlias;
 use crate::ledger::merge::{Merge, Merged, Moved, REDIRECT_RETENTION, Stage};
+use crate::ledger::model::command::Key;
 use crate::ledger::model::ids::{EngagementId, GroupName};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::targeting::Targeting;
@@ -83,8 +84,9 @@ impl Profile {
         let lists = self.listed.len() * size_of::<Listing>() + self.groups.len() * size_of::<GroupShown>();
         let merges = self.merges.len() * size_of::<Merge>() + self.key_aliases.len() * size_of::<KeyAlias>();
         let moving = self.merged.iter().flat_map(|merged| &merged.moving).flatten().map(Moved::bytes).sum::<usize>();
+        let keys = self.merged.iter().flat_map(|merged| &merged.visitor_keys).map(Vec::len).sum::<usize>() * size_of::<Key>();
         let targeting = self.targeting.as_deref().map_or(0, Targeting::bytes);
-        PROFILE_BYTES + (lists + merges + moving) as u64 + self.tags.as_ref().map_or(0, Tags::bytes) + targeting
+        PROFILE_BYTES + (lists + merges + moving + keys) as u64 + self.tags.as_ref().map_or(0, Tags::bytes) + targeting
     }
 
     /// Records that an engagement of a group was shown for the first time.

@@ -5,7 +5,7 @@
 use super::context::{Context, OutcomeSubject};
 use super::delivery::{Delivery, Ending};
 use super::profile::Profile;
-use super::state::{USER_BYTES, User};
+use super::state::{DELIVERY_BYTES, USER_BYTES, User};
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::command::Ack;
 use crate::ledger::model::engagement::{Payload, SettleOn};
@@ -80,6 +80,11 @@ impl User {
 impl Ledger {
     pub(crate) fn has_room_for_visitor(&self) -> bool {
         self.counts.ledger_bytes + USER_BYTES <= visitor_bytes_max(&self.settings)
+    }
+
+    /// Returns whether a new visitor would be rejected or get no delivery.
+    pub(crate) fn blocks_visitors(&self) -> bool {
+        self.counts.ledger_bytes + USER_BYTES + DELIVERY_BYTES > visitor_bytes_max(&self.settings)
     }
 
     /// Returns whether a visitor's hello from `device`, or an event without one, is accepted. A known visitor can always

@@ -81,6 +81,8 @@ impl User {
             return;
         }
         let (users, epoch) = (self.shared.everyone.users(), self.epoch);
+        // The visitor's ledger decides which acks the token allows, so they must pass through it.
+        let user = if self.user.is_of_visitor() { self.user.clone() } else { user };
         let by = By::posted(attach.device);
         let forward_acks = async move {
             let mut acks = Vec::with_capacity(attach.acks.len());

@@ -89,6 +89,11 @@ impl BuiltInView {
 
 const KINDS: [&str; 6] = ["banner", "toast", "modal", "survey", "tour", CHECKLIST_KIND];
 
+/// Returns whether the payload names one of the built-in views.
+pub(crate) fn is_built_in(payload: &Value) -> bool {
+    payload["kind"].as_str().is_some_and(|kind| KINDS.contains(&kind))
+}
+
 /// Returns the built-in kind that equals the payload's, ignoring case, whitespace and the prefix `engage.`.
 fn intended_kind(payload: &Value) -> Option<&'static str> {
     let kind = payload.get("kind")?.as_str()?.trim().to_ascii_lowercase();

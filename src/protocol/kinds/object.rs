@@ -4,6 +4,8 @@ use std::ops::RangeInclusive;
 
 use serde_json::{Map, Value};
 
+use crate::ledger::responses::questions::is_language;
+
 use super::Fault;
 use crate::ledger::model::ids::EngagementId;
 use crate::protocol::links;
@@ -246,12 +248,4 @@ fn check_length(text: &str, path: &str, length: Length, faults: &mut Faults) {
     } else if count > most {
         faults.add(path, format!("has {count} characters, but the limit is {most}"));
     }
-}
-
-fn is_language(tag: &str) -> bool {
-    let mut parts = tag.split('-');
-    let is_first = parts.next().is_some_and(|first| matches!(first.len(), 2..=3) && first.bytes().all(|byte| byte.is_ascii_alphabetic()));
-    is_first
-        && tag.split('-').count() <= 5
-        && parts.all(|part| matches!(part.len(), 1..=8) && part.bytes().all(|byte| byte.is_ascii_alphanumeric()))
 }

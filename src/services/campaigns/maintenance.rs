@@ -11,7 +11,7 @@ use metrics::gauge;
 use tracing::{info, warn};
 
 use super::catalog::add_totals;
-use super::storage::Level;
+use super::storage::{Level, Reported};
 use super::{Campaigns, HOME, now};
 use crate::ledger::Command;
 use crate::ledger::campaign::catalog::{CampaignCopy, CatalogScope};
@@ -33,7 +33,7 @@ type Editions = BTreeMap<EngagementId, (u64, u64)>;
 impl Campaigns {
     /// Runs background work while this node owns shard 0. Never returns.
     pub async fn run_maintenance(self: Arc<Self>) {
-        let (mut agreed, mut level, mut was_used) = (None, Level::default(), true);
+        let (mut agreed, mut reported, mut was_used) = (None, Reported::default(), true);
         let mut team_revision = None;
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
@@ -42,9 +42,9 @@ impl Campaigns {
                 let Ok(home) = self.definitions(CatalogScope::Unarchived).await else { continue };
                 // An idle cluster without campaigns need not read all shards.
                 if was_used || !copies.is_empty() {
-                    self.enforce_storage_limit(&mut level).await;
+                    self.enforce_storage_limit(&mut reported).await;
                 }
-                if level == Level::Full {
+                if reported.needs_space() {
                     self.drop_deleted(&home, Millis(0)).await;
                 }
                 was_used = !copies.is_empty() || agreed.as_ref().is_none_or(|(editions, _): &(Editions, _)| !editions.is_empty());
@@ -53,10 +53,10 @@ impl Campaigns {
                     team_revision = self.reconcile_team_settings().await.ok();
                 }
             } else {
-                (agreed, level, was_used) = (None, Level::default(), true);
+                (agreed, reported, was_used) = (None, Reported::default(), true);
                 gauge!(names::RESPONSES_BYTES).set(0.0);
             }
-            self.is_store_nearly_full.store(level != Level::Normal, Ordering::Relaxed);
+            self.is_store_nearly_full.store(reported.level != Level::Normal, Ordering::Relaxed);
         }
     }
 

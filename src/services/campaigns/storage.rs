@@ -17,6 +17,7 @@ use crate::telemetry::names;
 
 /// The percentage of the limit at which the store counts as nearly full.
 const WARNING_PERCENT: u64 = 80;
+const STORE_LIMIT: &str = "responses.max_bytes";
 
 /// The contents of the response store, and the capacity of the ledgers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,6 +30,23 @@ pub struct Storage {
     pub max_bytes: u64,
     /// The capacity of the fullest ledger.
     pub ledger: Capacity,
+    /// Whether a ledger has no capacity for visitors.
+    ledger_blocks_visitors: bool,
+}
+
+/// The limits that were last reported as reached.
+#[derive(Default)]
+pub(super) struct Reported {
+    pub level: Level,
+    /// The settings that keep campaigns from visitors.
+    visitor_limits: Vec<&'static str>,
+}
+
+impl Reported {
+    /// Returns whether the size of the store keeps a campaign from users or visitors.
+    pub fn needs_space(&self) -> bool {
+        self.level == Level::Full || self.visitor_limits.contains(&STORE_LIMIT)
+    }
 }
 
 /// How full the store is.
@@ -70,6 +88,18 @@ impl Storage {
         self.is_full() && self.usage_of(campaign).any(|usage| usage.collects)
     }
 
+    /// Returns the value of `blocked_by` for a campaign that has not ended.
+    pub(crate) fn blocked_by(&self, campaign: &Campaign) -> Option<&'static str> {
+        let collects = || self.usage_of(campaign).any(|usage| usage.collects);
+        match campaign.spec().options.is_for_visitors {
+            _ if self.blocks(campaign) => Some("storage"),
+            _ if self.ledger.blocks(campaign) => Some("ledger"),
+            true if self.blocks_visitors.contains(&true) && collects() => Some("visitor_storage"),
+            true if self.ledger_blocks_visitors => Some("visitor_ledger"),
+            _ => None,
+        }
+    }
+
     fn usage_of(&self, campaign: &Campaign) -> impl Iterator<Item = &CampaignUsage> {
         let number = campaign.number;
         self.shards.iter().flatten().filter_map(move |StoreUsage { campaigns, .. }| {
@@ -107,14 +137,17 @@ impl Campaigns {
             shards,
             blocks_visitors,
             max_bytes: self.parts.responses_max_bytes,
-            ledger: ledgers.into_iter().max().unwrap_or_default(),
+            ledger: ledgers.iter().map(|(capacity, _)| *capacity).max().unwrap_or_default(),
+            ledger_blocks_visitors: ledgers.iter().any(|(_, blocks_visitors)| *blocks_visitors),
         })
     }
 
-    async fn capacity(&self, shard: ShardId) -> Result<Capacity, ReadError> {
+    /// Returns the capacity of a shard's ledger, and whether it has none for visitors.
+    async fn capacity(&self, shard: ShardId) -> Result<(Capacity, bool), ReadError> {
         match self.parts.read.targeting(shard, &TargetingQuery::Capacity).await? {
-            TargetingReply::Capacity(capacity) => Ok(capacity),
-            TargetingReply::Unsupported => Ok(Capacity::default()),
+            TargetingReply::Capacity(capacity) => Ok((capacity, false)),
+            TargetingReply::CapacityWithoutVisitors(capacity) => Ok((capacity, true)),
+            TargetingReply::Unsupported => Ok((Capacity::default(), false)),
             _ => Err(ReadError),
         }
     }
@@ -146,8 +179,8 @@ impl Campaigns {
         try_join_all(self.shards().map(usage)).await
     }
 
-    /// Blocks or unblocks the shards according to the store's size, and reports the size. `level` is the last result.
-    pub(super) async fn enforce_storage_limit(&self, level: &mut Level) {
+    /// Blocks or unblocks the shards according to the store's size, and reports the size.
+    pub(super) async fn enforce_storage_limit(&self, Reported { level, visitor_limits }: &mut Reported) {
         // Failures are retried at the next check.
         let Ok(storage) = self.storage_for(CatalogScope::Unarchived).await else { return };
         let (bytes, max_bytes, is_full) = (storage.bytes(), storage.max_bytes, storage.level() == Level::Full);
@@ -172,5 +205,27 @@ impl Campaigns {
         let is_blocked = bytes >= max_bytes / 2;
         let outdated = self.shards().zip(&storage.blocks_visitors).filter(|(_, blocks)| **blocks != is_blocked);
         join_all(outdated.map(|(shard, _)| self.parts.users.call_shard(shard, Command::VisitorResponses { is_blocked }))).await;
+        let reached = [(STORE_LIMIT, is_blocked), ("limits.ledger_bytes_per_shard", storage.ledger_blocks_visitors)];
+        self.report_visitor_limits(
+            reached.into_iter().filter_map(|(limit, is_reached)| is_reached.then_some(limit)).collect(),
+            visitor_limits,
+        )
+        .await;
+    }
+
+    /// Logs each limit once when it begins to keep a running campaign from visitors.
+    async fn report_visitor_limits(&self, mut reached: Vec<&'static str>, reported: &mut Vec<&'static str>) {
+        if !reached.is_empty() {
+            // A failure is retried at the next check.
+            let Ok(has_campaign) = self.is_any_for_visitors().await else { return };
+            reached.retain(|_| has_campaign);
+        }
+        for limit in reached.iter().filter(|limit| !reported.contains(limit)) {
+            warn!(
+                limit,
+                "campaigns reach no more visitors, because half of the limit is used and the rest is reserved for users; hint: raise it"
+            );
+        }
+        *reported = reached;
     }
 }

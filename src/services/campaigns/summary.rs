@@ -134,6 +134,10 @@ impl Campaigns {
 
 fn add_within_limits(total: &mut Tally, spec: &SummarySpec, tally: &Tally) -> Result<(), CampaignError> {
     total.add(spec, tally);
+    // Made-up values must not take the result away from everyone.
+    if spec.is_by_client_data() && total.groups.len() > VALUES_MAX {
+        total.keep_frequent_values(VALUES_MAX, GROUPS_MAX);
+    }
     if total.groups.keys().filter_map(|key| key.value.as_deref()).collect::<BTreeSet<_>>().len() > VALUES_MAX {
         return Err(CampaignError::TooManyValues);
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::{Hook, PREFIX, WEBHOOK_SHARD, WebhookSpec, hooks_of};
 use crate::interfaces::{Read, ReadError};
@@ -60,6 +60,12 @@ impl AnswerReader {
         let Some(data) = &outcome.data else { return Value::Null };
         let current = self.origin(outcome).map(|(map, origin)| map.with_current_keys(&origin, &data.0));
         serde_json::from_slice(current.as_deref().unwrap_or(&data.0[..])).unwrap_or_default()
+    }
+
+    /// Returns only the answers that fit one of the campaign's questions.
+    pub(super) fn valid_answers(&self, outcome: &Outcome) -> Map<String, Value> {
+        let answers = self.origin(outcome).zip(outcome.data.as_ref());
+        answers.map(|((map, origin), data)| map.valid_answers(&origin, &data.0)).unwrap_or_default()
     }
 
     /// Returns the text of the button that the user clicked.

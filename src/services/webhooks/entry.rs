@@ -7,8 +7,8 @@ use crate::ledger::model::effect::PersonalValues;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::personalize;
-use crate::protocol::kinds::checklist_items;
 use crate::protocol::kinds::words::{choice_label, items, plain, translate};
+use crate::protocol::kinds::{checklist_items, is_built_in};
 
 /// Further answers are only counted.
 pub(super) const ANSWERS_MAX: usize = 50;
@@ -22,6 +22,7 @@ pub(super) struct Entry {
 
 impl Entry {
     /// Describes an outcome. Answers that its campaign has no current question for are listed under their keys.
+    /// Of a visitor's response to a built-in view, only the valid answers are listed.
     pub(super) fn new(outcome: &Outcome, state: &str, reader: &AnswerReader) -> Entry {
         let campaign = reader.spec(outcome);
         let name = campaign.and_then(|campaign| campaign.options.name.as_deref()).unwrap_or(outcome.id.as_str());
@@ -36,8 +37,12 @@ impl Entry {
             fill(variant.and_then(|variant| variant.payload.as_ref()).unwrap_or(&campaign.engagement.payload))
         });
         let button = reader.button(outcome).map(|text| plain(&fill(&Payload(json!({"text": text}).to_string().into()))["text"]));
+        let payload = payload.unwrap_or_default();
         let mut answers = match reader.answers(outcome) {
-            Value::Object(data) => label_answers(data, &payload.unwrap_or_default(), button),
+            data if outcome.user.is_of_visitor() && is_built_in(&payload) => {
+                label_answers(with_write_ins(reader.valid_answers(outcome), &data, &payload), &payload, button)
+            }
+            Value::Object(data) => label_answers(data, &payload, button),
             other => vec![("Answer".to_owned(), plain(&other))],
         };
         answers.retain(|(_, answer)| !answer.is_empty());
@@ -47,6 +52,18 @@ impl Entry {
         }
         Entry { heading: format!("{name}{variant} · {state} · {user}"), answers }
     }
+}
+
+/// Adds the texts in `data` that were typed for the choice "Other", for the answered questions that have it.
+fn with_write_ins(mut valid: Map<String, Value>, data: &Value, payload: &Value) -> Map<String, Value> {
+    let questions = items(&payload["questions"]).iter().filter(|question| question["other"] == true);
+    for id in questions.filter_map(|question| question["id"].as_str()) {
+        let key = format!("{id}.other");
+        if let Some(text) = data[&key].as_str().filter(|_| valid.contains_key(id)) {
+            valid.insert(key, text.into());
+        }
+    }
+    valid
 }
 
 fn label_answers(mut data: Map<String, Value>, payload: &Value, button: Option<String>) -> Vec<(String, String)> {

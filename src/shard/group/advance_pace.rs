@@ -9,6 +9,7 @@ use super::sweep_rate::{FastestCommit, SweepRate};
 use crate::ledger::model::time::Millis;
 use crate::util::clock;
 use crate::util::in_flight::{InProgress, InProgressGuard};
+use crate::util::overload::Overload;
 
 /// The pause after an `Advance` that was not applied.
 const FAILURE_PAUSE: Duration = Duration::from_millis(100);
@@ -28,6 +29,8 @@ pub struct NodeAdvances {
     /// The monotonic time before which no shard takes a sweep step.
     sweeps_paused_until_ms: Arc<AtomicU64>,
     sweep_rate: Arc<Mutex<SweepRate>>,
+    /// Follows the same delays as `sweep_rate`.
+    pub(crate) overload: Arc<Overload>,
 }
 
 impl NodeAdvances {
@@ -85,6 +88,7 @@ impl AdvancePace {
         let delay_max = self.fastest_commit.record(clock::monotonic().saturating_duration_since(proposed_at));
         if let Some(since) = waiting_since {
             self.node.sweep_rate().record_command(since, delay_max);
+            self.node.overload.record(clock::monotonic().saturating_duration_since(since + delay_max));
         }
     }
 

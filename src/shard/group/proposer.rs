@@ -35,10 +35,10 @@ use crate::shard::log::raft_log::LogShared;
 use crate::shard::replication::hand_over::Hold;
 use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::state::machine::MachineShared;
-use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Batch, CommittedLeader, Data, Raft, Replies, TypeConfig, WriteResult};
 use crate::util::clock::{self, Stamper};
 use crate::util::rng::rng;
+use crate::util::throttle::LogThrottle;
 
 /// A newly elected leader may reject writes for a few ms.
 const TAKEOVER_RETRY_FIRST: Duration = Duration::from_millis(2);
@@ -412,7 +412,9 @@ impl Proposer {
         }
         let renews = self.jumps.renewed < self.jumps.seen;
         let upgrade = self.upgrade_for(&waiting);
-        let due_at = waiting.iter().filter(|queued| queued.command.user().is_some()).map(|queued| queued.due_at).min();
+        // An import fills the queue by design, so its own delay does not indicate overload.
+        let is_awaited = |command: &Command| command.user().is_some() && !matches!(command, Command::Identify { .. });
+        let due_at = waiting.iter().filter(|queued| is_awaited(&queued.command)).map(|queued| queued.due_at).min();
         let advance_count = if advance.is_some() { self.pace.start(self.workload(&waiting)) } else { 0 };
         let count = waiting.len() + advance_count + [renews, upgrade.is_some()].into_iter().map(usize::from).sum::<usize>();
         // Allocate exactly: the log keeps this vector, and most entries have few commands.

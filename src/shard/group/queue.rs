@@ -1,4 +1,5 @@
-//! A shard's command queue, limited by count and by size. When it is full, commands are rejected immediately.
+//! A shard's command queue, limited by count and by size. When it is full, commands are rejected immediately. For
+//! visitors' commands, half of each limit applies.
 //!
 //! With a commit delay, publishes and acks wait until a deadline common to all shards of the node, so that they share
 //! entries, messages and a sync. On a shard with frequent acks, those that no offer depends on wait in the same way by
@@ -140,8 +141,10 @@ impl Queue {
 
     fn push_delayed(&self, command: Command, done: Done, delay_ms: u64, held_since: Option<Instant>) {
         let bytes = command_bytes(&command);
+        let (commands_max, bytes_max) =
+            if command.is_from_visitor() { (self.commands_max / 2, self.bytes_max / 2) } else { (self.commands_max, self.bytes_max) };
         let mut waiting = self.waiting();
-        let is_full = waiting.commands.len() >= self.commands_max || waiting.bytes.saturating_add(bytes) > self.bytes_max;
+        let is_full = waiting.commands.len() >= commands_max || waiting.bytes.saturating_add(bytes) > bytes_max;
         // An empty queue accepts an oversized command, which could otherwise never be sent.
         if waiting.is_closed || (is_full && !waiting.commands.is_empty()) {
             drop(waiting);
@@ -271,7 +274,7 @@ mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
     use super::*;
-    use crate::ledger::model::ids::UserId;
+    use crate::ledger::model::ids::{DeviceId, EngagementId, UserId};
 
     fn forget(user: &str) -> Command {
         Command::Forget { user: UserId::parse(user).unwrap() }
@@ -296,6 +299,17 @@ mod tests {
         queue.close();
         queue.push(forget("u"), counting(&rejected));
         assert_eq!((queue.len(), rejected.load(Ordering::SeqCst)), (0, 6));
+    }
+
+    #[test]
+    fn visitors_leave_half_of_the_queue_to_users() {
+        let queue = Queue::new(&Tuning { queue_commands_max: 4, ..Tuning::default() });
+        let (device, id) = (DeviceId::parse("phone").unwrap(), EngagementId::parse("nps").unwrap());
+        for (user, expected_len) in [(UserId::of_visitor(1), 2), (UserId::parse("ann").unwrap(), 4)] {
+            let request = Command::Request { user, device: device.clone(), id: id.clone() };
+            (0..5).for_each(|_| queue.push(request.clone(), counting(&Arc::default())));
+            assert_eq!(queue.len(), expected_len);
+        }
     }
 
     #[test]

@@ -37,10 +37,10 @@ use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::state::content::Content;
 use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::state::machine::{Machine, MachineShared};
-use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Metrics, Node, Raft, SnapshotMeta, TypeConfig, Vote, group_name};
 use crate::telemetry::names;
 use crate::util::blocking;
+use crate::util::throttle::LogThrottle;
 
 /// Configuration and resources shared by all groups of a node.
 pub struct Common {

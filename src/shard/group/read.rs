@@ -47,13 +47,13 @@ impl Shards {
     }
 
     async fn query_store(&self, shard: ShardId, query: &ResponseQuery) -> Result<ResponseReply, ReadError> {
-        let (group, query) = (self.served(shard)?, query.clone());
+        let (group, query, started) = (self.served(shard)?, query.clone(), clock::monotonic());
+        let is_scan = !matches!(query, ResponseQuery::Usage | ResponseQuery::UnarchivedUsage | ResponseQuery::User { .. });
         let reading = async {
             confirm_ownership(&group).await?;
             if !group.ledger.read(|ledger| ledger.settings().version.stores_responses()) {
                 return Ok(ResponseReply::NoStore);
             }
-            let is_scan = !matches!(query, ResponseQuery::Usage | ResponseQuery::UnarchivedUsage | ResponseQuery::User { .. });
             let turn = if is_scan { Some(self.scans.acquire().await.map_err(|_| ReadError)?) } else { None };
             let store = group.responses.clone();
             let reply = blocking::run(move || store.query(&query)).await.map_err(|_| ReadError)?;
@@ -64,7 +64,11 @@ impl Shards {
             }
             reply.map_err(|_| ReadError)
         };
-        tokio::time::timeout(self.read_timeout, reading).await.unwrap_or(Err(ReadError))
+        let reply = tokio::time::timeout(self.read_timeout, reading).await.unwrap_or(Err(ReadError))?;
+        if is_scan {
+            self.overload().slow_down(started).await;
+        }
+        Ok(reply)
     }
 
     async fn read_user<T>(&self, user: &UserId, read: impl FnOnce(&Ledger) -> T) -> Result<T, ReadError> {
@@ -94,7 +98,7 @@ impl Shards {
 
     /// Reads the shard's users on the blocking pool, without the ledger's lock.
     async fn scan(&self, shard: ShardId, read: impl FnOnce(Population) -> TargetingReply + Send + 'static) -> Result<Answer, ReadError> {
-        let group = self.served(shard)?;
+        let (group, started) = (self.served(shard)?, clock::monotonic());
         let sampling = async {
             self.apply_quiet_commands(shard).await?;
             confirm_ownership(&group).await?;
@@ -102,7 +106,9 @@ impl Shards {
             let population = group.ledger.read(|ledger| ledger.population(LedgerTime(clock::cluster_ms())));
             blocking::run(move || Answer::Targeting(read(population))).await.map_err(|_| ReadError)
         };
-        tokio::time::timeout(self.read_timeout, sampling).await.unwrap_or(Err(ReadError))
+        let answer = tokio::time::timeout(self.read_timeout, sampling).await.unwrap_or(Err(ReadError))?;
+        self.overload().slow_down(started).await;
+        Ok(answer)
     }
 
     /// Returns the shard's group if this node owns it. Only the owner serves reads.

@@ -26,8 +26,8 @@ use crate::shard::log::raft_log::LogShared;
 use crate::shard::snapshot::data::SnapshotData;
 use crate::shard::snapshot::in_transit::Sending;
 use crate::shard::snapshot::sender::SnapshotSender;
-use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{META_GROUP, Node, TypeConfig, Vote, group_name};
+use crate::util::throttle::LogThrottle;
 
 /// Pause before retrying an unreachable node. It can be short, because checking for a link is cheap.
 const BACKOFF: Duration = Duration::from_millis(50);

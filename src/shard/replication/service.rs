@@ -24,8 +24,8 @@ use crate::shard::group::groups::Groups;
 use crate::shard::healing;
 use crate::shard::snapshot::receiver::{ReceivedCopy, SnapshotReceiver};
 use crate::shard::snapshot::store::SnapshotStore;
-use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Raft, TypeConfig, group_name};
+use crate::util::throttle::LogThrottle;
 
 /// Maximum number of concurrent messages per group: enough for a heartbeat, an append and a vote from several nodes.
 const MESSAGES_PER_GROUP: usize = 32;

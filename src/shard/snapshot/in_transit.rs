@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use crate::interfaces::peers::NodeId;
-use crate::shard::throttle::LogThrottle;
+use crate::util::throttle::LogThrottle;
 
 /// Tracks one group's outgoing snapshots.
 #[derive(Clone, Debug, Default)]

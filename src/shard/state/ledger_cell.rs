@@ -20,10 +20,10 @@ use crate::ledger::responses::{ResponseChange, StorageEffects};
 use crate::ledger::storage::snapshot::{Restore, View};
 use crate::ledger::{Applied, Command, Ledger};
 use crate::shard::snapshot::format::ReadError;
-use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Batch, Data, Replies};
 use crate::telemetry::names;
 use crate::util::clock;
+use crate::util::throttle::LogThrottle;
 
 /// The value of `next_due` when no timer is pending.
 const NEVER: u64 = u64::MAX;
@@ -106,18 +106,19 @@ impl LedgerCell {
         self.response_changes.lock().expect("lock poisoned")
     }
 
-    /// Applies a command and queues its storage effects. Adds the number of evicted outcomes to `evicted`.
-    fn apply_command(&self, ledger: &mut Ledger, command: Command, at: LedgerTime, evicted: &mut u64) -> Applied {
+    /// Applies a command and queues its storage effects. Adds what the outcome feed has lost to `losses`.
+    fn apply_command(&self, ledger: &mut Ledger, command: Command, at: LedgerTime, losses: &mut FeedLosses) -> Applied {
         let first_sequence = ledger.response_sequence() + 1;
         let applied = ledger.apply(command, at);
-        let StorageEffects { responses, has_erased, evicted_outcomes } = ledger.take_storage_effects();
+        let StorageEffects { responses, has_erased, evicted_outcomes, reduced_outcomes } = ledger.take_storage_effects();
         if !responses.is_empty() {
             self.response_changes().extend((first_sequence..).zip(responses));
         }
         if has_erased {
             self.has_erased.store(true, Ordering::Release);
         }
-        *evicted += evicted_outcomes;
+        losses.evicted += evicted_outcomes;
+        losses.reduced += reduced_outcomes;
         applied
     }
 
@@ -156,6 +157,24 @@ fn totals(ledger: &Ledger) -> [u64; OutcomeKind::ALL.len()] {
     OutcomeKind::ALL.map(|what| ledger.outcomes().total(what))
 }
 
+/// The numbers of outcomes that the feed's limits affected in one entry.
+#[derive(Default)]
+struct FeedLosses {
+    evicted: u64,
+    reduced: u64,
+}
+
+fn report_reduction(count: u64) {
+    static WARNINGS: LogThrottle = LogThrottle::new();
+    if count == 0 {
+        return;
+    }
+    counter!(names::VISITOR_OUTCOMES_REDUCED_TOTAL).increment(count);
+    if WARNINGS.is_due() {
+        warn!("visitors fill half of a shard's outcome feed, so their new outcomes have no data; hint: raise outcomes.max_bytes");
+    }
+}
+
 fn report_eviction(count: u64) {
     if count == 0 {
         return;
@@ -177,13 +196,14 @@ impl Content for LedgerCell {
         let at = if mutant!(OwnClockInApply) { LedgerTime(clock::wall_ms()) } else { at };
         let mut ledger = self.ledger();
         let before = totals(&ledger);
-        let mut evicted = 0;
-        let applied = commands.iter().map(|command| self.apply_command(&mut ledger, command.clone(), at, &mut evicted)).collect();
+        let mut losses = FeedLosses::default();
+        let applied = commands.iter().map(|command| self.apply_command(&mut ledger, command.clone(), at, &mut losses)).collect();
         if proposed == Proposed::Here {
             for ((counter, after), before) in self.outcome_counters.iter().zip(totals(&ledger)).zip(before) {
                 counter.increment(after - before);
             }
-            report_eviction(evicted);
+            report_eviction(losses.evicted);
+            report_reduction(losses.reduced);
         }
         self.update_cache(&ledger);
         Ok(Replies::Applied(applied))

@@ -9,8 +9,10 @@ use tokio::net::TcpListener;
 use crate::nodes::{common, dedicated};
 use crate::support::api::{Api, ApiResponse};
 use crate::support::device::Device;
+use crate::support::hello::Hello;
 use crate::support::node::ADMIN_KEY;
 use crate::support::received::Received;
+use crate::support::requests::{new_visitor, page_hello};
 use crate::support::runner::run;
 use crate::support::survey::Survey;
 use crate::support::token::token;
@@ -93,6 +95,38 @@ async fn slack_skips_a_rejected_message_and_batches_matching_answers() {
     assert_eq!((&status["rejected"], &status["last_rejection"]), (&json!(1), &json!("receiver responded with 400 (invalid_blocks)")));
     assert!(api.metric("engage_webhook_rejected_total").await >= 1.0);
     assert_eq!(api.delete(&path).await.status, 204);
+}
+
+#[tokio::test]
+async fn visitor_cannot_write_own_lines() {
+    let (node, channel) = (dedicated(&[("visitors.enabled", "true")]), Channel::start().await);
+    let api = Api::admin(&node);
+    let choices = json!([{"id": "ad", "text": "An ad"}, {"id": "friend", "text": "A friend"}]);
+    let questions = json!([
+        {"id": "nps", "type": "rating", "score": "nps", "title": "Rating?"},
+        {"id": "source", "type": "one", "title": "Source?", "choices": choices},
+        {"id": "more", "type": "some", "title": "More?", "choices": choices, "other": true},
+    ]);
+    let campaign = json!({"engagement": {"payload": {"kind": "survey", "questions": questions}}, "audience": "everyone", "visitors": true});
+    put(&api, "/v1/campaigns/public", &campaign).await.ok(201);
+    put(&api, "/v1/webhooks/team", &json!({"url": channel.url, "format": "slack"})).await.ok(200);
+    let honest = json!({"nps": 9, "source": "ad", "more": ["friend", "other"], "more.other": "TV"});
+    let made_up =
+        json!({"nps": "spam", "source": "other", "source.other": "spam", "more": ["ad", "spam"], "more.other": "spam", "note": "spam"});
+    for (is_visitor, data, expected) in [
+        (true, honest, "• Rating? 9|• Source? An ad|• More? A friend, Other (TV)"),
+        (true, made_up, ""),
+        (true, json!("spam"), ""),
+        (false, json!({"nps": 9, "note": "from the app"}), "• Rating? 9|• note: from the app"),
+    ] {
+        let hello = if is_visitor { page_hello(&new_visitor(&node).await.1) } else { Hello::new("ann", "phone") };
+        let mut device = hello.connect(&node).await;
+        let offer = device.offers_until_caught_up().await.remove(0);
+        device.ack_with_data(&offer, 3, &data).await;
+        let message = channel.accept().await;
+        let lines: Vec<&str> = message["blocks"][0]["text"]["text"].as_str().expect("a text").lines().skip(1).collect();
+        assert_eq!(lines.join("|"), expected, "{data}");
+    }
 }
 
 #[tokio::test]

@@ -3,6 +3,7 @@
 
 mod in_app;
 mod links;
+mod visitor_limits;
 mod visitors;
 
 use serde_json::{Value, json};

@@ -1,22 +1,14 @@
 //! Visitors, and their merge when they sign in.
 
 use jsonwebtoken::Algorithm;
-use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{ack, connect_idle, post, rejection_of, start_node};
 use crate::support::api::Api;
 use crate::support::hello::Hello;
 use crate::support::node::Node;
-use crate::support::requests::{create_survey, link_token, page_hello};
+use crate::support::requests::{create_survey, link_token, new_visitor, page_hello};
 use crate::support::token::{SECRET, seconds_from_now, signed, token};
-
-/// Returns a new visitor's ID and token.
-async fn new_visitor(node: &Node) -> (String, Value) {
-    let api = Api::with_key(node, None);
-    let visitor = api.send(api.request(Method::POST, "/v1/visitors")).await.json();
-    (visitor["user"].as_str().expect("an ID").to_owned(), visitor["token"].clone())
-}
 
 async fn merged_into(node: &Node, user: &str) -> Value {
     let response = Api::admin(node).get(&format!("/v1/users/{user}")).await;

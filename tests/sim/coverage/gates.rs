@@ -95,6 +95,7 @@ pub const PATHS: &[(&str, u64)] = &[
     // Most of those seeds have visitors.
     ("visitor_created", 5),
     ("visitor_signed_in", 3),
+    ("merged_visitor_rejected", 3),
     // Events count once. About four seeds in ten have a trigger, and each of those reaches all three paths.
     ("trigger_reached", 1),
     ("trigger_one_short", 1),

@@ -1,5 +1,5 @@
 //! Runs a campaign for visitors. Each visitor settles it, replays it for a while, and then signs in as a user.
-//! None of that user's devices may be offered the campaign (G15).
+//! None of that user's devices may be offered the campaign (G15), and the visitor's token may not ack for the user.
 //!
 //! The checker orders a campaign's offers by ledger time, which differs between shards. All offers must therefore
 //! precede the merge: the campaign lists only visitors, users do not request it, and a sign-in uses a new device ID.
@@ -59,7 +59,8 @@ impl Workload {
             let (visitor, token) = self.create_visitor().await?;
             self.context.record(Event::Merge { user: user.clone(), from: visitor.clone() });
             self.visit(&visitor, &token).await?;
-            self.sign_in(&user, &visitor, token).await?;
+            self.sign_in(&user, &visitor, token.clone()).await?;
+            self.ack_for_user(&user, &token).await;
         }
         Some(())
     }
@@ -119,6 +120,21 @@ impl Workload {
             }
         }
         self.send("POST", format!("/v1/users/{user}/merge"), json!({"from": visitor})).await
+    }
+
+    /// Posts an ack for another of the user's deliveries with the merged visitor's token. It must not be confirmed.
+    async fn ack_for_user(&mut self, user: &str, token: &str) -> Option<()> {
+        let list = parse_json(&self.caller.read(&get(&format!("/v1/users/{user}/engagements"))).await?);
+        let delivery = list["deliveries"].as_array()?.iter().find(|delivery| delivery["id"] != ID)?;
+        let ack = json!({"type": "ack", "id": delivery["id"], "window": delivery["window"], "step": 0});
+        let body = json!({"token": token, "device": "anonymous", "messages": [ack]});
+        let response = self.caller.read(&Request { method: "POST", path: "/v1/messages".to_owned(), body: Some(body) }).await?;
+        let reply = &parse_json(&response)[0];
+        coverage::add("merged_visitor_rejected", u64::from(reply["code"] == "unknown_delivery"));
+        if reply["type"] == "confirm" {
+            self.context.report_violation(format!("a merged visitor's token acked {} for {user}", delivery["id"]));
+        }
+        Some(())
     }
 
     /// Waits, and then returns a user's deliveries of the campaign, if there are any and they can be read.

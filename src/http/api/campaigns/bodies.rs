@@ -87,7 +87,8 @@ pub struct CampaignBody {
     /// When the campaign was archived. Its results no longer change.
     pub archived_at: Option<u64>,
     /// Why the campaign is not offered to more users: `storage` if the response store is full, or `ledger` if a shard's
-    /// ledger has no capacity for its deliveries or its trigger's events. Otherwise `null`.
+    /// ledger has no capacity for its deliveries or its trigger's events. `visitor_storage` and `visitor_ledger` mean that
+    /// one of these is half full, which blocks only visitors. Otherwise `null`.
     pub blocked_by: Option<&'static str>,
     /// An estimate of the connected users whom the global cap keeps from seeing the campaign now. Present only in the
     /// response to a GET of this campaign, and only if there are any.
@@ -277,11 +278,7 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         Some(CampaignEnd::Deleted(_) | CampaignEnd::Stopped(_) | CampaignEnd::Archived { .. }) => Some("publisher"),
         None => (state == CampaignState::Ended).then_some("ends_at"),
     };
-    let blocked_by = match state {
-        CampaignState::Ended => None,
-        _ if storage.blocks(&campaign) => Some("storage"),
-        _ => storage.ledger.blocks(&campaign).then_some("ledger"),
-    };
+    let blocked_by = storage.blocked_by(&campaign).filter(|_| state != CampaignState::Ended);
     let CampaignOptions {
         name,
         is_draft,

@@ -33,6 +33,7 @@ use crate::http::state::Api;
 /// The number of stored campaigns from which a PUT warns about evictions.
 const EVICTION_WARNING_COUNT: usize = 900;
 const VISITORS_DISABLED: &str = "`visitors` has no effect, because visitors are disabled; hint: set visitors.enabled on every node";
+const VISITORS_USE_QUOTA: &str = "`stop_after` also counts visitors, so anyone can use up this quota and end the campaign for all users; hint: use `ends_at`, or a separate campaign for visitors";
 
 /// Create or edit a campaign
 ///
@@ -92,7 +93,8 @@ pub async fn put(
         None => {}
     }
     let follow_ups = campaigns.follow_up_warnings(&spec.audience).await?;
-    let no_visitors = (spec.options.is_for_visitors && api.visitors.is_none()).then(|| VISITORS_DISABLED.to_owned());
+    let about_visitors = [(api.visitors.is_none(), VISITORS_DISABLED), (!spec.stop_after.is_empty(), VISITORS_USE_QUOTA)]
+        .map(|(applies, warning)| (applies && spec.options.is_for_visitors).then(|| warning.to_owned()));
     let change = Change::Edit(Box::new(Edit { id: rng().random(), spec, author: author(&request), precondition, is_replacement: false }));
     let Saved { outcome, view, evicted } = match run {
         Run::Real => campaigns.commit(&id, change).await.map_err(|error| to_problem(&api, error))?,
@@ -105,7 +107,10 @@ pub async fn put(
     audit::set_action(&request, action);
     faults.extend(before.and_then(|before| restart_warning(&before.campaign, &view.campaign)));
     let short_ttl = campaigns.ttl_warning(&view.campaign).await?;
-    warnings::warn(&request, faults.iter().map(ToString::to_string).chain(follow_ups).chain(no_visitors).chain(short_ttl).collect());
+    warnings::warn(
+        &request,
+        faults.iter().map(ToString::to_string).chain(follow_ups).chain(about_visitors.into_iter().flatten()).chain(short_ttl).collect(),
+    );
     let mut response = HttpResponse::build(status);
     if run == Run::Real {
         response.insert_header(entity_tag(&view.campaign));

@@ -7,6 +7,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::question_map::MappedQuestion;
 use crate::ledger::responses::summary::{GroupKey, GroupTally, Interval, Progress, QuestionTally, Tally};
 use crate::services::campaigns::Campaigns;
@@ -14,6 +15,7 @@ use crate::services::campaigns::Campaigns;
 use super::responses::select;
 use super::to_problem;
 use crate::http::export::{self, json};
+use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
 use crate::http::spec::openapi::schemas;
@@ -87,7 +89,8 @@ pub struct QuestionProgress {
 ///
 /// Counts the responses of every round, optionally by period and by attribute. Each response is read against the
 /// revision that the user answered. A summary with more than 500 values of `by`, or more than 10,000 groups, is rejected
-/// with 400. Repeating a request is cheap while no response changes.
+/// with 400, unless `by` is a built-in view's answer or language: its rarest values then count as missing. Repeating
+/// a request is cheap while no response changes.
 #[utoipa::path(
     get, path = "/v1/campaigns/{id}/summary", tag = "campaigns", operation_id = "campaignSummary",
     params(schemas::CampaignPath, schemas::TimeRangeQuery, schemas::SummaryQuery),
@@ -101,6 +104,10 @@ pub async fn summary(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
     let query = Query::read(&request, &["from", "to", "match", "interval", "by"])?;
     let (interval, by) = read_grouping(&query)?;
     let (_, selection) = select(&api, &campaigns, &request, &query).await?;
+    let (questions, key) = (&selection.map.questions, by.as_deref().and_then(|by| by.strip_prefix(ANSWER_PREFIX)));
+    if let Some(key) = key.filter(|key| !questions.is_empty() && questions.iter().all(|question| question.key != *key)) {
+        warnings::warn_in_header(&request, format!("`by` names `{ANSWER_PREFIX}{key}`, but the campaign has no such question"));
+    }
     let is_grouped = interval.is_some() || by.is_some();
     let mut tally =
         export::scan(async { campaigns.summary(&selection, interval, by).await.map_err(|error| to_problem(&api, error)) }).await?;

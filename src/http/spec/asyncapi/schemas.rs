@@ -93,7 +93,16 @@ pub fn from_server() -> Vec<(&'static str, Value)> {
         ("Tracked", message("tracked", &[], json!({"ref": number_of_client()}))),
         (
             "Requested",
-            message("requested", &["id", "result"], json!({"id": id(), "result": reference("RequestResult"), "ref": number_of_client()})),
+            message(
+                "requested",
+                &["id", "result"],
+                json!({
+                    "id": id(),
+                    "result": reference("RequestResult"),
+                    "busy": {"type": "boolean", "description": "Present and `true` if the result is `unavailable` because the server has no capacity for visitors."},
+                    "ref": number_of_client(),
+                }),
+            ),
         ),
         ("Error", error()),
         ("Pong", message("pong", &["server_time"], json!({"ref": number_of_client(), "server_time": time()}))),

@@ -256,7 +256,8 @@ pub struct SummaryQuery {
     /// Group by `day`, ISO `week`, `month` or `quarter`, in UTC.
     #[param(pattern = "^(day|week|month|quarter)$")]
     interval: Option<String>,
-    /// Group by the attribute with this name, by `$variant`, or by the language of the survey with `$lang`.
+    /// Group by the attribute with this name, by `$variant`, by the language of the survey with `$lang`, or by a
+    /// question with `answer.<id>`. In a built-in view, an invalid answer or language counts as missing.
     #[param(min_length = 1, max_length = 1024)]
     by: Option<String>,
 }

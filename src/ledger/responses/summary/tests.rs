@@ -137,3 +137,32 @@ fn added_parts_equal_the_whole() {
         [9, 8, 7]
     );
 }
+
+fn responses_by_value(tally: &Tally) -> Value {
+    tally.groups.iter().map(|(key, group)| json!([key.value, group.responses])).collect()
+}
+
+#[test]
+fn invalid_language_or_answer_counts_as_missing() {
+    let questions = json!([{"id": "nps", "type": "rating", "score": "nps"}, {"id": "why", "type": "text"}]);
+    let invalid = [json!(["en", "de"]), json!({"a": 1}), json!(11)].map(|value| json!({"$lang": value, "nps": value, "why": value}));
+    let valid = json!({"$lang": "pt-BR", "nps": 9, "why": "Fast"});
+    let responses: Vec<Response> = invalid.iter().chain([&valid, &json!({"$lang": "buy watches"})]).map(|data| response(1, data)).collect();
+    for (by, value) in [("$lang", "pt-BR"), ("answer.nps", "9"), ("answer.why", "Fast")] {
+        let spec = SummarySpec { by: Some(by.to_owned()), ..spec(&questions) };
+        assert_eq!(responses_by_value(&tally(&spec, &responses)), json!([[null, 4], [value, 1]]), "{by}");
+    }
+    let custom = SummarySpec { by: Some("$lang".to_owned()), ..SummarySpec::default() };
+    assert_eq!(responses_by_value(&tally(&custom, &responses[..1])), json!([["de", 1], ["en", 1]]));
+}
+
+#[test]
+fn rarest_values_count_as_missing_beyond_the_limits() {
+    let spec = SummarySpec { by: Some("$lang".to_owned()), ..spec(&json!([{"id": "why", "type": "text"}])) };
+    let responses = ["aa-x1", "aa-x2", "de", "zh-Hans", "zh-Hans"].map(|tag| response(1, &json!({"$lang": tag})));
+    for (values_max, groups_max) in [(2, 100), (100, 3)] {
+        let mut tally = tally(&spec, &responses);
+        tally.keep_frequent_values(values_max, groups_max);
+        assert_eq!(responses_by_value(&tally), json!([[null, 2], ["de", 1], ["zh-Hans", 2]]));
+    }
+}

@@ -144,8 +144,10 @@ async fn arrive(context: Rc<WorkerContext>, share: WorkerShare, crowd: Crowd, be
 /// Gets a token, connects, completes the campaign and leaves. Returns false if the node rejects the visitor.
 async fn visit(context: &WorkerContext, number: usize) -> io::Result<bool> {
     let response = context.publisher.post(number, "/v1/visitors", "").await?;
-    if response.status != 200 {
-        return Err(io::Error::other(format!("status {}", response.status)));
+    match response.status {
+        200 => {}
+        429 => return Ok(false),
+        status => return Err(io::Error::other(format!("status {status}"))),
     }
     let visitor: Visitor = serde_json::from_slice(&response.body)?;
     let mut socket = Socket::open(context.address_of(number), context.rank_of(number)).await?;
@@ -156,14 +158,17 @@ async fn visit(context: &WorkerContext, number: usize) -> io::Result<bool> {
             server_message::each(text, |message| match message {
                 Some(offer) if offer.kind == "offer" => ack = offer.id.as_deref().map(|id| body::ack(id, offer.window())),
                 Some(confirm) if confirm.kind == "confirm" => is_accepted = Some(true),
-                Some(error) if error.kind == "error" => is_accepted = Some(false),
+                Some(rejection) if rejection.kind == "error" || rejection.kind == "bye" => is_accepted = Some(false),
                 _ => {}
             });
         });
-        read.await?;
+        let read = read.await;
+        if is_accepted == Some(false) {
+            return Ok(false);
+        }
+        read?;
         match (is_accepted, ack) {
-            (Some(true), _) => return socket.close().await.map(|()| true),
-            (Some(false), _) => return Ok(false),
+            (Some(_), _) => return socket.close().await.map(|()| true),
             (None, Some(ack)) => socket.send(&ack).await?,
             (None, None) => {}
         }

@@ -14,6 +14,10 @@ pub struct LogThrottle {
 }
 
 impl LogThrottle {
+    pub const fn new() -> LogThrottle {
+        LogThrottle { next_ms: AtomicU64::new(0) }
+    }
+
     /// Returns whether to log now. Returning `true` starts the next interval.
     pub fn is_due(&self) -> bool {
         let now_ms = clock::monotonic_ms();
