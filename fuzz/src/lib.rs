@@ -15,6 +15,7 @@ pub mod util {
     pub mod blocking;
     pub mod clock;
     pub mod rng;
+    pub mod throttle;
 }
 #[path = "../../src/protocol/mod.rs"]
 pub mod server_protocol;
@@ -26,6 +27,7 @@ pub mod telemetry {
     pub mod names {
         pub const OUTCOMES_TOTAL: &str = "engage_outcomes_total";
         pub const OUTCOMES_EVICTED_TOTAL: &str = "engage_outcomes_evicted_total";
+        pub const VISITOR_OUTCOMES_REDUCED_TOTAL: &str = "engage_visitor_outcomes_reduced_total";
         pub const LINK_REFUSED_TOTAL: &str = "engage_link_refused_total";
     }
 }

@@ -4,8 +4,6 @@
 pub mod types;
 #[path = "../../src/shard/runtime.rs"]
 pub mod runtime;
-#[path = "../../src/shard/throttle.rs"]
-pub mod throttle;
 #[path = "../../src/shard/error.rs"]
 pub mod error;
 #[path = "../../src/shard/log"]

@@ -198,7 +198,7 @@ impl Connections {
 
     fn limit_for_visitor(&self, Admitted { attach, .. }: &Admitted) -> Option<VisitorLimit> {
         let connections_max = self.limits.connections_max;
-        if self.count() > connections_max - connections_max.div_ceil(5) {
+        if self.count() > connections_max - connections_max / 5 {
             return Some(VisitorLimit::Connections);
         }
         // Overload never delays an answer that is in progress.
