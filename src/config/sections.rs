@@ -158,6 +158,7 @@ pub struct Auth {
     pub tags_claim: String,
     pub api_keys: Vec<ApiKey>,
     pub api_keys_file: Option<PathBuf>,
+    pub editors_create_links: bool,
     pub oidc: Oidc,
     /// The 1-based line numbers of the trailing `api_keys` entries that came from `api_keys_file`.
     #[serde(skip)]
@@ -178,6 +179,7 @@ impl Default for Auth {
             tags_claim: TAGS_CLAIM.to_owned(),
             api_keys: Vec::new(),
             api_keys_file: None,
+            editors_create_links: false,
             oidc: Oidc::default(),
             key_lines: Vec::new(),
         }

@@ -13,7 +13,7 @@ use sha2::Sha256;
 
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::time::Millis;
-use crate::protocol::token::{IssuedKind, Verifier};
+use crate::protocol::token::{IssuedKind, Verifier, short_link};
 
 pub(crate) const SAMPLE_USER: &str = "engage-sample-user";
 const SAMPLE_LIFETIME: Millis = Millis(600_000);
@@ -37,7 +37,7 @@ pub(crate) struct Keys {
 
 struct Key {
     header: Header,
-    signing: EncodingKey,
+    signing: [u8; 32],
     verifier: Arc<Verifier>,
 }
 
@@ -46,6 +46,8 @@ pub(crate) struct Invitation {
     pub campaign: EngagementId,
     pub campaign_number: u64,
     pub lifetime: Millis,
+    /// Whether every node accepts the short form. Otherwise the token is a JWT.
+    pub is_short: bool,
 }
 
 #[derive(Serialize)]
@@ -57,6 +59,9 @@ struct Payload<'a> {
     campaign: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     number: Option<u64>,
+    /// The short form of `number`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    n: Option<u64>,
 }
 
 impl IssuedTokens {
@@ -102,6 +107,9 @@ impl Keys {
 
     pub(crate) fn sign_link(&self, user: &UserId, invitation: &Invitation, now_ms: u64) -> String {
         let payload = Payload::new(user.as_str(), now_ms, invitation.lifetime);
+        if invitation.is_short {
+            return short_link::sign(&self.link.signing, &Payload { n: Some(invitation.campaign_number), ..payload });
+        }
         self.link.sign(&Payload { campaign: Some(invitation.campaign.as_str()), number: Some(invitation.campaign_number), ..payload })
     }
 
@@ -121,18 +129,19 @@ impl Key {
         let verifier = keys.iter().map(|key| Verifier::from_secret(key).expect("32 bytes are enough")).reduce(Verifier::or)?;
         let mut header = Header::new(Algorithm::HS256);
         header.typ = Some(kind.token_type().to_owned());
-        Some(Key { header, signing: EncodingKey::from_secret(keys.first()?), verifier: Arc::new(verifier.for_issued(kind)) })
+        Some(Key { header, signing: *keys.first()?, verifier: Arc::new(verifier.for_issued(kind)) })
     }
 
     fn sign(&self, payload: &Payload<'_>) -> String {
-        jsonwebtoken::encode(&self.header, payload, &self.signing).expect("plain claims can be signed with a secret")
+        jsonwebtoken::encode(&self.header, payload, &EncodingKey::from_secret(&self.signing))
+            .expect("plain claims can be signed with a secret")
     }
 }
 
 impl Payload<'_> {
     fn new(user: &str, now_ms: u64, lifetime: Millis) -> Payload<'_> {
         let now_s = now_ms / 1_000;
-        Payload { sub: user, iat: now_s, exp: now_s + lifetime.0.div_ceil(1_000), campaign: None, number: None }
+        Payload { sub: user, iat: now_s, exp: now_s + lifetime.0.div_ceil(1_000), campaign: None, number: None, n: None }
     }
 }
 
@@ -151,9 +160,36 @@ mod tests {
         keys
     }
 
+    fn invitation(is_short: bool) -> Invitation {
+        Invitation { campaign: EngagementId::parse("nps").unwrap(), campaign_number: 7, lifetime: Millis(60_000), is_short }
+    }
+
+    fn sign_link(keys: &TokenKeys, user: &str, invitation: &Invitation) -> String {
+        keys.issued.keys().unwrap().sign_link(&UserId::parse(user).unwrap(), invitation, NOW_MS)
+    }
+
     fn link(keys: &TokenKeys) -> String {
-        let invitation = Invitation { campaign: EngagementId::parse("nps").unwrap(), campaign_number: 7, lifetime: Millis(60_000) };
-        keys.issued.keys().unwrap().sign_link(&UserId::parse("ann").unwrap(), &invitation, NOW_MS)
+        sign_link(keys, "ann", &invitation(true))
+    }
+
+    #[test]
+    fn short_link_fits_160_characters() {
+        let keys = token_keys(IssuedTokens::default());
+        let invitation =
+            Invitation { campaign: EngagementId::parse(&"c".repeat(128)).unwrap(), campaign_number: 999_999_999, ..invitation(true) };
+        assert_eq!(sign_link(&keys, &"u".repeat(36), &invitation).len(), 160);
+    }
+
+    #[test]
+    fn short_link_rejects_every_cut_and_change() {
+        let keys = token_keys(IssuedTokens::default());
+        let token = link(&keys);
+        for at in 0..token.len() {
+            assert!(keys.verify(&token[..at], NOW_MS).is_err(), "cut at {at}");
+            for other in ('!'..='~').filter(|other| !token[at..].starts_with(*other)) {
+                assert!(keys.verify(&format!("{}{other}{}", &token[..at], &token[at + 1..]), NOW_MS).is_err(), "{other} at {at}");
+            }
+        }
     }
 
     #[test]
@@ -163,6 +199,7 @@ mod tests {
         let tokens = [
             (signer.sign_sample(NOW_MS).0, SAMPLE_USER, Access::User, SAMPLE_LIFETIME),
             (link(&keys), "ann", Access::Link { campaign_number: 7 }, Millis(60_000)),
+            (sign_link(&keys, "ann", &invitation(false)), "ann", Access::Link { campaign_number: 7 }, Millis(60_000)),
             (signer.sign_visitor("v1", NOW_MS), "v1", Access::Visitor, VISITOR_LIFETIME),
         ];
         for (token, user, access, lifetime) in tokens {
@@ -180,7 +217,9 @@ mod tests {
         let keys = token_keys(IssuedTokens::with_visitors());
         let signer = keys.issued.keys().unwrap();
         for other in [&signer.sample, &signer.visitor] {
-            assert_eq!(other.verifier.verify(&link(&keys), NOW_MS), Err(TokenError::Invalid));
+            assert_eq!(other.verifier.verify(&sign_link(&keys, "ann", &invitation(false)), NOW_MS), Err(TokenError::Invalid));
+            let forged = short_link::sign(&other.signing, &Payload { n: Some(7), ..Payload::new("ann", NOW_MS, SAMPLE_LIFETIME) });
+            assert_eq!(keys.verify(&forged, NOW_MS), Err(TokenError::Invalid));
         }
     }
 

@@ -60,6 +60,9 @@ const WRITE_KEY_ROUTE: &str = "/v1/batch";
 /// The paths of that route. Segment's Ruby and Java SDKs use the last two. Metrics name the first.
 const WRITE_KEY_PATHS: [&str; 3] = [WRITE_KEY_ROUTE, "/v1/import", "/v1/import/"];
 
+/// The route that `auth.editors_create_links` opens to editors.
+const LINKS_ROUTE: &str = "/v1/campaigns/{id}/links";
+
 /// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
 const AUDITED_ROUTES: [(Method, &str, Action, Target); 25] = [
     (Method::POST, "/v1/sso/sign-out", Action::Always("sso.sign_out"), Target::SetByHandler),
@@ -318,6 +321,7 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: "/v1/sso/sign-out", method: Method::POST, access: ADMINS, handler: || web::post().to(sso::sign_outs::sign_out) },
     ApiRoute { path: "/v1/sample-token", method: Method::POST, access: ADMINS, handler: || web::post().to(sample_token::create) },
     ApiRoute { path: "/v1/audiences/users", method: Method::POST, access: READERS, handler: || web::post().to(audiences::users) },
+    ApiRoute { path: "/v1/audiences/lookup", method: Method::POST, access: READERS, handler: || web::post().to(audiences::look_up) },
     ApiRoute { path: "/v1/events", method: Method::GET, access: READERS, handler: || web::get().to(events::list) },
     ApiRoute { path: "/v1/connections", method: Method::GET, access: READERS, handler: || web::get().to(connections::count) },
     ApiRoute { path: "/v1/key", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(key::get) },
@@ -379,7 +383,8 @@ async fn check_request(entry: &ApiRoute, request: &mut ServiceRequest) -> Result
     let caller_by_body = if has_key_in_body { Some(Box::pin(api.write_keys.caller(&api.keys, request)).await?) } else { None };
     let permit = api.limits.requests.enter()?;
     let mut grant = None;
-    let required_roles = match entry.access {
+    let access = if entry.path == LINKS_ROUTE && api.editors_create_links { PUBLISHERS_AND_EDITORS } else { entry.access };
+    let required_roles = match access {
         Access::Anyone => None,
         Access::Roles(roles) => Some(roles),
     };

@@ -66,6 +66,8 @@ pub struct Api {
     pub(crate) manual_url: Option<String>,
     /// `http.public_url`, without a trailing slash.
     pub(crate) public_url: Option<String>,
+    /// `auth.editors_create_links`.
+    pub(crate) editors_create_links: bool,
     /// The limit on new visitors. `None` unless `visitors.enabled` is set.
     pub(crate) visitors: Option<AddressRate>,
     pub(crate) tokens: Arc<IssuedTokens>,
@@ -95,6 +97,7 @@ impl Api {
             login_link: LoginLink::default(),
             manual_url: None,
             public_url: None,
+            editors_create_links: false,
             visitors: None,
             tokens: Arc::default(),
             overload: Arc::default(),

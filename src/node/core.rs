@@ -149,6 +149,7 @@ impl NodeCore {
         api.key_sessions = KeySessions::new(config, &shards.identity().cluster_id, clustered.links.clone());
         api.manual_url = config.http.manual_url.clone();
         api.public_url = config.http.public_url().map(str::to_owned);
+        api.editors_create_links = config.auth.editors_create_links;
         api.visitors = config.visitors.enabled.then(|| AddressRate::per_hour(config.visitors.per_address));
         api.tokens = Arc::clone(&keys.issued);
         api.overload = Arc::clone(shards.overload());

@@ -6,6 +6,7 @@
 mod claims;
 mod tags;
 mod issued;
+pub(crate) mod short_link;
 
 use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk, KeyAlgorithm, KeyOperations, PublicKeyUse};
@@ -197,6 +198,10 @@ impl Key {
         validation.validate_aud = false;
         Key { key, validation }
     }
+
+    fn secret(&self) -> Option<&[u8]> {
+        if let DecodingKeyKind::SecretOrDer(secret) = self.key.kind() { Some(secret) } else { None }
+    }
 }
 
 impl std::fmt::Debug for Verifier {
@@ -303,7 +308,12 @@ impl Verifier {
         if self.issued == Some(IssuedKind::Visitor) && self.key_count() == 0 {
             return Err(TokenError::VisitorsDisabled);
         }
-        let payload = self.verify_signature(token, now_wall_ms)?;
+        let payload = match &self.keys {
+            Keys::All(keys) if self.issued == Some(IssuedKind::Link) && short_link::is_short_link(token) => {
+                short_link::verify(token, keys.iter().filter_map(Key::secret))?
+            }
+            _ => self.verify_signature(token, now_wall_ms)?,
+        };
         let claims = claims::read(&payload, &self.rules, now_wall_ms)?;
         match self.issued {
             Some(kind) => kind.grant(claims, &payload),

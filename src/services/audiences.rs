@@ -1,7 +1,8 @@
-//! Estimates audiences and lists the attributes in use, from a sample of every shard's users.
+//! Estimates audiences and lists the attributes in use, from a sample of every shard's users. Also finds users by
+//! audience, ID or address.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::try_join_all;
 use serde_json::Value;
@@ -11,6 +12,7 @@ use crate::ledger::campaign::Audience;
 use crate::ledger::campaign::options::ROLLOUT_ALL;
 use crate::ledger::campaign::sample::{MemberQuery, Sample, SampleQuery, SampleTopic, TESTED_MAX};
 use crate::ledger::model::ids::{ShardId, UserId};
+use crate::ledger::targeting::lookup::{LookupPage, LookupQuery, SCANNED_MAX, normalize_address};
 use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ledger::targeting::usage::{AttributeUsage, ValueType};
 use crate::util::blocking;
@@ -21,6 +23,8 @@ const ESTIMATE_SAMPLE_SIZE: u64 = 28_000;
 const ATTRIBUTES_SAMPLE_SIZE: u64 = 12_000;
 /// A search stops after testing this many users.
 const SEARCH_BUDGET: usize = 5 * TESTED_MAX;
+/// A lookup by address stops after scanning this many users.
+const LOOKUP_BUDGET: usize = 4 * SCANNED_MAX;
 /// A read of an almost empty shard is charged as this many users.
 const READ_COST: usize = 500;
 /// A value that fewer users share could identify one of them.
@@ -106,6 +110,49 @@ pub(crate) async fn members(
         shard.0 += u16::from(after.is_none());
     }
     Ok((users, None))
+}
+
+/// A value of a lookup, and a user who has it.
+pub(crate) type Match = (String, UserId);
+
+/// Returns the values that are known user IDs.
+pub(crate) async fn known_ids(read: &dyn Read, values: &BTreeSet<String>) -> Result<Vec<Match>, SampleError> {
+    let mut by_shard: BTreeMap<ShardId, Vec<UserId>> = BTreeMap::new();
+    for id in values.iter().filter_map(|value| UserId::parse(value).ok()) {
+        by_shard.entry(read.shard_of(&id)).or_default().push(id);
+    }
+    let pages = try_join_all(by_shard.into_iter().map(|(shard, ids)| look_up(read, shard, LookupQuery::Ids(ids)))).await?;
+    Ok(pages.into_iter().flat_map(|page| page.users.into_values().flatten()).map(|id| (id.to_string(), id)).collect())
+}
+
+/// Finds the users whose `email` is one of the values. Also returns where to continue, unless all users are scanned.
+pub(crate) async fn users_by_email(
+    read: &dyn Read,
+    values: &BTreeSet<String>,
+    (mut shard, mut after): SearchPosition,
+) -> Result<(Vec<Match>, Option<SearchPosition>), SampleError> {
+    let addresses: Vec<String> = values.iter().map(|value| normalize_address(value)).collect();
+    let (mut matches, mut scanned_count) = (Vec::new(), 0);
+    while shard.0 < read.shard_count() {
+        if scanned_count >= LOOKUP_BUDGET {
+            return Ok((matches, Some((shard, after))));
+        }
+        let page = look_up(read, shard, LookupQuery::Emails { addresses: addresses.iter().cloned().collect(), after }).await?;
+        for (value, address) in values.iter().zip(&addresses) {
+            matches.extend(page.users.get(address).into_iter().flatten().map(|user| (value.clone(), user.clone())));
+        }
+        scanned_count += page.scanned_count;
+        after = page.next;
+        shard.0 += u16::from(after.is_none());
+    }
+    Ok((matches, None))
+}
+
+async fn look_up(read: &dyn Read, shard: ShardId, query: LookupQuery) -> Result<LookupPage, SampleError> {
+    match read.targeting(shard, &TargetingQuery::Lookup(query)).await? {
+        TargetingReply::Lookup(page) => Ok(page),
+        _ => Err(SampleError::Unsupported),
+    }
 }
 
 /// Lists the attributes and token tags of the sampled users.

@@ -15,6 +15,7 @@ import { counters } from "./lib/series.mjs";
 import { READ_KEY, PUBLISH_KEY, token } from "./lib/tokens.mjs";
 import { until } from "./lib/wait.mjs";
 
+const PREVIEW = "GET /s/api/preview";
 /** Routes with an API key, and a good call of each. */
 const GOOD = {
   "POST /v1/users/{user}/engagements": { body: { id: "x", payload: {} } },
@@ -43,6 +44,7 @@ const GOOD = {
   "GET /v1/audit": {},
   "GET /v1/events": {},
   "POST /v1/audiences/users": { body: { audience: "everyone" } },
+  "POST /v1/audiences/lookup": { body: { by: "id", values: ["ann"] } },
   "GET /v1/settings": {},
   "PUT /v1/settings": { body: {} },
   "POST /v1/sso/sign-out": { body: { name: "maria@example.com" } },
@@ -452,6 +454,11 @@ test("the team's routes match their descriptions", async () => {
   await ask("POST /v1/sample-token", { query: "?dry_run=true" }, 400);
   await ask("POST /v1/audiences/users", { body: { audience: "everyone" } }, 200);
   await ask("POST /v1/audiences/users", { body: { audience: "everyone", after: "x" } }, 400);
+  const lookup = "POST /v1/audiences/lookup";
+  await ask(lookup, GOOD[lookup], 200);
+  await ask(lookup, { body: { by: "name", values: [] } }, 400);
+  await ask(lookup, { body: { by: "id", values: Array(10_001).fill("ann") } }, 413);
+  await ask(lookup, { body: {}, headers: { "content-type": "text/csv" } }, 415);
   await ask("POST /session", { query: `?console_url=${node.url}` }, 204);
   await ask("POST /session", { query: "?console_url=http://engage.invalid" }, 400);
   await ask("POST /session", { key: null }, 401);
@@ -474,7 +481,12 @@ test("links, visitors and the survey page match their descriptions", async (t) =
   const survey = { engagement: { payload }, audience: "everyone", on_request: "once", visitors: true };
   await askOf(own, links, GOOD[links], 404);
   await askOf(own, "PUT /v1/campaigns/{id}", { body: survey }, 201);
-  await askOf(own, links, GOOD[links], 200);
+  const [{ token: link }] = (await askOf(own, links, GOOD[links], 200)).body.links;
+  await askOf(own, PREVIEW, { key: link }, 200);
+  await askOf(own, PREVIEW, { key: token("ann") }, 401);
+  await askOf(own, PREVIEW, { key: null }, 404);
+  await askOf(own, PREVIEW, { key: null, query: "?campaign=x&campaign=x" }, 400);
+  await askOf(own, PREVIEW, { key: null, query: "?campaign=other" }, 409);
   await askOf(own, links, { body: { users: [""] } }, 400);
   await askOf(own, links, { body: { users: Array(10_001).fill("ann") } }, 413);
   await askOf(own, links, { body: {}, headers: { "content-type": "text/csv" } }, 415);
@@ -489,7 +501,7 @@ test("links, visitors and the survey page match their descriptions", async (t) =
 test("without a key, and with one of another role, every route refuses as described", async () => {
   for (const [route, good] of Object.entries(GOOD)) {
     await ask(route, { ...good, key: null }, 401);
-    const isForReaders = ["GET /v1/events", "POST /v1/audiences/users", "GET /v1/users", "GET /v1/attributes", "GET /v1/connections"].includes(route) || route.includes("outcomes") || /\/(answers|responses|summary|experiment|assignments)$/.test(route);
+    const isForReaders = ["GET /v1/events", "POST /v1/audiences/users", "POST /v1/audiences/lookup", "GET /v1/users", "GET /v1/attributes", "GET /v1/connections"].includes(route) || route.includes("outcomes") || /\/(answers|responses|summary|experiment|assignments)$/.test(route);
     const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/campaigns", "GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/definition", "GET /v1/campaigns/{id}/revisions", "GET /v1/key"].includes(route);
     if (!isForBoth && route !== "POST /v1/audiences/estimate") await ask(route, { ...good, key: isForReaders ? PUBLISH_KEY : READ_KEY }, 403);
   }
@@ -507,6 +519,7 @@ test("a node without a majority says so as described, and members leave as descr
     const needy = Object.entries(GOOD).filter(([route]) => routes.described().includes(`${route} 503`));
     await Promise.all(needy.map(([route, good]) => askOf(left, route, { ...good, name: others[0].name }, 503)));
     await Promise.all(["GET", "POST"].map((method) => askOf(left, `${method} /v1/visitors`, { key: null }, 503)));
+    await askOf(left, PREVIEW, { key: null, query: "?campaign=x" }, 503);
     await until("it says that it is not ready", async () => (await call(left, "GET /readyz", {})).status === 503);
     await askOf(left, "GET /readyz", { key: null }, 503);
 
@@ -530,6 +543,12 @@ test("a node that is busy says so as described", async () => {
     for (const [route, good] of Object.entries(GOOD)) await askOf(busy, route, good, 429);
     abort.abort();
     await waiting;
+
+    const campaign = { body: { engagement: { payload: 1 }, audience: "listed" } };
+    await until("the campaign is saved", async () => (await call(busy, "PUT /v1/campaigns/{id}", campaign)).status < 300);
+    const { body } = await askOf(busy, "POST /v1/campaigns/{id}/links", { body: { users: ["ann"] } }, 200);
+    const previewConcurrently = () => Promise.all(Array.from({ length: 50 }, () => call(busy, PREVIEW, { key: body.links[0].token })));
+    routes.judge(PREVIEW, await until("two previews overlap", async () => (await previewConcurrently()).find(({ status }) => status === 429)));
   } finally {
     await busy.remove();
   }

@@ -51,8 +51,10 @@ test("no public route is internal or needs an API key", () => {
   assert.deepEqual(Object.keys(paths).filter(isPublic).filter(isInternal), []);
 });
 
-test("every listed route exists", () => {
-  const exists = (pattern) => Object.keys(paths).some((path) => matches(pattern, path));
-  const unknown = [...PUBLIC, ...INTERNAL].filter((pattern) => !exists(pattern));
-  assert.deepEqual(unknown, []);
+test("every listed route exists", async () => {
+  const isDescribed = (pattern) => Object.keys(paths).some((path) => matches(pattern, path));
+  // The document does not list encoded links.
+  for (const pattern of [...PUBLIC, ...INTERNAL].filter((pattern) => !isDescribed(pattern))) {
+    assert.equal((await fetch(node.url + pattern.replace("*", "x"))).status, 200, pattern);
+  }
 });

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import { complaints, openBrowser } from "./lib/browser.mjs";
 import { button, checkPage, expectText, putCampaign } from "./lib/console.mjs";
 import { startNode } from "./lib/node.mjs";
@@ -53,8 +54,10 @@ async function open(t, path, { locale = "en-US", prepare } = {}) {
 
 const sees = (page, name) => page.getByRole("heading", { name, level: 2 }).waitFor();
 
-async function start(t, path, options) {
+/** Opens a page, waits for its first question, and clicks without an answer. */
+async function start(t, path, { heading = "How likely?", ...options } = {}) {
   const page = await open(t, path, options);
+  await sees(page, heading);
   await button(page, "Open the survey").click();
   return page;
 }
@@ -62,11 +65,13 @@ async function start(t, path, options) {
 test("a link connects only after a click, survives a reload, and thanks only for a confirmed answer", async (t) => {
   const token = await tokenFor("ann");
   const page = await open(t, `/s?answer=9#${token}`);
+  await page.getByRole("radio", { name: "9", checked: true }).waitFor();
   await checkPage(page, "link-confirm");
   assert.deepEqual(page.calls, []);
   await button(page, "Confirm and continue").click();
   await page.getByRole("textbox").fill("Fast");
   await page.reload();
+  await sees(page, "How likely?");
   await button(page, "Open the survey").click();
   assert.equal(await page.getByRole("textbox").inputValue(), "Fast");
 
@@ -82,19 +87,24 @@ test("a link connects only after a click, survives a reload, and thanks only for
   assert.deepEqual([cookies, origins], [[], []]);
 });
 
-test("a half-finished survey moves between tabs, and a rating in the URL does not overwrite it", async (t) => {
+const responseOf = async (user, campaign = "nps") => {
+  const { step, data } = await node.api.delivery(user, campaign);
+  return { step, data };
+};
+
+test("a half-finished survey moves between tabs", async (t) => {
   const token = await tokenFor("bob");
   const first = await open(t, `/s?answer=11#${token}`, { locale: "de-DE" });
-  await button(first, "Bestätigen und weiter").click();
   await sees(first, "Wie wahrscheinlich?");
   assert.equal(await first.getByRole("radio", { checked: true }).count(), 0);
+  await button(first, "Umfrage öffnen").click();
+  await button(first, "Weiter").waitFor();
   await first.getByRole("radio", { name: "3" }).check();
   await checkPage(first, "link-question");
   await button(first, "Weiter").click();
   await until("the rating is stored", async () => (await node.api.delivery("bob", "nps")).data);
 
-  const second = await open(t, `/s?answer=9#${token}`);
-  await button(second, "Confirm and continue").click();
+  const second = await start(t, `/s#${token}`);
   await sees(second, "Why?");
   await button(first, "Hier fortfahren").click();
   await sees(second, "open on another device or in another tab");
@@ -102,27 +112,121 @@ test("a half-finished survey moves between tabs, and a rating in the URL does no
   await first.getByRole("radio", { name: "3", checked: true }).waitFor();
 });
 
+test("a confirmed rating replaces the first answer and follows its branch, until the survey is completed", async (t) => {
+  const text = (id, next) => ({ id, type: "text", title: `${id}?`, next });
+  const score = { ...SURVEY.questions[0], next: [{ min: 9, to: "good" }] };
+  await putCampaign(node.api, "branch", { ...SURVEY, questions: [score, text("bad"), text("last", [{ to: "end" }]), text("good")] });
+  const token = await tokenFor("cat", { campaign: "branch" });
+  const confirm = async (rating, heading) => {
+    const page = await open(t, `/s?answer=${rating}#${token}`);
+    await page.getByRole("radio", { name: `${rating}`, exact: true, checked: true }).waitFor();
+    await button(page, "Confirm and continue").click();
+    await sees(page, heading);
+    return page;
+  };
+  const isStored = (step, data) =>
+    until(`step ${step} is stored`, async () => isDeepStrictEqual(await responseOf("cat", "branch"), { step, data: { ...data, $lang: "en" } }));
+
+  const page = await confirm(1, "bad?");
+  await page.getByRole("textbox").fill("Slow");
+  await button(page, "Next").click();
+  await isStored(2, { score: 1, bad: "Slow" });
+  await confirm(2, "last?");
+  await isStored(2, { score: 2, bad: "Slow" });
+  await confirm(10, "good?");
+  await isStored(3, { score: 10 });
+  await confirm(3, "bad?");
+  await isStored(3, { score: 3 });
+
+  const last = await confirm(9, "good?");
+  await last.getByRole("textbox").fill("Fast");
+  await button(last, "Send").click();
+  await sees(last, "Thank you!");
+  await confirm(1, "You have already answered");
+  await isStored(4, { score: 9, good: "Fast" });
+});
+
+test("the first screen takes any answer, and an experiment shows no question yet", async (t) => {
+  const rerated = await open(t, `/s?answer=1#${await tokenFor("dan")}`);
+  await rerated.getByRole("radio", { name: "8" }).check();
+  await button(rerated, "Confirm and continue").click();
+  await until("the rating is stored", async () => (await node.api.delivery("dan", "nps"))?.data?.score === 8);
+
+  const intro = { id: "intro", type: "info", title: "Two minutes" };
+  const mail = { id: "mail", type: "text", input: "email", title: "Your address?" };
+  await putCampaign(node.api, "intro", { ...SURVEY, questions: [intro, mail] });
+  await sees(await start(t, `/s#${await tokenFor("dan", { campaign: "intro" })}`, { heading: intro.title }), mail.title);
+  await putCampaign(node.api, "text", { ...SURVEY, questions: [mail] });
+  const typed = await open(t, `/s#${await tokenFor("dan", { campaign: "text" })}`);
+  await typed.getByRole("textbox").fill("dan");
+  await typed.getByRole("textbox").press("Enter");
+  await expectText(typed.getByRole("alert"), "Please check the format");
+  assert.equal(await typed.getByRole("textbox").inputValue(), "dan");
+
+  await putCampaign(node.api, "split", SURVEY, { variants: [{ id: "a", weight: 1 }, { id: "b", weight: 1 }] });
+  const split = await open(t, `/s?answer=7#${await tokenFor("dan", { campaign: "split" })}`);
+  await split.locator(".message:not(.provisional)", { hasText: "Please confirm your answer.7" }).waitFor();
+  await button(split, "Confirm and continue").click();
+  await until("the rating is stored", async () => (await node.api.delivery("dan", "split"))?.data?.score === 7);
+});
+
+test("the button works before the preview has arrived", async (t) => {
+  let isBlocked = true;
+  const prepare = (page) => page.route(/preview$/, (route) => (isBlocked ? route.abort() : route.continue()));
+  const page = await open(t, `/s?answer=6#${await tokenFor("fay")}`, { prepare });
+  await button(page, "Confirm and continue").click();
+  await expectText(page.getByRole("status"), "No connection");
+  isBlocked = false;
+  await sees(page, "Why?");
+  await until("the rating is stored", async () => (await node.api.delivery("fay", "nps")).data?.score === 6);
+});
+
+test("an encoded link opens, and the address gets its usual form", async (t) => {
+  const token = await tokenFor("gus");
+  for (const path of [`/s%3Fanswer%3D9%23${token}%3Futm_source%3Dmail`, `/s/a/%23${token}&answer=9`]) {
+    const page = await open(t, path);
+    await page.getByRole("radio", { name: "9", checked: true }).waitFor();
+    assert.equal(page.url(), `${node.url}/s?answer=9#${token}`);
+  }
+});
+
+test("if a WebSocket stalls, the page uses a stream after one attempt", async (t) => {
+  let attempts = 0;
+  const prepare = (page) => Promise.all([recordStatuses(page), page.routeWebSocket(/connect$/, () => attempts++)]);
+  const page = await start(t, `/s#${await tokenFor("hal")}`, { prepare });
+  await button(page, "Next").waitFor();
+  assert.deepEqual([attempts, await page.evaluate(() => [...window.statuses].filter(Boolean))], [1, []]);
+});
+
 test("the page explains why a link does not work", async (t) => {
+  const expectOnly = async (path, reason) => {
+    const page = await open(t, path);
+    await sees(page, reason);
+    assert.deepEqual([await page.locator("engage-view :is(button, input)").count(), page.calls], [0, []]);
+  };
   await putCampaign(node.api, "old", SURVEY, { audience: "listed" });
   const expiring = await tokenFor("eve", { expires: "1s" });
-  await sees(await open(t, "/s#truncated"), "This link is invalid");
-  await sees(await start(t, `/s#${(await tokenFor("eve")).slice(0, -4)}`), "This link is invalid");
+  await expectOnly("/s/a/b", "This link is invalid");
+  await expectOnly(`/s#${(await tokenFor("eve")).slice(0, -4)}`, "This link is invalid");
 
   const path = `/s#${await tokenFor("eve", { campaign: "old" })}`;
-  const page = await start(t, path);
-  await sees(page, "How likely?");
+  const [early, late] = [await start(t, path), await open(t, path)];
+  await Promise.all([button(early, "Next").waitFor(), sees(late, "How likely?")]);
   await node.api.call("PATCH", "/v1/campaigns/old", { body: { ended: true } });
-  await sees(page, "This survey has ended");
-  await sees(await start(t, path), "This survey has ended");
+  await button(late, "Open the survey").click();
+  await Promise.all([sees(early, "This survey has ended"), sees(late, "This survey has ended")]);
+  await expectOnly(path, "This survey has ended");
 
-  const revoked = await start(t, `/s#${await tokenFor("joe")}`);
-  await sees(revoked, "How likely?");
-  await node.api.call("POST", "/v1/users/joe/sign-out");
+  const revokedPath = `/s#${await tokenFor("joe")}`;
+  const revoked = await start(t, revokedPath);
+  await button(revoked, "Next").waitFor();
+  await node.api.call("POST", "/v1/users/joe/sign-out", { body: { before: Math.ceil(Date.now() / 1000) + 1 } });
   await sees(revoked, "has been revoked");
+  await expectOnly(revokedPath, "has been revoked");
 
   const { exp } = JSON.parse(Buffer.from(expiring.split(".")[1], "base64url"));
   await until("the link expires", () => Date.now() > exp * 1000);
-  await sees(await start(t, `/s#${expiring}`), "This link has expired.");
+  await expectOnly(`/s#${expiring}`, "This link has expired.");
 });
 
 test("only a survey for visitors has a public page, which keeps its visitor across a reload", async (t) => {
@@ -130,15 +234,14 @@ test("only a survey for visitors has a public page, which keeps its visitor acro
   await putCampaign(node.api, "banner", { kind: "banner", title: "Sale" }, { visitors: true });
   await putCampaign(node.api, "public", SURVEY, PUBLIC);
   const page = await open(t, "/s/public");
-  await sees(page, "We would like your feedback.");
-  assert.deepEqual(page.calls, []);
-  await button(page, "Open the survey").click();
   await page.getByRole("radio", { name: "7" }).check();
-  await button(page, "Next").click();
+  assert.deepEqual(page.calls, []);
+  await button(page, "Confirm and continue").click();
   await page.getByRole("textbox").fill("Fine");
   await button(page, "Send").click();
   await sees(page, "Thank you!");
   await page.reload();
+  await sees(page, "How likely?");
   await button(page, "Open the survey").click();
   await sees(page, "You have already answered this survey.");
 });
@@ -160,7 +263,7 @@ const recordStatuses = (page) =>
   });
 
 async function expectSurveyAfterBusy(page) {
-  await sees(page, "How likely?");
+  await button(page, "Next").waitFor();
   assert.equal(await page.locator("main > [role=status]").textContent(), "");
   assert.deepEqual(await page.evaluate(() => [...window.statuses].filter(Boolean)), [`${BUSY}. Trying again…`]);
 }
@@ -233,9 +336,10 @@ test("after a busy response to its request, the page reports a busy service and 
 test("a visitor without a network is told that there is no connection", async (t) => {
   await putCampaign(node.api, "remote", SURVEY, PUBLIC);
   const page = await open(t, "/s/remote");
+  await sees(page, "How likely?");
   await page.context().setOffline(true);
   await button(page, "Open the survey").click();
   await expectText(page.getByRole("status"), "No connection");
   await page.context().setOffline(false);
-  await sees(page, "How likely?");
+  await button(page, "Next").waitFor();
 });

@@ -37,13 +37,25 @@ EVERY_SECONDS = 0.2
 CROWD = 150
 MANUAL = (nodes.ROOT / "docs/operating/proxies.md").read_text()
 # Paths that the OpenAPI document does not list. A campaign ID can contain dots and encoded slashes.
-MORE_PUBLIC_PATHS = ["/s/assets/survey.js", "/s/assets/survey.css", "/s?answer=9", "/s/%C3%A4%20v1..2%20%2F%201", "/engage-ui.js?token-url=/../token"]
+MORE_PUBLIC_PATHS = [
+    "/s/assets/survey.js",
+    "/s/assets/survey.css",
+    "/s?answer=9",
+    "/s/%C3%A4%20v1..2%20%2F%201",
+    "/s%23a.b.c",
+    "/s%2523a.b.c",
+    "/s%3Fanswer%3D9%23a.b.c",
+    "/s%3fanswer%3d9%23a.b.c",
+    "/engage-ui.js?token-url=/../token",
+]
 MORE_PRIVATE_PATHS = [
     "/",
     "//metrics",
     "/%6detrics",
     "/metrics?/s",
     "/v1/import",
+    "/s%73o",
+    "/s%23/../metrics",
     "/s/../metrics",
     "/s/%2e%2E/metrics",
     "/s/..%2Fmetrics",

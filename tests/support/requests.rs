@@ -3,9 +3,10 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::api::Api;
+use super::api::{Api, ApiResponse};
 use super::device::Device;
 use super::hello::Hello;
+use super::node::Address;
 use super::node::Node;
 
 /// Creates a survey of two steps for everyone. `options` are further fields of the campaign.
@@ -17,7 +18,17 @@ pub async fn create_survey(api: &Api, id: &str, options: Value) {
     let mut body = options;
     body["engagement"] = json!({"payload": {"kind": "survey", "questions": questions}});
     body["audience"] = json!("everyone");
-    api.send(api.request(Method::PUT, &format!("/v1/campaigns/{id}")).json(&body)).await.ok(201);
+    put_campaign(api, id, &body).await;
+}
+
+/// Creates a campaign.
+pub async fn put_campaign(api: &Api, id: &str, body: &Value) {
+    api.send(api.request(Method::PUT, &format!("/v1/campaigns/{id}")).json(body)).await.ok(201);
+}
+
+/// Requests the survey page's first screen with a link's token.
+pub async fn preview(address: &Address, token: &Value) -> ApiResponse {
+    Api::at(address, token.as_str()).get("/s/api/preview").await
 }
 
 /// Returns the token of a user's link.

@@ -31,6 +31,7 @@ export interface Settings {
   /** What can be used, the first being the one to prefer. Read anew at each attempt. */
   readonly transports: readonly Transport[];
   readonly canRenew: boolean;
+  readonly fallbackAfterMs?: number | undefined;
 }
 
 export type Phase = "token" | "opening" | "open" | "waiting" | "paused" | "closed";

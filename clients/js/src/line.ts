@@ -45,7 +45,7 @@ const THAW_MS = 500;
 /** A timer that is this late says that the machine slept. */
 const SLEPT_MS = 2_000;
 
-export function createLine({ transport = "auto", url, token, getToken }: Options, environment: Found, store: Kept, events: LineEvents): Line {
+export function createLine({ transport = "auto", url, token, getToken, fallbackAfterMs }: Options, environment: Found, store: Kept, events: LineEvents): Line {
   const { WebSocket, fetch, now, setTimeout, clearTimeout } = environment;
   const found = [WebSocket && "websocket", fetch && typeof ReadableStream === "function" && "stream"];
   const transports = (transport === "auto" ? found.filter((one) => !!one) : [transport]) as Transport[];
@@ -161,7 +161,7 @@ export function createLine({ transport = "auto", url, token, getToken }: Options
       },
       state: events.state,
     },
-    { urls: [url].flat() as string[], transports, canRenew: token === undefined },
+    { urls: [url].flat() as string[], transports, canRenew: token === undefined, fallbackAfterMs },
   );
 
   return {

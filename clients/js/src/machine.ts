@@ -34,7 +34,7 @@ const TIMER_MAX_MS = 86_400_000;
 export const isFinal = (code: string): boolean => /^(bad_message|forbidden|replaced|merged)$/.test(code);
 export const isRefusal = (code: string): boolean => /^(unauthorized|token_expired)$/.test(code);
 
-export function createMachine(host: Host, { urls, transports, canRenew }: Settings): Machine {
+export function createMachine(host: Host, { urls, transports, canRenew, fallbackAfterMs }: Settings): Machine {
   let phase: Phase = "paused";
   let accepted: string | undefined;
   /** When the token ends, and when to renew it, by this machine's clock as far as the server's is known. */
@@ -65,7 +65,7 @@ export function createMachine(host: Host, { urls, transports, canRenew }: Settin
   const url = (): string => urls[(urlBase + tries) % urls.length] as string;
 
   const transport = (): Transport => {
-    const late = Math.floor(tries / urls.length) - (isProven ? PATIENCE_PROVEN : PATIENCE);
+    const late = Math.floor(tries / urls.length) - (isProven ? PATIENCE_PROVEN : fallbackAfterMs ? 1 : PATIENCE);
     return (late >= 0 && late % 2 === 0 && transports[1]) || (transports[0] as Transport);
   };
 
@@ -82,7 +82,7 @@ export function createMachine(host: Host, { urls, transports, canRenew }: Settin
 
   const open = (): void => {
     phase = "opening";
-    timer("deadline", DEADLINE_MS);
+    timer("deadline", (!isProven && !tries && transports[1] && fallbackAfterMs) || DEADLINE_MS);
     current = transport();
     host.open(url(), current);
   };

@@ -61,6 +61,11 @@ export interface Options {
   tabs?: boolean | undefined;
   /** The default, `"auto"`, uses a WebSocket and falls back to server-sent events. */
   transport?: "auto" | Transport | undefined;
+  /**
+   * Falls back after one failed attempt, and limits that first attempt to this time. By default, the client makes two
+   * attempts of up to 10 seconds first. Set it where a user waits for the connection.
+   */
+  fallbackAfterMs?: number | undefined;
   /** Overrides for platform APIs. Anything omitted is taken from `globalThis`, if available. */
   environment?: { [Name in keyof Environment]?: Environment[Name] | undefined } | undefined;
 }

@@ -16,6 +16,7 @@ interface Setup {
   transports?: Transport[];
   canRenew?: boolean;
   random?: () => number;
+  fallbackAfterMs?: number;
 }
 
 /** A machine, a host that notes what it is asked to do, and a clock. */
@@ -31,7 +32,7 @@ class Bench {
   readonly machine: Machine;
   open = 0;
 
-  constructor({ urls = ["a"], transports = ["websocket"], canRenew = true, random = () => 0.5 }: Setup = {}) {
+  constructor({ urls = ["a"], transports = ["websocket"], canRenew = true, random = () => 0.5, fallbackAfterMs }: Setup = {}) {
     this.transports = transports;
     this.machine = createMachine(
       {
@@ -58,7 +59,7 @@ class Bench {
         },
         state: (state) => this.states.push(state),
       },
-      { urls, transports, canRenew },
+      { urls, transports, canRenew, fallbackAfterMs },
     );
   }
 
@@ -431,6 +432,16 @@ describe("transports and addresses", () => {
     assert.ok(bench.done().includes("prefer stream"));
     bench.again();
     assert.deepEqual(opened(bench), ["open a stream"]);
+  });
+
+  test("with fallbackAfterMs, the stream follows one short attempt, and later attempts get the usual time", () => {
+    const bench = new Bench({ transports: ["websocket", "stream"], fallbackAfterMs: 3000 }).start();
+    bench.pass(2999);
+    assert.deepEqual(opened(bench), ["open a websocket"]);
+    bench.pass(10_000);
+    assert.deepEqual(opened(bench), ["open a stream"]);
+    bench.pass(10_000);
+    assert.deepEqual(opened(bench), ["open a websocket"]);
   });
 
   test("where one has opened, a server that is down is not mistaken for a network without WebSockets", () => {

@@ -40,7 +40,7 @@ impl Add {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let mut users = self.users.clone();
         if let Some(file) = &self.file {
-            users.extend(self.list_options.read(&contents(file)?)?);
+            users.extend(self.list_options.read(&contents(file)?)?.ids());
         }
         if users.is_empty() {
             bail!("the list contains no users");

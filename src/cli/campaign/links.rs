@@ -1,15 +1,17 @@
 //! `engage campaign links`: prints a survey link per user, for a mail merge.
 
+use std::collections::HashSet;
 use std::io::Write as _;
 use std::path::PathBuf;
 
 use anyhow::{Context as _, bail};
+use bytes::Bytes;
 use clap::Args;
 
 use super::add::BATCH_USERS_MAX;
-use super::{CampaignArgs, contents};
+use super::{CampaignArgs, contents, merge_file};
 use crate::cli::target::Permission;
-use crate::cli::user_list::ListOptions;
+use crate::cli::user_list::{ListOptions, Table};
 use crate::cli::{input, output, value_parsers};
 use crate::client::{Credential, Link};
 use crate::config::Span;
@@ -30,13 +32,22 @@ pub(super) struct Links {
     /// How long the links are valid, up to 90d [default: 30d]
     #[arg(long, value_name = "SPAN", value_parser = input::span())]
     expires: Option<Span>,
+    /// Print the file for a mail merge: the list's columns, `survey_link` and `survey_token` [default: user, url, token]
+    #[arg(long, conflicts_with = "json")]
+    merge: bool,
 }
 
 impl Links {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
-        let mut users = self.users.clone();
-        if let Some(file) = &self.file {
-            users.extend(self.list_options.read(&contents(file)?)?);
+        let list = match &self.file {
+            Some(file) => self.list_options.read(&contents(file)?)?,
+            None => Table::empty(),
+        };
+        let mut users = [self.users.clone(), list.ids()].concat();
+        if self.merge {
+            // A second row would send the user a second email.
+            let mut seen = HashSet::new();
+            users.retain(|user| seen.insert(user.clone()));
         }
         if users.is_empty() {
             bail!("the list contains no users");
@@ -56,14 +67,16 @@ impl Links {
             warnings.push("the links have no URL; hint: set http.public_url on the nodes".to_owned());
         }
         output::warnings(&warnings);
-        if self.campaign.options.json { output::json(&links) } else { print_csv(&links) }
+        if self.campaign.options.json {
+            return output::json(&links);
+        }
+        let mut out = std::io::stdout().lock();
+        out.write_all(&if self.merge { merge_file::encode(&list, &links) } else { encode(&links) })?;
+        Ok(out.flush()?)
     }
 }
 
-fn print_csv(links: &[Link]) -> anyhow::Result<()> {
+fn encode(links: &[Link]) -> Bytes {
     let rows = links.iter().map(|link| [link.user.as_str(), link.url.as_ref().map_or("", Credential::expose), link.token.expose()]);
-    let csv = table::encode(std::iter::once(["user", "url", "token"]).chain(rows).map(|row| row.map(Cell::text)));
-    let mut out = std::io::stdout().lock();
-    out.write_all(&csv)?;
-    Ok(out.flush()?)
+    table::encode(std::iter::once(["user", "url", "token"]).chain(rows).map(|row| row.map(Cell::text)))
 }

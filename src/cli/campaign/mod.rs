@@ -5,6 +5,7 @@ mod targeting;
 mod experiment;
 mod add;
 mod links;
+mod merge_file;
 mod ending;
 mod display;
 mod history;

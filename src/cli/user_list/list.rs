@@ -11,24 +11,48 @@ use super::{ListError, UnclearRows, cells};
 const SHOWN_IDS_MAX: usize = 5;
 /// How many skipped or unclear rows a message shows.
 const SHOWN_ROWS_MAX: usize = 10;
+/// The name of the ID column in a list without a header.
+const ID_COLUMN_NAME: &str = "user";
 
 #[derive(Debug)]
 pub(super) struct UserList {
-    /// The distinct IDs, in the order of the file.
-    pub(super) ids: Vec<String>,
+    pub(super) table: Table,
     /// The lines that describe what was read.
     pub(super) report: Vec<String>,
 }
 
+/// The rows of a list that are users.
+#[derive(Debug)]
+pub(in crate::cli) struct Table {
+    /// The name of each column, from the header if it has one.
+    pub names: Vec<String>,
+    pub id_column: usize,
+    /// The first row of each ID, in the order of the file. A row may lack cells after its ID.
+    pub rows: Vec<Vec<String>>,
+    pub delimiter: char,
+}
+
+impl Table {
+    /// Returns a table of IDs that has no rows.
+    pub fn empty() -> Table {
+        Table { names: vec![ID_COLUMN_NAME.to_owned()], id_column: 0, rows: Vec::new(), delimiter: ',' }
+    }
+
+    pub fn ids(&self) -> Vec<String> {
+        self.rows.iter().map(|row| row[self.id_column].clone()).collect()
+    }
+}
+
 /// Reads a list. `column` and `unclear` are the user's answers to [`ListError::Column`] and [`ListError::Rows`].
 pub(super) fn read(text: &str, column: Option<&str>, unclear: Option<UnclearRows>) -> Result<UserList, ListError> {
-    let (fences, mut rows): (Vec<Row>, Vec<Row>) = rows::parse(text)?.into_iter().partition(|row| cells::is_fence(row.cell(0)));
+    let (rows, delimiter) = rows::parse(text)?;
+    let (fences, mut rows): (Vec<Row>, Vec<Row>) = rows.into_iter().partition(|row| cells::is_fence(row.cell(0)));
     let is_one_line = rows.len() == 1 && column.is_none() && layout::known_header(&rows).is_none() && is_uniform(&rows[0]);
     if is_one_line {
         rows = rows[0].filled().map(|cell| Row { line: rows[0].line, cells: vec![cell.to_owned()] }).collect();
     }
     if rows.is_empty() {
-        return Ok(UserList { ids: Vec::new(), report: Vec::new() });
+        return Ok(UserList { table: Table::empty(), report: Vec::new() });
     }
     let layout = layout::find(&rows, column)?;
     let (mut users, mut skipped, mut questions) = (Vec::new(), Vec::new(), Vec::new());
@@ -40,19 +64,23 @@ pub(super) fn read(text: &str, column: Option<&str>, unclear: Option<UnclearRows
         }
     }
     let is_own = layout.header.is_some_and(|index| is_own_export(&rows[index]));
-    let (mut ids, mut seen) = (Vec::new(), HashSet::new());
+    let mut table = Table { names: column_names(&rows, layout, &users), id_column: layout.column, rows: Vec::new(), delimiter };
+    let mut seen = HashSet::new();
     for row in &users {
         // In our own exports, the spaces around an ID are part of it.
         let id = cells::bare(row.cells.get(layout.column).filter(|_| is_own).map_or(row.cell(layout.column), String::as_str));
         check(&id, row)?;
         if seen.insert(id.clone()) {
-            ids.push(id);
+            let mut cells: Vec<String> = (0..row.cells.len().max(layout.column + 1)).map(|column| cells::bare(row.cell(column))).collect();
+            cells[layout.column] = id;
+            table.rows.push(cells);
         }
     }
+    let ids = table.ids();
     if !questions.is_empty() {
         return Err(ListError::Rows(listed(&questions)));
     }
-    let source = if is_one_line { "a single line".to_owned() } else { column_name(&rows, layout) };
+    let source = if is_one_line { "a single line".to_owned() } else { describe_column(&rows, layout) };
     let mut report = vec![summary(&ids, &source)];
     if column.is_none() {
         report.extend(layout::column_note(&rows, layout));
@@ -65,7 +93,7 @@ pub(super) fn read(text: &str, column: Option<&str>, unclear: Option<UnclearRows
         report.push(format!("skipped {}:\n{}", count(skipped.len(), "row"), listed(&skipped)));
     }
     report.extend(warnings(&ids, layout));
-    Ok(UserList { ids, report })
+    Ok(UserList { table, report })
 }
 
 /// Whether all cells have the same shape, as in `u1, u2` but not in `u1,Ann Lee,pro`.
@@ -83,7 +111,18 @@ fn check(id: &str, row: &Row) -> Result<(), ListError> {
     Err(ListError::Invalid(format!("the ID on line {} {cause}", row.line)))
 }
 
-fn column_name(rows: &[Row], layout: Layout) -> String {
+fn column_names(rows: &[Row], layout: Layout, users: &[&Row]) -> Vec<String> {
+    let header = layout.header.map(|index| &rows[index]);
+    let width = users.iter().copied().chain(header).map(|row| row.cells.len()).fold(layout.column + 1, usize::max);
+    let name = |column: usize| match header.map(|header| header.cell(column)) {
+        None if column == layout.column => ID_COLUMN_NAME.to_owned(),
+        None | Some("") => format!("Column {}", column + 1),
+        Some(name) => cells::bare(name),
+    };
+    (0..width).map(name).collect()
+}
+
+fn describe_column(rows: &[Row], layout: Layout) -> String {
     let name = layout.header.map(|index| format!(" ({:?})", rows[index].cell(layout.column)));
     format!("column {}{}", layout.column + 1, name.unwrap_or_default())
 }

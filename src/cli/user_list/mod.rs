@@ -14,6 +14,7 @@ use std::io::{BufRead, IsTerminal as _};
 use anyhow::bail;
 use clap::{Args, ValueEnum};
 
+pub(super) use self::list::Table;
 use self::list::UserList;
 use super::{encoding, output};
 
@@ -49,8 +50,8 @@ pub(super) struct ListOptions {
 }
 
 impl ListOptions {
-    /// Returns the distinct user IDs in a file, and reports what was read on stderr.
-    pub(super) fn read(&self, bytes: &[u8]) -> anyhow::Result<Vec<String>> {
+    /// Returns the distinct users in a file, and reports what was read on stderr.
+    pub(super) fn read(&self, bytes: &[u8]) -> anyhow::Result<Table> {
         let text = encoding::decode_table(bytes)?;
         let stdin = std::io::stdin();
         let is_interactive = stdin.is_terminal() && std::io::stderr().is_terminal();
@@ -58,7 +59,7 @@ impl ListOptions {
         for line in &list.report {
             output::note(format_args!("{line}"));
         }
-        Ok(list.ids)
+        Ok(list.table)
     }
 
     fn read_unattended(&self, text: &str) -> anyhow::Result<UserList> {

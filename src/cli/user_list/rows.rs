@@ -36,7 +36,8 @@ impl Row {
     }
 }
 
-pub(super) fn parse(text: &str) -> Result<Vec<Row>, ListError> {
+/// Returns the rows and their delimiter.
+pub(super) fn parse(text: &str) -> Result<(Vec<Row>, char), ListError> {
     let text = with_decimal_points(&text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n"));
     let (first, after_first) = text.split_once('\n').unwrap_or((&text, ""));
     let (delimiter, mut rest, mut line) = match declared_delimiter(first) {
@@ -64,7 +65,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<Row>, ListError> {
             rows.push(row);
         }
     }
-    Ok(rows)
+    Ok((rows, delimiter))
 }
 
 /// Returns the first cell, and the text from the delimiter or line break that ends it.

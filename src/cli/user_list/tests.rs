@@ -7,7 +7,7 @@ use super::*;
 const UNKNOWN_HEADERS: &str = "name,ref\nAnn,u1\nBob,u2\n";
 
 fn ids(text: &str) -> Vec<String> {
-    list::read(text, None, None).unwrap().ids
+    list::read(text, None, None).unwrap().table.ids()
 }
 
 #[test]
@@ -15,8 +15,8 @@ fn lists_match_the_shared_cases() {
     let table: Value = serde_json::from_str(include_str!("../../../tests/inputs/cases.json")).unwrap();
     for case in table["lists"].as_array().unwrap() {
         let result = match list::read(case["text"].as_str().unwrap(), case["column"].as_str(), None) {
-            Ok(list) if list.ids.is_empty() => json!("error"),
-            Ok(list) => json!(list.ids),
+            Ok(list) if list.table.ids().is_empty() => json!("error"),
+            Ok(list) => json!(list.table.ids()),
             Err(ListError::Column(_) | ListError::Rows(_)) => json!("ambiguous"),
             Err(ListError::Invalid(_)) => json!("error"),
         };
@@ -60,7 +60,7 @@ fn likelier_column_wins_with_a_warning() {
         ("account;email\n1001;ann@acme.example", "account", "email"),
     ] {
         let list = list::read(text, None, None).unwrap();
-        assert_eq!(list.ids, list::read(text, Some(other), None).unwrap().ids, "{text}");
+        assert_eq!(list.table.ids(), list::read(text, Some(other), None).unwrap().table.ids(), "{text}");
         assert!(list.report[1].starts_with(&format!("warning: column 1 ({first:?})")), "{list:?}");
     }
 }
@@ -103,7 +103,7 @@ fn first_column_without_a_header_is_reported() {
 fn rounded_numbers_get_a_warning() {
     for text in ["1,23457E+12\n1,23458E+12", "user;name\n1,23457E+12;Ann", "user,name\n\"1,23457E+12\",Ann\n17,Bo"] {
         let list = list::read(text, None, None).unwrap();
-        assert!(list.ids[0] == "1.23457E+12" && list.report.last().unwrap().contains("rounded"), "{text}: {list:?}");
+        assert!(list.table.ids()[0] == "1.23457E+12" && list.report.last().unwrap().contains("rounded"), "{text}: {list:?}");
     }
     assert!(!["17", "ann", "E+1", "4.E+12", "12.3E+4", "4.9E+", "annE+1"].into_iter().any(cells::is_shortened));
 }
@@ -112,7 +112,7 @@ fn rounded_numbers_get_a_warning() {
 fn formatted_numbers_get_a_warning() {
     for id in ["100234.0", "100234,00", "100,234", "100,000", "1 100 234", "100.234,00"] {
         let list = list::read(&format!("user_id;plan\n{id};pro"), None, None).unwrap();
-        assert!(list.ids == [id] && list.report.last().unwrap().contains("formatted numbers"), "{list:?}");
+        assert!(list.table.ids() == [id] && list.report.last().unwrap().contains("formatted numbers"), "{list:?}");
     }
     assert!(!["100230", "0", "17.", "1.2.0", "v1.0", "123456.1700000000"].into_iter().any(cells::is_formatted_number));
 }
@@ -125,7 +125,7 @@ fn undecodable_text_is_only_rejected_in_ids() {
 
 #[test]
 fn answers_resolve_the_column_and_the_rows() {
-    let ask = |answers: &str| ListOptions::default().ask(UNKNOWN_HEADERS, &mut answers.as_bytes()).map(|list| list.ids);
+    let ask = |answers: &str| ListOptions::default().ask(UNKNOWN_HEADERS, &mut answers.as_bytes()).map(|list| list.table.ids());
     assert_eq!(ask("ref\n").unwrap(), ["u1", "u2"]);
     assert_eq!(ask("7\n2\nperhaps\nskip\n").unwrap(), ["u1", "u2"]);
     assert_eq!(ask("2\nkeep\n").unwrap(), ["ref", "u1", "u2"]);

@@ -1,4 +1,4 @@
-//! Routes that help to write an audience: its estimated size, its users, and the attributes in use.
+//! Routes that help to write an audience: its estimated size, its users, the attributes in use, and lookups.
 
 use std::collections::BTreeSet;
 
@@ -12,14 +12,18 @@ use utoipa::ToSchema;
 use super::targeting::read;
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
+use crate::http::request::body::{self, BodyLimits};
 use crate::http::spec::openapi::{enums, schemas};
 use crate::http::state::{Api, CallError};
 use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::targeting::usage::ValueType;
-use crate::protocol::api::estimate::{self, EstimateRequest, UsersRequest};
+use crate::protocol::api::estimate::{self, EstimateRequest, LookupKey, LookupRequest, UsersRequest};
 use crate::protocol::api::fields::BodyError;
 use crate::services::audiences::{self, AttributeList, Estimate, ListedAttribute, SampleError, SearchPosition};
 use crate::services::campaigns::Campaigns;
+
+/// Enough for the longest values.
+const LOOKUP_MAX_BYTES: usize = 4 * 1024 * 1024;
 
 /// The size of an audience.
 #[derive(Serialize, ToSchema)]
@@ -97,12 +101,60 @@ pub struct AudienceUsers {
 )]
 pub async fn users(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let UsersRequest { audience, limit, after } = estimate::read_users(&read(&api, &request, payload).await?)?;
-    let start =
-        after.map_or(Some((ShardId(0), None)), |cursor| parse_cursor(&cursor)).filter(|(shard, _)| shard.0 < api.read.shard_count());
-    let start = start.ok_or_else(|| BodyError::bad("after", "is not a cursor; hint: use `next` of the previous page"))?;
+    let start = start_of(&api, after.as_deref())?;
     let (users, next) = audiences::members(api.read.as_ref(), &audience, start, limit).await.map_err(|error| to_problem(&api, error))?;
-    let next = next.map(|(shard, user)| format!("{}.{}", shard.0, URL_SAFE_NO_PAD.encode(user.as_ref().map_or("", UserId::as_str))));
-    Ok(HttpResponse::Ok().json(AudienceUsers { users, next }))
+    Ok(HttpResponse::Ok().json(AudienceUsers { users, next: next.map(to_cursor) }))
+}
+
+/// The users that a lookup found.
+#[derive(Serialize, ToSchema)]
+pub struct LookupMatches {
+    pub matches: Vec<LookupMatch>,
+    /// The `after` of the next page, or `null` once all users are scanned.
+    #[schema(required = true)]
+    pub next: Option<String>,
+}
+
+/// A value as it was sent, and a user who has it.
+#[derive(Serialize, ToSchema)]
+pub struct LookupMatch {
+    pub value: String,
+    #[schema(value_type = String)]
+    pub user: UserId,
+}
+
+/// Look up users by ID or email address
+///
+/// With `id`, returns the values that are known user IDs, including merged ones. With `email`, returns the users whose
+/// `email` attribute is one of the values, ignoring case and surrounding spaces. That scans at most 500,000 users per
+/// call, so repeat it until `next` is `null`. If more than two users share an address, some may be omitted.
+#[utoipa::path(
+    post, path = "/v1/audiences/lookup", tag = "users", operation_id = "lookUpUsers",
+    request_body(content = schemas::LookupRequest, example = json!({"by": "email", "values": ["ann@example.com"]})),
+    responses((status = 200, description = "The next matches, in no particular order.", body = LookupMatches)),
+)]
+pub async fn look_up(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+    let _permit = api.limits.lookups.enter()?;
+    let body =
+        body::read_json(&request, payload, BodyLimits { max_bytes: LOOKUP_MAX_BYTES, timeout: api.limits.bounds.body_timeout }).await?;
+    let LookupRequest { by, values, after } = estimate::read_lookup(&body)?;
+    let start = start_of(&api, after.as_deref())?;
+    let found = match by {
+        LookupKey::Id => audiences::known_ids(api.read.as_ref(), &values).await.map(|matches| (matches, None)),
+        LookupKey::Email => audiences::users_by_email(api.read.as_ref(), &values, start).await,
+    };
+    let (matches, next) = found.map_err(|error| to_problem(&api, error))?;
+    let matches = matches.into_iter().map(|(value, user)| LookupMatch { value, user }).collect();
+    Ok(HttpResponse::Ok().json(LookupMatches { matches, next: next.map(to_cursor) }))
+}
+
+fn start_of(api: &Api, after: Option<&str>) -> Result<SearchPosition, BodyError> {
+    let start = after.map_or(Some((ShardId(0), None)), parse_cursor).filter(|(shard, _)| shard.0 < api.read.shard_count());
+    start.ok_or_else(|| BodyError::bad("after", "is not a cursor; hint: use `next` of the previous page"))
+}
+
+fn to_cursor((shard, user): SearchPosition) -> String {
+    format!("{}.{}", shard.0, URL_SAFE_NO_PAD.encode(user.as_ref().map_or("", UserId::as_str)))
 }
 
 fn parse_cursor(cursor: &str) -> Option<SearchPosition> {

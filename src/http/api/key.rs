@@ -28,6 +28,10 @@ pub struct KeyInfo {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub visitors_enabled: Option<bool>,
+    /// The node's `auth.editors_create_links`. Absent if it is false.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub editors_create_links: Option<bool>,
 }
 
 /// Get the caller's key name and role
@@ -42,6 +46,7 @@ pub async fn get(api: web::Data<Api>, caller: Caller) -> HttpResponse {
         manual_url: api.manual_url.clone(),
         public_url: api.public_url.clone(),
         visitors_enabled: api.visitors.is_some().then_some(true),
+        editors_create_links: api.editors_create_links.then_some(true),
     };
     HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(info)
 }

@@ -17,6 +17,7 @@ use super::request_id::RequestId;
 use super::sender::Sender;
 use crate::config::AccessLog;
 use crate::http::request::sanitize::Sanitized;
+use crate::http::survey_page;
 use crate::util::clock;
 
 /// Longest logged segment of an unrouted path. Keys and tokens pasted into a path by mistake are longer than this.
@@ -38,7 +39,8 @@ impl RequestInfo {
     pub fn new(request: &ServiceRequest, id: &RequestId, sender: Sender) -> RequestInfo {
         let agent = request.headers().get(USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
         let path = request.uri().path();
-        let path = if request.match_pattern().is_some() { Sanitized(path).to_string() } else { stray(path) };
+        let is_known = request.match_pattern().is_some_and(|pattern| !survey_page::may_have_token(&pattern));
+        let path = if is_known { Sanitized(path).to_string() } else { stray(path) };
         RequestInfo {
             id: id.clone(),
             client: sender.address,
@@ -61,7 +63,7 @@ impl RequestInfo {
     }
 }
 
-/// Truncates an unrouted path and redacts the segments that are long enough to be secrets.
+/// Truncates a path and redacts the segments that are long enough to be secrets.
 fn stray(path: &str) -> String {
     let shown = |part: &str| if part.len() > STRAY_PART_MAX_BYTES { "…".to_owned() } else { Sanitized(part).to_string() };
     path.split('/').take(STRAY_PARTS_MAX).map(shown).collect::<Vec<_>>().join("/")

@@ -55,6 +55,9 @@ pub struct Limits {
     pub batches: Gate,
     pub(crate) event_batches: Gate,
     pub feeds: Gate,
+    pub(crate) lookups: Gate,
+    /// Anyone with a link can request a preview, so previews take none of the slots of `requests`.
+    pub(crate) previews: Gate,
     /// One token bucket per key, by configuration index. Empty if there is no rate limit.
     publishers: Vec<Mutex<Bucket>>,
 }
@@ -63,6 +66,7 @@ pub struct Limits {
 const BUCKETS_MIN: usize = 256;
 /// Analytics batches allowed per bulk request slot. They are much smaller, and every application server sends them.
 const EVENT_BATCHES_FACTOR: usize = 4;
+const LOOKUPS_MAX: usize = 16;
 
 impl Limits {
     /// Creates the state with all permits free and all buckets full.
@@ -75,6 +79,8 @@ impl Limits {
             batches: Gate::new("batches", bounds.batches_max),
             event_batches: Gate::new("event_batches", bounds.batches_max.saturating_mul(EVENT_BATCHES_FACTOR)),
             feeds: Gate::new("feeds", bounds.feeds_max),
+            lookups: Gate::new("lookups", LOOKUPS_MAX),
+            previews: Gate::new("previews", bounds.requests_max),
             publishers: (0..if per_second == 0 { 0 } else { key_count.max(BUCKETS_MIN) }).map(|_| Mutex::new(full)).collect(),
             bounds,
         }

@@ -142,7 +142,7 @@ async fn role_permissions_match_documentation() {
             &history,
             &results,
             &outcomes,
-            &["POST /v1/audiences/users", "GET /v1/events", "GET /v1/connections"],
+            &["POST /v1/audiences/users", "POST /v1/audiences/lookup", "GET /v1/events", "GET /v1/connections"],
             &key
         ]
         .concat()

@@ -9,7 +9,7 @@
 //! [`catalog`] lists the stored campaigns, and [`team`] has the settings that apply to all of them.
 //! [`experiment`] and `assignment` split users into variants, and [`follow_up`] lets an audience test earlier results.
 //! `participation` stores a user's data for both. `request` opens a campaign that the user asks for, `unfinished`
-//! counts the user once across such deliveries, and `checklist` keeps the ticks.
+//! counts the user once across such deliveries, and `checklist` keeps the ticks. [`link`] predicts what a link opens.
 
 pub mod registry;
 pub mod catalog;
@@ -26,6 +26,7 @@ pub mod follow_up;
 pub(super) mod participation;
 pub mod options;
 mod request;
+pub mod link;
 pub(super) mod unfinished;
 mod checklist;
 pub mod revisions;

@@ -83,9 +83,9 @@ pub const TESTED_MAX: usize = 10_000;
 
 /// A shard's users at one time. It shares its memory with the ledger, and is read without the ledger's lock.
 pub struct Population {
-    users: Store,
+    pub(in crate::ledger) users: Store,
     campaigns: Campaigns,
-    carry: Millis,
+    pub(in crate::ledger) carry: Millis,
     at: LedgerTime,
 }
 

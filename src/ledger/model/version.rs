@@ -688,6 +688,14 @@ impl Version {
     pub(crate) fn reports_visitor_limits(self) -> bool {
         self >= Version::TENTH
     }
+
+    /// The first version that decodes the queries for a link's state, and for users by ID or address.
+    pub(crate) const LOOKUPS: Version = Version::TENTH;
+
+    /// Every node accepts the short form of a link's token.
+    pub(crate) fn has_short_links(self) -> bool {
+        self >= Version::TENTH
+    }
 }
 
 impl Default for Version {

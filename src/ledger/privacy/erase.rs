@@ -58,10 +58,15 @@ impl Ledger {
             Command::Track { track, .. } if track.issued_at > 0 => (track.issued_at, Reply::Track(TrackReply::SignedOut)),
             _ => return None,
         };
-        let before = |revoked| self.erased_sign_outs.before(self.settings.hash_key, command.user()?, revoked, self.now);
-        let before = before(Revoked::AllTokens).max(command.is_from_link().then(|| before(Revoked::Links)).flatten())?;
+        let is_revoked = self.is_revoked_by_erasure(command.user()?, issued_at, command.is_from_link());
         // The rejected command has written the ID to the log again.
-        self.storage_effects.has_erased |= issued_at < before;
-        (issued_at < before).then_some(reply)
+        self.storage_effects.has_erased |= is_revoked;
+        is_revoked.then_some(reply)
+    }
+
+    pub(crate) fn is_revoked_by_erasure(&self, user: &UserId, issued_at: u64, is_link: bool) -> bool {
+        let revokes =
+            |kind| self.erased_sign_outs.before(self.settings.hash_key, user, kind, self.now).is_some_and(|before| issued_at < before);
+        revokes(Revoked::AllTokens) || is_link && revokes(Revoked::Links)
     }
 }

@@ -3,8 +3,8 @@
 //! A [`condition`] tests a user's [`attributes`] and token tags, or an event's properties. A [`trigger`] delays a
 //! campaign until the user has sent enough matching events, and `progress` counts them. `test_delivery` shows a campaign
 //! to one user without targeting, and [`picker`] builds on it. [`device`] selects among a user's devices. [`writes`]
-//! orders the changes to attributes, [`usage`] counts those in use, and [`query`] serves the reads.
-//! This file defines the state that a user needs for all of these.
+//! orders the changes to attributes, [`usage`] counts those in use, [`lookup`] finds users by address, and [`query`]
+//! serves the reads. This file defines the state that a user needs for all of these.
 
 pub mod number;
 pub mod attributes;
@@ -15,6 +15,7 @@ pub mod trigger;
 pub(super) mod progress;
 mod test_delivery;
 pub mod picker;
+pub mod lookup;
 pub mod query;
 pub mod usage;
 

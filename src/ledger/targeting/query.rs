@@ -9,6 +9,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::attributes::Attributes;
 use super::condition::Comparison;
+use super::lookup::{LookupPage, LookupQuery};
 use super::picker::PickerView;
 use super::trigger::Trigger;
 use crate::ledger::audit::AuditEntry;
@@ -16,6 +17,7 @@ use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::catalog::{CampaignCopy, CatalogScope, DefinitionPage};
 use crate::ledger::campaign::experiment::ArmCounts;
 use crate::ledger::campaign::explain::Explanation;
+use crate::ledger::campaign::link::{LinkQuery, LinkState};
 use crate::ledger::campaign::revisions::{HistoryQuery, HistoryReply};
 use crate::ledger::campaign::sample::{MemberPage, MemberQuery, Sample, SampleQuery};
 use crate::ledger::campaign::team::TeamSettings;
@@ -61,6 +63,8 @@ pub enum TargetingQuery {
     /// The launched campaigns for visitors that have not ended.
     ForVisitors,
     RuleVersion,
+    Link(LinkQuery),
+    Lookup(LookupQuery),
 }
 
 /// The result of a [`TargetingQuery`].
@@ -107,10 +111,12 @@ pub enum TargetingReply {
     RuleVersion(Version),
     /// `Capacity`, from a shard whose ledger has none for visitors.
     CapacityWithoutVisitors(Capacity),
+    Link(LinkState),
+    Lookup(LookupPage),
 }
 
 impl TargetingQuery {
-    /// Returns the user whose state the query reads.
+    /// Returns the user whose due timers must fire before the query.
     #[must_use]
     pub fn user(&self) -> Option<&UserId> {
         match self {
@@ -127,6 +133,8 @@ impl TargetingQuery {
             | TargetingQuery::Members(_)
             | TargetingQuery::ForVisitors
             | TargetingQuery::RuleVersion
+            | TargetingQuery::Link(_)
+            | TargetingQuery::Lookup(_)
             | TargetingQuery::History(_)
             | TargetingQuery::Sample(_) => None,
         }
@@ -150,6 +158,7 @@ impl TargetingQuery {
             TargetingQuery::TeamSettings | TargetingQuery::HeldByCap(_) => Version::CAP,
             TargetingQuery::Members(_) => Version::AUDIENCE_USERS,
             TargetingQuery::ForVisitors | TargetingQuery::RuleVersion => Version::REQUESTS,
+            TargetingQuery::Link(_) | TargetingQuery::Lookup(_) => Version::LOOKUPS,
             TargetingQuery::Triggers { .. } | TargetingQuery::Attributes(_) | TargetingQuery::Explain(_) | TargetingQuery::Audit { .. } => {
                 Version::TARGETING
             }
@@ -195,6 +204,8 @@ impl Ledger {
             }
             TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
             TargetingQuery::History(query) => TargetingReply::History(self.query_history(query, at)),
+            TargetingQuery::Link(query) => TargetingReply::Link(self.link_state(query, at)),
+            TargetingQuery::Lookup(query) => TargetingReply::Lookup(self.population(at).look_up(query)),
             TargetingQuery::Members(query) => TargetingReply::Members(self.population(at).members(query)),
             TargetingQuery::Sample(query) => TargetingReply::Sample(self.population(at).sample(query)),
             TargetingQuery::Audit { limit } => TargetingReply::Audit(self.audit.iter().rev().take(*limit).cloned().collect()),

@@ -1,9 +1,15 @@
-//! Parses the requests for an audience's size and users. Their fields have the same form as in a campaign.
+//! Parses the requests for an audience's size and users, and for lookups. An audience has the same form as in a campaign.
 
-use super::fields::{BodyError, Fields};
+use std::collections::BTreeSet;
+
+use super::fields::{BodyError, Fields, text_of};
 use super::{campaign, targeting};
 use crate::ledger::campaign::Audience;
 use crate::protocol::kinds::Fault;
+
+const LOOKUP_VALUES_MAX: usize = 10_000;
+/// The length of the longest email address.
+const LOOKUP_VALUE_MAX_BYTES: usize = 320;
 
 /// The users to count.
 pub(crate) struct EstimateRequest {
@@ -37,4 +43,33 @@ pub(crate) fn read_users(body: &[u8]) -> Result<UsersRequest, BodyError> {
         limit: fields.integer("limit", 1..=100)?.and_then(|limit| usize::try_from(limit).ok()).unwrap_or(20),
         after: fields.text("after")?.map(String::from),
     })
+}
+
+/// What the values of a lookup are.
+#[derive(Clone, Copy)]
+pub(crate) enum LookupKey {
+    Id,
+    Email,
+}
+
+/// The users to look up.
+pub(crate) struct LookupRequest {
+    pub by: LookupKey,
+    pub values: BTreeSet<String>,
+    pub after: Option<String>,
+}
+
+/// Parses `{"by":…, "values":[…], "after":…}`.
+pub(crate) fn read_lookup(body: &[u8]) -> Result<LookupRequest, BodyError> {
+    let fields = Fields::read(body, &["by", "values", "after"])?;
+    let by =
+        fields.word("by", &[("id", LookupKey::Id), ("email", LookupKey::Email)])?.ok_or_else(|| BodyError::bad("by", "is required"))?;
+    let values = fields.list("values", LOOKUP_VALUES_MAX)?.ok_or_else(|| BodyError::bad("values", "is required"))?;
+    let values = values.into_iter().enumerate().map(|(index, value)| {
+        let text = text_of(value).filter(|text| text.len() <= LOOKUP_VALUE_MAX_BYTES).map(String::from);
+        text.ok_or_else(|| {
+            BodyError::bad(format!("values[{index}]"), format!("must be a string of at most {LOOKUP_VALUE_MAX_BYTES} bytes"))
+        })
+    });
+    Ok(LookupRequest { by, values: values.collect::<Result<_, _>>()?, after: fields.text("after")?.map(String::from) })
 }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{Access, Claims, TokenError};
+use super::{Access, Claims, TokenError, short_link};
 
 /// A kind of token with its own key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +24,9 @@ impl IssuedKind {
 
     /// Returns the kind that a token's header names. This only selects the key, and proves nothing.
     pub(crate) fn of(token: &str) -> Option<IssuedKind> {
+        if short_link::is_short_link(token) {
+            return Some(IssuedKind::Link);
+        }
         let token_type = jsonwebtoken::decode_header(token).ok()?.typ?;
         [IssuedKind::Sample, IssuedKind::Link, IssuedKind::Visitor].into_iter().find(|kind| kind.token_type() == token_type)
     }
@@ -32,7 +35,10 @@ impl IssuedKind {
     pub(super) fn grant(self, claims: Claims, payload: &Value) -> Result<Claims, TokenError> {
         let access = match self {
             IssuedKind::Sample => Access::User,
-            IssuedKind::Link => Access::Link { campaign_number: payload["number"].as_u64().ok_or(TokenError::Claims)? },
+            IssuedKind::Link => {
+                let campaign_number = payload["n"].as_u64().or(payload["number"].as_u64()).ok_or(TokenError::Claims)?;
+                Access::Link { campaign_number }
+            }
             IssuedKind::Visitor => Access::Visitor,
         };
         // A node wrote this time, so it counts even if that node's clock is ahead.

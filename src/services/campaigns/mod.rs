@@ -14,6 +14,7 @@ mod feed_answers;
 mod follow_ups;
 mod history;
 mod launch;
+mod links;
 mod maintenance;
 mod responses;
 mod retention;
@@ -30,6 +31,7 @@ use futures_util::future::try_join_all;
 use metrics::gauge;
 
 pub use answers::{Answer, Answers};
+pub(crate) use links::LinkError;
 pub use responses::Responses;
 pub use storage::Storage;
 pub use summary::{GROUPS_MAX, Page, Selection, VALUES_MAX};

@@ -6,9 +6,11 @@ use std::time::{Duration, Instant};
 
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, Shared};
+use tokio::sync::OnceCell;
 
 use super::{CampaignError, Campaigns, HOME, now};
 use crate::interfaces::{Read, ReadError};
+use crate::ledger::campaign::registry::CampaignFilter;
 use crate::ledger::campaign::{Campaign, CampaignState};
 use crate::ledger::model::ids::{EngagementId, ShardId};
 use crate::ledger::model::version::Version;
@@ -18,7 +20,21 @@ use crate::util::clock;
 /// How long a node reuses its list of the campaigns for visitors.
 const LIST_MAX_AGE: Duration = Duration::from_secs(1);
 
-type List = Result<Arc<[Campaign]>, ReadError>;
+/// A campaign for visitors.
+struct Listed {
+    /// Its payload is reduced to the `kind`.
+    brief: Campaign,
+    /// The campaign with its payload, read on first use.
+    whole: OnceCell<Result<Option<Arc<Campaign>>, ReadError>>,
+}
+
+impl Listed {
+    fn is_public_survey(&self, id: &EngagementId) -> bool {
+        self.brief.id() == id && self.brief.spec().options.on_request.is_some() && is_survey(&self.brief)
+    }
+}
+
+type List = Result<Arc<[Listed]>, ReadError>;
 type SharedRead = Shared<BoxFuture<'static, List>>;
 
 #[derive(Default)]
@@ -54,7 +70,7 @@ impl VisitorCache {
 
 async fn read_list(read: Arc<dyn Read>) -> List {
     match read.targeting(HOME, &TargetingQuery::ForVisitors).await? {
-        TargetingReply::ForVisitors(campaigns) => Ok(campaigns.into()),
+        TargetingReply::ForVisitors(campaigns) => Ok(campaigns.into_iter().map(|brief| Listed { brief, whole: OnceCell::new() }).collect()),
         // No campaign is for visitors while an older node owns a shard.
         TargetingReply::Unsupported => Ok(Vec::new().into()),
         _ => Err(ReadError),
@@ -80,14 +96,26 @@ impl Campaigns {
     /// Returns whether a campaign for visitors is running.
     pub(crate) async fn is_any_for_visitors(&self) -> Result<bool, ReadError> {
         let campaigns = self.visitors.list(&self.parts.read).await?;
-        Ok(campaigns.iter().any(|campaign| campaign.state(now()) == CampaignState::Running))
+        Ok(campaigns.iter().any(|listed| listed.brief.state(now()) == CampaignState::Running))
     }
 
     /// Returns whether a campaign is a launched survey that visitors can request.
     pub(crate) async fn is_public_survey(&self, id: &EngagementId) -> Result<bool, ReadError> {
         let campaigns = self.visitors.list(&self.parts.read).await?;
-        let campaign = campaigns.iter().find(|campaign| campaign.id() == id);
-        Ok(campaign.is_some_and(|campaign| campaign.spec().options.on_request.is_some() && is_survey(campaign)))
+        Ok(campaigns.iter().any(|listed| listed.is_public_survey(id)))
+    }
+
+    /// Returns such a survey with its payload, if it is running.
+    pub(crate) async fn running_public_survey(&self, id: &EngagementId) -> Result<Option<Arc<Campaign>>, ReadError> {
+        let campaigns = self.visitors.list(&self.parts.read).await?;
+        let Some(listed) = campaigns.iter().find(|listed| listed.is_public_survey(id)) else { return Ok(None) };
+        let read = || async {
+            let found = self.parts.read.campaigns(HOME, &CampaignFilter::Whole(id.clone())).await?;
+            Ok(found.into_iter().next().map(|view| view.campaign))
+        };
+        // The campaign may have been edited since the list was read.
+        let is_open = |campaign: &Arc<Campaign>| campaign.spec().options.is_for_visitors && campaign.state(now()) == CampaignState::Running;
+        Ok(listed.whole.get_or_init(read).await.clone()?.filter(is_open))
     }
 }
 

@@ -157,6 +157,10 @@ impl Read for Shards {
                 let query = query.clone();
                 self.scan(*shard, move |population| TargetingReply::Members(population.members(&query))).await
             }
+            Query::Targeting(shard, TargetingQuery::Lookup(query)) => {
+                let query = query.clone();
+                self.scan(*shard, move |population| TargetingReply::Lookup(population.look_up(&query))).await
+            }
             Query::UsersWith { .. } => {
                 let searching = async {
                     let _permit = self.searches.acquire().await.map_err(|_| ReadError)?;

@@ -93,15 +93,33 @@ impl Cell {
     pub(crate) fn text_or_number(text: String) -> Cell {
         if is_negative_number(&text) { Cell(text) } else { Cell::text(&text) }
     }
+
+    /// Encodes text like [`Cell::text`], except for a sign with digits and punctuation, which cannot call a function.
+    pub(crate) fn text_or_phone_number(text: &str) -> Cell {
+        let rest = text.strip_prefix(['+', '-']).filter(|rest| rest.contains(|c: char| c.is_ascii_digit()));
+        let is_number = rest.is_some_and(|rest| rest.chars().all(|c| c.is_ascii_digit() || " \u{a0}()./-".contains(c)));
+        if is_number { Cell(text.to_owned()) } else { Cell::text(text) }
+    }
+
+    /// Adds the protection for a file with semicolons, in which every comma may start a field.
+    pub(crate) fn protected_after_commas(self) -> Cell {
+        let protect = |(index, field)| if index > 0 && split_formula(field).is_some() { ["'", field] } else { ["", field] };
+        Cell(self.0.split_inclusive(',').enumerate().flat_map(protect).collect())
+    }
 }
 
 /// Encodes rows of cells.
 pub(crate) fn encode<R: IntoIterator<Item = Cell>>(rows: impl IntoIterator<Item = R>) -> Bytes {
+    encode_with(',', rows)
+}
+
+/// Encodes rows of cells with commas or semicolons between them.
+pub(crate) fn encode_with<R: IntoIterator<Item = Cell>>(delimiter: char, rows: impl IntoIterator<Item = R>) -> Bytes {
     let mut out = String::new();
     for row in rows {
         for (index, Cell(cell)) in row.into_iter().enumerate() {
             if index > 0 {
-                out.push(',');
+                out.push(delimiter);
             }
             // Quoting semicolons keeps the columns aligned in spreadsheets that split at both characters.
             if cell.contains([',', ';', '"', '\r', '\n']) {

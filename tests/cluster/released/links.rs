@@ -1,4 +1,5 @@
-//! Links and visitors' tokens wait until the last member of a cluster is upgraded, and an older node rejects them.
+//! Links and visitors' tokens wait until the last member of a cluster is upgraded, and an older node rejects them. So
+//! does the short form of a link.
 
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -9,6 +10,7 @@ use crate::support::api::Api;
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::hello::Hello;
 use crate::support::node::{Node, Settings};
+use crate::support::requests::{create_survey, link_token, page_hello, preview, requested_offer};
 use crate::support::wait;
 
 const NODES: usize = 3;
@@ -74,4 +76,49 @@ async fn tokens_are_issued_only_after_the_upgrade() {
         let message = device.expect_any_of(&["offer", "requested"]).await;
         assert!(message["type"] == "offer" || message["result"] == "offered", "{message}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn links_are_short_only_after_the_switch_and_older_ones_keep_working() {
+    let Some(released) = binary::released("7caf48e") else { return };
+    let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
+    let mut cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;
+    let upgrade = async |cluster: &mut Cluster, index: usize| {
+        cluster.stop(index).await;
+        installations[index].replace(&binary::current());
+        cluster.restart(index).await;
+        cluster.until_healthy().await;
+    };
+    let opens = async |cluster: &Cluster, index: usize, token: &Value| {
+        let mut page = page_hello(token).connect_to(&cluster.member(index).address()).await;
+        page.expect("caught_up").await;
+        requested_offer(&mut page, "nps").await;
+    };
+    create_survey(&cluster.member(0).admin(), "nps", json!({"on_request": "once", "automatic": false})).await;
+    let of_release = link_token(&cluster.member(0).admin(), "nps", "ann").await;
+    for index in 1..NODES {
+        upgrade(&mut cluster, index).await;
+    }
+    let new = cluster.member(1).admin();
+    let mut mixed = send(&new, Method::POST, LINKS, &json!({"users": ["bob"]})).await.ok(200);
+    assert!(mixed["warnings"][0].as_str().is_some_and(|warning| warning.contains("too long")), "{mixed}");
+    let of_mixed_cluster = mixed["links"][0]["token"].take();
+    opens(&cluster, 0, &of_mixed_cluster).await;
+
+    upgrade(&mut cluster, 0).await;
+    // Saving a campaign switches the rules.
+    let other = json!({"engagement": {"payload": 1}, "audience": "listed"});
+    let is_short = |token: &Value| token.as_str().is_some_and(|token| token.len() <= 160);
+    let short = wait::until("links are short", || async {
+        send(&new, Method::PUT, "/v1/campaigns/other", &other).await;
+        Some(link_token(&new, "nps", &"u".repeat(36)).await).filter(is_short)
+    });
+    for (index, token) in [of_release, of_mixed_cluster, short.await].iter().enumerate() {
+        assert_eq!(preview(&cluster.member(index).address(), token).await.ok(200)["campaign"], "nps");
+        opens(&cluster, index, token).await;
+    }
+    // The largest lookup also reaches the shards of other nodes.
+    let values: Vec<String> = (0..10_000).map(|number| format!("{number:0320}")).collect();
+    let found = send(&new, Method::POST, "/v1/audiences/lookup", &json!({"by": "email", "values": values})).await;
+    assert_eq!(found.ok(200), json!({"matches": [], "next": null}));
 }

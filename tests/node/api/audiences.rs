@@ -1,4 +1,4 @@
-//! Audience estimates and the list of attributes in use.
+//! Audience estimates, lookups and the list of attributes in use.
 
 use engage::ledger::model::ids::{ShardId, UserId};
 use engage::shard::hash::shard_of;
@@ -11,6 +11,7 @@ use crate::support::hello::Hello;
 use crate::support::token::{SECRET, seconds_from_now, signed};
 
 const ESTIMATE: &str = "/v1/audiences/estimate";
+const LOOKUP: &str = "/v1/audiences/lookup";
 
 async fn identify(api: &Api, users: impl Iterator<Item = (String, Value)>) {
     let items: Vec<Value> = users.map(|(user, traits)| json!({"type": "identify", "userId": user, "traits": traits})).collect();
@@ -119,4 +120,40 @@ async fn pages_list_each_matching_user_once() {
     found.sort();
     expected.sort();
     assert_eq!(found, expected);
+}
+
+/// Returns the sorted matches of a lookup that has one page.
+async fn look_up(api: &Api, by: &str, values: &[&str]) -> Vec<String> {
+    let page = api.post(LOOKUP, &json!({"by": by, "values": values})).await.ok(200);
+    assert_eq!(page["next"], Value::Null);
+    let describe = |found: &Value| format!("{}={}", found["value"].as_str().unwrap(), found["user"].as_str().unwrap());
+    let mut matches: Vec<String> = page["matches"].as_array().unwrap().iter().map(describe).collect();
+    matches.sort();
+    matches
+}
+
+#[tokio::test]
+async fn lookup_finds_users_by_id_and_address() {
+    let node = dedicated(&[("cluster.shards", "4")]);
+    let (api, reader) = (Api::admin(&node), Api::reader(&node));
+    let emails = [
+        ("ann", json!(" Ann@X.example")),
+        ("old", json!("old@x")),
+        ("a", json!(["both@x", 7])),
+        ("b", json!("both@x")),
+        ("gone", json!("gone@x")),
+    ];
+    identify(&api, emails.into_iter().map(|(user, email)| (user.to_owned(), json!({"email": email})))).await;
+    api.post("/v1/users/new/merge", &json!({"from": "old"})).await.ok(200);
+    api.post("/v1/users/gone/sign-out", &json!({})).await.ok(200);
+    api.delete("/v1/users/gone").await;
+
+    assert_eq!(look_up(&reader, "id", &["ann", "Ann", "old", "gone", "", "ann"]).await, ["ann=ann", "old=old"]);
+    let found = look_up(&reader, "email", &["ann@x.example", "ANN@x.example ", "old@x", "both@x", "gone@x", "7"]).await;
+    assert_eq!(found, ["ANN@x.example =ann", "ann@x.example=ann", "both@x=a", "both@x=b", "old@x=new"]);
+    assert_eq!(
+        reader.post(LOOKUP, &json!({"by": "email", "values": ["a".repeat(321)]})).await.problem(400, "bad_request")["field"],
+        "values[0]"
+    );
+    reader.post(LOOKUP, &json!({"by": "email", "values": vec!["a"; 10_001]})).await.problem(413, "too_large");
 }

@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 use crate::nodes::dedicated;
 use crate::support::api::{Api, ApiResponse};
 use crate::support::hello::Hello;
-use crate::support::node::{ADMIN_KEY, Node};
+use crate::support::node::{ADMIN_KEY, Node, READ_KEY};
+use crate::support::requests::put_campaign;
 use crate::support::runner::run;
 
 const LINKS: &str = "/v1/campaigns/nps/links";
@@ -82,6 +83,51 @@ async fn command_prints_links_without_formulas() {
     );
     let listed: Value = serde_json::from_str(&links(&["--json"]).stdout).expect("JSON");
     assert!(listed[1]["user"] == "=1+1" && listed[1]["token"].as_str().is_some_and(|token| token.starts_with("ey")), "{listed}");
+}
+
+#[tokio::test]
+async fn editor_creates_links_only_if_configured() {
+    let key = "key-of-the-editor-0123456789abcdef012";
+    for (is_allowed, status) in [(false, 403), (true, 200)] {
+        let keys = format!("maria:{key}:editor,report:{READ_KEY}:read");
+        let node = dedicated(&[("auth.api_keys", &keys), ("auth.editors_create_links", &is_allowed.to_string())]);
+        let (editor, ann) = (Api::with_key(&node, Some(key)), json!({"users": ["ann"]}));
+        put_campaign(&editor, "nps", &survey()).await;
+        assert_eq!(editor.post(LINKS, &ann).await.status, status);
+        assert_eq!(editor.get("/v1/key").await.ok(200).get("editors_create_links"), is_allowed.then_some(&json!(true)));
+        Api::reader(&node).post(LINKS, &ann).await.problem(403, "forbidden");
+    }
+}
+
+#[tokio::test]
+async fn merge_file_has_the_lists_columns() {
+    let node = dedicated(&[("http.public_url", "https://example.com")]);
+    put(&node, "nps", &survey()).await;
+    let folder = tempfile::tempdir().expect("a folder");
+    let (file, url) = (folder.path().join("list.csv"), node.url());
+    let cases = [
+        (
+            "Name,user_id,phone\n\"Lee, Ann\",ann,+1 555 0100\n=1+1,bob\nAnn again,ann,-5\n",
+            "Name,user_id,phone,survey_link,survey_token\n,bob2,,L\n\"Lee, Ann\",ann,+1 555 0100,L\n'=1+1,bob,,L\n",
+        ),
+        ("user;survey_link;note\nann;old;\"a,=b\"\n", "user;note;survey_link;survey_token\nbob2;;L\nann;\"a,'=b\";L\n"),
+        (
+            "user,note\n+15550100,a\n+15550101,1+cmd;\n",
+            "user,note,survey_link,survey_token\nbob2,,L\n+15550100,a,L\n'+15550101,\"1+cmd;\",L\n",
+        ),
+        ("bob2\nann7\n", "user,survey_link,survey_token\nbob2,L\nann7,L\n"),
+    ];
+    for (list, expected) in cases {
+        std::fs::write(&file, list).expect("the list is written");
+        let file = file.to_str().expect("the path is UTF-8");
+        let printed = run(&["campaign", "links", "nps", "bob2", "--merge", "--file", file, "--url", &url, "--key", ADMIN_KEY], &[]);
+        printed.succeeds();
+        let mask = |line: &str| match line.split_once("https://example.com/s#") {
+            Some((cells, link)) if link.split_once([',', ';']).is_some_and(|(in_url, token)| in_url == token) => format!("{cells}L\n"),
+            _ => format!("{line}\n"),
+        };
+        assert_eq!(printed.stdout.lines().map(mask).collect::<String>(), format!("\u{feff}{expected}"));
+    }
 }
 
 #[tokio::test]

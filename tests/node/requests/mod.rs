@@ -3,6 +3,7 @@
 
 mod in_app;
 mod links;
+mod previews;
 mod visitor_limits;
 mod visitors;
 

@@ -4,37 +4,28 @@
 import type { Confirmed, Delivery } from "../types.ts";
 import type { Answers } from "../ui/answers.ts";
 import type { Question, Survey } from "../ui/payload.ts";
-import { controls } from "../ui/questions.ts";
-import type { Speech } from "../ui/speech.ts";
-import { createSurvey } from "../ui/survey.ts";
+import { createSurvey, type SurveyView } from "../ui/survey.ts";
 import type { Subject } from "../ui/view.ts";
+import { type FirstAnswer, fitAnswer } from "./first-answer.ts";
 import type { Screen } from "./screen.ts";
 import type { TabStore } from "./tab-store.ts";
 
 export interface FormOptions {
   readonly screen: Screen;
   readonly store: TabStore;
-  /** The answer to the first question that the user chose in an email. */
-  readonly answer: string | null;
+  /** It replaces an earlier answer to the first question. */
+  readonly answer: FirstAnswer;
   onComplete(confirmation: Promise<Confirmed>): void;
 }
 
 const DRAFT_KEY = "draft";
 
-/** Returns the answer if it is one of the question's ratings or single choices. */
-function fittingAnswer(question: Question, speech: Speech, answer: string | null): Answers | undefined {
-  const element = controls(question, speech, {});
-  const radios = element ? [...element.querySelectorAll<HTMLInputElement>("[type=radio]")] : [];
-  if (answer === "other" || !radios.some(({ value }) => value === answer)) return undefined;
-  return { [question.id]: question.type === "rating" ? Number(answer) : answer };
-}
-
 export function showForm(delivery: Delivery, { screen, store, answer, onComplete }: FormOptions): void {
   const survey = (): Survey => delivery.payload as Survey;
   let speech = screen.adopt(survey());
-  const chosen = delivery.resumed ? undefined : fittingAnswer(survey().questions[0] as Question, speech, answer);
+  const chosen = fitAnswer(survey().questions[0] as Question, speech, answer);
   const draftKey = `${DRAFT_KEY}\n${delivery.window}`;
-  const draft: Answers | undefined = chosen ?? JSON.parse(store.getItem(draftKey) || "null") ?? undefined;
+  const draft: Answers | undefined = JSON.parse(store.getItem(draftKey) || "null") ?? undefined;
 
   const subject: Subject = {
     // The page has no close button, so leaving it never dismisses the survey.
@@ -60,12 +51,12 @@ export function showForm(delivery: Delivery, { screen, store, answer, onComplete
     },
   };
 
-  let form: HTMLFormElement | null | undefined;
+  let answerFirst: SurveyView["answerFirst"] | undefined;
   screen.showCard((panel) => {
     const stage = { subject, panel, isPreview: false, draft, speech: () => speech, over() {}, look() {}, announce() {} };
     const view = createSurvey(stage);
     view.draw();
-    form = panel.element.querySelector("form");
+    answerFirst = view.answerFirst;
     panel.element.addEventListener("input", () => store.setItem(draftKey, JSON.stringify(view.draft?.())));
     delivery.on("progress", () => view.progress?.());
     delivery.on("update", () => {
@@ -75,5 +66,5 @@ export function showForm(delivery: Delivery, { screen, store, answer, onComplete
   });
   // A survey that settles when it is shown would end without its answers.
   if (delivery.settleOn === "completed") void delivery.shown();
-  if (chosen) form?.requestSubmit();
+  if (chosen) answerFirst?.(chosen);
 }

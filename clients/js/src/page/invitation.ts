@@ -1,8 +1,8 @@
 /**
- * Reads the page's URL: a personal link, `/s#<token>`, or a public survey, `/s/<campaign>`.
+ * How a visit connects: with a personal link's token, or as a visitor.
  */
-import { type Claims, claimsOf, isToken } from "../token.ts";
 import type { Options, TokenReason } from "../types.ts";
+import type { Address } from "./address.ts";
 import { type Admission, createAdmission } from "./admission.ts";
 import { openTabStore, type TabStore } from "./tab-store.ts";
 
@@ -12,36 +12,18 @@ export interface Invitation {
   readonly admission: Admission;
   /** The client's options for the URL and the token. */
   readonly access: Options;
-  /** Undefined on a public page. */
-  readonly claims?: Claims;
+  readonly isPublic: boolean;
 }
 
 const VISITOR_KEY = "visitor";
 
-/** Returns undefined if the URL names no survey. `root` is the node's URL, and ends in a slash. */
-export function readInvitation(root: URL): Invitation | undefined {
-  const url = root.href.slice(0, -1);
+/** `url` is the node's. */
+export function createInvitation(url: string, campaign: string, address: Address): Invitation {
   const admission = createAdmission(url);
-  const id = location.pathname.slice(`${root.pathname}s/`.length);
-  if (id) {
-    const campaign = decode(id);
-    const store = openTabStore(campaign);
-    const getToken = (reason: TokenReason): Promise<string | null> => visitorToken(url, admission, store, reason);
-    return { campaign, store, admission, access: { url, getToken } };
-  }
-  const token = location.hash.slice(1);
-  const claims: Claims & { campaign?: unknown } = claimsOf(token);
-  if (!isToken(token) || typeof claims.campaign !== "string") return undefined;
-  return { campaign: claims.campaign, store: openTabStore(claims.campaign), admission, access: { url, token }, claims };
-}
-
-function decode(segment: string): string {
-  try {
-    return decodeURIComponent(segment);
-  } catch {
-    // The server reports that no such campaign exists.
-    return segment;
-  }
+  const store = openTabStore(campaign);
+  const getToken = (reason: TokenReason): Promise<string | null> => visitorToken(url, admission, store, reason);
+  const access = "token" in address ? { url, token: address.token } : { url, getToken };
+  return { campaign, store, admission, access, isPublic: !("token" in address) };
 }
 
 /** Returns null if the server accepts no visitors. The client retries after any other failure. */

@@ -1,39 +1,53 @@
 /**
- * The survey page at `/s`. Mail scanners open every link, so it sends nothing until the user clicks.
+ * The survey page at `/s`. Mail scanners open every link, so it connects only after the user clicks.
  */
-import { type Invitation, readInvitation } from "./invitation.ts";
-import { createScreen, type Message, type Screen } from "./screen.ts";
+import { claimsOf } from "../token.ts";
+import { type Address, formatAddress, readAddress } from "./address.ts";
+import type { FirstAnswer } from "./first-answer.ts";
+import { showFirstScreen, welcome } from "./first-screen.ts";
+import { createInvitation } from "./invitation.ts";
+import { loadPreview } from "./preview.ts";
+import { createScreen, type Screen } from "./screen.ts";
 import { startVisit } from "./visit.ts";
 
-const ANSWER = "answer";
+/** `url` is the node's, without a trailing slash. */
+async function openSurvey(url: string, address: Address, screen: Screen): Promise<void> {
+  const setAddress = (next: Address): void => history.replaceState(null, "", `${url}/s${formatAddress(next)}`);
+  // A short token names no campaign, so a click has to wait for the preview.
+  let campaign = "campaign" in address ? address.campaign : (claimsOf(address.token) as { campaign?: string }).campaign;
+  let firstAnswer: FirstAnswer;
+  let isClicked = false;
 
-/** Removes the answer from the URL, so that a reload cannot give it again. */
-function takeAnswer(): string | null {
-  const url = new URL(location.href);
-  const answer = url.searchParams.get(ANSWER);
-  url.searchParams.delete(ANSWER);
-  history.replaceState(null, "", url);
-  return answer;
-}
+  // Neither a reload nor another visit may give the answer again.
+  const takeAnswer = (): FirstAnswer => {
+    const taken = firstAnswer;
+    firstAnswer = undefined;
+    setAddress({ ...address, answer: undefined });
+    return taken;
+  };
 
-/** Safari does not report the status. There, the page shows the same message after the click. */
-function isNotFound(): boolean {
-  const [navigation] = performance.getEntriesByType("navigation") as { responseStatus?: number }[];
-  return navigation?.responseStatus === 404;
-}
+  const start = (answer: FirstAnswer): void => {
+    firstAnswer = answer;
+    isClicked = true;
+    if (campaign === undefined) screen.showMessage({ title: "loading" });
+    else startVisit(createInvitation(url, campaign, address), screen, takeAnswer);
+  };
 
-function firstMessage(invitation: Invitation | undefined, screen: Screen): Message {
-  if (isNotFound()) return { title: "unavailable" };
-  if (!invitation) return { title: "invalid" };
-  const start = (): void => startVisit(invitation, screen, takeAnswer);
-  const answer = new URLSearchParams(location.search).get(ANSWER);
-  if (!answer) return { title: "welcome", action: ["start", start] };
-  // Only a rating is shown. A choice's ID means nothing to the user, and anyone can put text in a URL.
-  return { title: "chosen", detail: /^\d\d?$/.test(answer) ? answer : undefined, action: ["confirm", start] };
+  if ("token" in address) setAddress(address);
+  screen.showMessage({ ...welcome(address.answer, start), isProvisional: true });
+  const preview = await loadPreview(url, address, (status) => isClicked && campaign === undefined && screen.setStatus(status));
+  if (isClicked && campaign !== undefined) return;
+  screen.setStatus();
+  if (typeof preview === "string") return screen.showMessage({ title: preview });
+  campaign = preview.campaign;
+  if (isClicked) start(firstAnswer);
+  else showFirstScreen(screen, preview.survey, address.answer, start);
 }
 
 const root = new URL("../..", (document.currentScript as HTMLScriptElement).src);
 const screen = createScreen(document.querySelector("main") as HTMLElement);
-screen.showMessage(firstMessage(readInvitation(root), screen));
+const address = readAddress(`${location.pathname}${location.search}${location.hash}`.slice(`${root.pathname}s`.length));
+if (address) void openSurvey(root.href.slice(0, -1), address, screen);
+else screen.showMessage({ title: "invalid" });
 // Opening another link in this tab changes only the fragment.
 addEventListener("hashchange", () => location.reload());

@@ -5,6 +5,7 @@ import { connect } from "../engage.ts";
 import type { Confirmed, Delivery, EngageError, State, Transport, WithdrawReason } from "../types.ts";
 import { linkSchemes } from "../ui/dom.ts";
 import { canDraw } from "../ui/payload.ts";
+import type { FirstAnswer } from "./first-answer.ts";
 import { showForm } from "./form.ts";
 import type { Invitation } from "./invitation.ts";
 import type { Phrase } from "./phrases.ts";
@@ -12,6 +13,8 @@ import type { Screen } from "./screen.ts";
 
 /** The minimum wait after a `busy` response to a request, which has no retry time. The maximum is twice as long. */
 const BUSY_RETRY_MS = 10_000;
+/** The user is waiting, and some office proxies never respond to a WebSocket. */
+const FALLBACK_AFTER_MS = 3_000;
 
 /** The endings after which the user can start another visit, with the label of that button. */
 const RETRIES: Partial<Record<Phrase, Phrase>> = { elsewhere: "resume", settled: "resume", failed: "retry" };
@@ -23,10 +26,10 @@ const WITHDRAWALS: Record<Exclude<WithdrawReason, "closed">, Phrase> = {
   expired: "unavailable",
 };
 
-function explainClose(code: string, { claims }: Invitation): Phrase {
+function explainClose(code: string, { isPublic }: Invitation): Phrase {
   if (code === "replaced") return "elsewhere";
   if (!["unauthorized", "token_expired", "forbidden"].includes(code)) return "failed";
-  if (!claims) return "unavailable";
+  if (isPublic) return "unavailable";
   return code === "token_expired" ? "expired" : "invalid";
 }
 
@@ -37,13 +40,14 @@ function explainConfirmation({ state, yours, stored }: Confirmed): Phrase {
 
 const isSurvey = ({ payload }: Delivery): boolean => canDraw(payload) && payload.kind === "survey";
 
-/** `takeAnswer` returns the answer from the URL, and null once it has been used. */
-export function startVisit(invitation: Invitation, screen: Screen, takeAnswer: () => string | null): void {
+/** `takeAnswer` returns the answer that the user has confirmed, and undefined once it has been used. */
+export function startVisit(invitation: Invitation, screen: Screen, takeAnswer: () => FirstAnswer): void {
   const { campaign, store, admission, access } = invitation;
   const engage = connect({
     ...access,
     storage: store,
     tabs: false,
+    fallbackAfterMs: FALLBACK_AFTER_MS,
     // A visitor is also offered the other campaigns for visitors.
     when: ({ id }) => id === campaign,
     environment: { localStorage: undefined, indexedDB: undefined, fetch: admission.fetch },
@@ -91,10 +95,12 @@ export function startVisit(invitation: Invitation, screen: Screen, takeAnswer: (
 
   const onState = (state: State): void => {
     if (state.name === "closed") end(explainClose(state.code, invitation));
+    const isFirst = !lastOutcome;
     if (state.name === "connecting") transport = state.transport;
     else lastOutcome = state;
     if (phase === "ended") return;
-    if (state.name === "waiting") void explainWait(state);
+    // The first timeout only ends the wait for a WebSocket.
+    if (state.name === "waiting" && !(isFirst && state.code === "timeout")) void explainWait(state);
     if (state.name !== "open") return;
     screen.setStatus();
     for (const scheme of state.linkSchemes ?? []) linkSchemes.add(scheme);

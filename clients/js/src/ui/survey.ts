@@ -18,7 +18,12 @@ const SAVE_WAIT_MS = 1000;
 
 const copyOf = (answers: unknown): Answers => Object.assign(Object.create(null), answers);
 
-export function createSurvey({ subject, panel, speech: speechOf, isPreview, draft, over }: Stage): View {
+export interface SurveyView extends View {
+  /** Sends a new answer to the first question, and continues at the first open question of its branch. */
+  answerFirst(answer: Answers): void;
+}
+
+export function createSurvey({ subject, panel, speech: speechOf, isPreview, draft, over }: Stage): SurveyView {
   const { element } = panel;
   /** What was answered or skipped, also in a branch that was left. */
   let given: Answers;
@@ -258,6 +263,16 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     close,
     draft: typed,
     spot: onPages(subject),
+    answerFirst(answer) {
+      take(answer, known);
+      [at, trail] = [0, []];
+      draw(true);
+      element.querySelector("form")?.requestSubmit();
+      // An invalid answer stays on the screen with its error.
+      if (isDone || !at) return;
+      seek();
+      draw(true);
+    },
     progress() {
       if (isDone) return;
       // An earlier answer was corrected there.

@@ -22,6 +22,8 @@ use crate::protocol::code::Code;
 use crate::services::campaigns::{CampaignError, Campaigns, is_survey};
 use crate::util::{blocking, clock};
 
+const LONG_LINKS_WARNING: &str = "these links may be too long for a mail tool, because an upgrade is not finished; hint: create them again ten minutes after the last node was upgraded";
+
 /// The links, in request order.
 #[derive(Serialize, ToSchema)]
 pub struct Links {
@@ -35,7 +37,8 @@ pub struct Link {
     /// `http.public_url`, `/s#` and the token. `null` without that setting.
     #[schema(required = true)]
     pub url: Option<String>,
-    /// Lets its holder answer this campaign as the user, and do nothing else.
+    /// Lets its holder answer this campaign as the user, and do nothing else. With a user ID of up to 36 bytes, it has at
+    /// most 160 characters.
     #[schema(value_type = String)]
     pub token: NewSecret,
 }
@@ -44,7 +47,7 @@ pub struct Link {
 ///
 /// A link opens the same delivery as the app does, whatever the campaign's audience. It is valid until it expires, or
 /// until its user is signed out or erased. Nothing is stored, so a link cannot be read again. Requires role
-/// `publish`, because a link can answer as its user.
+/// `publish`, because a link can answer as its user. `auth.editors_create_links` also allows `editor`.
 #[utoipa::path(
     post, path = "/v1/campaigns/{id}/links", tag = "campaigns", operation_id = "createLinks",
     params(schemas::CampaignPath),
@@ -72,9 +75,10 @@ pub async fn create(
         return Err(to_problem(&api, CampaignError::Ended));
     }
     campaigns.require_request_rules().await.map_err(|error| to_problem(&api, error))?;
-    warnings::warn(&request, obstacles(&campaign));
+    let is_short = campaigns.accepts_short_links().await?;
+    warnings::warn(&request, obstacles(&campaign).into_iter().chain((!is_short).then(|| LONG_LINKS_WARNING.to_owned())).collect());
 
-    let invitation = Invitation { campaign: id, campaign_number: campaign.number, lifetime };
+    let invitation = Invitation { campaign: id, campaign_number: campaign.number, lifetime, is_short };
     let (keys, public_url, now_ms) = (api.signing_keys()?, api.public_url.clone(), clock::cluster_ms());
     let sign = move |user: &UserId| {
         let token = keys.sign_link(user, &invitation, now_ms);

@@ -58,7 +58,8 @@ const OPTIONAL_BODY_OPERATION: &str = "signOut";
 
 /// Common error statuses that an operation never returns, because it has no input, needs no quorum, allows every role,
 /// or reports errors per item.
-const NEVER: [(&str, &[&str]); 23] = [
+const NEVER: [(&str, &[&str]); 24] = [
+    ("previewSurvey", &["403"]),
     ("createSampleToken", &["503"]),
     ("listEvents", &["400", "503"]),
     ("getSettings", &["400"]),
@@ -239,7 +240,7 @@ mod tests {
     use crate::protocol::api::publish::{FIELDS, ITEM_FIELDS};
 
     /// Routes outside `ROUTES`: the client protocol, health checks and static files.
-    const OTHERS: [(&str, &str); 19] = [
+    const OTHERS: [(&str, &str); 20] = [
         ("/session", "post"),
         ("/v1/connect", "get"),
         ("/v1/stream", "post"),
@@ -248,6 +249,7 @@ mod tests {
         ("/v1/visitors", "post"),
         ("/s", "get"),
         ("/s/{id}", "get"),
+        ("/s/api/preview", "get"),
         ("/healthz", "get"),
         ("/readyz", "get"),
         ("/metrics", "get"),

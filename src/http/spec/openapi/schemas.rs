@@ -133,6 +133,26 @@ pub struct AudienceUsersRequest {
     after: Option<String>,
 }
 
+/// The users to look up.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct LookupRequest {
+    #[schema(inline)]
+    by: LookupKey,
+    /// User IDs or email addresses, of at most 320 bytes each.
+    #[schema(max_items = 10_000)]
+    values: Vec<String>,
+    /// The `next` of the previous page.
+    after: Option<String>,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+enum LookupKey {
+    Id,
+    Email,
+}
+
 /// The user who receives a test.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

@@ -1,5 +1,10 @@
 //! Serves the survey page: `/s` for links, whose token is in the fragment, and `/s/{id}` for visitors. The page has the
 //! console's content security policy.
+//!
+//! Link protectors encode the `#`, which moves the token into the path. Every address under `/s` therefore gets the
+//! page, which looks for the token itself.
+
+pub(super) mod preview;
 
 use actix_web::http::StatusCode;
 use actix_web::http::header::ContentType;
@@ -16,25 +21,38 @@ use crate::util::bundles;
 /// Stands for the path of the assets. That path is relative, so that a proxy can serve the node under a prefix.
 const ASSETS_PLACEHOLDER: &str = "%ASSETS%";
 
+/// `/s/`, and links whose `#` or `?` was encoded once or more.
+const ENCODED_LINK_PATTERN: &str = "/s{encoded:/?(?:[#?%].*)?}";
+
+/// Returns whether the paths of a route pattern may have a link's token.
+pub(super) fn may_have_token(pattern: &str) -> bool {
+    pattern.starts_with("/s{") || pattern.starts_with("/s/{")
+}
+
 /// Registers the routes.
 pub fn routes(app: &mut web::ServiceConfig) {
     let only_get = |path: &str| web::resource(path).wrap(Compress::default()).default_service(problem::other_methods("GET"));
     app.service(only_get("/s").route(web::get().to(link_page)))
-        .service(only_get("/s/{id}").route(web::get().to(public_page)))
         .service(only_get("/s/assets/survey.js").route(web::get().to(script)))
-        .service(only_get("/s/assets/survey.css").route(web::get().to(styles)));
+        .service(only_get("/s/assets/survey.css").route(web::get().to(styles)))
+        .service(only_get("/s/api/preview").route(web::get().to(preview::get)))
+        .service(only_get(ENCODED_LINK_PATTERN).route(web::get().to(link_page)))
+        .service(only_get("/s/{id}").route(web::get().to(public_page)))
+        .service(only_get("/s/{id}/").route(web::get().to(public_page)))
+        .service(only_get("/s/{other:.*}").route(web::get().to(unknown_page)));
 }
 
 /// Open a survey link
 ///
-/// The page reads the link's token from the URL's fragment, and connects only after a click.
+/// The page reads the link's token from the URL's fragment, and connects only after a click. It also finds the token if
+/// a mail tool has appended parameters or encoded the `#`.
 #[utoipa::path(
     get, path = "/s", tag = "node", operation_id = "linkPage",
     params(("answer" = Option<String>, Query, description = "Preselects the answer to the first question.")),
     responses((status = 200, description = "The survey page. Its assets are under `/s/assets/`.", body = String, content_type = "text/html")),
 )]
 pub async fn link_page(request: HttpRequest) -> HttpResponse {
-    page(&request, StatusCode::OK, "s/assets")
+    page(&request, StatusCode::OK)
 }
 
 /// Open a public survey
@@ -55,16 +73,24 @@ pub async fn public_page(api: web::Data<Api>, campaigns: web::Data<Campaigns>, r
         Ok(id) if api.visitors.is_some() => campaigns.is_public_survey(&id).await.unwrap_or(true),
         _ => false,
     };
-    page(&request, if is_public { StatusCode::OK } else { StatusCode::NOT_FOUND }, "assets")
+    page(&request, if is_public { StatusCode::OK } else { StatusCode::NOT_FOUND })
 }
 
-fn page(request: &HttpRequest, status: StatusCode, assets_path: &str) -> HttpResponse {
+async fn unknown_page(request: HttpRequest) -> HttpResponse {
+    page(&request, StatusCode::NOT_FOUND)
+}
+
+fn page(request: &HttpRequest, status: StatusCode) -> HttpResponse {
+    let assets_path = match request.path().matches('/').count() {
+        0 | 1 => "s/assets".to_owned(),
+        slash_count => format!("{}assets", "../".repeat(slash_count - 2)),
+    };
     request.extensions_mut().insert(input::RouteParameters(&["answer"]));
     let mut response = HttpResponse::build(status);
     for header in headers() {
         response.insert_header(header);
     }
-    response.insert_header(ContentType::html()).body(bundles::get().survey_page.replace(ASSETS_PLACEHOLDER, assets_path))
+    response.insert_header(ContentType::html()).body(bundles::get().survey_page.replace(ASSETS_PLACEHOLDER, &assets_path))
 }
 
 async fn script(request: HttpRequest) -> HttpResponse {

@@ -1,0 +1,103 @@
+//! `GET /s/api/preview`: the part of a survey that the page shows before a click. It writes nothing, and is the same
+//! for every user.
+
+use actix_web::http::header::{CACHE_CONTROL, VARY};
+use actix_web::{HttpRequest, HttpResponse, web};
+use serde::Serialize;
+use serde_json::{Map, Value, json};
+use utoipa::ToSchema;
+
+use crate::http::clients::edge::ClientEdge;
+use crate::http::problem::Problem;
+use crate::http::request::input::Query;
+use crate::http::state::Api;
+use crate::ledger::campaign::Campaign;
+use crate::ledger::campaign::link::LinkQuery;
+use crate::ledger::model::effect::PersonalValues;
+use crate::ledger::model::ids::EngagementId;
+use crate::ledger::personalize;
+use crate::protocol::code::Code;
+use crate::services::campaigns::{Campaigns, LinkError, is_survey};
+
+/// The fields of a survey that its first screen shows, besides the question. `thanks` may have a voucher.
+const SURVEY_FIELDS: [&str; 5] = ["theme", "title", "text", "lang", "format"];
+/// The fields that are shown before the user has a variant.
+const EXPERIMENT_FIELDS: [&str; 1] = ["theme"];
+
+/// The start of a survey.
+#[derive(Serialize, ToSchema)]
+pub struct SurveyPreview {
+    /// The campaign's ID, which the page requests after the click.
+    pub campaign: String,
+    /// A survey's payload with its theme, title, text and first question. Placeholders show their fallbacks. For a
+    /// campaign with variants, it has only the theme, and no question.
+    #[schema(value_type = Object)]
+    pub survey: Map<String, Value>,
+}
+
+/// Preview a survey
+///
+/// Returns the first screen of the survey page. Send a link's token as `Authorization: Bearer`, or name a public survey
+/// in `campaign`. Nothing is changed, and nothing about the user is returned.
+#[utoipa::path(
+    get, path = "/s/api/preview", tag = "clients", operation_id = "previewSurvey",
+    params(("campaign" = Option<String>, Query, description = "The ID of a survey that has a public page.")),
+    responses(
+        (status = 200, description = "The start of the survey.", body = SurveyPreview),
+        (status = 401, description = "`token_expired`: the link has expired. `unauthorized`: it is invalid or revoked."),
+        (status = 404, description = "The request has neither a token nor `campaign`.", body = String, content_type = "text/html"),
+        (status = 409, description = "`campaign_ended`: the campaign is not running, not a built-in survey, or not public."),
+        (status = 429, description = "`rate_limited`: `limits.requests` previews are in flight."),
+        (status = 503, description = "`unavailable`: the campaign cannot be read."),
+    ),
+)]
+pub async fn get(
+    api: web::Data<Api>,
+    campaigns: web::Data<Campaigns>,
+    clients: web::Data<ClientEdge>,
+    request: HttpRequest,
+) -> Result<HttpResponse, Problem> {
+    let query = Query::read_some(&request, &["campaign"])?;
+    let campaign = if let Some(id) = query.text("campaign") {
+        let id = EngagementId::parse(id).ok().filter(|_| api.visitors.is_some()).ok_or(LinkError::Unavailable)?;
+        campaigns.running_public_survey(&id).await?.ok_or(LinkError::Unavailable)?
+    } else if let Some(claims) = clients.bearer(&request).await? {
+        let campaign_number = claims.access.link_campaign().ok_or_else(|| Problem::new(Code::Unauthorized, "the token is not a link's"))?;
+        let _permit = api.limits.previews.enter()?;
+        campaigns.of_link(LinkQuery { user: claims.user, issued_at: claims.issued_at, campaign_number }).await?
+    } else {
+        return Ok(super::unknown_page(request).await);
+    };
+    let preview = SurveyPreview { campaign: campaign.id().to_string(), survey: first_screen(&campaign).ok_or(LinkError::Unavailable)? };
+    Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).insert_header((VARY, "authorization")).json(preview))
+}
+
+/// Returns `None` if the page cannot show the campaign.
+fn first_screen(campaign: &Campaign) -> Option<Map<String, Value>> {
+    let spec = campaign.spec();
+    let has_variants = !spec.options.variants.is_empty();
+    if !has_variants && !is_survey(campaign) {
+        return None;
+    }
+    let no_values = PersonalValues(spec.options.personalize.iter().map(|name| (name.clone(), None)).collect());
+    let mut survey: Map<String, Value> =
+        serde_json::from_slice(&personalize::fill(&spec.engagement.payload, &no_values).0).unwrap_or_default();
+    let mut question = survey.get("questions").and_then(|questions| questions.get(0)?.as_object()).filter(|_| !has_variants).cloned();
+    if let Some(question) = &mut question {
+        question.remove("next");
+    }
+    let fields: &[&str] = if has_variants { &EXPERIMENT_FIELDS } else { &SURVEY_FIELDS };
+    survey.retain(|name, _| fields.contains(&name.as_str()));
+    survey.extend([("kind".to_owned(), json!("survey")), ("questions".to_owned(), json!(question.as_slice()))]);
+    Some(survey)
+}
+
+impl From<LinkError> for Problem {
+    fn from(error: LinkError) -> Problem {
+        match error {
+            LinkError::Revoked => Problem::new(Code::Unauthorized, error.to_string()),
+            LinkError::Unavailable => Problem::new(Code::CampaignEnded, error.to_string()),
+            LinkError::Read(error) => error.into(),
+        }
+    }
+}
