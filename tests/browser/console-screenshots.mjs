@@ -1,10 +1,12 @@
-// Takes the manual's screenshots of the console: node --experimental-websocket tests/browser/console-screenshots.mjs
+// Takes the manual's screenshots of the console and the survey page:
+// node --experimental-websocket tests/browser/console-screenshots.mjs
 // They look best with the font Inter installed.
 
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { openBrowser } from "./lib/browser.mjs";
 import { openConsole, putCampaign } from "./lib/console.mjs";
+import { startNode } from "./lib/node.mjs";
 import { NPS_ID, startNodeWithNpsQuarter } from "./lib/nps-quarter.mjs";
 
 const CSAT = {
@@ -48,4 +50,17 @@ test("screenshots", async (t) => {
   await take("review", "/campaigns/csat/edit?step=review", 1042, "Ready to launch?", "Examples");
   await putCampaign(node.api, "csat", CSAT, TARGETING);
   await take("user", `/users/${encodeURIComponent(user)}`, 650, "Not in audience", "signed_up", "How likely");
+});
+
+test("the survey page", async (t) => {
+  const [browser, node] = await Promise.all([openBrowser(), startNode()]);
+  t.after(() => Promise.all([browser.close(), node.remove()]));
+  const title = "How likely are you to recommend us to a friend or colleague?";
+  const questions = [{ id: "nps", type: "rating", score: "nps", title, low: "Not likely", high: "Very likely" }];
+  await putCampaign(node.api, "nps", { kind: "survey", title: "One quick question", theme: { accent: "#0f766e" }, questions });
+  const { body } = await node.api.call("POST", "/v1/campaigns/nps/links", { body: { users: ["ann"] } });
+  const page = await browser.newPage({ viewport: { width: 760, height: 460 } });
+  await page.goto(`${node.url}/s?answer=9#${body.links[0].token}`);
+  await page.getByText(title).waitFor();
+  await page.screenshot({ path: fileURLToPath(new URL("../../docs/images/survey-page.png", import.meta.url)) });
 });
