@@ -202,7 +202,7 @@ impl Connections {
             return Some(VisitorLimit::Connections);
         }
         // Overload never delays an answer that is in progress.
-        if attach.acks.is_empty() && attach.open.is_empty() && !self.overload.admits_hello() {
+        if attach.acks.is_empty() && attach.open.is_empty() && !self.overload.admits_visitor_hello() {
             return Some(VisitorLimit::Overload);
         }
         (!self.rate()?.admits_visitor(clock::monotonic_ms())).then_some(VisitorLimit::ConnectRate)

@@ -108,7 +108,7 @@ async fn issue(api: &Api, campaigns: &Campaigns, request: &HttpRequest) -> Resul
         Problem::new(code, reason).retry_after(Duration::from_millis(after_ms))
     };
     // This is the cheapest point at which to turn a crowd away.
-    if !api.overload.admits_token() {
+    if !api.overload.admits_visitor_token() {
         return Err(turn_away(VisitorLimit::Overload));
     }
     if let Err(wait) = rate.take(address.unwrap_or(Ipv4Addr::UNSPECIFIED.into()), clock::monotonic()) {

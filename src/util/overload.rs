@@ -125,12 +125,12 @@ impl Overload {
     }
 
     /// Returns whether a new visitor may get a token.
-    pub fn admits_token(&self) -> bool {
+    pub fn admits_visitor_token(&self) -> bool {
         self.state().limit.as_mut().is_none_or(|limit| limit.admits(|limit| &mut limit.tokens))
     }
 
     /// Returns whether a visitor may connect.
-    pub fn admits_hello(&self) -> bool {
+    pub fn admits_visitor_hello(&self) -> bool {
         let mut state = self.state();
         let is_admitted = state.limit.as_mut().is_none_or(|limit| limit.admits(|limit| &mut limit.hellos));
         state.interval.hello_count += u32::from(is_admitted);
@@ -245,7 +245,8 @@ mod tests {
             let (mut admitted_count, mut delay_max_ms) = (0, 0);
             for now_ms in 0..seconds * 1_000 {
                 let arrivals = now_ms * arrivals_per_second / 1_000..(now_ms + 1) * arrivals_per_second / 1_000;
-                let count = arrivals.filter(|_| self.overload.admits_token() && self.overload.admits_hello()).count() as u64;
+                let count =
+                    arrivals.filter(|_| self.overload.admits_visitor_token() && self.overload.admits_visitor_hello()).count() as u64;
                 admitted_count += count;
                 self.backlog_ms = (self.backlog_ms + count).saturating_sub(1);
                 delay_max_ms = delay_max_ms.max(self.backlog_ms);
@@ -280,7 +281,7 @@ mod tests {
         let overload = Overload::default();
         for number in 0..150 {
             overload.record(Duration::from_millis(20 + number));
-            assert!(overload.admits_token() && overload.admits_hello());
+            assert!(overload.admits_visitor_token() && overload.admits_visitor_hello());
             advance(Duration::from_millis(5)).await;
         }
     }
