@@ -23,3 +23,14 @@ test("the file has each user once, with the list's other columns and no earlier 
 test("no cell can become a formula", () => {
   expect(lines("user;name\n=1+1;x,@y")[1]).toBe(`'=1+1;"x,'@y";/s#t0;t0`);
 });
+
+test.each([
+  ["ann,+1 555 0100", "ann,+1 555 0100"],
+  ["+49\u00a0(0)30/12-34,-1.5", "+49\u00a0(0)30/12-34,-1.5"],
+  ["+1+1,-()", "'+1+1,'-()"],
+  ["=1,+1 555 x2", "'=1,'+1 555 x2"],
+  ['+1,+2,"a;b"', `'+1,+2,"a;b"`],
+  ['+1,+2,"a\nb"', `'+1,+2,"a\nb"`],
+])("only a harmless number keeps its sign in %j", (row, expected) => {
+  expect(lines(row, { separator: ",", column: "0" })[1]).toBe(`${expected},/s#t0,t0`);
+});

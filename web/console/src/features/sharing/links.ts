@@ -8,6 +8,8 @@ import type { UserList } from "@/features/targeting/list/parse";
 const BATCH_SIZE = 10_000;
 export const LINK_COLUMN = "survey_link";
 export const TOKEN_COLUMN = "survey_token";
+/** A phone number or a negative number. `engage campaign links --merge` has the same rule. */
+const SIGNED_NUMBER = /^[+-][ \u00a0()./-]*\d[\d \u00a0()./-]*$/;
 
 /** Returns each user's token. */
 export async function createTokens(id: string, users: string[], expires: string): Promise<Map<string, string>> {
@@ -39,8 +41,12 @@ export function toMailMerge({ layout, columns, rows }: UserList, tokens: Map<str
   ];
   // A list with semicolons comes from a spreadsheet that also expects them.
   const delimiter = layout.separator === ";" ? ";" : ",";
-  const protect = (cell: string): string =>
-    delimiter === ";" ? escapeAfterCommas(escapeText(cell), false) : escapeText(cell);
+  const protect = (cell: string, index: number, row: string[]): string => {
+    // A spreadsheet that does not split at commas joins the first cells, up to a semicolon or a line break.
+    const canStartFormula = index === 0 && row.some((other) => /[;\r\n]/.test(other));
+    if (SIGNED_NUMBER.test(cell) && !canStartFormula) return cell;
+    return delimiter === ";" ? escapeAfterCommas(escapeText(cell), false) : escapeText(cell);
+  };
   const format = { delimiter, quotes: (cell: string) => /[,;]/.test(cell) };
   return `\ufeff${Papa.unparse(
     table.map((row) => row.map(protect)),
