@@ -3,6 +3,7 @@ import { type ReactNode, useState } from "react";
 import { api, bodyOf } from "@/api/client";
 import type { Definition } from "@/api/types";
 import { variantOptions } from "@/features/experiments/variants";
+import { addressOf, lookUp } from "@/features/targeting/list/lookup";
 import { bodyOrNull } from "@/features/users/queries";
 import { readTestUser, rememberTestUser } from "@/lib/testUser";
 import { Dialog } from "@/ui/Dialog";
@@ -25,12 +26,20 @@ interface SentTest {
   warnings?: string[];
 }
 
+/** Throws if `entry` is the email address of a user with another ID. A failed lookup does not prevent a test. */
+async function rejectAddress(entry: string): Promise<void> {
+  const lookup = await lookUp([entry]).catch(() => undefined);
+  const [user = entry] = lookup?.entries.keys() ?? [];
+  if (user !== entry) throw new Error(`This is the email address of the user “${user}”. Enter that ID instead.`);
+}
+
 async function sendTest(id: string, user: string, variant: string | undefined): Promise<SentTest> {
   // These are read first, so that an error never follows a test that was sent.
   const [campaign, presence] = await Promise.all([
     bodyOf(api.GET("/v1/campaigns/{id}", { params: { path: { id } } })),
     bodyOrNull(api.GET("/v1/users/{user}", { params: { path: { user } } })),
   ]);
+  if (!presence && addressOf(user)) await rejectAddress(user);
   const test = await bodyOf(api.POST("/v1/campaigns/{id}/test", { params: { path: { id } }, body: { user, variant } }));
   const payload = campaign.variants?.find((one) => one.id === variant)?.payload ?? campaign.engagement?.payload;
   const obstacle = test.state === "queued" ? explainQueued(user, presence?.devices ?? [], campaign) : null;

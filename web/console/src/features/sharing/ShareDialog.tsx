@@ -11,7 +11,7 @@ import { plural } from "@/lib/format";
 import { CopyableText } from "@/ui/Button";
 import { Dialog } from "@/ui/Dialog";
 import { Segmented, Select, TextField } from "@/ui/Field";
-import { Notice } from "@/ui/Notice";
+import { Notice, Warnings } from "@/ui/Notice";
 import { createTokens, LINK_COLUMN, TOKEN_COLUMN, toMailMerge } from "./links";
 import { ratingHtml } from "./ratingHtml";
 
@@ -25,25 +25,27 @@ interface PartProps {
 }
 
 export function ShareDialog({ campaign, onClose }: { campaign: Campaign; onClose: () => void }): ReactNode {
-  const { public_url, isAdmin } = useCaller();
+  const { public_url, isAdmin, editors_create_links } = useCaller();
+  const canCreateLinks = isAdmin || editors_create_links;
   const pageUrl = `${(public_url ?? NODE_URL.href).replace(/\/+$/, "")}/s`;
   const [part, setPart] = useState<keyof typeof PARTS>("links");
   const [expires, setExpires] = useState<keyof typeof EXPIRIES>("30d");
-  const { fields, list, users } = useUserList();
+  const { fields, list, users, isReady, warning, lookup } = useUserList();
   const download = useMutation({
     mutationFn: async () => {
-      const tokens = await createTokens(campaign.id, users, expires);
-      const file = new Blob([toMailMerge(list, tokens, pageUrl)], { type: "text/csv" });
+      const { tokens, warnings } = await createTokens(campaign.id, users, expires);
+      const file = new Blob([toMailMerge(list, tokens, pageUrl, lookup)], { type: "text/csv" });
       saveFile(`${safeName(campaign.id)}-links.csv`, file);
-      return tokens.size;
+      return { users, warnings };
     },
   });
+  const result = download.data?.users === users ? download.data : undefined;
   const action = {
     label: download.isPending ? "Creating links…" : `Download ${plural(users.length, "link")}`,
     run: download.mutate,
-    isDisabled: users.length === 0 || !!list.error,
+    isDisabled: !isReady,
   };
-  const hasForm = part === "links" && isAdmin;
+  const hasForm = part === "links" && canCreateLinks;
   return (
     <Dialog title="Share" isWide onClose={onClose} mutation={download} action={hasForm ? action : undefined}>
       <Segmented label="Share with" options={PARTS} value={part} onChange={setPart} />
@@ -59,8 +61,11 @@ export function ShareDialog({ campaign, onClose }: { campaign: Campaign; onClose
           Whoever has a link can answer as that user, and sees their partial answers.
         </p>
       )}
-      {part === "links" && !isAdmin && (
-        <Notice>Ask an admin to create the links. A backend can also create them with a publish key.</Notice>
+      {part === "links" && !canCreateLinks && (
+        <Notice>
+          Ask an admin to create the links. An operator can allow editors to create them, with the setting{" "}
+          <code>auth.editors_create_links</code>.
+        </Notice>
       )}
       {hasForm && (
         <>
@@ -68,12 +73,13 @@ export function ShareDialog({ campaign, onClose }: { campaign: Campaign; onClose
           <div className="targeting-short">
             <Select label="Links expire after" options={EXPIRIES} value={expires} onChange={setExpires} />
           </div>
-          {download.isSuccess && (
-            <Notice tone="good">
-              Downloaded {plural(download.data, "link")}. The file has your columns, <code>{LINK_COLUMN}</code> and{" "}
-              <code>{TOKEN_COLUMN}</code>. Keep it private.
+          {result && (
+            <Notice tone={warning ? "warning" : "good"}>
+              Downloaded {plural(users.length, "link")}. The file has your columns, <code>{LINK_COLUMN}</code> and{" "}
+              <code>{TOKEN_COLUMN}</code>. Keep it private. {warning}
             </Notice>
           )}
+          <Warnings warnings={result?.warnings} />
         </>
       )}
       {part === "email" && <EmailRating campaign={campaign} pageUrl={pageUrl} />}
@@ -90,7 +96,8 @@ function EmailRating({ campaign, pageUrl }: PartProps): ReactNode {
     <>
       <p>
         Paste this HTML into your email, and merge it with the file of personal links. Each rating opens the survey's
-        page, where one more click confirms it. That keeps mail scanners from answering.
+        first question with that rating selected, and one more click confirms it. That keeps mail scanners from
+        answering.
       </p>
       <TextField
         label="Merge field"

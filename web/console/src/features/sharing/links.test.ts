@@ -34,3 +34,14 @@ test.each([
 ])("only a harmless number keeps its sign in %j", (row, expected) => {
   expect(lines(row, { separator: ",", column: "0" })[1]).toBe(`${expected},/s#t0,t0`);
 });
+
+test.each([
+  ["name,email\nAnn,A@x\nAnn Lee,mailto:a2@x\nBob,Bob <b@x>", ["name,email", "Ann,A@x", "Bob,b@x"]],
+  ["A@x\nmailto:a2@x\nBob <b@x>", ["email", "A@x", "b@x"]],
+])("a looked-up list keeps its addresses: %j", (text, [header, ann, bob]) => {
+  const entries = new Map(Object.entries({ ann: "A@x", bob: "Bob <b@x>" }));
+  const tokens = new Map(Object.entries({ ann: "t0", bob: "t1" }));
+  expect(toMailMerge(readList(text), tokens, "/s", { entries, unmatched: [] })).toBe(
+    `\ufeff${header},survey_link,survey_token\r\n${ann},/s#t0,t0\r\n${bob},/s#t1,t1\r\n`,
+  );
+});

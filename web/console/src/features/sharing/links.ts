@@ -3,6 +3,7 @@
 import Papa from "papaparse";
 import { api, bodyOf } from "@/api/client";
 import { escapeAfterCommas, escapeText } from "@/features/results/export/escape";
+import { addressOf, type Lookup } from "@/features/targeting/list/lookup";
 import type { UserList } from "@/features/targeting/list/parse";
 
 const BATCH_SIZE = 10_000;
@@ -11,31 +12,46 @@ export const TOKEN_COLUMN = "survey_token";
 /** A phone number or a negative number. `engage campaign links --merge` has the same rule. */
 const SIGNED_NUMBER = /^[+-][ \u00a0()./-]*\d[\d \u00a0()./-]*$/;
 
-/** Returns each user's token. */
-export async function createTokens(id: string, users: string[], expires: string): Promise<Map<string, string>> {
+/** Returns each user's token, and the node's warnings. */
+export async function createTokens(
+  id: string,
+  users: string[],
+  expires: string,
+): Promise<{ tokens: Map<string, string>; warnings: string[] }> {
   const tokens = new Map<string, string>();
+  const warnings: string[] = [];
   for (let start = 0; start < users.length; start += BATCH_SIZE) {
     const body = { users: users.slice(start, start + BATCH_SIZE), expires };
-    const { links } = await bodyOf(api.POST("/v1/campaigns/{id}/links", { params: { path: { id } }, body }));
-    for (const { user, token } of links) tokens.set(user, token);
+    const created = await bodyOf(api.POST("/v1/campaigns/{id}/links", { params: { path: { id } }, body }));
+    for (const { user, token } of created.links) tokens.set(user, token);
+    warnings.push(...(created.warnings ?? []));
   }
-  return tokens;
+  return { tokens, warnings };
 }
 
 /** Returns one row per token. It has the cells of the user's first row in the list, then the link and the token. */
-export function toMailMerge({ layout, columns, rows }: UserList, tokens: Map<string, string>, pageUrl: string): string {
+export function toMailMerge(
+  { layout, columns, rows }: UserList,
+  tokens: Map<string, string>,
+  pageUrl: string,
+  lookup?: Lookup,
+): string {
   const isTable = layout.column !== "all";
   const idIndex = isTable ? Number(layout.column) : 0;
-  const rowsByUser = new Map(isTable ? rows.toReversed().map((row) => [row[idIndex], row]) : []);
+  const rowsByEntry = new Map(isTable ? rows.toReversed().map((row) => [row[idIndex], row]) : []);
+  const idName = lookup ? "email" : "user";
   const names = isTable
-    ? columns.map((name, index) => (index === idIndex && !layout.hasHeader ? "user" : name))
-    : ["user"];
+    ? columns.map((name, index) => (index === idIndex && !layout.hasHeader ? idName : name))
+    : [idName];
   // The list may be the file of an earlier mailing.
   const kept = [...names.entries()].filter(([, name]) => name !== LINK_COLUMN && name !== TOKEN_COLUMN);
   const table = [
     [...kept.map(([, name]) => name), LINK_COLUMN, TOKEN_COLUMN],
     ...[...tokens].map(([user, token]) => {
-      const row = rowsByUser.get(user) ?? [user];
+      const entry = lookup?.entries.get(user) ?? user;
+      const row = [...(rowsByEntry.get(entry) ?? [entry])];
+      // Mail tools expect an address without a name or `mailto:`.
+      if (lookup) row[idIndex] = addressOf(entry) ?? entry;
       return [...kept.map(([index]) => row[index] ?? ""), `${pageUrl}#${token}`, token];
     }),
   ];

@@ -4,12 +4,13 @@ import { refreshCampaigns } from "@/api/campaigns";
 import { plural } from "@/lib/format";
 import { Button } from "@/ui/Button";
 import { Dialog } from "@/ui/Dialog";
+import { Unmatched } from "./list/Unmatched";
 import { UploadResult } from "./list/UploadResult";
 import { addUsers, type Progress } from "./list/upload";
 import { useUserList } from "./list/useUserList";
 
 export function AddUsersDialog({ campaignId, onClose }: { campaignId: string; onClose: () => void }): ReactNode {
-  const { fields, list, users } = useUserList();
+  const { fields, users, isReady, warning, lookup } = useUserList();
   const [progress, setProgress] = useState<Progress>();
   const abort = useRef<AbortController>(null);
   useEffect(() => () => abort.current?.abort(), []);
@@ -31,9 +32,16 @@ export function AddUsersDialog({ campaignId, onClose }: { campaignId: string; on
       onClose={onClose}
       mutation={upload}
       buttons={upload.isPending && <Button onClick={stop}>Stop</Button>}
-      action={isDone ? undefined : { label, run: upload.mutate, isDisabled: users.length === 0 || !!list.error }}
+      action={isDone ? undefined : { label, run: upload.mutate, isDisabled: !isReady }}
     >
-      {progress ? <UploadResult {...progress} total={users.length} /> : fields}
+      {progress ? (
+        <>
+          <UploadResult {...progress} total={users.length} warning={warning} />
+          <Unmatched lookup={lookup} />
+        </>
+      ) : (
+        fields
+      )}
     </Dialog>
   );
 }

@@ -65,8 +65,9 @@ export function ListPreview({
       {list.error && <Notice tone="danger">{list.error}</Notice>}
       {layout.column !== "" && !list.error && (
         <Notice>
-          <strong>{plural(list.ids.length, "user ID")} found.</strong> Left out: {formatNumber(list.blankCount)} blank,{" "}
-          {formatNumber(list.duplicateCount)} duplicate, {formatNumber(invalid.length)} invalid.
+          <strong>{plural(list.ids.length, "entry", "entries")} found.</strong> Left out:{" "}
+          {formatNumber(list.blankCount)} blank, {formatNumber(list.duplicateCount)} duplicate,{" "}
+          {formatNumber(invalid.length)} invalid.
           {invalid.length > 0 && (
             <p>These IDs are too long or have characters that are not allowed: {examples(invalid)}.</p>
           )}

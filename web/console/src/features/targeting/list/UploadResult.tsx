@@ -9,7 +9,9 @@ import type { Progress } from "./upload";
 
 const ERRORS_SHOWN = 10;
 
-export function UploadResult({ listed, duplicate, failed, total }: Progress & { total: number }): ReactNode {
+type UploadResultProps = Progress & { total: number; warning?: string };
+
+export function UploadResult({ listed, duplicate, failed, total, warning }: UploadResultProps): ReactNode {
   const done = listed + duplicate + failed.length;
   function download(): void {
     saveFile(
@@ -19,10 +21,11 @@ export function UploadResult({ listed, duplicate, failed, total }: Progress & { 
   }
   return (
     <>
-      <Notice tone={listed + duplicate === total ? "good" : "info"}>
+      <Notice tone={warning ? "warning" : listed + duplicate === total ? "good" : "info"}>
         Added {formatNumber(listed)} of {plural(total, "user")}.
         {duplicate > 0 && ` ${plural(duplicate, "was", "were")} already on the list.`}
         {failed.length > 0 && ` ${formatNumber(failed.length)} could not be added.`}
+        {warning && ` ${warning}`}
       </Notice>
       {done < total && <progress aria-label="Progress" value={done} max={total} />}
       {failed.length > 0 && (

@@ -29,10 +29,13 @@ export interface UserList {
 
 /** Excel's way to declare the separator. */
 const SEPARATOR_LINE = /^"?sep=([,;\t|])"?[,;\t]*\n/i;
-const OTHER_FORMAT = /^\s*(<[?!a-z]|\{\\rtf|[[{]\s*["{]|\[\s*\d+\s*,|%PDF-)/i;
+const OTHER_FORMAT = /^\s*(<(?![^\s<>]+@)[?!a-z]|\{\\rtf|[[{]\s*["{]|\[\s*\d+\s*,|%PDF-)/i;
 /** The apostrophe that our exports put before a possible formula. See src/util/export/table.rs. */
 const FORMULA_GUARD = /(?<=^|[,;])'(?=[\s"\u200b-\u200f\u2060]*[=+\-@＝＋－＠﹦﹢﹣﹫])/g;
 const ID_HEADER = /^user([ _-]?id)?$/i;
+const EMAIL_HEADER = /^e-?mail([ _-]?address)?$/i;
+/** The name in `"Lee, Ann" <ann@example.com>`, whose quotes are not valid in CSV. */
+const QUOTED_NAME = /(?<=^|>[,;] ?)"[^"\n]+" (?=<[^\s<>]+@)/gm;
 const SUSPICIOUS_IDS: [RegExp, string][] = [
   [
     /^(\d+([.,]\d+)?E\+\d+|\d+[.,]0+|\d{1,3}([,.'’\s]\d{3})+|\d{15}0{3,}|'\d+|\d\d?-[a-z]{3}|\d\d?[./]\d\d?[./]\d{4})$/i,
@@ -62,9 +65,18 @@ function cleanCell(cell: string): string {
 const encoder = new TextEncoder();
 const isValidId = (id: string): boolean => !/\p{Cc}|^\.\.?$/u.test(id) && encoder.encode(id).length <= 128;
 
-/** Reads a list with the user's choices. Only a column named `user` or `user_id` is preselected. */
+/** Returns the column named `user` or `user_id`, or else `email` if no other column may have IDs, or else -1. */
+function findNamedColumn(header: string[]): number {
+  const pattern = header.some((cell) => ID_HEADER.test(cell) || /id$/i.test(cell)) ? ID_HEADER : EMAIL_HEADER;
+  return header.findIndex((cell) => pattern.test(cell));
+}
+
+/** Reads a list with the user's choices. */
 export function readList(input: string, choices: Partial<Layout> = {}): UserList {
-  const text = input.replace(/^\ufeff/, "").replace(/\r\n?/g, "\n");
+  const text = input
+    .replace(/^\ufeff/, "")
+    .replace(/\r\n?/g, "\n")
+    .replace(QUOTED_NAME, "");
   const { separator = SEPARATOR_LINE.exec(text)?.[1] ?? detectSeparator(text), skip = 0 } = choices;
   const { data, errors } = Papa.parse<string[]>(text.replace(SEPARATOR_LINE, ""), {
     delimiter: separator,
@@ -74,7 +86,7 @@ export function readList(input: string, choices: Partial<Layout> = {}): UserList
   const table = start < 0 ? [] : data.slice(start, data.findLastIndex((row) => row.some(Boolean)) + 1);
   const [first = []] = table;
   const width = table.reduce((max, row) => Math.max(max, row.findLastIndex(Boolean) + 1), 0);
-  const named = first.findIndex((cell) => ID_HEADER.test(cell));
+  const named = findNamedColumn(first);
   const { hasHeader = named >= 0 } = choices;
   const column = width === 1 ? "0" : (choices.column ?? (hasHeader && named >= 0 ? String(named) : ""));
   const rows = table.slice(hasHeader ? 1 : 0);
