@@ -1,1 +1,0 @@
-import{r}from"./rolldown-runtime-BLXQ4ufn.js";import{Sn as t,f as n,gr as e,h as i,p as a}from"./index-0D2HiS7i.js";var o=r(e(),1);function s(){return o.useSyncExternalStore(i,a),n(t().name)}export{s as t};
