@@ -14,6 +14,7 @@ import { sendMailing } from "./mail/tools.mjs";
 
 const SURVEY = {
   kind: "survey",
+  lang: "en",
   questions: [
     { id: "score", type: "rating", score: "nps", title: "How likely?" },
     { id: "why", type: "text", title: "Why?" },

@@ -125,9 +125,10 @@ pub struct LookupMatch {
 
 /// Look up users by ID or email address
 ///
-/// With `id`, returns the values that are known user IDs, including merged ones. With `email`, returns the users whose
-/// `email` attribute is one of the values, ignoring case and surrounding spaces. That scans at most 500,000 users per
-/// call, so repeat it until `next` is `null`. If more than two users share an address, some may be omitted.
+/// With `id`, returns the values that are known user IDs, including merged ones, but not those that were only added to
+/// a campaign's list. With `email`, returns the users whose `email` attribute is one of the values, ignoring case and
+/// surrounding spaces. That scans at most 500,000 users per call, so repeat it until `next` is `null`. If more than two
+/// users share an address, some may be omitted.
 #[utoipa::path(
     post, path = "/v1/audiences/lookup", tag = "users", operation_id = "lookUpUsers",
     request_body(content = schemas::LookupRequest, example = json!({"by": "email", "values": ["ann@example.com"]})),

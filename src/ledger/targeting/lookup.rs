@@ -6,7 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use super::attributes::Scalar;
 use crate::ledger::campaign::sample::Population;
+use crate::ledger::merge::is_done;
 use crate::ledger::model::ids::UserId;
+use crate::ledger::user::profile::Profile;
+use crate::ledger::user::state::User;
 
 const EMAIL_ATTRIBUTE: &str = "email";
 /// Maximum number of users that one query scans.
@@ -40,13 +43,24 @@ pub(crate) fn normalize_address(address: &str) -> String {
     address.trim().to_lowercase()
 }
 
+impl User {
+    /// Anything can be added to a campaign's list, such as an address instead of an ID, so a listing proves nothing.
+    fn exists_outside_lists(&self) -> bool {
+        let Some(profile) = self.profile.as_deref().filter(|profile| !profile.listed.is_empty()) else { return !self.is_forgotten() };
+        let has_connected = !self.devices.is_empty()
+            || self.replay.iter().any(|delivery| delivery.is_seen())
+            || self.settled.iter().any(|record| is_done(record.state));
+        has_connected || !Profile { listed: Vec::new(), ..profile.clone() }.is_empty()
+    }
+}
+
 impl Population {
     /// Runs a lookup. A merged ID is known, but only the user it was merged into has an address.
     #[must_use]
     pub fn look_up(&self, query: &LookupQuery) -> LookupPage {
         match query {
             LookupQuery::Ids(ids) => {
-                let is_known = |id: &&UserId| self.users.get(id).is_some_and(|stored| !stored.user(self.carry).is_forgotten());
+                let is_known = |id: &&UserId| self.users.get(id).is_some_and(|stored| stored.user(self.carry).exists_outside_lists());
                 let users = ids.iter().filter(is_known).map(|id| (id.to_string(), vec![id.clone()])).collect();
                 LookupPage { users, ..LookupPage::default() }
             }

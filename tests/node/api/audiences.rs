@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use crate::nodes::{common, dedicated};
 use crate::support::api::Api;
 use crate::support::hello::Hello;
+use crate::support::requests::put_campaign;
 use crate::support::token::{SECRET, seconds_from_now, signed};
 
 const ESTIMATE: &str = "/v1/audiences/estimate";
@@ -147,8 +148,10 @@ async fn lookup_finds_users_by_id_and_address() {
     api.post("/v1/users/new/merge", &json!({"from": "old"})).await.ok(200);
     api.post("/v1/users/gone/sign-out", &json!({})).await.ok(200);
     api.delete("/v1/users/gone").await;
+    put_campaign(&api, "list", &json!({"engagement": {"payload": 1}, "audience": "listed"})).await;
+    api.post("/v1/campaigns/list/users", &json!({"users": ["ann", "ann@x.example"]})).await.ok(200);
 
-    assert_eq!(look_up(&reader, "id", &["ann", "Ann", "old", "gone", "", "ann"]).await, ["ann=ann", "old=old"]);
+    assert_eq!(look_up(&reader, "id", &["ann", "Ann", "old", "gone", "", "ann", "ann@x.example"]).await, ["ann=ann", "old=old"]);
     let found = look_up(&reader, "email", &["ann@x.example", "ANN@x.example ", "old@x", "both@x", "gone@x", "7"]).await;
     assert_eq!(found, ["ANN@x.example =ann", "ann@x.example=ann", "both@x=a", "both@x=b", "old@x=new"]);
     assert_eq!(

@@ -39,7 +39,7 @@ async function sendTest(id: string, user: string, variant: string | undefined): 
     bodyOf(api.GET("/v1/campaigns/{id}", { params: { path: { id } } })),
     bodyOrNull(api.GET("/v1/users/{user}", { params: { path: { user } } })),
   ]);
-  if (!presence && addressOf(user)) await rejectAddress(user);
+  if (addressOf(user)) await rejectAddress(user);
   const test = await bodyOf(api.POST("/v1/campaigns/{id}/test", { params: { path: { id } }, body: { user, variant } }));
   const payload = campaign.variants?.find((one) => one.id === variant)?.payload ?? campaign.engagement?.payload;
   const obstacle = test.state === "queued" ? explainQueued(user, presence?.devices ?? [], campaign) : null;
