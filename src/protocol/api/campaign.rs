@@ -152,6 +152,19 @@ fn options(fields: &Fields<'_>) -> Result<CampaignOptions, BodyError> {
     })
 }
 
+/// Keeps the `steps` of a launched survey if an edit omits them, so that it can add questions.
+pub(crate) fn inherit_steps(body: &[u8], spec: &mut CampaignSpec, launched: &CampaignSpec) {
+    let engagement = Fields::read(body, FIELDS).ok().and_then(|fields| fields.raw("engagement"));
+    let has_steps = engagement.and_then(|raw| Fields::read(raw.get().as_bytes(), ENGAGEMENT_FIELDS).ok()?.value("steps")).is_some();
+    let survey = |spec: &CampaignSpec| {
+        serde_json::from_slice::<Value>(&spec.engagement.payload.0).ok().filter(|payload| payload["kind"] == "survey")
+    };
+    if let Some(payload) = survey(spec).filter(|_| !has_steps && survey(launched).is_some()) {
+        spec.engagement.steps = spec.engagement.steps.min(launched.engagement.steps);
+        spec.engagement.fingerprint = fingerprint(&spec.engagement, &payload);
+    }
+}
+
 /// Completes a PUT with which an older client launches `draft`: one that differs from the draft only by leaving out
 /// fields that were added after 0.2.0. Returns the spec with those fields and their names, or `None` for any other PUT.
 pub(crate) fn complete_launch(body: &[u8], spec: &CampaignSpec, draft: &CampaignSpec) -> Option<(CampaignSpec, Vec<&'static str>)> {

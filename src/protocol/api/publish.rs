@@ -191,7 +191,8 @@ pub(super) fn engagement_of(
     let derived = view.filter(|_| purpose == Purpose::Campaign);
     let steps = steps.or(derived.map(|view| view.steps)).unwrap_or(1);
     let settle_on = settle_on.unwrap_or(default_settle_on(derived, steps));
-    let mut warnings = kind.map_or(Vec::new(), |read| read.map_or_else(|faults| faults, |view| view.misfits(steps, settle_on)));
+    let misfits = |view| derived.map_or(view, |view| view.in_campaign(steps)).misfits(steps, settle_on);
+    let mut warnings = kind.map_or(Vec::new(), |read| read.map_or_else(|faults| faults, misfits));
     if let (Purpose::Campaign, Some(Fault { field, must })) = (purpose, warnings.first()) {
         return Err(BodyError::bad(field, must));
     }

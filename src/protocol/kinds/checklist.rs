@@ -9,7 +9,8 @@ use super::object::{Faults, Flag, Length, PayloadObject};
 use crate::ledger::model::engagement::CHECKLIST_KIND;
 use crate::ledger::model::ids::EventName;
 
-pub(super) const FIELDS: &[&str] = &["kind", "title", "text", "lang", "where", "closable", "items", "thanks", "theme", "format"];
+pub(super) const FIELDS: &[&str] =
+    &["kind", "title", "text", "lang", "where", "except", "delay", "closable", "items", "thanks", "theme", "format"];
 const ITEM_FIELDS: &[&str] = &["id", "text", "href", "request", "event", "done"];
 
 pub(super) fn read(checklist: &PayloadObject<'_>, link_schemes: &[String], faults: &mut Faults) -> BuiltInView {

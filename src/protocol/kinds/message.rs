@@ -6,7 +6,7 @@ use super::object::{Faults, Flag, Length, PayloadObject};
 use crate::ledger::model::engagement::SettleOn;
 
 pub(super) const FIELDS: &[&str] =
-    &["kind", "title", "text", "lang", "slot", "where", "closable", "buttons", "push", "image", "theme", "format"];
+    &["kind", "title", "text", "lang", "slot", "where", "except", "delay", "closable", "buttons", "push", "image", "theme", "format"];
 
 pub(super) fn read(message: &PayloadObject<'_>, link_schemes: &[String], faults: &mut Faults) -> BuiltInView {
     message.check_common(faults);

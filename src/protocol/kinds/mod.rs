@@ -19,7 +19,7 @@ mod tests;
 
 use serde_json::Value;
 
-use crate::ledger::model::engagement::{CHECKLIST_KIND, SettleOn};
+use crate::ledger::model::engagement::{CHECKLIST_KIND, Payload, SettleOn};
 pub(crate) use appearance::theme_faults;
 pub(crate) use checklist::checklist_items;
 use object::{Faults, PayloadObject};
@@ -49,18 +49,25 @@ pub struct BuiltInView {
     pub settle_on: SettleOn,
     /// Whether the payload has questions, stops or items, which `settle_on: "shown"` would cut short.
     is_answered: bool,
+    /// The survey view resumes by answer, so a campaign's survey can gain questions while `steps` stays.
+    allows_fewer_steps: bool,
 }
 
 impl BuiltInView {
     /// A message that is finished after one view or one click.
     fn message(settle_on: SettleOn) -> BuiltInView {
-        BuiltInView { steps: 1, settle_on, is_answered: false }
+        BuiltInView { steps: 1, settle_on, is_answered: false, allows_fewer_steps: false }
     }
 
     /// A survey or tour with `count` questions or stops.
     fn steps(count: usize) -> BuiltInView {
         let steps = u8::try_from(count).expect("the list length is validated");
-        BuiltInView { steps, settle_on: SettleOn::Completed, is_answered: true }
+        BuiltInView { steps, settle_on: SettleOn::Completed, is_answered: true, allows_fewer_steps: false }
+    }
+
+    /// Returns the view as a campaign with this many steps uses it.
+    pub(crate) fn in_campaign(self, steps: u8) -> BuiltInView {
+        BuiltInView { steps: if self.allows_fewer_steps { self.steps.min(steps) } else { self.steps }, ..self }
     }
 
     /// Returns the engagement options that conflict with the payload.
@@ -86,6 +93,9 @@ impl BuiltInView {
         })
     }
 }
+
+/// The answer key for the page on which a survey with `record_page` was answered.
+pub(crate) const PAGE_ANSWER: &str = "$page";
 
 const KINDS: [&str; 6] = ["banner", "toast", "modal", "survey", "tour", CHECKLIST_KIND];
 
@@ -118,12 +128,12 @@ pub fn misspelt(payload: &Value) -> Option<Fault> {
     })
 }
 
-/// Warns if an edit reorders a survey's questions. Users in progress resume by position, whichever question is there.
+/// Warns if an edit reorders a survey's questions. An added question does not count as moving the later ones.
 #[must_use]
 pub fn reordered(before: &Value, now: &Value) -> Option<Fault> {
     let (before, now) = (survey::question_ids(before), survey::question_ids(now));
-    let has_moved = |index: usize, id: &str| before.iter().position(|known| *known == id).is_some_and(|earlier| earlier != index);
-    let index = now.iter().enumerate().position(|(index, id)| has_moved(index, id))?;
+    let kept = now.iter().enumerate().filter(|(_, id)| before.contains(id));
+    let ((index, _), _) = kept.zip(before.iter().filter(|id| now.contains(id))).find(|((_, id), earlier)| id != earlier)?;
     Some(Fault {
         field: format!("payload.questions[{index}]"),
         must: "has moved, so users in progress may see a question twice or miss one; hint: PUT the questions in their original order"
@@ -135,13 +145,19 @@ pub fn reordered(before: &Value, now: &Value) -> Option<Fault> {
 #[must_use]
 pub fn replaced(before: &Value, now: &Value) -> Option<Fault> {
     let (before, now) = (survey::question_ids(before), survey::question_ids(now));
-    let (index, (earlier, _)) = before.iter().zip(&now).enumerate().find(|(_, (_, id))| !before.contains(id))?;
+    let (index, (earlier, _)) =
+        before.iter().zip(&now).enumerate().find(|(_, (earlier, id))| !before.contains(id) && !now.contains(earlier))?;
     Some(Fault {
         field: format!("payload.questions[{index}]"),
         must: format!(
             "replaces `{earlier}`: users who answered `{earlier}` are not asked this question, and their answers stay under the old ID; hint: keep the ID if it is the same question"
         ),
     })
+}
+
+/// Returns whether a payload is a survey that records its page.
+pub(crate) fn records_page(Payload(payload): &Payload) -> bool {
+    serde_json::from_slice::<Value>(payload).is_ok_and(|payload| payload["kind"] == "survey" && payload["record_page"] == true)
 }
 
 /// Returns the keys under which `data` stores the answers, in question order. Empty if the views collect no answers.

@@ -16,6 +16,8 @@ const FAULTS_MAX: usize = 10;
 const NAME_SHOWN_MAX: usize = 64;
 const LANGUAGES_MAX: usize = 50;
 const TARGET_MAX: usize = 500;
+const DELAY_MAX_S: i64 = 3_600;
+const EXCEPTIONS_MAX: usize = 20;
 pub(super) const HREF_RULE: &str = "must be a relative link or start with https:, http:, mailto: or tel:, without spaces; hint: an operator can allow an app's own scheme in `views.link_schemes`";
 
 /// The problems found so far.
@@ -190,17 +192,16 @@ impl<'a> PayloadObject<'a> {
         }
         self.word("slot", &["top", "bottom", "corner", "center"], faults);
         self.page(faults);
+        self.integer("delay", 0..=DELAY_MAX_S, faults);
+        for (path, pattern) in self.list("except", 0..=EXCEPTIONS_MAX, faults) {
+            check_pattern(pattern.as_str().unwrap_or_default(), path, faults);
+        }
     }
 
     /// Validates `where`. [`super::unmatchable`] warns about valid patterns that cannot match.
     pub(super) fn page(&self, faults: &mut Faults) {
-        let Some(path) = self.string("where", faults) else { return };
-        if !path.starts_with(['/', '*']) || path.chars().count() > TARGET_MAX {
-            self.reject(
-                "where",
-                format!("must be a path of up to {TARGET_MAX} characters, with * as a wildcard; hint: \"/reports/*\", without a host"),
-                faults,
-            );
+        if let Some(pattern) = self.string("where", faults) {
+            check_pattern(pattern, self.path_of("where"), faults);
         }
     }
 
@@ -239,6 +240,15 @@ pub(super) fn is_name(text: &str) -> bool {
     text.len() <= 32
         && text.starts_with(|first: char| first.is_ascii_lowercase())
         && text.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_')
+}
+
+fn check_pattern(pattern: &str, path: String, faults: &mut Faults) {
+    if !pattern.starts_with(['/', '*']) || pattern.chars().count() > TARGET_MAX {
+        faults.add(
+            path,
+            format!("must be a path of up to {TARGET_MAX} characters, with * as a wildcard; hint: \"/reports/*\", without a host"),
+        );
+    }
 }
 
 fn check_length(text: &str, path: &str, length: Length, faults: &mut Faults) {

@@ -1,4 +1,4 @@
-//! Detects `where` patterns that are valid but will not match the pages that their author means.
+//! Detects patterns in `where` and `except` that are valid but will not match the pages that their author means.
 //!
 //! These are warnings, because released servers accept such patterns and a real path may look like one. The console
 //! applies the same rules, and both are tested against `where-cases.json`.
@@ -12,10 +12,12 @@ use super::object::Faults;
 #[must_use]
 pub fn unmatchable(payload: &Value) -> Vec<Fault> {
     let stops = payload.get("stops").and_then(Value::as_array).into_iter().flatten().enumerate();
-    let stops = stops.map(|(index, stop)| (format!("payload.stops[{index}].where"), stop));
+    let stops = stops.map(|(index, stop)| (format!("payload.stops[{index}].where"), &stop["where"]));
+    let exceptions = payload["except"].as_array().into_iter().flatten().enumerate();
+    let exceptions = exceptions.map(|(index, pattern)| (format!("payload.except[{index}]"), pattern));
     let mut faults = Faults::default();
-    for (field, object) in std::iter::once(("payload.where".to_owned(), payload)).chain(stops) {
-        if let Some(mistake) = object.get("where").and_then(Value::as_str).and_then(mistake) {
+    for (field, pattern) in std::iter::once(("payload.where".to_owned(), &payload["where"])).chain(exceptions).chain(stops) {
+        if let Some(mistake) = pattern.as_str().and_then(mistake) {
             faults.add(field, mistake);
         }
     }
@@ -78,8 +80,8 @@ mod tests {
 
     #[test]
     fn warning_names_the_stop() {
-        let tour = json!({"kind": "tour", "where": "/a,/b", "stops": [{"title": "A"}, {"title": "B", "where": "/users/:id"}]});
+        let tour = json!({"kind": "tour", "where": "/a,/b", "except": ["/a", "/:b"], "stops": [{"title": "A"}, {"title": "B", "where": "/users/:id"}]});
         let fields: Vec<String> = unmatchable(&tour).into_iter().map(|fault| fault.field).collect();
-        assert_eq!(fields, ["payload.where", "payload.stops[1].where"]);
+        assert_eq!(fields, ["payload.where", "payload.except[1]", "payload.stops[1].where"]);
     }
 }

@@ -8,8 +8,22 @@ use super::BuiltInView;
 use super::appearance::check_image;
 use super::object::{Faults, Flag, Length, PayloadObject, is_name};
 
-pub(super) const FIELDS: &[&str] =
-    &["kind", "title", "text", "lang", "slot", "where", "closable", "questions", "thanks", "theme", "format"];
+pub(super) const FIELDS: &[&str] = &[
+    "kind",
+    "title",
+    "text",
+    "lang",
+    "slot",
+    "where",
+    "except",
+    "delay",
+    "closable",
+    "questions",
+    "thanks",
+    "record_page",
+    "theme",
+    "format",
+];
 
 /// The branch target that ends the survey.
 const END: &str = "end";
@@ -17,7 +31,7 @@ const END: &str = "end";
 const LANG: &str = "$lang";
 /// The ID of the free-text choice.
 const OTHER: &str = "other";
-const COMMON: [&str; 7] = ["id", "type", "title", "text", "optional", "next", "image"];
+const COMMON: [&str; 8] = ["id", "type", "title", "text", "optional", "next", "image", "same_page"];
 const TYPES: [(&str, &[&str]); 5] = [
     ("rating", &["look", "score", "from", "to", "low", "high", "advance"]),
     ("one", &["choices", "other", "shuffle", "advance"]),
@@ -29,6 +43,7 @@ const TYPES: [(&str, &[&str]); 5] = [
 pub(super) fn read(survey: &PayloadObject<'_>, link_schemes: &[String], faults: &mut Faults) -> BuiltInView {
     survey.check_common(faults);
     survey.is("closable", Flag::On, faults);
+    survey.is("record_page", Flag::Off, faults);
     survey.texts("thanks", Length::Text, faults);
     survey.require(&["questions"], faults);
     let questions = survey.list("questions", 1..=20, faults);
@@ -38,8 +53,27 @@ pub(super) fn read(survey: &PayloadObject<'_>, link_schemes: &[String], faults: 
             faults.add(format!("{path}.id"), "duplicates the ID of an earlier question");
         }
         read_question(question, path, &ids[index + 1..], link_schemes, faults);
+        if let Some(must) = page_conflict(question, &questions[..index]) {
+            faults.add(format!("{path}.same_page"), must);
+        }
     }
-    BuiltInView::steps(questions.len())
+    BuiltInView { allows_fewer_steps: true, ..BuiltInView::steps(questions.len()) }
+}
+
+/// Returns why a question cannot be shown together with the one before it, if it has `same_page`.
+fn page_conflict(question: &Value, earlier: &[(String, &Value)]) -> Option<&'static str> {
+    let branches = |question: &Value| question["next"].as_array().cloned().unwrap_or_default();
+    match earlier.last() {
+        _ if question["same_page"] != true => None,
+        None => Some("cannot be set on the first question"),
+        Some((_, previous)) if !branches(previous).is_empty() => {
+            Some("cannot follow a question with `next`, whose answer selects the next page")
+        }
+        _ if earlier.iter().flat_map(|(_, other)| branches(other)).any(|branch| branch["to"] == question["id"]) => {
+            Some("cannot be set on the target of a branch, which begins a page")
+        }
+        _ => None,
+    }
 }
 
 fn questions(survey: &Value) -> &[Value] {
@@ -85,6 +119,7 @@ fn read_question<'a>(question: &'a Value, path: &str, later: &[Option<&str>], li
     question.texts("text", Length::Text, faults);
     check_image(&question, faults);
     question.is("optional", Flag::Off, faults);
+    question.is("same_page", Flag::Off, faults);
     if fields.contains(&"advance") {
         question.word("advance", &["button", "click"], faults);
     }

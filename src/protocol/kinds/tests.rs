@@ -95,12 +95,16 @@ fn reordered_or_replaced_questions_produce_warning() {
     };
     let before = survey(&["a", "b", "c"]);
     assert_eq!(reordered(&before, &survey(&["a", "c", "b"])).expect("two questions moved").field, "payload.questions[1]");
-    for now in [before.clone(), survey(&["a", "x", "c"]), json!({"kind": "banner", "title": "b"}), json!(7)] {
+    for now in
+        [before.clone(), survey(&["a", "x", "c"]), survey(&["x", "a", "b", "y", "c"]), json!({"kind": "banner", "title": "b"}), json!(7)]
+    {
         assert_eq!(reordered(&before, &now), None, "{now}");
     }
     let new = replaced(&before, &survey(&["a", "x", "c"])).expect("`b` is gone");
     assert!(new.field == "payload.questions[1]" && new.must.contains("replaces `b`"), "{new}");
-    for now in [before.clone(), survey(&["a", "c", "b"]), json!({"kind": "banner", "title": "b"}), json!(7)] {
+    for now in
+        [before.clone(), survey(&["a", "c", "b"]), survey(&["x", "a", "b", "y", "c"]), json!({"kind": "banner", "title": "b"}), json!(7)]
+    {
         assert_eq!(replaced(&before, &now), None, "{now}");
     }
 }
@@ -262,4 +266,29 @@ fn button_can_request_a_campaign() {
     let banner = |request: Value| json!({"kind": "banner", "title": "A", "buttons": [{"text": "Go", "request": request}]});
     view_of(&banner(json!("feedback")));
     assert_eq!(fields(&banner(json!(7))), ["payload.buttons[0].request"]);
+}
+
+#[test]
+fn same_page_is_rejected_where_a_page_must_begin() {
+    let question = |id: &str, next: Value| json!({"id": id, "type": "text", "title": "?", "next": next, "same_page": true});
+    let questions = [
+        question("a", json!([])),
+        question("b", json!([{"to": "e"}])),
+        question("c", json!([])),
+        question("d", json!([])),
+        question("e", json!([])),
+    ];
+    let faults = read(&json!({"kind": "survey", "questions": questions})).expect("a survey").expect_err("three conflicts");
+    let fields: Vec<&str> = faults.iter().map(|fault| fault.field.as_str()).collect();
+    assert_eq!(fields, [0, 2, 4].map(|index| format!("payload.questions[{index}].same_page")));
+}
+
+#[test]
+fn delay_and_exceptions_are_validated() {
+    let banner =
+        |delay: Value, except: Value| read(&json!({"kind": "banner", "title": "A", "delay": delay, "except": except})).expect("a banner");
+    assert!(banner(json!(20), json!(["/checkout/*"])).is_ok());
+    let fields: Vec<String> =
+        banner(json!("20s"), json!(["/a", "checkout", 7])).expect_err("invalid").into_iter().map(|fault| fault.field).collect();
+    assert_eq!(fields, ["payload.delay", "payload.except[1]", "payload.except[2]"]);
 }

@@ -4,7 +4,7 @@ use super::BuiltInView;
 use super::appearance::check_image;
 use super::object::{Faults, Flag, Length, PayloadObject};
 
-pub(super) const FIELDS: &[&str] = &["kind", "title", "lang", "where", "closable", "stops", "theme", "format"];
+pub(super) const FIELDS: &[&str] = &["kind", "title", "lang", "where", "except", "delay", "closable", "stops", "theme", "format"];
 const STOP_FIELDS: &[&str] = &["title", "text", "target", "where", "href", "optional", "advance", "image"];
 
 pub(super) fn read(tour: &PayloadObject<'_>, link_schemes: &[String], faults: &mut Faults) -> BuiltInView {

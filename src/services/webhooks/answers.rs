@@ -19,6 +19,7 @@ use crate::ledger::responses::question_map::{Origin, QuestionMap};
 use crate::ledger::responses::summary::BY_LANGUAGE;
 use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::protocol::api::cursor::Cursor;
+use crate::protocol::kinds::PAGE_ANSWER;
 
 /// The number of campaigns that are read concurrently.
 const READS_MAX: usize = 16;
@@ -105,7 +106,7 @@ pub(crate) async fn filter_warnings(read: &dyn Read, spec: &WebhookSpec) -> Resu
     }
     let rules = condition.rules(None);
     let warning = |name: &str| {
-        let key = name.strip_prefix(ANSWER_PREFIX).filter(|key| *key != BY_LANGUAGE && !key.ends_with(".other"))?;
+        let key = name.strip_prefix(ANSWER_PREFIX).filter(|key| ![BY_LANGUAGE, PAGE_ANSWER].contains(key) && !key.ends_with(".other"))?;
         let answers: Vec<_> = campaigns.values().filter_map(|(_, map)| Some(map.tested_by(name)?.possible_answers())).collect();
         if answers.is_empty() {
             return Some(format!("tests `{name}`, but none of `campaigns` has the question `{key}`; hint: check the ID"));

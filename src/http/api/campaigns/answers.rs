@@ -70,7 +70,8 @@ pub async fn answers(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
     let columns = match format {
         Format::Ndjson => None,
         Format::Csv if has_questions => {
-            Some(AnswerColumns::of(QuestionColumns::new(&campaign.spec().engagement.payload, campaigns.question_map(&campaign).await?)))
+            let columns = QuestionColumns::new(&campaign.spec().engagement.payload, campaigns.question_map(&campaign).await?);
+            Some(AnswerColumns::of(QuestionColumns { has_page: campaigns.has_recorded_page(&campaign).await?, ..columns }))
         }
         Format::Csv => Some(AnswerColumns::Fields),
     };

@@ -21,6 +21,8 @@ pub(crate) struct QuestionColumns {
     /// The current questions come first.
     pub names: Vec<String>,
     pub map: QuestionMap,
+    /// Whether `$page` has a column. It is the table's last, because imports rely on the positions of the others.
+    pub has_page: bool,
 }
 
 impl QuestionColumns {
@@ -35,7 +37,15 @@ impl QuestionColumns {
                 names.extend((!names.contains(&name)).then_some(name));
             }
         }
-        QuestionColumns { names, map }
+        QuestionColumns { names, map, has_page: false }
+    }
+
+    fn page_name(&self) -> Option<&'static str> {
+        self.has_page.then_some(kinds::PAGE_ANSWER)
+    }
+
+    fn page_cell(&self, data: &[u8]) -> Vec<Cell> {
+        if self.has_page { Cell::fields(data, &[kinds::PAGE_ANSWER.to_owned()]) } else { Vec::new() }
     }
 
     fn cells(&self, origin: &Origin, data: &[u8]) -> Vec<Cell> {
@@ -61,7 +71,9 @@ impl AnswerColumns {
     pub(crate) fn header(&self) -> Bytes {
         match self {
             AnswerColumns::Fields => table::encode([["user", "step", "state", "data", "at"].map(Cell::text)]),
-            AnswerColumns::Questions(questions) => header(&["user", "step", "state", "at"], &questions.names, &[], &["data"]),
+            AnswerColumns::Questions(questions) => {
+                header(&["user", "step", "state", "at"], &questions.names, &[], &[&["data"], questions.page_name().as_slice()].concat())
+            }
         }
     }
 
@@ -79,6 +91,7 @@ impl AnswerColumns {
                 row.push(Cell::number(at.0));
                 row.extend(questions.cells(origin, data));
                 row.push(Cell::json(data));
+                row.extend(questions.page_cell(data));
             }
         }
         row
@@ -105,7 +118,7 @@ impl ResponseColumns {
         let mut first = vec!["user", "window", "state", "step", "revision", "started_at", "at"];
         first.extend(self.has_variants.then_some("variant"));
         let last: &[&str] = if self.has_flags { &["data", "attributes", "late", "duplicate"] } else { &["data", "attributes"] };
-        header(&first, &self.questions.names, &self.attributes, last)
+        header(&first, &self.questions.names, &self.attributes, &[last, self.questions.page_name().as_slice()].concat())
     }
 
     /// Encodes one row per response.
@@ -133,6 +146,7 @@ impl ResponseColumns {
         if self.has_flags {
             row.extend([record.is_late, record.is_superseded].map(|flag| Cell::text(&flag.to_string())));
         }
+        row.extend(self.questions.page_cell(data));
         row
     }
 }

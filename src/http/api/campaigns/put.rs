@@ -40,7 +40,7 @@ const VISITORS_USE_QUOTA: &str = "`stop_after` also counts visitors, so anyone c
 /// The response is sent once all shards have applied the change. Repeating the last PUT changes nothing. A PUT to a
 /// deleted campaign creates a new campaign, which is offered to all of its users again. This removes the deleted
 /// campaign's responses and returns a warning. A PUT also warns if it restarts an ended campaign by omitting `ends_at`
-/// or `stop_after`.
+/// or `stop_after`. An edit can add questions to a launched survey, which keeps its `steps`. Nobody is asked again.
 #[utoipa::path(
     put, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "putCampaign",
     params(
@@ -79,6 +79,9 @@ pub async fn put(
     {
         spec = completed;
         warnings::warn_in_header(&request, kept_warning(&kept));
+    }
+    if let Some(launched) = before.as_ref().map(|before| &before.campaign).filter(|before| draft.is_none() && !before.is_deleted()) {
+        campaign::inherit_steps(&body, &mut spec, launched.spec());
     }
     faults.extend(personalize::warnings(&spec));
     faults.extend(view_warnings(&campaigns, &spec).await?);

@@ -20,6 +20,7 @@ use crate::ledger::responses::Response;
 use crate::ledger::responses::filter::{ANSWER_PREFIX, ResponseFilter};
 use crate::ledger::responses::summary::{ATTRIBUTES_MAX, PageCursor};
 use crate::protocol::api::targeting;
+use crate::protocol::kinds::PAGE_ANSWER;
 use crate::services::campaigns::{Campaigns, Page, Selection};
 use crate::services::merges::Merges;
 use crate::util::clock;
@@ -153,8 +154,9 @@ pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request:
     }
     let (campaign, all) = select(&api, &campaigns, &request, &query).await?;
     let selection = Selection { changed_since, ..all.clone() };
+    let has_page = format == Format::Csv && campaigns.has_recorded_page(&campaign).await?;
     let columns_for = |attributes: Vec<String>| {
-        let questions = QuestionColumns::new(&campaign.spec().engagement.payload, all.map.clone());
+        let questions = QuestionColumns { has_page, ..QuestionColumns::new(&campaign.spec().engagement.payload, all.map.clone()) };
         if layout == Some("words") {
             return Table::Words(Spreadsheet::new(questions, attributes, campaign.spec()));
         }
@@ -216,7 +218,7 @@ pub(super) async fn select(
     if let Some(condition) = condition.as_ref().filter(|_| !map.questions.is_empty()) {
         let known = QuestionColumns::new(&campaign.spec().engagement.payload, map.clone()).names;
         let mut questions = condition.names().into_iter().filter_map(|name| name.strip_prefix(ANSWER_PREFIX));
-        if let Some(unknown) = questions.find(|name| !known.iter().any(|known| known == name)) {
+        if let Some(unknown) = questions.find(|name| *name != PAGE_ANSWER && !known.iter().any(|known| known == name)) {
             warnings::warn_in_header(request, format!("`match` names `{ANSWER_PREFIX}{unknown}`, but the campaign has no such question"));
         }
     }

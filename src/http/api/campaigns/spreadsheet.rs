@@ -10,8 +10,8 @@ use crate::http::export::table::{self, Cell};
 use crate::ledger::campaign::CampaignSpec;
 use crate::ledger::model::ids::VariantId;
 use crate::ledger::responses::Response;
-use crate::protocol::kinds::checklist_items;
 use crate::protocol::kinds::words::{choice_label, items, plain, translate};
+use crate::protocol::kinds::{PAGE_ANSWER, checklist_items};
 use crate::protocol::server_message;
 
 /// Makes Excel read the file as UTF-8.
@@ -37,7 +37,9 @@ impl Spreadsheet {
         names.extend(self.questions.names.is_empty().then(|| "Answer".to_owned()));
         names.push("Status".to_owned());
         names.extend(self.has_variants.then(|| "Variant".to_owned()));
-        let header = table::encode([names.iter().chain(&self.attributes).map(|name| Cell::text(name))]);
+        names.extend(self.attributes.iter().cloned());
+        names.extend(self.questions.has_page.then(|| "Page".to_owned()));
+        let header = table::encode([names.iter().map(|name| Cell::text(name))]);
         [BYTE_ORDER_MARK, &header].concat().into()
     }
 
@@ -56,6 +58,7 @@ impl Spreadsheet {
         row.push(Cell::text(&server_message::state(record.state).replace('_', " ")));
         row.extend(self.has_variants.then(|| Cell::text(record.variant.as_ref().map_or("", VariantId::as_str))));
         row.extend(Cell::fields(record.attributes.as_ref().map_or(&b"{}"[..], |json| &json.0), &self.attributes));
+        row.extend(self.questions.has_page.then(|| Cell::text(answers[PAGE_ANSWER].as_str().unwrap_or_default())));
         row
     }
 
