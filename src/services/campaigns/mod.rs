@@ -7,6 +7,7 @@
 //! [`Campaigns::summary`] counts them.
 
 mod answers;
+mod archiving;
 mod catalog;
 mod checklists;
 mod experiments;
@@ -17,7 +18,6 @@ mod launch;
 mod links;
 mod maintenance;
 mod responses;
-mod retention;
 pub mod statistics;
 mod storage;
 mod summary;
