@@ -165,6 +165,15 @@ impl Api {
         self.pieces(self.request(Method::GET, &path).header(ACCEPT, form).timeout(DOWNLOAD_TIMEOUT)).await
     }
 
+    /// Deletes one response: `DELETE /v1/campaigns/{id}/responses/{user}`. `window` is required if the user has several.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found`.
+    pub async fn delete_response(&self, id: &str, user: &str, window: Option<&str>) -> Result<(), ApiError> {
+        let path = address::with_query(&format!("{}/responses/{}", path(id), address::segment(user)), &[("window", window)]);
+        self.send(self.request(Method::DELETE, &path)).await.map(drop)
+    }
+
     /// Returns a campaign's counts and scores: `GET /v1/campaigns/{id}/summary`.
     ///
     /// # Errors

@@ -64,7 +64,7 @@ const WRITE_KEY_PATHS: [&str; 3] = [WRITE_KEY_ROUTE, "/v1/import", "/v1/import/"
 const LINKS_ROUTE: &str = "/v1/campaigns/{id}/links";
 
 /// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
-const AUDITED_ROUTES: [(Method, &str, Action, Target); 25] = [
+const AUDITED_ROUTES: [(Method, &str, Action, Target); 26] = [
     (Method::POST, "/v1/sso/sign-out", Action::Always("sso.sign_out"), Target::SetByHandler),
     (Method::PUT, "/v1/settings", Action::Always("settings.update"), Target::Path),
     (Method::DELETE, "/v1/users/{user}", Action::Always("user.erase"), Target::User),
@@ -80,6 +80,7 @@ const AUDITED_ROUTES: [(Method, &str, Action, Target); 25] = [
     (Method::GET, "/v1/campaigns/{id}/answers", Action::Always("campaign.export"), Target::Path),
     (Method::GET, "/v1/campaigns/{id}/assignments", Action::Always("campaign.export"), Target::Path),
     (Method::GET, "/v1/campaigns/{id}/responses", Action::UnlessLimited("campaign.export"), Target::Path),
+    (Method::DELETE, "/v1/campaigns/{id}/responses/{user}", Action::Always("response.delete"), Target::Path),
     (Method::POST, "/v1/outcomes/readers/{name}", Action::SetByHandler, Target::Path),
     (Method::DELETE, "/v1/outcomes/readers/{name}", Action::Always("reader.delete"), Target::Path),
     (Method::PUT, "/v1/webhooks/{name}", Action::Always("webhook.put"), Target::Path),
@@ -294,6 +295,12 @@ pub static ROUTES: &[ApiRoute] = &[
         handler: || web::get().to(campaigns::summary::summary).wrap(Compress::default()),
     },
     ApiRoute {
+        path: "/v1/campaigns/{id}/responses/{user}",
+        method: Method::DELETE,
+        access: EDITORS,
+        handler: || web::delete().to(campaigns::delete_response::delete),
+    },
+    ApiRoute {
         path: "/v1/outcomes",
         method: Method::GET,
         access: READERS,
@@ -318,6 +325,7 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: "/v1/cluster/nodes/{name}", method: Method::DELETE, access: ADMINS, handler: || web::delete().to(cluster::remove) },
     ApiRoute { path: "/v1/settings", method: Method::GET, access: EDITORS, handler: || web::get().to(settings::get) },
     ApiRoute { path: "/v1/settings", method: Method::PUT, access: EDITORS, handler: || web::put().to(settings::put) },
+    ApiRoute { path: "/v1/settings/expiring", method: Method::GET, access: ADMINS, handler: || web::get().to(settings::expiring) },
     ApiRoute { path: "/v1/sso/sign-out", method: Method::POST, access: ADMINS, handler: || web::post().to(sso::sign_outs::sign_out) },
     ApiRoute { path: "/v1/sample-token", method: Method::POST, access: ADMINS, handler: || web::post().to(sample_token::create) },
     ApiRoute { path: "/v1/audiences/users", method: Method::POST, access: READERS, handler: || web::post().to(audiences::users) },

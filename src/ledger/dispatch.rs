@@ -63,6 +63,7 @@ impl Ledger {
                 }
                 Reply::Done
             }
+            Command::DeleteResponses { deletions, expiry } => self.delete_responses(deletions, expiry, effects),
             Command::Request { user, device, id } => {
                 let reply = self.with_user(&user, effects, |user, context| {
                     // A merge in progress may bring the user's completion.

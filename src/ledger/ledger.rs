@@ -111,6 +111,7 @@ impl Ledger {
         if self.campaigns.take_has_withdrawn() {
             self.schedule_cleanup();
         }
+        self.storage_effects.has_erased |= self.storage_effects.responses.iter().any(|change| matches!(change, ResponseChange::Delete(..)));
         self.response_sequence += self.storage_effects.responses.len() as u64;
         self.storage_effects.evicted_outcomes = std::mem::take(&mut self.outcomes.evicted);
         self.storage_effects.reduced_outcomes = std::mem::take(&mut self.outcomes.reduced);

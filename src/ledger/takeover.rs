@@ -98,6 +98,7 @@ impl Ledger {
             | Command::SaveTeamSettings { .. }
             | Command::CopyTeamSettings(_)
             | Command::Request { .. }
+            | Command::DeleteResponses { .. }
             | Command::VisitorResponses { .. } => false,
         }
     }

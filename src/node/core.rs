@@ -97,7 +97,7 @@ pub struct NodeCore {
     /// The webhook delivery task.
     webhook_task: JoinHandle<()>,
     /// The background tasks for campaigns, merges, health and the rejection of this process.
-    background_tasks: [JoinHandle<()>; 6],
+    background_tasks: [JoinHandle<()>; 7],
     event_names: Arc<dyn ClusterEvents>,
     rejection: watch::Receiver<Option<IdentityRejection>>,
     registry: Arc<Registry>,
@@ -176,6 +176,7 @@ impl NodeCore {
             background_tasks: [
                 runtime.spawn(Arc::clone(&campaigns).run_maintenance()),
                 runtime.spawn(Arc::clone(&campaigns).run_archiving(config.campaigns.archive_after.duration().into())),
+                runtime.spawn(Arc::clone(&campaigns).run_retention()),
                 runtime.spawn(Arc::clone(&merges).run_maintenance()),
                 runtime.spawn(monitor.run()),
                 runtime.spawn(async move {

@@ -227,15 +227,10 @@ impl Registry {
     fn propose_without_actor(&self, command: Command, responder: oneshot::Sender<Result<Applied, CallError>>) {
         let me = self.me.clone();
         let done = move |result: Result<Applied, ProposeError>| {
-            let result = result.map_err(CallError::from).and_then(|mut applied| {
-                // The user may have connected since. Results arrive in log order, so these effects keep their place.
-                if !applied.effects.is_empty()
-                    && let Some(registry) = me.upgrade()
-                {
-                    registry.dispatch_effects(std::mem::take(&mut applied.effects));
-                }
-                if matches!(applied.reply, Reply::NotYet) { Err(CallError::Unavailable) } else { Ok(applied) }
-            });
+            // The user may have connected since.
+            let result = dispatched(&me, result)
+                .map_err(CallError::from)
+                .and_then(|applied| if matches!(applied.reply, Reply::NotYet) { Err(CallError::Unavailable) } else { Ok(applied) });
             // The caller may be gone.
             drop(responder.send(result));
         };
@@ -352,8 +347,9 @@ impl Users for Registry {
 
     async fn call_shard(&self, shard: ShardId, command: Command) -> Result<Applied, CallError> {
         let (responder, response) = oneshot::channel();
+        let me = self.me.clone();
         // The caller may be gone.
-        self.shared.propose.propose_to(shard, command, Box::new(|result| drop(responder.send(result))));
+        self.shared.propose.propose_to(shard, command, Box::new(move |result| drop(responder.send(dispatched(&me, result)))));
         response.await.map_or(Err(CallError::Unknown), |result| result.map_err(CallError::from))
     }
 
@@ -370,6 +366,16 @@ impl Users for Registry {
         }
         response.await.unwrap_or(Err(CallError::Unknown))
     }
+}
+
+/// Dispatches the effects of a command that no actor proposed. Results arrive in log order, so the effects keep their place.
+fn dispatched(registry: &Weak<Registry>, mut result: Result<Applied, ProposeError>) -> Result<Applied, ProposeError> {
+    if let Some(applied) = result.as_mut().ok().filter(|applied| !applied.effects.is_empty())
+        && let Some(registry) = registry.upgrade()
+    {
+        registry.dispatch_effects(std::mem::take(&mut applied.effects));
+    }
+    result
 }
 
 impl EffectSink for Registry {

@@ -150,6 +150,7 @@ pub fn command_bytes(command: &Command) -> u64 {
         }
         Command::Ack { ack, .. } => 16 + ack_bytes(ack),
         Command::Takeover { .. } => 64,
+        Command::DeleteResponses { deletions, .. } => 32 + deletions.iter().map(|own| 64 + own.key.user.as_str().len()).sum::<usize>(),
         Command::Detach { .. }
         | Command::Visible { .. }
         | Command::Defer { .. }

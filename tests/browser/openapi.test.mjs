@@ -47,6 +47,8 @@ const GOOD = {
   "POST /v1/audiences/lookup": { body: { by: "id", values: ["ann"] } },
   "GET /v1/settings": {},
   "PUT /v1/settings": { body: {} },
+  "GET /v1/settings/expiring": { query: "?keep_responses=30d" },
+  "DELETE /v1/campaigns/{id}/responses/{user}": {},
   "POST /v1/sso/sign-out": { body: { name: "maria@example.com" } },
   "POST /v1/campaigns/{id}/test": { body: { user: "ann" } },
   "POST /v1/users/{user}/picker": {},
@@ -276,6 +278,10 @@ test("what is told of campaigns is as described", async () => {
     await ask(route, { id: "nobody" }, 404);
     await ask(route, { id: "%00" }, 400);
   }
+  const { window } = await node.api.delivery("hal", "nps");
+  const messages = [{ type: "ack", id: "nps", window, step: 1, data: { q: 1 } }];
+  await ask("POST /v1/messages", { body: { token: token("hal"), device: "d1", messages } }, 200);
+  for (const [user, status] of [["hal", 204], ["hal", 404], ["%00", 400]]) await ask("DELETE /v1/campaigns/{id}/responses/{user}", { id: "nps", user }, status);
   const launch = "POST /v1/campaigns/{id}/launch";
   await ask(launch, { id: "nps" }, 200);
   await ask(launch, { id: "%00" }, 400);
@@ -449,6 +455,8 @@ test("single sign-on routes match their descriptions", async (t) => {
 test("the team's routes match their descriptions", async () => {
   await ask("PUT /v1/settings", { body: { theme: { accent: "#0a7d55" } } }, 200);
   await ask("GET /v1/settings", {}, 200);
+  await ask("GET /v1/settings/expiring", GOOD["GET /v1/settings/expiring"], 200);
+  await ask("GET /v1/settings/expiring", { query: "?keep_responses=1d" }, 400);
   await ask("GET /v1/events", {}, 200);
   await ask("POST /v1/sample-token", {}, 200);
   await ask("POST /v1/sample-token", { query: "?dry_run=true" }, 400);

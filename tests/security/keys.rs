@@ -69,6 +69,8 @@ const ROUTE_ROLES: &[(&str, &str, &[&str])] = &[
     ("get", "/v1/events", &["read"]),
     ("get", "/v1/settings", &["editor"]),
     ("put", "/v1/settings", &["editor"]),
+    ("get", "/v1/settings/expiring", &[]),
+    ("delete", "/v1/campaigns/{id}/responses/{user}", &["editor"]),
     ("get", "/v1/webhooks", &["editor"]),
     ("get", "/v1/webhooks/{name}", &["editor"]),
     ("put", "/v1/webhooks/{name}", &["editor"]),

@@ -126,6 +126,11 @@ impl Survey {
         self.api().delete(&self.path("")).await
     }
 
+    /// Deletes a response, and returns the status. `target` is the user ID, optionally with a query.
+    pub async fn delete_response(&self, target: &str) -> u16 {
+        self.api().delete(&self.path(&format!("/responses/{target}"))).await.status
+    }
+
     fn path(&self, suffix: &str) -> String {
         format!("/v1/campaigns/{}{suffix}", self.id)
     }

@@ -1,11 +1,11 @@
-//! `engage settings` and `engage sso`: the team's theme and cap, and its members' sessions.
+//! `engage settings` and `engage sso`: the team's theme, cap and retention, and its members' sessions.
 
 use clap::{Args, Subcommand};
 use serde_json::{Map, Value};
 
 use crate::cli::campaign::OutputOptions;
 use crate::cli::target::Permission;
-use crate::cli::{escape, input, output, value_parsers};
+use crate::cli::{confirmation, escape, input, output, value_parsers};
 use crate::client::Cap;
 
 #[derive(Debug, Args)]
@@ -22,6 +22,15 @@ pub(in crate::cli) struct Settings {
     /// Theme that new campaigns start with in the console, such as '{"accent":"#0a7d55"}'; '{}' removes it
     #[arg(long, value_name = "JSON", value_parser = value_parsers::object)]
     theme: Option<Map<String, Value>>,
+    /// Permanently delete responses this long after their last answer, at least 30d; needs an admin's key
+    #[arg(long, value_name = "DURATION", value_parser = input::period())]
+    keep_responses: Option<String>,
+    /// Turn --keep-responses off
+    #[arg(long, conflicts_with = "keep_responses")]
+    keep_all_responses: bool,
+    /// Do not ask for confirmation before deleting responses
+    #[arg(long, short)]
+    yes: bool,
     #[command(flatten)]
     options: OutputOptions,
 }
@@ -37,16 +46,27 @@ impl Settings {
         if let Some(theme) = &self.theme {
             settings.theme = (!theme.is_empty()).then(|| Value::Object(theme.clone()));
         }
-        if settings != before {
-            settings = api.put_settings(&settings).await?;
-            output::warnings(&settings.warnings);
+        if let Some(period) = &self.keep_responses {
+            if !self.yes && confirmation::is_interactive() {
+                let count = output::count(api.expiring_responses(period).await?, "response");
+                output::note(format_args!("This permanently deletes {count} now, and every other response once it is {period} old."));
+                confirmation::ask()?;
+            }
+            settings.keep_responses = Some(period.clone());
         }
+        if self.keep_all_responses && before.keep_responses.is_some() {
+            settings = api.put_settings_without_retention(&settings).await?;
+        } else if settings != before {
+            settings = api.put_settings(&settings).await?;
+        }
+        output::warnings(&settings.warnings);
         if self.options.json {
             return output::json(&settings);
         }
         let cap = settings.cap.map_or("off".to_owned(), |Cap { max, per }| format!("{} per {per}", output::count(max.into(), "campaign")));
         let theme = settings.theme.map_or("none".to_owned(), |theme| theme.to_string());
-        output::escaped_table(["SETTING", "VALUE"], [["cap".to_owned(), cap], ["theme".to_owned(), theme]].into_iter())
+        let rows = [("cap", cap), ("theme", theme), ("keep_responses", settings.keep_responses.unwrap_or_else(|| "off".to_owned()))];
+        output::escaped_table(["SETTING", "VALUE"], rows.into_iter().map(|(name, value)| [name.to_owned(), value]))
     }
 }
 

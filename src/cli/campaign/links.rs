@@ -45,6 +45,9 @@ impl Links {
         };
         let mut users = [self.users.clone(), list.ids()].concat();
         if self.merge {
+            if list.rows.iter().flatten().chain(&list.names).any(|cell| cell.contains(char::REPLACEMENT_CHARACTER)) {
+                bail!("the file is not UTF-8, so its letters would be damaged; hint: save it as UTF-8, which Excel calls CSV UTF-8");
+            }
             // A second row would send the user a second email.
             let mut seen = HashSet::new();
             users.retain(|user| seen.insert(user.clone()));
@@ -65,6 +68,10 @@ impl Links {
         }
         if links.iter().any(|link| link.url.is_none()) {
             warnings.push("the links have no URL; hint: set http.public_url on the nodes".to_owned());
+        }
+        if users.iter().all(|user| user.contains('@')) {
+            warnings
+                .push("the addresses are used as user IDs; hint: if your users have other IDs, the console can look them up".to_owned());
         }
         output::warnings(&warnings);
         if self.campaign.options.json {

@@ -22,7 +22,7 @@ use serde_json::value::RawValue;
 
 use self::add::Add;
 use self::display::{rows, sentences, storage_warning};
-use self::ending::{Archive, End};
+use self::ending::{Archive, DeleteResponse, End};
 use self::experiment::Winner;
 use self::history::Definition;
 use self::links::Links;
@@ -80,6 +80,8 @@ enum CampaignVerb {
     Answers(Download),
     /// Print the responses of all rounds, one per line
     Responses(Responses),
+    /// Permanently delete one response; its user is not asked again
+    DeleteResponse(DeleteResponse),
     /// Show counts and scores, optionally by period and attribute
     Summary(Summarize),
     /// Show each variant's conversions, and whether it is better or worse than the baseline
@@ -149,6 +151,7 @@ impl Campaigns {
             CampaignVerb::Links(links) => links.run().await,
             CampaignVerb::Answers(download) => download.answers().await,
             CampaignVerb::Responses(responses) => responses.run().await,
+            CampaignVerb::DeleteResponse(deletion) => deletion.run().await,
             CampaignVerb::Summary(summary) => summary.run().await,
             CampaignVerb::Experiment(one) => one.experiment().await,
             CampaignVerb::Assignments(download) => download.assignments().await,

@@ -28,7 +28,7 @@ pub(in crate::cli) struct Bench {
     /// attributes and estimates 1000000; history 5000, or 1000000 with --freeing]
     #[arg(long, value_parser = input::whole::<usize>(1..=10_000_000))]
     users: Option<usize>,
-    /// Number of responses that `answers` loads into the response store [default: 100000]
+    /// Number of responses that `answers` loads into the response store, and expires [default: 100000]
     #[arg(long, value_name = "COUNT", value_parser = input::whole::<usize>(1..=100_000_000))]
     responses: Option<usize>,
     /// Run `page-views` without campaigns, then with this many campaigns that have conditions, and compare the CPU cost

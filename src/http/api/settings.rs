@@ -1,4 +1,4 @@
-//! `GET` and `PUT /v1/settings`: the team's theme and the global cap.
+//! `GET` and `PUT /v1/settings`: the team's theme, the global cap and the retention of responses.
 
 use actix_web::http::header::{CACHE_CONTROL, ETAG};
 use actix_web::{HttpRequest, HttpResponse, web};
@@ -14,16 +14,23 @@ use crate::protocol::duration;
 use crate::services::campaigns::Campaigns;
 
 use super::campaigns::history::precondition;
+use super::campaigns::to_problem;
 use super::delivery_responses::raw_json;
+use crate::config::Role;
+use crate::http::export;
+use crate::http::middleware::auth::Caller;
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
 use crate::http::request::body;
+use crate::http::request::input::Query;
 use crate::http::state::Api;
+use crate::ledger::model::time::Millis;
+use crate::protocol::api::settings::KEEP_RESPONSES;
 
 /// An entity tag has the form of a campaign's, with this number, which no campaign has.
 const TAG_NUMBER: u64 = 0;
 
-/// The team's settings. A PUT replaces all of them.
+/// The team's settings. A PUT replaces `theme` and `cap`.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = Settings)]
 pub struct SettingsBody {
@@ -32,6 +39,18 @@ pub struct SettingsBody {
     pub theme: Option<Box<RawValue>>,
     /// `null` turns the cap off.
     pub cap: Option<CapBody>,
+    /// Responses are deleted this long after their last answer, at least `30d`. Absent while retention is off. Only an
+    /// admin can change it. A PUT that omits it keeps it, and `null` turns it off.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "365d")]
+    pub keep_responses: Option<String>,
+}
+
+/// The effect of a retention period.
+#[derive(Serialize, ToSchema)]
+pub struct ExpiringResponses {
+    /// The number of responses that would be deleted now, including duplicates.
+    pub responses: usize,
 }
 
 /// A user is shown at most `max` new campaigns in any period of `per`.
@@ -71,6 +90,7 @@ pub async fn get(campaigns: web::Data<Campaigns>) -> Result<HttpResponse, Proble
 pub async fn put(
     api: web::Data<Api>,
     campaigns: web::Data<Campaigns>,
+    caller: Caller,
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
@@ -81,15 +101,39 @@ pub async fn put(
         Precondition::Unchanged(tags) => Some(tags.into_iter().filter(|(number, _)| *number == TAG_NUMBER).map(|(_, own)| own).collect()),
     };
     let limits = body::BodyLimits { max_bytes: api.limits.bounds.body_max_bytes, timeout: api.limits.bounds.body_timeout };
-    let settings = settings::read(&body::read_json(&request, payload, limits).await?)?;
+    let mut settings = settings::read(&body::read_json(&request, payload, limits).await?)?;
+    let stored = campaigns.team_settings().await?.retention.map_or(Millis(0), |retention| retention.period);
+    settings.retention.take_if(|retention| retention.period == stored);
+    if settings.retention.is_some() && caller.role != Role::Admin {
+        return Err(Problem::new(Code::Forbidden, "only an admin can change `keep_responses`; hint: omit it").field(KEEP_RESPONSES));
+    }
     warnings::warn(&request, Vec::from_iter(campaigns.cap_warning(settings.cap).await?));
     let saved = campaigns.save_team_settings(settings, expected).await.map_err(|error| api.unavailable(error))?;
     let conflict = "the settings were changed since you read them; hint: get them again, and repeat your change on that";
     saved.map(|saved| respond(&saved)).ok_or_else(|| Problem::new(Code::PreconditionFailed, conflict))
 }
 
-fn respond(TeamSettings { revision, theme, cap }: &TeamSettings) -> HttpResponse {
+/// Count the responses that a retention period would delete
+///
+/// Scans all responses, and changes nothing.
+#[utoipa::path(
+    get, path = "/v1/settings/expiring", tag = "campaigns", operation_id = "countExpiringResponses",
+    params(("keep_responses" = String, Query, description = "The period, at least `30d`.", example = "365d")),
+    responses((status = 200, description = "The count.", body = ExpiringResponses)),
+)]
+pub async fn expiring(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+    let _permit = api.limits.feeds.enter()?;
+    let period = settings::period(Query::read(&request, &[KEEP_RESPONSES])?.text(KEEP_RESPONSES).unwrap_or_default())?;
+    let responses = export::scan(async { campaigns.count_expired(period).await.map_err(|error| to_problem(&api, error)) }).await?;
+    Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(ExpiringResponses { responses }))
+}
+
+fn respond(TeamSettings { revision, theme, cap, retention }: &TeamSettings) -> HttpResponse {
     let cap = cap.map(|cap| CapBody { max: cap.max, per: duration::format(cap.per) });
-    let body = SettingsBody { theme: theme.as_ref().and_then(raw_json), cap };
+    let body = SettingsBody {
+        theme: theme.as_ref().and_then(raw_json),
+        cap,
+        keep_responses: retention.map(|retention| duration::format(retention.period)),
+    };
     HttpResponse::Ok().insert_header((ETAG, format!("\"{TAG_NUMBER}-{revision}\""))).insert_header((CACHE_CONTROL, "no-store")).json(body)
 }

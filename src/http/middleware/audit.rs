@@ -115,19 +115,20 @@ fn build_entry(request: &HttpRequest, pattern: &str, rule: AuditRule) -> Option<
     let action = action_of(request, rule.action)?;
     let key = request.extensions().get::<Caller>().map(|caller| truncate(&caller.name, KEY_MAX_BYTES))?;
     let mut request_id = request.extensions().get::<Exchange>().map(|exchange| exchange.id.to_string()).unwrap_or_default();
-    let mut segments = pattern.split('/').zip(request.uri().path().split('/'));
-    let encoded = segments.find(|(part, _)| part.starts_with('{')).map_or("", |(_, segment)| segment);
-    let decoded = percent::decoded(encoded).map_or_else(|| encoded.to_owned(), |bytes| String::from_utf8_lossy(&bytes).into_owned());
+    let segment = |is_wanted: fn(&str) -> bool| {
+        let (_, encoded) = pattern.split('/').zip(request.uri().path().split('/')).find(|(part, _)| is_wanted(part))?;
+        Some((encoded, percent::decoded(encoded).map_or_else(|| encoded.to_owned(), |bytes| String::from_utf8_lossy(&bytes).into_owned())))
+    };
+    let is_from_caller = request.headers().get(request_id::HEADER).is_some_and(|sent| sent.as_bytes() == request_id.as_bytes());
+    if let Some((encoded, decoded)) = segment(|part| part == "{user}").filter(|_| is_from_caller)
+        && (mentions(&request_id, encoded) || mentions(&request_id, &decoded))
+    {
+        request_id = REDACTED.to_owned();
+    }
     let target = match rule.target {
-        Target::Path => truncate(&decoded, TARGET_MAX_BYTES),
+        Target::Path => segment(|part| part.starts_with('{')).map_or_else(String::new, |(_, decoded)| truncate(&decoded, TARGET_MAX_BYTES)),
         Target::SetByHandler => request.extensions().get::<HandlerTarget>().map(|target| target.0.clone()).unwrap_or_default(),
-        Target::User => {
-            let is_from_caller = request.headers().get(request_id::HEADER).is_some_and(|sent| sent.as_bytes() == request_id.as_bytes());
-            if is_from_caller && (mentions(&request_id, encoded) || mentions(&request_id, &decoded)) {
-                request_id = REDACTED.to_owned();
-            }
-            "user".to_owned()
-        }
+        Target::User => "user".to_owned(),
         Target::Shard => {
             let shard = parameter(request, "shard").and_then(|shard| shard.parse::<u16>().ok());
             shard.map_or_else(|| "shard".to_owned(), |shard| format!("shard {shard}"))

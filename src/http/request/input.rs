@@ -90,6 +90,11 @@ pub fn campaign(request: &HttpRequest) -> Result<EngagementId, Problem> {
     id(request, CAMPAIGN_SEGMENT, "id", |text| new_id(text, EngagementId::parse))
 }
 
+/// Parses the user ID in `/v1/campaigns/{id}/responses/{user}`.
+pub(crate) fn respondent(request: &HttpRequest) -> Result<UserId, Problem> {
+    id(request, CAMPAIGN_SEGMENT + 2, "user", with_error_text(UserId::parse))
+}
+
 /// Parses the campaign ID in `/s/{id}`.
 pub(crate) fn public_campaign(request: &HttpRequest) -> Result<EngagementId, Problem> {
     id(request, PUBLIC_CAMPAIGN_SEGMENT, "id", with_error_text(EngagementId::parse))

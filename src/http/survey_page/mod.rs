@@ -81,9 +81,9 @@ async fn unknown_page(request: HttpRequest) -> HttpResponse {
 }
 
 fn page(request: &HttpRequest, status: StatusCode) -> HttpResponse {
-    let assets_path = match request.path().matches('/').count() {
-        0 | 1 => "s/assets".to_owned(),
-        slash_count => format!("{}assets", "../".repeat(slash_count - 2)),
+    let assets_path = match request.path().strip_prefix("/s/") {
+        Some(rest) => format!("{}assets", "../".repeat(rest.matches('/').count())),
+        None => format!("{}s/assets", "../".repeat(request.path().matches('/').count().saturating_sub(1))),
     };
     request.extensions_mut().insert(input::RouteParameters(&["answer"]));
     let mut response = HttpResponse::build(status);

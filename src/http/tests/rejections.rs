@@ -78,15 +78,18 @@ async fn role_permissions_match_documentation() {
         "GET /v1/users/{user}/picker",
         "DELETE /v1/users/{user}/picker",
     ];
-    let webhooks = [
+    let only_editors = [
+        "DELETE /v1/campaigns/{id}/responses/{user}",
         "GET /v1/webhooks",
         "GET /v1/webhooks/{name}",
         "PUT /v1/webhooks/{name}",
         "DELETE /v1/webhooks/{name}",
         "POST /v1/webhooks/{name}/test",
         "POST /v1/webhooks/{name}/replay",
+        "GET /v1/settings",
+        "PUT /v1/settings",
     ];
-    assert_eq!(may(Role::Editor), [&of_editors[..], &webhooks, &["GET /v1/settings", "PUT /v1/settings"]].concat());
+    assert_eq!(may(Role::Editor), [&of_editors[..], &only_editors].concat());
     let targeting = [
         "GET /v1/users/{user}/attributes",
         "PATCH /v1/users/{user}/attributes",
@@ -160,6 +163,7 @@ async fn role_permissions_match_documentation() {
             "POST /v1/cluster/nodes/{name}/drain",
             "POST /v1/cluster/nodes/{name}/shed",
             "DELETE /v1/cluster/nodes/{name}",
+            "GET /v1/settings/expiring",
             "POST /v1/sso/sign-out",
             "POST /v1/sample-token",
             "GET /v1/audit",

@@ -10,6 +10,7 @@ use super::selection::Subject;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::version::Version;
 use crate::ledger::responses::PendingDuplicate;
+use crate::ledger::responses::deletion::ExpiryProgress;
 use crate::ledger::responses::record::Collector;
 use crate::ledger::storage::content::Content;
 use crate::ledger::storage::extensible::impl_extensible;
@@ -27,17 +28,23 @@ pub(crate) struct Collection {
     /// Each entry replaces one of a user's unfinished responses, so their number is limited.
     #[serde(default)]
     pub pending_duplicates: BTreeSet<PendingDuplicate>,
+    #[serde(default)]
+    pub expiry: ExpiryProgress,
 }
 impl_extensible!(
     Collection,
     released: 0,
     first: u64,
     as_released: |_| false,
-    until 2: |collection| !collection.blocks_visitors && collection.pending_duplicates.is_empty(),
-    until 3: |collection| collection.pending_duplicates.is_empty()
+    until 2: |collection| !collection.blocks_visitors && collection.fits_3_fields(),
+    until 3: Collection::fits_3_fields
 );
 
 impl Collection {
+    fn fits_3_fields(&self) -> bool {
+        self.pending_duplicates.is_empty() && self.expiry == ExpiryProgress::default()
+    }
+
     pub(super) fn forget(&mut self, campaign: u64) {
         self.answered.remove(&campaign);
     }

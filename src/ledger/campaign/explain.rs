@@ -262,6 +262,9 @@ impl Inquiry<'_> {
             _ if self.subject.is_visitor && !campaign.spec().options.is_for_visitors => {
                 Some("the user is a visitor, and the campaign is only for signed-in users".to_owned())
             }
+            Audience::Match(condition) if self.subject.lacks_tested_answer(condition) => {
+                Some("the audience tests an answer of a response that was deleted".to_owned())
+            }
             Audience::Match(condition) => {
                 let detail = condition.mismatch(self.subject.inputs())?;
                 Some(if is_offline && detail.contains(" is not set;") { format!("{detail}. {TAGS_UNKNOWN}") } else { detail })

@@ -23,7 +23,7 @@ use crate::ledger::responses::question_map::{Origin, QuestionMap};
 use crate::ledger::responses::questions::{Question, valid_answers};
 use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::targeting::attributes::Value;
-use crate::ledger::targeting::condition::Inputs;
+use crate::ledger::targeting::condition::{Condition, Inputs};
 use crate::ledger::user::context::Context;
 use crate::ledger::user::settled::Settled;
 use crate::ledger::user::state::User;
@@ -42,8 +42,17 @@ pub(crate) struct CampaignResult {
     /// The revision and the arm that the user answered. `None` without answers, or under rule version 8.
     #[serde(default)]
     pub seen: Option<(u64, Option<Arm>)>,
+    /// Whether the answers were deleted.
+    #[serde(default)]
+    is_deleted: bool,
 }
-impl_extensible!(CampaignResult, released: 3, first: u32, as_released: |result| result.seen.is_none());
+impl_extensible!(
+    CampaignResult,
+    released: 3,
+    first: u32,
+    as_released: |result| result.seen.is_none() && !result.is_deleted,
+    until 4: |result| !result.is_deleted
+);
 
 impl CampaignResult {
     /// Returns `None` if the delivery was never offered, was reset, or belongs to an earlier campaign with the same ID.
@@ -56,11 +65,20 @@ impl CampaignResult {
             at: record.times.settled_at,
             answers: Vec::new(),
             seen: None,
+            is_deleted: false,
         })
     }
 
     fn has_user_input(&self) -> bool {
-        matches!(self.state, State::Completed | State::Dismissed) || !self.answers.is_empty()
+        matches!(self.state, State::Completed | State::Dismissed) || self.had_answers()
+    }
+
+    fn had_answers(&self) -> bool {
+        !self.answers.is_empty() || self.is_deleted
+    }
+
+    pub fn delete_answers(&mut self) {
+        (self.answers, self.seen, self.is_deleted) = (Vec::new(), None, true);
     }
 }
 
@@ -79,7 +97,11 @@ impl Participation {
     /// Keeps the later result, except that a round which the user ignored does not replace one with input.
     pub(super) fn add_result(&mut self, result: Option<CampaignResult>) {
         let both = self.result.take().into_iter().chain(result);
-        self.result = both.max_by_key(|result| (result.has_user_input(), result.at, !result.answers.is_empty()));
+        self.result = both.max_by_key(|result| (result.has_user_input(), result.at, result.had_answers()));
+    }
+
+    pub fn has_deleted_answers(&self) -> bool {
+        self.result.as_ref().is_some_and(|result| result.is_deleted)
     }
 
     /// Keeps one of the results of two merged IDs. A completion outranks any other state.
@@ -155,7 +177,7 @@ impl User {
             context.settings.version.counts_person_once() && !record.has_answers() && self.unfinished(context, campaign).has_responses();
         self.participations.update(campaign.number, |own| {
             if let Some((result, earlier)) = result.as_mut().zip(own.result.clone()).filter(|_| keeps_answers) {
-                (result.answers, result.seen) = (earlier.answers, earlier.seen);
+                (result.answers, result.seen, result.is_deleted) = (earlier.answers, earlier.seen, earlier.is_deleted);
             }
             own.add_result(result);
         });
@@ -194,6 +216,14 @@ impl User {
         if let Some(at) = running.filter_map(|campaign| subject.next_audience_change(campaign)).min() {
             self.evaluate_campaigns_at(at);
         }
+    }
+
+    /// Returns whether a condition tests an answer that was deleted. A negation would otherwise select the user.
+    pub(super) fn lacks_tested_answer(&self, condition: &Condition, campaigns: &Campaigns) -> bool {
+        condition.followed_ids().iter().any(|id| {
+            campaigns.get(id).is_some_and(|campaign| self.participations.get(campaign.number).has_deleted_answers())
+                && condition.rules(Some(id)).names().iter().any(|name| name.starts_with(ANSWER_PREFIX))
+        })
     }
 
     /// Returns the fields that `$campaign` can test.

@@ -40,10 +40,11 @@ impl Campaign {
 }
 
 impl Settled {
-    /// Returns whether the user settled the delivery in a way that lets a request begin another.
+    /// Returns whether the delivery settled in a way that lets a request begin another.
     pub(crate) fn yields_to_request(&self, campaigns: &Campaigns) -> bool {
         let repeats = || campaigns.get(&self.id).is_some_and(|campaign| campaign.repeats_on_request());
-        self.campaign_delivery.is_some() && (self.state == State::Dismissed || self.state == State::Completed && repeats())
+        let is_unfinished = self.state == State::Dismissed || self.reason == Some(Reason::ResponseDeleted);
+        self.campaign_delivery.is_some() && (is_unfinished || self.state == State::Completed && repeats())
     }
 
     /// Returns a copy that blocks nothing and expires after a day. Until then it confirms acks and takes late answers.

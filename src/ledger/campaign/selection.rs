@@ -21,7 +21,7 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::storage::content::Content;
 use crate::ledger::targeting::attributes::Attributes;
-use crate::ledger::targeting::condition::{Comparison, Inputs};
+use crate::ledger::targeting::condition::{Comparison, Condition, Inputs};
 use crate::ledger::targeting::progress::{Progress, Stage};
 use crate::ledger::targeting::trigger::{Track, Trigger};
 use crate::ledger::user::profile::Profile;
@@ -164,8 +164,12 @@ impl<'a> Subject<'a> {
             Audience::Everyone => true,
             Audience::Listed => self.profile.zip(campaign).is_some_and(|(profile, campaign)| profile.is_listed(campaign.number)),
             Audience::Tags(required) => required.iter().all(|(key, values)| self.tags.is_some_and(|tags| tags.has_any(key, values))),
-            Audience::Match(condition) => condition.matches(self.inputs()),
+            Audience::Match(condition) => condition.matches(self.inputs()) && !self.lacks_tested_answer(condition),
         }
+    }
+
+    pub(super) fn lacks_tested_answer(&self, condition: &Condition) -> bool {
+        self.user.is_some_and(|user| user.lacks_tested_answer(condition, self.campaigns))
     }
 
     /// Each campaign ID gives every user a fixed position, so raising the share keeps all selected users.

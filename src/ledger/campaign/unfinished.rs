@@ -49,6 +49,10 @@ impl Unfinished {
     pub fn has_responses(&self) -> bool {
         !self.responses.is_empty()
     }
+
+    pub fn has_response(&self, window: WindowId) -> bool {
+        self.responses.iter().any(|(own, _)| *own == window)
+    }
 }
 
 impl Settled {

@@ -7,6 +7,7 @@ use crate::ledger::model::command::Key;
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::user::context::Context;
+use crate::ledger::user::settled::Settled;
 use crate::ledger::user::state::User;
 
 /// Maps the key of a discarded copy, which devices may still use, to the window of the remaining copy.
@@ -29,6 +30,15 @@ impl User {
             let key = KeyAlias { id: id.clone(), window, now, at: context.at };
             self.profile.get_or_insert_default().key_aliases.push(key);
         }
+    }
+
+    /// Like [`User::add_key_alias`] for a record. A deleted response gets no alias, which would let its acks store it again.
+    pub(super) fn add_record_alias(&mut self, context: &Context<'_>, record: &Settled, now: WindowId) {
+        self.add_key_alias(context, &record.id, record.window, if record.is_deleted() { record.window } else { now });
+    }
+
+    pub(crate) fn remove_key_alias(&mut self, id: &EngagementId, window: WindowId) {
+        self.profile.iter_mut().for_each(|profile| profile.key_aliases.retain(|alias| alias.id != *id || alias.window != window));
     }
 
     /// Removes the aliases of an engagement, unless the user still has a delivery or record of it.

@@ -30,7 +30,7 @@ impl User {
         if let Some(index) = duplicate.filter(|index| !continues_beside(context, self.replay.get(*index), &record)) {
             let own = self.replay.get(index).window;
             if !is_final(context, &record) {
-                return self.add_key_alias(context, &id, window, own);
+                return self.add_record_alias(context, &record, own);
             }
             if self.replay.get(index).is_requested && record.yields_to_request(context.campaigns) {
                 return self.keep_record(context, &record.superseded(context.at));
@@ -59,19 +59,19 @@ impl User {
                 extend_record(context, &mut extended, record.times.closes_at);
                 self.remove_record(context, &own);
                 self.remember(&extended, context);
-                return self.add_key_alias(context, &id, window, own.window);
+                return self.add_record_alias(context, &record, own.window);
             }
             if !is_done(record.state) || (is_done(own.state) && !lasts_longer && !outranks(context, &record, &own)) {
                 // The source's spread may be the one that continues, and must not reach this device again.
                 if record.scope == Scope::Device && context.settings.version.merge_keeps_device_records() {
                     self.keep_record(context, &record);
                 }
-                return self.add_key_alias(context, &id, window, own.window);
+                return self.add_record_alias(context, &record, own.window);
             }
             self.remove_record(context, &own);
             extend_record(context, &mut record, own.times.closes_at);
             record.inherit_data(&own);
-            self.add_key_alias(context, &id, own.window, window);
+            self.add_record_alias(context, &own, window);
         }
         self.keep_record(context, &record);
     }
@@ -132,7 +132,7 @@ impl User {
                 return self.discard(context, &delivery, own.has_answers());
             }
             self.remove_record(context, &own);
-            self.add_key_alias(context, &id, own.window, window);
+            self.add_record_alias(context, &own, window);
             // Earlier merges may have left the device with more than one record.
             if device.is_some() && context.settings.version.merge_keeps_device_records() {
                 return self.receive_delivery(context, delivery);

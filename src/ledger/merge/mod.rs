@@ -118,6 +118,8 @@ impl Part {
     pub fn version(&self) -> Version {
         let version_of = |item: &Moved| match item {
             Moved::Unfinished { .. } => Version::ONCE_PER_PERSON,
+            Moved::Settled(record) if record.is_deleted() => Version::DELETIONS,
+            Moved::Participation { participation, .. } if participation.has_deleted_answers() => Version::DELETIONS,
             Moved::Delivery(delivery) if !delivery.fits_21_fields() => Version::ONCE_PER_PERSON,
             Moved::Delivery(delivery) if delivery.is_requested => Version::REQUESTS,
             Moved::Delivery(Delivery { content, .. }) | Moved::Spread(Spread { content, .. }) if content.has_show_on() => {
@@ -478,9 +480,9 @@ pub(super) fn is_done(state: State) -> bool {
     matches!(state, State::Completed | State::Dismissed)
 }
 
-/// Returns whether a record ends the other ID's copy: the user completed or dismissed it, or the publisher withdrew it.
+/// Returns whether a record ends the other ID's copy: the user completed or dismissed it, or it was withdrawn.
 pub(super) fn is_final(context: &Context<'_>, record: &Settled) -> bool {
-    let is_withdrawn = record.state == State::Withdrawn && record.reason == Some(Reason::Publisher);
+    let is_withdrawn = record.state == State::Withdrawn && matches!(record.reason, Some(Reason::Publisher | Reason::ResponseDeleted));
     is_done(record.state) || is_withdrawn && context.settings.version.withdrawal_survives_merge() && !mutant!(MergeBringsBack)
 }
 

@@ -16,6 +16,7 @@ use crate::ledger::campaign::team::TeamSettings;
 use crate::ledger::campaign::{Campaign, Change};
 use crate::ledger::merge::MergeStep;
 use crate::ledger::outcomes::outcome::NoticeOutcome;
+use crate::ledger::responses::deletion::{Deletion, Expiry};
 use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::targeting::Identity;
 use crate::ledger::targeting::attributes::AttributePatch;
@@ -111,6 +112,9 @@ pub enum Command {
     Request { user: UserId, device: DeviceId, id: EngagementId },
     /// Like `ResponseStore`, for visitors only. Returns [`super::reply::Reply::Done`].
     VisitorResponses { is_blocked: bool },
+    /// Deletes responses of this shard's users. With `expiry`, it also clears the data of some expired outcomes. Returns
+    /// [`super::reply::Reply::Deleted`] or `NotYet`.
+    DeleteResponses { deletions: Vec<Deletion>, expiry: Option<Expiry> },
 }
 
 impl Command {
@@ -156,6 +160,7 @@ impl Command {
             | Command::CopyCampaign(_)
             | Command::DropCampaign { .. }
             | Command::ResponseStore { .. }
+            | Command::DeleteResponses { .. }
             | Command::VisitorResponses { .. }
             | Command::Audit(_)
             | Command::SaveTeamSettings { .. }
@@ -214,6 +219,7 @@ impl Command {
             | Command::SaveTeamSettings { .. }
             | Command::CopyTeamSettings(_)
             | Command::Request { .. }
+            | Command::DeleteResponses { .. }
             | Command::VisitorResponses { .. } => None,
         }
     }
@@ -328,6 +334,7 @@ impl Command {
             | Command::SaveTeamSettings { .. }
             | Command::CopyTeamSettings(_)
             | Command::Request { .. }
+            | Command::DeleteResponses { .. }
             | Command::VisitorResponses { .. } => None,
         }
     }
@@ -377,6 +384,7 @@ impl Command {
             | Command::SaveTeamSettings { .. }
             | Command::CopyTeamSettings(_)
             | Command::Request { .. }
+            | Command::DeleteResponses { .. }
             | Command::VisitorResponses { .. } => return None,
         })
     }
@@ -413,7 +421,14 @@ impl Command {
             Command::ChangeCampaign { change: Change::Archive { .. }, .. } => Version::ARCHIVES,
             Command::ChangeCampaign { change: Change::Winner(_), .. } => Version::WINNERS,
             Command::ChangeCampaign { change: Change::Filled { .. }, .. } => Version::FILLED_QUOTAS,
-            Command::SaveTeamSettings { .. } | Command::CopyTeamSettings(_) => Version::CAP,
+            Command::DeleteResponses { .. } => Version::DELETIONS,
+            Command::SaveTeamSettings { settings, .. } | Command::CopyTeamSettings(settings) => {
+                if settings.retention.is_some() {
+                    Version::DELETIONS
+                } else {
+                    Version::CAP
+                }
+            }
             Command::CopyCampaign(campaign) => campaign.version(),
             Command::Reader { .. }
             | Command::Note { .. }

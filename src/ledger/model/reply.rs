@@ -12,6 +12,7 @@ use crate::ledger::campaign::CampaignReply;
 use crate::ledger::campaign::team::TeamSettings;
 use crate::ledger::merge::Part;
 use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::responses::deletion::DeletionReply;
 use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::storage::notes::NoteReply;
 use crate::ledger::targeting::attributes::Attributes;
@@ -54,6 +55,7 @@ pub enum Reply {
     /// The stored settings, or `None` if they did not have the expected revision.
     TeamSettings(Option<Arc<TeamSettings>>),
     Request(RequestReply),
+    Deleted(DeletionReply),
 }
 
 /// The result of a user's request to open a campaign.

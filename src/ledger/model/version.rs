@@ -692,6 +692,9 @@ impl Version {
     /// The first version that decodes the queries for a link's state, and for users by ID or address.
     pub(crate) const LOOKUPS: Version = Version::TENTH;
 
+    /// The first version that decodes the deletion of single responses, and their retention.
+    pub(crate) const DELETIONS: Version = Version::TENTH;
+
     /// Every node accepts the short form of a link's token.
     pub(crate) fn has_short_links(self) -> bool {
         self >= Version::TENTH

@@ -6,6 +6,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use super::outcome::{CursorExpired, Outcome, OutcomeKind};
@@ -387,21 +388,59 @@ impl OutcomeLog {
 
     /// Removes the user ID, device and data from the user's outcomes. Repacks every segment that contains one.
     pub(crate) fn anonymize(&mut self, user: &UserId) {
-        for index in 0..self.sealed.len() {
-            if !self.sealed[index].may_contain(user) {
+        let is_own = |outcome: &Outcome| outcome.user == *user && !outcome.is_anonymous;
+        self.change(LedgerTime(0)..=LedgerTime(u64::MAX), Some(user), is_own, |outcome| {
+            (outcome.user, outcome.device, outcome.data, outcome.is_anonymous) = (UserId::checked("-"), None, None, true);
+        });
+    }
+
+    /// Removes the data of the selected outcomes with these times, of one user or of all. Returns whether any had data.
+    pub(crate) fn clear_data(
+        &mut self,
+        times: RangeInclusive<LedgerTime>,
+        user: Option<&UserId>,
+        selects: impl Fn(&Outcome) -> bool,
+    ) -> bool {
+        let is_cleared = |outcome: &Outcome| {
+            outcome.data.is_some() && times.contains(&outcome.at) && user.is_none_or(|user| outcome.user == *user) && selects(outcome)
+        };
+        self.change(times.clone(), user, is_cleared, |outcome| outcome.data = None)
+    }
+
+    /// Changes the selected outcomes, and returns whether there were any. `times` and `user` only spare it the segments
+    /// that cannot have one.
+    fn change(
+        &mut self,
+        times: RangeInclusive<LedgerTime>,
+        user: Option<&UserId>,
+        selects: impl Fn(&Outcome) -> bool,
+        change: impl Fn(&mut Outcome),
+    ) -> bool {
+        let change_all = |outcomes: &mut [Outcome]| outcomes.iter_mut().filter(|outcome| selects(outcome)).map(&change).count() > 0;
+        let mut has_changed = false;
+        let first = self.sealed.partition_point(|segment| segment.last_at < *times.start());
+        for index in first..self.sealed.partition_point(|segment| segment.first_at <= *times.end()) {
+            if user.is_some_and(|user| !self.sealed[index].may_contain(user)) {
                 continue;
             }
             let mut outcomes = unpack(&self.sealed[index]);
-            if anonymous(&mut outcomes, user) {
+            if change_all(&mut outcomes) {
                 self.replace(index, Segment::of(&outcomes));
+                has_changed = true;
             }
         }
-        if self.open.iter().any(|outcome| outcome.user == *user) {
+        if self.open.iter().any(&selects) {
             let before = visitor_share(&self.open);
-            anonymous(Arc::make_mut(&mut self.open).as_mut_slice(), user);
+            has_changed |= change_all(Arc::make_mut(&mut self.open).as_mut_slice());
             self.visitors = self.visitors.minus(before).plus(visitor_share(&self.open));
             self.open_bytes = self.open.iter().map(counted_bytes).sum();
         }
+        has_changed
+    }
+
+    /// Returns the time just after the first segment that has outcomes from `from` on.
+    pub(crate) fn end_of_segment_after(&self, from: LedgerTime) -> Option<LedgerTime> {
+        Some(self.sealed.get(self.sealed.partition_point(|segment| segment.last_at < from))?.last_at.plus(Millis(1)))
     }
 
     /// Returns the sequence number of the newest outcome, or [`OutcomeLog::before_oldest`] if the log is empty.
@@ -499,14 +538,4 @@ fn counted_bytes(outcome: &Outcome) -> u64 {
 fn visitor_share(outcomes: &[Outcome]) -> VisitorShare {
     let of_visitors = outcomes.iter().filter(|outcome| outcome.user.is_of_visitor());
     of_visitors.map(|outcome| VisitorShare { count: 1, bytes: counted_bytes(outcome) }).fold(VisitorShare::default(), VisitorShare::plus)
-}
-
-/// Anonymizes the user's outcomes. Returns whether there were any.
-fn anonymous(outcomes: &mut [Outcome], user: &UserId) -> bool {
-    let mut any = false;
-    for outcome in outcomes.iter_mut().filter(|outcome| outcome.user == *user && !outcome.is_anonymous) {
-        (outcome.user, outcome.device, outcome.data, outcome.is_anonymous) = (UserId::checked("-"), None, None, true);
-        any = true;
-    }
-    any
 }

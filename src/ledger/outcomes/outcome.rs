@@ -123,11 +123,13 @@ pub enum Reason {
     Spacing,
     /// A merge kept the other ID's copy.
     Merged,
+    /// Its response was deleted, on request or for retention.
+    ResponseDeleted,
 }
 
 impl Reason {
     /// All reasons, in discriminant order.
-    pub const ALL: [Reason; 10] = [
+    pub const ALL: [Reason; 11] = [
         Reason::WindowClosed,
         Reason::Ttl,
         Reason::MaxOffers,
@@ -138,6 +140,7 @@ impl Reason {
         Reason::CampaignEnded,
         Reason::Spacing,
         Reason::Merged,
+        Reason::ResponseDeleted,
     ];
 }
 

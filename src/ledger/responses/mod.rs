@@ -4,7 +4,7 @@
 //! for each decision, and every replica applies those changes to its own response store. The ledger never reads the
 //! store, so it stays pure.
 //!
-//! - `record` decides when a delivery changes its response.
+//! - `record` decides when a delivery changes its response, and [`deletion`] removes one.
 //! - [`import`] derives responses from outcomes, for the upgrade to rule version 7.
 //! - [`query`] defines the reads of a shard's store.
 //! - [`questions`] reads a payload's questions, and [`layouts`] keeps them across edits.
@@ -12,6 +12,7 @@
 //!   counts them. `rule_checks` compares conditions with the possible answers.
 
 pub(super) mod record;
+pub mod deletion;
 pub mod import;
 pub mod query;
 pub mod questions;
@@ -181,6 +182,8 @@ pub enum ResponseChange {
     Import(Box<Import>),
     /// Applies [`ResponseRecord::as_duplicate`] to a response, if it exists.
     MarkDuplicate(ResponseKey, LedgerTime),
+    /// Removes a response from the store and its files. With a time, it does so only if the last answer is earlier.
+    Delete(ResponseKey, Option<LedgerTime>),
 }
 
 /// A response of a merged ID that has become a duplicate, and whose shard has yet to mark it.

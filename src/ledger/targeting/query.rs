@@ -27,6 +27,7 @@ use crate::ledger::model::command::Command;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
+use crate::ledger::responses::deletion::Expiry;
 
 /// A read. Add new variants at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,6 +66,8 @@ pub enum TargetingQuery {
     RuleVersion,
     Link(LinkQuery),
     Lookup(LookupQuery),
+    /// The latest cutoff of the responses' retention.
+    Expiry,
 }
 
 /// The result of a [`TargetingQuery`].
@@ -113,6 +116,7 @@ pub enum TargetingReply {
     CapacityWithoutVisitors(Capacity),
     Link(LinkState),
     Lookup(LookupPage),
+    Expiry(Expiry),
 }
 
 impl TargetingQuery {
@@ -135,6 +139,7 @@ impl TargetingQuery {
             | TargetingQuery::RuleVersion
             | TargetingQuery::Link(_)
             | TargetingQuery::Lookup(_)
+            | TargetingQuery::Expiry
             | TargetingQuery::History(_)
             | TargetingQuery::Sample(_) => None,
         }
@@ -159,6 +164,7 @@ impl TargetingQuery {
             TargetingQuery::Members(_) => Version::AUDIENCE_USERS,
             TargetingQuery::ForVisitors | TargetingQuery::RuleVersion => Version::REQUESTS,
             TargetingQuery::Link(_) | TargetingQuery::Lookup(_) => Version::LOOKUPS,
+            TargetingQuery::Expiry => Version::DELETIONS,
             TargetingQuery::Triggers { .. } | TargetingQuery::Attributes(_) | TargetingQuery::Explain(_) | TargetingQuery::Audit { .. } => {
                 Version::TARGETING
             }
@@ -204,6 +210,7 @@ impl Ledger {
             }
             TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
             TargetingQuery::History(query) => TargetingReply::History(self.query_history(query, at)),
+            TargetingQuery::Expiry => TargetingReply::Expiry(self.campaigns.collection.expiry.latest),
             TargetingQuery::Link(query) => TargetingReply::Link(self.link_state(query, at)),
             TargetingQuery::Lookup(query) => TargetingReply::Lookup(self.population(at).look_up(query)),
             TargetingQuery::Members(query) => TargetingReply::Members(self.population(at).members(query)),

@@ -15,8 +15,10 @@ use crate::ledger::model::command::Ack;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::reply::State;
+use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
+use crate::ledger::responses::{ResponseChange, ResponseKey};
 
 /// The origin of an open delivery's data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,6 +41,17 @@ pub(crate) struct SettledData {
     pub sent_revision: u64,
     /// Whether the campaign's totals count the delivery's target as missing.
     pub is_target_missing: bool,
+}
+
+impl SettledData {
+    /// No ack has a higher step, so no late answer is stored. The hash goes, because it would reveal a rating.
+    const DELETED: (u32, u8) = (1, u8::MAX);
+
+    /// Returns the facts that remain after the response was deleted.
+    pub fn deleted(before: Option<SettledData>) -> SettledData {
+        let (hash, step) = SettledData::DELETED;
+        SettledData { hash, step, sent_revision: 0, is_target_missing: before.is_some_and(|before| before.is_target_missing) }
+    }
 }
 
 impl Delivery {
@@ -92,6 +105,11 @@ impl Delivery {
 }
 
 impl Settled {
+    /// Returns whether the delivery's response was deleted.
+    pub fn is_deleted(&self) -> bool {
+        self.data.is_some_and(|data| (data.hash, data.step) == SettledData::DELETED)
+    }
+
     /// Returns whether this is the delivery's data.
     pub fn has_data(&self, data: &Payload) -> bool {
         self.data.is_some_and(|own| own.hash == hash_of(data))
@@ -130,6 +148,13 @@ impl User {
     /// step. Returns the record, which is updated in that case.
     pub fn store_late_answer(&mut self, context: &mut Context<'_>, record: Settled, device: &DeviceId, ack: &Ack) -> Settled {
         let (Some(data), Ok(step)) = (&ack.data, u8::try_from(ack.step)) else { return record };
+        if record.is_deleted() {
+            // The ack has written the answers to the log again. This change removes no response, but compacts the log.
+            let campaign = record.campaign_delivery.map_or(0, |past| past.campaign_number);
+            let key = ResponseKey { campaign, user: context.user.clone(), window: record.window };
+            context.responses.push(ResponseChange::Delete(key, Some(LedgerTime(0))));
+            return record;
+        }
         self.keep_late_ticks(context, &record, data);
         let is_enabled = context.settings.version.keeps_offline_answers() && !mutant!(LateAnswerDropped);
         let is_newer = step <= record.steps && Some(step) > record.data_step();
@@ -167,6 +192,6 @@ fn answered_revision(ack: &Ack, sent: u64, newest: u64) -> u64 {
     if (1..=newest).contains(&ack.revision) { ack.revision } else { sent }
 }
 
-fn hash_of(data: &Payload) -> u32 {
+pub(crate) fn hash_of(data: &Payload) -> u32 {
     (xxh3_64(&data.0) as u32).max(1)
 }

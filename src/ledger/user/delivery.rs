@@ -467,6 +467,11 @@ impl Delivery {
         self.links.get_or_insert_default().data = Some(data.clone());
     }
 
+    pub fn clear_data(&mut self) {
+        self.source = None;
+        self.links.iter_mut().for_each(|links| links.data = None);
+    }
+
     pub fn expiry_reason(&self) -> Reason {
         if self.expires_at < self.closes_at { Reason::Ttl } else { Reason::WindowClosed }
     }

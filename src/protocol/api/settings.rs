@@ -1,22 +1,34 @@
 //! Parses the team's settings.
 
+use std::ops::RangeInclusive;
+
 use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::fields::{BodyError, Fields};
-use crate::ledger::campaign::team::{CAP_MAX, Cap, TeamSettings};
+use crate::ledger::campaign::team::{CAP_MAX, Cap, Retention, TeamSettings};
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::time::Millis;
 use crate::protocol::kinds::theme_faults;
 
+pub(crate) const KEEP_RESPONSES: &str = "keep_responses";
+const KEEP_RANGE: RangeInclusive<Millis> = Millis(30 * 86_400_000)..=Millis(36_500 * 86_400_000);
 const PER_MIN: Millis = Millis(1_000);
 const PER_MAX: Millis = Millis(365 * 86_400_000);
 
-/// Parses the body of a PUT. A missing or null setting is off.
+/// Parses the body of a PUT. A missing or null setting is off, except that a missing `keep_responses` stays as it is.
 pub(crate) fn read(body: &[u8]) -> Result<TeamSettings, BodyError> {
-    let fields = Fields::read(body, &["theme", "cap"])?;
+    let fields = Fields::read(body, &["theme", "cap", KEEP_RESPONSES])?;
+    let period = fields.duration(KEEP_RESPONSES, KEEP_RANGE)?.unwrap_or(Millis(0));
+    let retention = fields.raw(KEEP_RESPONSES).map(|_| Retention::new(period));
     let cap = fields.value("cap").map(cap).transpose().map_err(|error| error.under("cap"))?;
-    Ok(TeamSettings { revision: 0, theme: fields.value("theme").map(theme).transpose()?, cap })
+    Ok(TeamSettings { revision: 0, theme: fields.value("theme").map(theme).transpose()?, cap, retention })
+}
+
+/// Parses a value for `keep_responses`.
+pub(crate) fn period(text: &str) -> Result<Millis, BodyError> {
+    let body = serde_json::json!({KEEP_RESPONSES: text}).to_string();
+    Ok(read(body.as_bytes())?.retention.map_or(Millis(0), |retention| retention.period))
 }
 
 fn theme(theme: &RawValue) -> Result<Payload, BodyError> {

@@ -1,7 +1,8 @@
 //! Manages campaigns from any node.
 //!
 //! Shard 0 validates and commits each change. [`Campaigns::change`] then copies the result to the other shards before
-//! it returns. The owner of shard 0 also runs [`Campaigns::run_maintenance`] and [`Campaigns::run_archiving`].
+//! it returns. The owner of shard 0 also runs [`Campaigns::run_maintenance`], [`Campaigns::run_archiving`] and
+//! [`Campaigns::run_retention`].
 //!
 //! Results are read from every shard: [`Responses`] lists all responses, [`Answers`] lists each user's latest, and
 //! [`Campaigns::summary`] counts them.
@@ -10,6 +11,7 @@ mod answers;
 mod archiving;
 mod catalog;
 mod checklists;
+mod deletion;
 mod experiments;
 mod feed_answers;
 mod follow_ups;
@@ -18,6 +20,7 @@ mod launch;
 mod links;
 mod maintenance;
 mod responses;
+mod retention;
 pub mod statistics;
 mod storage;
 mod summary;

@@ -669,6 +669,7 @@ fn is_upgrade_optional(command: &Command, version: Version) -> bool {
         | Command::TestVariant { .. }
         | Command::SaveTeamSettings { .. }
         | Command::CopyTeamSettings(_)
+        | Command::DeleteResponses { .. }
         | Command::Request { .. } => false,
     }
 }

@@ -197,6 +197,12 @@ impl ResponseStore {
                 let stored = self.skip_damage(self.table_for_writing()?.get(&key))?;
                 self.replace(totals, &key, stored.as_deref(), None)
             }
+            ResponseChange::Delete(key, cutoff) => {
+                let key = key.to_bytes();
+                let Some(stored) = self.skip_damage(self.table_for_writing()?.get(&key))? else { return Ok(()) };
+                let at = decode::<ResponseRecord>(&stored)?.at;
+                if cutoff.is_none_or(|cutoff| at < cutoff) { self.replace(totals, &key, Some(&stored), None) } else { Ok(()) }
+            }
             ResponseChange::MarkDuplicate(key, at) => {
                 let key = key.to_bytes();
                 let Some(stored) = self.skip_damage(self.table_for_writing()?.get(&key))? else { return Ok(()) };

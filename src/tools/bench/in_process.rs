@@ -58,6 +58,14 @@ impl InProcessCluster {
         &self.owners[usize::from(shard.0)]
     }
 
+    /// Like [`propose`], for a command that has no user.
+    pub(crate) fn propose_to(&self, shard: ShardId, command: Command) -> oneshot::Receiver<Option<Reply>> {
+        let (sender, receiver) = oneshot::channel();
+        let done = move |result: Result<Applied, _>| drop(sender.send(result.ok().map(|applied| applied.reply)));
+        self.owner(shard).propose_to(shard, command, Box::new(done));
+        receiver
+    }
+
     /// Returns the approximate size of the nodes' data directories.
     pub(crate) fn disk_bytes(&self) -> u64 {
         folder_bytes(self.folder.path())

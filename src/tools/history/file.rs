@@ -176,6 +176,8 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Exported { .. }
         | Event::Erase { .. }
         | Event::Erased { .. }
+        | Event::DeleteResponse { .. }
+        | Event::ResponseDeleted { .. }
         | Event::Trigger { .. }
         | Event::Track { .. }
         | Event::Tracked { .. }

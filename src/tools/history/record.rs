@@ -353,6 +353,12 @@ pub enum Event {
     Erased {
         user: String,
     },
+    DeleteResponse {
+        key: Key,
+    },
+    ResponseDeleted {
+        key: Key,
+    },
     Trigger {
         campaign: String,
         count: usize,
@@ -466,6 +472,8 @@ impl Event {
             Event::Exported { .. } => "exported",
             Event::Erase { .. } => "erase",
             Event::Erased { .. } => "erased",
+            Event::DeleteResponse { .. } => "delete_response",
+            Event::ResponseDeleted { .. } => "response_deleted",
             Event::Trigger { .. } => "trigger",
             Event::Track { .. } => "track",
             Event::Tracked { .. } => "tracked",
@@ -494,6 +502,8 @@ impl Event {
             | Event::Confirm { key, .. }
             | Event::Outcome { key, .. }
             | Event::Response { key, .. }
+            | Event::DeleteResponse { key }
+            | Event::ResponseDeleted { key }
             | Event::Last { key, .. } => Some(key),
             _ => None,
         }

@@ -97,7 +97,10 @@ impl Cell {
     /// Encodes text like [`Cell::text`], except for a sign with digits and punctuation, which cannot call a function.
     pub(crate) fn text_or_phone_number(text: &str) -> Cell {
         let rest = text.strip_prefix(['+', '-']).filter(|rest| rest.contains(|c: char| c.is_ascii_digit()));
-        let is_number = rest.is_some_and(|rest| rest.chars().all(|c| c.is_ascii_digit() || " \u{a0}()./-".contains(c)));
+        let is_number = rest.is_some_and(|rest| {
+            rest.chars().all(|c| c.is_ascii_digit() || " \u{a0}().,/-".contains(c))
+                && rest.split(',').skip(1).all(|decimals| decimals.starts_with(|c: char| c.is_ascii_digit()))
+        });
         if is_number { Cell(text.to_owned()) } else { Cell::text(text) }
     }
 

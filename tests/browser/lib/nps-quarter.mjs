@@ -57,11 +57,13 @@ const PRAISE = [
 ];
 const COUNTRIES = ["US", "DE", "GB", "US", "BR"];
 
-function clockAt(ms) {
+/** Returns the environment variables that start a node's wall clock at this time. */
+export function clockAt(ms) {
   const folders = ["/usr/lib/x86_64-linux-gnu", "/usr/lib/aarch64-linux-gnu", "/usr/lib64"];
   const library = folders.map((folder) => `${folder}/faketime/libfaketimeMT.so.1`).find(existsSync);
   assert.ok(library, "libfaketime is missing; hint: apt-get install faketime");
-  const FAKETIME = `${Math.round((ms - Date.now()) / 1000)}`;
+  const offsetS = Math.round((ms - Date.now()) / 1000);
+  const FAKETIME = offsetS < 0 ? `${offsetS}` : `+${offsetS}`;
   return { LD_PRELOAD: library, FAKETIME, FAKETIME_DONT_FAKE_MONOTONIC: "1", FAKETIME_DISABLE_SHM: "1" };
 }
 

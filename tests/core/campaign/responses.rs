@@ -37,6 +37,9 @@ pub fn apply_change(store: &mut Store, change: ResponseChange) {
         ResponseChange::Put(response, cause) => upsert(store, response, cause),
         ResponseChange::Import(import) => import.responses().for_each(|(response, cause)| upsert(store, response, cause)),
         ResponseChange::Remove(removed) => store.retain(|key, _| *key != removed),
+        ResponseChange::Delete(deleted, cutoff) => {
+            store.retain(|key, record| *key != deleted || cutoff.is_some_and(|cutoff| record.at >= cutoff))
+        }
         ResponseChange::EraseUser(user) => store.retain(|key, _| key.user != user),
         ResponseChange::DropCampaign(campaign) => store.retain(|key, _| key.campaign != campaign),
         ResponseChange::MarkDuplicate(key, at) => drop(store.entry(key).and_modify(|record| *record = record.as_duplicate(at))),

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::responses::start_survey;
+use crate::nodes::common;
 use crate::support::api::encode;
 use crate::support::survey::Survey;
 use crate::support::{fresh, wait};
@@ -112,4 +113,56 @@ async fn answer_from_before_an_edit_stays_valid_when_the_user_finishes_after_it(
         [&questions["use"]["counts"], &questions["use"]["invalid"], &questions["ease"]["count"]],
         [&json!({"hobby": 1}), &json!(0), &json!(1)]
     );
+}
+
+#[tokio::test]
+async fn added_question_asks_nobody_again_and_counts_only_its_revisions() {
+    let survey = start_survey().await;
+    let (ann, bob) = (survey.user(&fresh("ann")), survey.user(&fresh("bob")));
+    survey.respond(&ann, 2, &json!({"nps": 9})).await;
+    let (mut device, offer) = survey.offer_to(&bob).await;
+    device.ack_with_data(&offer, 1, &json!({"nps": 3})).await;
+
+    let mut payload = survey.spec(1)["engagement"]["payload"].take();
+    payload["questions"].as_array_mut().unwrap().insert(1, rating("ease", 5));
+    let edited = survey.put_payload(&payload).await;
+    assert_eq!((&edited["engagement"]["steps"], &edited["warnings"]), (&json!(2), &Value::Null), "{edited}");
+    device.close().await;
+    assert_eq!(survey.respond(&bob, 2, &json!({"nps": 3, "ease": 4})).await["state"], "completed");
+    let offers = ann.hello().connect(common()).await.offers_until_caught_up().await;
+    assert!(offers.iter().all(|offer| offer["id"] != survey.id), "{offers:?}");
+    let summary = survey.get("/summary").await.ok(200);
+    assert_eq!([&summary["groups"][0]["questions"]["ease"]["count"], &summary["progress"]["ease"]["skipped"]], [1, 0]);
+
+    let copy = start_survey().await;
+    copy.delete().await.ok(200);
+    let mut exported = survey.get("/definition").await.ok(200);
+    exported["audience"] = json!("listed");
+    assert_eq!(copy.put(&exported).await.ok(201)["engagement"]["steps"], 2);
+}
+
+#[tokio::test]
+async fn second_question_of_a_single_step_survey_warns() {
+    let survey = start_survey().await;
+    survey.put_payload(&json!({"kind": "survey", "questions": [rating("ease", 5)]})).await;
+    survey.respond(&survey.user(&fresh("ann")), 1, &json!({"ease": 4})).await;
+    let edited = survey.put_payload(&json!({"kind": "survey", "questions": [rating("ease", 5), rating("speed", 5)]})).await;
+    assert!(edited["warnings"].to_string().contains("only when it is completed or dismissed"), "{edited}");
+}
+
+#[tokio::test]
+async fn page_column_comes_last_once_a_revision_has_recorded_it() {
+    let survey = start_survey().await;
+    let payload = |has_page: bool| json!({"kind": "survey", "record_page": has_page, "questions": [rating("ease", 5)]});
+    survey.put_payload(&payload(false)).await;
+    assert!(!survey.csv("/responses").await.contains("$page"));
+    survey.put_payload(&payload(true)).await;
+    survey.respond(&survey.user(&fresh("ann")), 1, &json!({"ease": 4, "$page": "/pricing"})).await;
+    survey.put_payload(&payload(false)).await;
+    for (route, name) in
+        [("/responses?columns=flags", "$page"), ("/answers?columns=questions", "$page"), ("/responses?columns=words", "Page")]
+    {
+        let table = survey.csv(route).await;
+        assert_eq!(Vec::from_iter(table.lines().filter_map(|line| line.rsplit(',').next())), [name, "/pricing"], "{route}");
+    }
 }

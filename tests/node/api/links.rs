@@ -115,6 +115,7 @@ async fn merge_file_has_the_lists_columns() {
             "user,note\n+15550100,a\n+15550101,1+cmd;\n",
             "user,note,survey_link,survey_token\nbob2,,L\n+15550100,a,L\n'+15550101,\"1+cmd;\",L\n",
         ),
+        ("user;balance\nann;-1,5\n", "user;balance;survey_link;survey_token\nbob2;;L\nann;\"-1,5\";L\n"),
         ("bob2\nann7\n", "user,survey_link,survey_token\nbob2,L\nann7,L\n"),
     ];
     for (list, expected) in cases {
@@ -127,6 +128,14 @@ async fn merge_file_has_the_lists_columns() {
             _ => format!("{line}\n"),
         };
         assert_eq!(printed.stdout.lines().map(mask).collect::<String>(), format!("\u{feff}{expected}"));
+    }
+    for (list, code, message) in
+        [(&b"user,name\nann,J\xfcrgen\n"[..], 1, "not UTF-8"), (b"email\nann@example.com\n", 0, "used as user IDs")]
+    {
+        std::fs::write(&file, list).expect("the list is written");
+        let file = file.to_str().expect("the path is UTF-8");
+        let printed = run(&["campaign", "links", "nps", "--merge", "--file", file, "--url", &url, "--key", ADMIN_KEY], &[]);
+        assert!(printed.code == code && printed.stderr.contains(message), "{}", printed.stderr);
     }
 }
 

@@ -6,6 +6,7 @@ mod audit;
 mod batch;
 mod campaigns;
 mod checklists;
+mod deletions;
 mod drafts;
 mod edits;
 mod errors;

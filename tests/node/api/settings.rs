@@ -12,6 +12,8 @@ use crate::support::node::ADMIN_KEY;
 use crate::support::runner::run;
 use crate::support::wait;
 
+const EDITOR_KEY: &str = "key-of-the-editor-0123456789abcdef012";
+
 async fn put(api: &Api, etag: &str, body: Value) -> ApiResponse {
     api.send(api.request(Method::PUT, "/v1/settings").header("if-match", etag).json(&body)).await
 }
@@ -104,4 +106,27 @@ async fn filled_quota_withdraws_the_other_offers() {
     ann.ack(&first, 1).await;
     assert_eq!(bob.expect("withdraw").await["may_finish"], true);
     assert_eq!(bob.ack(&second, 1).await["state"], "completed");
+}
+
+#[tokio::test]
+async fn only_an_admin_changes_retention_and_a_put_without_it_keeps_it() {
+    let node = dedicated(&[("auth.api_keys", &format!("admin:{ADMIN_KEY}:admin,maria:{EDITOR_KEY}:editor"))]);
+    let (admin, editor) = (Api::admin(&node), Api::with_key(&node, Some(EDITOR_KEY)));
+    let keep = |period: Value| json!({"keep_responses": period});
+    assert_eq!(put(&admin, "*", keep(json!("29d"))).await.problem(400, "bad_request")["field"], "keep_responses");
+    put(&editor, "*", keep(json!("30d"))).await.problem(403, "forbidden");
+    put(&editor, "*", keep(Value::Null)).await.ok(200);
+
+    let settings = |option: &[&str]| run(&[&["settings", "--url", &node.url(), "--key", ADMIN_KEY], option].concat(), &[]).stdout;
+    assert!(settings(&["--keep-responses", "52 weeks"]).contains("364d"));
+    for body in [json!({}), keep(json!("364d"))] {
+        assert_eq!(put(&editor, "*", body).await.ok(200)["keep_responses"], "364d");
+    }
+    for period in [json!("30d"), Value::Null] {
+        put(&editor, "*", keep(period)).await.problem(403, "forbidden");
+    }
+    let client = engage::client::Api::new(&node.url(), Some(ADMIN_KEY)).expect("a client");
+    assert_eq!(client.expiring_responses("30d").await.expect("a count"), 0);
+    settings(&["--keep-all-responses"]);
+    assert_eq!(admin.get("/v1/settings").await.ok(200), json!({"theme": null, "cap": null}));
 }

@@ -223,7 +223,7 @@ fn absent_users_are_measured() {
 fn responses_are_measured() {
     // More responses than respondents, so that some answer a second round.
     let report = run_job(&["answers", "--shards", "1", "--users", "50", "--responses", "4100"], "300ms");
-    assert_eq!(metric(&report, "responses"), 4_100.0);
+    assert_eq!([metric(&report, "responses"), metric(&report, "expired")], [4_100.0; 2]);
     for key in
         ["summary_first_s", "summary_repeated_s", "small_read_before_ms", "small_read_after_ms", "quiet_snapshot_mib", "store_disk_mib"]
     {

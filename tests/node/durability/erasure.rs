@@ -1,4 +1,4 @@
-//! Erasing a user removes the user's data from every file in the data directory.
+//! Erasing a user or deleting a response removes the data from every file in the data directory.
 
 use serde_json::json;
 
@@ -99,4 +99,22 @@ async fn sign_out_outlives_erasure() {
     device.expect_closed(4401).await;
     // The rejected hello wrote the ID and the tags to the log.
     fixture.until_erased().await;
+}
+
+#[tokio::test]
+async fn deleted_response_is_in_no_file() {
+    let mut fixture = Fixture::start().await;
+    let (data_dir, answer) = (fixture.node.data_dir(), fixture.markers[3].clone());
+    let window = fixture.survey.responses().await.into_iter().find(|line| line["user"] == fixture.user.id).unwrap()["window"].take();
+    assert_eq!(fixture.survey.delete_response(&fixture.user.id).await, 204);
+    fixture.node.kill();
+    fixture.node.start_again();
+    until_erased(&data_dir, &[&answer]).await;
+
+    // A device that missed its confirm writes the answer to the log again.
+    let ack = json!({"type": "ack", "id": "nps", "window": window, "step": 2, "data": {"nps": 1, "why": answer}});
+    let body = json!({"token": fixture.user.token(), "device": "phone", "messages": [ack]});
+    assert_eq!(Api::with_key(&fixture.node, None).post("/v1/messages", &body).await.ok(200)[0]["stored"], false);
+    until_erased(&data_dir, &[&answer]).await;
+    assert_eq!(columns(&fixture.survey.responses().await, &["user"]), json!([["bob"]]));
 }

@@ -109,6 +109,7 @@ async fn every_address_gets_the_page_and_no_token_is_logged() {
     let token = link.as_str().expect("a token");
     let cases = [
         (format!("/s%23{token}"), 200, "s/assets"),
+        (format!("/s%23{token}/"), 200, "../s/assets"),
         (format!("/s%2523{token}%0A"), 200, "s/assets"),
         (format!("/s%3Fanswer%3D9%23{token}"), 200, "s/assets"),
         (format!("/s?answer=9%23{token}"), 200, "s/assets"),

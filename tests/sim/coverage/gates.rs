@@ -106,7 +106,7 @@ pub const PATHS: &[(&str, u64)] = &[
     ("participant_merged", 3),
     ("participant_reset", 1),
     ("goal_resent", 1),
-    // Responses survive faults and a small feed, and erasures remove them.
+    // Responses survive faults and a small feed, and deletions and erasures remove them.
     ("response_checked", 100),
     ("response_in_progress", 5),
     ("response_dismissed", 1),
@@ -114,6 +114,7 @@ pub const PATHS: &[(&str, u64)] = &[
     ("respondent_merged", 5),
     ("backup_restored", 5),
     ("user_erased", 20),
+    ("response_deleted", 5),
     ("outcomes_evicted", 1),
     ("response_store_full", 1),
     ("snapshot_with_responses", 1),

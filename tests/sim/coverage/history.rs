@@ -88,6 +88,7 @@ impl<'a> Tracker<'a> {
                 self.count(&format!("response_{state}"));
             }
             Event::Requested { result, .. } => self.count(&format!("request_{result}")),
+            Event::ResponseDeleted { .. } => self.count("response_deleted"),
             Event::Erased { .. } => self.count("user_erased"),
             Event::Outcome { outcome, reason, .. } => {
                 let reason = reason.as_ref().map(|reason| format!("_{reason}")).unwrap_or_default();

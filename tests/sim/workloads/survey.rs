@@ -1,4 +1,5 @@
-//! Runs a survey whose respondents answer over HTTP, sometimes sign in, and are then erased.
+//! Runs a survey whose respondents answer over HTTP, sometimes sign in, and are then erased. Some responses are deleted
+//! while their user is answering.
 //!
 //! The responses are exported after each respondent, so G11 is checked during the faults too. Every respondent is
 //! erased by the end, which exempts them from the rules that need the outcome feed. In some runs the survey is
@@ -89,6 +90,7 @@ impl Survey {
         let Some(mut key) = self.invite(&user).await else { return user };
         let messages = self.rng.random_range(1..=MESSAGES_MAX);
         let signs_in_after = self.rng.random_bool(0.4).then(|| self.rng.random_range(1..=messages));
+        let is_deleted_after = self.rng.random_bool(0.3).then(|| self.rng.random_range(1..=messages));
         let mut step = 0;
         for number in 1..=messages {
             sleep_ms(self.rng.random_range(BETWEEN_MESSAGES_MS)).await;
@@ -104,6 +106,9 @@ impl Survey {
             }
             if signs_in_after == Some(number) {
                 key.user = self.sign_in(&user).await;
+            }
+            if is_deleted_after == Some(number) {
+                self.delete_response(&user, &key).await;
             }
         }
         self.keys.insert(key.user.clone(), key.clone());
@@ -150,6 +155,22 @@ impl Survey {
             coverage::count("respondent_merged");
         }
         user
+    }
+
+    /// Deletes a response, which may be stored under the user's first ID, the current one, or both.
+    async fn delete_response(&mut self, first_id: &str, key: &Key) {
+        self.context.record(Event::DeleteResponse { key: key.clone() });
+        let mut statuses = Vec::new();
+        for user in [first_id, &key.user] {
+            let path = format!("{}/responses/{user}?window={}", campaign_path(ID), key.window);
+            let Some(response) = self.caller.read(&Request { method: "DELETE", path, body: None }).await else { return };
+            statuses.push(response.status);
+        }
+        if statuses.iter().any(|status| ![204, 404].contains(status)) {
+            self.context.report_violation(format!("deleting the response of {key} returned {statuses:?}"));
+        } else if statuses.contains(&204) {
+            self.context.record(Event::ResponseDeleted { key: key.clone() });
+        }
     }
 
     async fn erase(&mut self, user: &str) {

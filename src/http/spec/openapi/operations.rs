@@ -71,6 +71,8 @@ pub(super) static ALL: &[fn() -> utoipa::openapi::OpenApi] = documents![
     audit::list,
     settings::get,
     settings::put,
+    settings::expiring,
+    campaigns::delete_response::delete,
     sso::routes::status,
     sso::routes::start,
     sso::routes::callback,

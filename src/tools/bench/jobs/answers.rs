@@ -1,8 +1,9 @@
-//! The `answers` job: measures the cost of storing and reading survey results. It has two parts, each with new nodes.
+//! The `answers` job: measures the cost of storing and reading survey results. It has three parts, each with new nodes.
 //!
 //! 1. `response_store` measures a large response store.
 //! 2. This file publishes a survey directly to many users, some of whom answer, and measures the cost of storing and
 //!    reading the outcomes. It also reads a small campaign's responses before and after that unrelated traffic.
+//! 3. `retention` measures other deliveries while the same number of responses expires.
 //!
 //! As in `absent`, the nodes run in this process and receive commands directly. Each user has unique IDs and answers.
 
@@ -16,6 +17,7 @@ use rand::rngs::StdRng;
 
 use super::absent::{CONCURRENCY, PendingReply, await_reply, device, mib, resident, setup_rejected};
 use super::response_store::{self, snapshot_interval};
+use super::retention;
 use super::survey::{self, SEED, Survey};
 use crate::client::ResponseSearch;
 use crate::interfaces::Read;
@@ -54,6 +56,7 @@ pub(crate) async fn run(options: &Options, response_count: usize, show: Show<'_>
     // The store comes first, because reusing memory that the other part has freed would hide its growth.
     response_store::measure(&mut report, own, options, response_count, show).await?;
     measure_outcomes(&mut report, own, options, show).await?;
+    retention::measure(&mut report, own, options, response_count, show).await?;
     Ok(report)
 }
 

@@ -67,7 +67,7 @@ fn is_valid_reason(state: &str, reason: Option<&str>) -> bool {
     match reason {
         None => is_settled(state),
         Some("window_closed" | "ttl" | "max_offers" | "campaign_ended" | "spacing") => state == "expired",
-        Some("publisher" | "reset" | "merged") => state == "withdrawn",
+        Some("publisher" | "reset" | "merged" | "response_deleted") => state == "withdrawn",
         Some("buffer_full" | "user_forgotten") => state == "dropped",
         Some(_) => false,
     }

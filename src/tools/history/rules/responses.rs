@@ -1,11 +1,12 @@
-//! G11: a confirmed response is kept until its user is erased. G12: so is an answer that arrives after its delivery has
-//! settled.
+//! G11: a confirmed response is kept until it is deleted or its user is erased. G12: so is an answer that arrives after
+//! its delivery has settled.
 //!
 //! Each complete export of a campaign is compared with the acks, which `acks` indexes:
 //!
 //! - An export has at most one response per delivery, and a client sent its data.
-//! - It has no response to a delivery that existed before its user was erased.
-//! - It reflects every confirm that was received before the export started, unless the user may have been erased.
+//! - It has no response to a delivery that existed before its user was erased, or whose response was deleted.
+//! - It reflects every confirm that was received before the export started, unless the user may have been erased or the
+//!   response deleted.
 //! - It reflects every late answer, unless the campaign may have been deleted or archived before the answer arrived.
 //! - It has no data that was first sent after the campaign was archived.
 //!
@@ -58,7 +59,16 @@ pub fn violations(entries: &[Entry]) -> Vec<Violation> {
     }
     let ids = FinalIds::new(entries);
     let freed = FreedCampaigns::new(entries, order);
-    let checker = Checker { order, freed, exchanges: acks::exchanges(entries, order, &ids), erasures: erasures(entries, order, &ids), ids };
+    let (exchanges, erasures) = (acks::exchanges(entries, order, &ids), erasures(entries, order, &ids));
+    let mut checker = Checker { order, freed, exchanges, erasures, ids, deletions: HashMap::new(), deleted: HashMap::new() };
+    for (position, entry) in entries.iter().enumerate() {
+        let moment = order.moment(entries, position);
+        match &entry.what {
+            Event::DeleteResponse { key } => checker.deletions.entry((&key.id, Subject::of(key, &checker.ids))).or_insert(moment),
+            Event::ResponseDeleted { key } => checker.deleted.entry((&key.id, checker.ids.of(&key.user), &key.window)).or_insert(moment),
+            _ => continue,
+        };
+    }
     for export in &exports {
         found.extend(checker.check(export));
     }
@@ -98,6 +108,10 @@ struct Checker<'a> {
     freed: FreedCampaigns<'a>,
     /// By final user ID.
     erasures: HashMap<&'a str, Vec<Erasure<'a>>>,
+    /// The first attempt to delete a response, by engagement ID and subject.
+    deletions: HashMap<(&'a str, Subject<'a>), Moment>,
+    /// The first successful deletion, by engagement ID, final user ID and window.
+    deleted: HashMap<(&'a str, &'a str, &'a str), Moment>,
 }
 
 impl<'a> Checker<'a> {
@@ -127,10 +141,15 @@ impl<'a> Checker<'a> {
             if self.erasures_of(subject).any(|erasure| self.has_removed(erasure, response, acks, export)) {
                 found.push(violation(key, format!("{key} still has a response, but its user was erased")));
             }
+            let deleted = self.deleted.get(&(export.id, subject.user, key.window.as_str()));
+            if deleted.is_some_and(|deleted| self.order.is_before(*deleted, export.started)) {
+                found.push(violation(key, format!("{key} has a response, but it was deleted")));
+            }
             by_subject.entry(subject).or_default().push(response);
         }
         for (subject, exchange) in exchanges.into_iter().flatten() {
-            if self.erasures_of(*subject).any(|erasure| !self.order.is_before(export.finished, erasure.sent)) {
+            let mut removals = self.erasures_of(*subject).map(|erasure| &erasure.sent).chain(self.deletions.get(&(export.id, *subject)));
+            if removals.any(|sent| !self.order.is_before(export.finished, *sent)) {
                 continue;
             }
             let responses = by_subject.get(subject).map_or(&[][..], Vec::as_slice);

@@ -137,6 +137,20 @@ fn late_answer_must_be_kept() {
 }
 
 #[test]
+fn deleted_response_may_go_and_must_not_return() {
+    let deleting = |sample: Sample| sample.then(Event::DeleteResponse { key: key() });
+    let deleted = |sample: Sample| deleting(sample).then(Event::ResponseDeleted { key: key() });
+    let one = || offered().answer(1, 1);
+    for lines in [&[][..], &[open(1, 1)]] {
+        assert_eq!(deleting(one()).export(lines).broken(), [""; 0], "the result is unknown");
+    }
+    assert_eq!(deleted(one()).export(&[]).broken(), [""; 0]);
+    assert_eq!(deleted(one()).export(&[open(1, 1)]).broken(), ["G11"]);
+    assert_eq!(deleted(merged()).export(&[moved("anon", "w", open(1, 1))]).broken(), ["G11"], "kept under the merged ID");
+    assert_eq!(deleted(one().export(&[])).broken(), ["G11"], "lost before the deletion");
+}
+
+#[test]
 fn archiving_keeps_responses_and_takes_no_late_answers() {
     let exported = |sample: Sample, step, number: i64| sample.export(&[(key(), "dismissed", step, json!(number))]).broken();
     let archiving = |sample: Sample| sample.then(Event::Archive { id: "x".to_owned() });

@@ -10,6 +10,7 @@ use engage::ledger::model::reply::MergeReply;
 use engage::ledger::model::time::LedgerTime;
 use engage::ledger::model::version::Version;
 use engage::ledger::outcomes::outcome::Outcome;
+use engage::ledger::responses::deletion::{Deletion, Expiry};
 use engage::ledger::responses::summary::{Counter, SummarySpec};
 use engage::ledger::responses::{PendingDuplicate, Response};
 use engage::ledger::{Command, Ledger, Reply};
@@ -51,10 +52,13 @@ impl Cluster {
         applied.reply
     }
 
+    fn shard_of(&self, user: &UserId) -> usize {
+        usize::from(user.as_str() == "anonymous") % self.shards.len()
+    }
+
     /// Applies a command on its user's shard, and follows a merge.
     pub fn apply(&mut self, command: Command) -> Reply {
-        let is_anonymous = command.user().is_some_and(|user| user.as_str() == "anonymous");
-        match self.apply_on(usize::from(is_anonymous) % self.shards.len(), command) {
+        match self.apply_on(command.user().map_or(0, |user| self.shard_of(user)), command) {
             Reply::Merged(redirected) => self.apply(*redirected),
             reply => reply,
         }
@@ -99,6 +103,30 @@ impl Cluster {
             self.step(&merge.from, user, MergeStep::Forget { taken: merge.taken });
             self.step(user, &merge.from, MergeStep::End);
         }
+    }
+
+    /// Returns the stored responses that have answers.
+    pub fn responses(&self) -> Vec<Response> {
+        let stored = self.shards.iter().flat_map(|shard| &shard.store).filter(|(_, record)| record.data.is_some());
+        stored.map(|(key, record)| Response { key: key.clone(), record: record.clone() }).collect()
+    }
+
+    /// Sends one step of a deletion, and follows a merge.
+    pub fn delete(&mut self, deletion: Deletion, expiry: Option<Expiry>) {
+        let shard = self.shard_of(&deletion.key.user);
+        let Reply::Deleted(reply) = self.apply_on(shard, Command::DeleteResponses { deletions: vec![deletion], expiry }) else {
+            panic!("the deletion is postponed");
+        };
+        for (deletion, target) in reply.merged {
+            self.delete(deletion.moved_to(target), expiry);
+            self.delete(deletion.left_with(deletion.key.user.clone()), expiry);
+        }
+    }
+
+    pub fn outcomes_with_data(&self) -> Vec<Outcome> {
+        let feeds = self.shards.iter().map(|shard| shard.ledger.outcomes());
+        let outcomes = feeds.flat_map(|feed| feed.after(feed.before_oldest(), usize::MAX).unwrap());
+        outcomes.map(|(_, outcome)| outcome).filter(|outcome| outcome.data.is_some()).collect()
     }
 
     /// Lets time pass, and does the work that is due meanwhile.

@@ -42,6 +42,8 @@ pub struct History {
     /// Whether the campaign has ever been meant to reach the person unasked.
     pub was_due: bool,
     pub has_opened_checklist: bool,
+    /// Whether a response was deleted. The model does not know which, so it then has no lower bound for responses.
+    pub has_deletion: bool,
     /// The least and the most responses that count from earlier rounds.
     earlier_responses: (u64, u64),
 }
@@ -93,6 +95,15 @@ impl History {
         self.round.is_expired = true;
     }
 
+    /// Deleting an open attempt ends it like a dismissal.
+    pub fn delete(&mut self, is_open: bool) {
+        if is_open {
+            self.dismiss();
+        }
+        (self.has_deletion, self.round.completed_rating) = (true, None);
+        self.round.ticks.clear();
+    }
+
     /// Begins a new round. An open attempt continues in it.
     pub fn begin_round(&mut self, plan: &Plan) {
         let (least, most) = self.responses(plan).into_inner();
@@ -135,6 +146,7 @@ impl History {
         };
         self.round = round;
         self.has_ever_completed |= other.has_ever_completed;
+        self.has_deletion |= other.has_deletion;
         self.was_due |= other.was_due;
         self.has_opened_checklist |= other.has_opened_checklist;
         self.earlier_responses.0 += other.earlier_responses.0;
@@ -148,7 +160,7 @@ impl History {
         // The server ticks items too.
         let may_have_answers = round.has_answers || plan.kind == Kind::Checklist || self.draft == Draft::Unknown;
         let most = if plan.repeats() { 1_000 } else { u64::from(may_have_answers) + u64::from(round.may_count_twice) };
-        self.earlier_responses.0 + least..=self.earlier_responses.1 + most
+        (if self.has_deletion { 0 } else { self.earlier_responses.0 + least })..=self.earlier_responses.1 + most
     }
 
     /// Returns why the campaign must not appear unasked, if it must not.

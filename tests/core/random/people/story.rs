@@ -125,6 +125,10 @@ pub enum Event {
     },
     Reset(usize),
     Erase,
+    /// Deletes one of the stored responses.
+    Delete(usize),
+    /// Retention deletes the responses that are older than this.
+    Expire(u64),
     RestoreSnapshot,
     Failover,
 }
@@ -203,6 +207,7 @@ fn event() -> impl Strategy<Value = Event> {
         1 => (select(&[Edit::End, Edit::FillQuota, Edit::Archive][..]), 0..2_usize).prop_map(|(edit, campaign)| Event::Edit(edit, campaign)),
         2 => (1..=2_u8, select(&[MINUTE, DAY][..])).prop_map(|(max, per)| Event::SetCap { max, per }),
         1 => prop_oneof![campaign().prop_map(Event::Reset), Just(Event::Erase)],
+        4 => prop_oneof![3 => (0..3_usize).prop_map(Event::Delete), 1 => select(&[1_000, MINUTE][..]).prop_map(Event::Expire)],
         2 => select(&[Event::RestoreSnapshot, Event::Failover][..]),
     ]
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 use std::sync::Arc;
 
-use engage::ledger::campaign::team::{Cap, TeamSettings};
+use engage::ledger::campaign::team::{Cap, Retention, TeamSettings};
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
 use engage::ledger::model::command::{Ack, Attach, By, Defer, Departure, Key, Visibility};
 use engage::ledger::model::effect::{Action, Effect, Offer};
@@ -12,9 +12,11 @@ use engage::ledger::model::engagement::Payload;
 use engage::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, UserId, VariantId};
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::{AckReply, RequestReply, State};
-use engage::ledger::model::time::Millis;
+use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
-use engage::ledger::outcomes::outcome::OutcomeKind;
+use engage::ledger::outcomes::outcome::{Outcome, OutcomeKind};
+use engage::ledger::responses::Response;
+use engage::ledger::responses::deletion::{Deletion, Expiry};
 use engage::ledger::targeting::condition::Condition;
 use engage::ledger::targeting::trigger::{Evaluation, Track};
 use engage::ledger::{Command, Reply};
@@ -89,6 +91,7 @@ struct Asked {
 struct World<'a> {
     story: &'a Story,
     cluster: Cluster,
+    settings: TeamSettings,
     campaigns: [Campaign; 2],
     /// By person and campaign.
     histories: [[History; 2]; 2],
@@ -100,6 +103,10 @@ struct World<'a> {
     lease_until: u64,
     /// The IDs of all offers, for the final checks.
     offered: BTreeSet<String>,
+    /// Every ack with answers, and its sender.
+    answers: Vec<(usize, DeviceId, Ack)>,
+    /// The answers that were deleted.
+    deleted: Vec<Payload>,
     /// Makes each connection and each answer unique.
     serial: u64,
     log: Vec<String>,
@@ -118,6 +125,7 @@ impl World<'_> {
         World {
             story,
             cluster,
+            settings: TeamSettings::default(),
             campaigns: story.plans.clone().map(campaign),
             histories: Default::default(),
             asked: BTreeMap::new(),
@@ -126,6 +134,8 @@ impl World<'_> {
             pages: BTreeMap::new(),
             lease_until: 0,
             offered: BTreeSet::new(),
+            answers: Vec::new(),
+            deleted: Vec::new(),
             serial: 0,
             log,
         }
@@ -199,10 +209,7 @@ impl World<'_> {
             Event::Wait(span_ms) => self.cluster.wait(span_ms),
             Event::StayAway => self.stay_away()?,
             Event::Edit(edit, campaign) => self.edit(edit, campaign)?,
-            Event::SetCap { max, per } => {
-                let settings = TeamSettings { revision: self.cluster.now, theme: None, cap: Some(Cap { max, per: Millis(per) }) };
-                self.cluster.broadcast(&Command::CopyTeamSettings(Arc::new(settings)));
-            }
+            Event::SetCap { max, per } => self.change_settings(|settings| settings.cap = Some(Cap { max, per: Millis(per) })),
             Event::Reset(campaign) => {
                 self.reconnect_all()?;
                 self.histories[0][campaign].draft = Draft::None;
@@ -216,6 +223,11 @@ impl World<'_> {
                 self.histories[0] = Default::default();
                 self.cluster.erase(&user(0));
             }
+            Event::Delete(choice) => {
+                let responses = self.cluster.responses();
+                responses.get(choice % responses.len().max(1)).map_or(Ok(()), |response| self.delete(response, None))?;
+            }
+            Event::Expire(period_ms) => self.expire(Millis(period_ms))?,
             Event::RestoreSnapshot => self.cluster.restore_snapshots(),
             Event::Failover => {
                 self.cluster.broadcast(&Command::take_over(self.cluster.settings()));
@@ -227,6 +239,61 @@ impl World<'_> {
             }
         }
         self.settle()
+    }
+
+    fn change_settings(&mut self, change: impl FnOnce(&mut TeamSettings)) {
+        change(&mut self.settings);
+        self.settings.revision += 1;
+        self.cluster.broadcast(&Command::CopyTeamSettings(Arc::new(self.settings.clone())));
+    }
+
+    fn campaign_numbered(&self, number: u64) -> usize {
+        CAMPAIGNS.iter().position(|id| self.cluster.campaign(id).0 == number).unwrap()
+    }
+
+    fn expire(&mut self, period: Millis) -> Verdict {
+        let retention = Retention { period, set_at: LedgerTime(self.cluster.now) };
+        let expiry = Expiry { set_at: retention.set_at, cutoff: retention.cutoff(retention.set_at) };
+        self.change_settings(|settings| settings.retention = Some(retention));
+        self.cluster.broadcast(&Command::DeleteResponses { deletions: Vec::new(), expiry: Some(expiry) });
+        for response in self.cluster.responses().iter().filter(|response| response.record.at < expiry.cutoff) {
+            let is_checklist = self.campaigns[self.campaign_numbered(response.key.campaign)].plan.kind == Kind::Checklist;
+            if response.record.state.is_settled() || !is_checklist {
+                self.delete(response, Some(expiry))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn delete(&mut self, response: &Response, expiry: Option<Expiry>) -> Verdict {
+        let Response { key, record } = response;
+        let (person, campaign) = (self.person(key.user == user(1)), self.campaign_numbered(key.campaign));
+        self.log.push(format!("  deletes {} of {} in {:?}", parse(record.data.as_ref()), key.user, record.state));
+        let mut others = self.cluster.responses();
+        others.retain(|other| other.key != *key);
+        if self.is_signed_in && key.user == user(0) {
+            self.cluster.delete(Deletion::from(response).left_with(user(1)), None);
+        }
+        self.cluster.delete(response.into(), expiry);
+        ensure(self.cluster.responses() == others, "a deletion keeps its response, or changes another")?;
+        let is_own = |outcome: &Outcome| outcome.id.as_str() == CAMPAIGNS[campaign] && outcome.window == Some(key.window);
+        ensure(!self.cluster.outcomes_with_data().iter().any(is_own), "an outcome keeps deleted answers")?;
+        // A resumed attempt has a copy of the answers.
+        self.deleted.extend(record.data.clone().filter(|data| others.iter().all(|other| other.record.data.as_ref() != Some(data))));
+        self.histories[person][campaign].delete(!record.state.is_settled());
+        if !record.state.is_settled() {
+            self.asked.entry((person, campaign)).and_modify(|asked| asked.is_awaited = false);
+        }
+        self.observe()
+    }
+
+    /// Repeats the acks whose answers were deleted, as a device does that has missed their confirms.
+    fn repeat_deleted_answers(&mut self) {
+        for (person, device, ack) in
+            self.answers.iter().filter(|(_, _, ack)| self.deleted.iter().any(|data| ack.data.as_ref() == Some(data)))
+        {
+            self.cluster.apply(Command::Ack { user: user(*person), by: By::posted(device.clone()), ack: ack.clone() });
+        }
     }
 
     fn load(&mut self, screen: Screen, person: usize, max_in_flight: u16) -> Verdict {
@@ -381,6 +448,7 @@ impl World<'_> {
         let (page, campaign) = (&self.pages[&screen], campaign_of(&ack.id).unwrap());
         let (person, data, is_dismiss) = (page.person, parse(ack.data.as_ref()), ack.is_dismiss);
         let by = By { connection: page.connection, ..By::posted(page.device.clone()) };
+        self.answers.extend(ack.data.is_some().then(|| (person, page.device.clone(), ack.clone())));
         let Reply::Ack(AckReply::Confirm(confirm)) = self.cluster.apply(Command::Ack { user: user(person), by, ack }) else {
             return Ok(());
         };
@@ -398,7 +466,9 @@ impl World<'_> {
             State::Completed => return Ok(()),
             State::Dismissed if confirm.yours && is_dismiss => history.dismiss(),
             state if state.is_settled() => {
-                history.tick(&data);
+                if !history.has_deletion {
+                    history.tick(&data);
+                }
                 if is_stored {
                     history.answer_late();
                 }
@@ -548,6 +618,7 @@ impl World<'_> {
         if let Draft::Is(draft) = &history.draft {
             ensure(data == *draft || plan.kind == Kind::Checklist, "unfinished answers do not resume")?;
         }
+        ensure(!offer.data.as_ref().is_some_and(|data| self.deleted.contains(data)), "an offer has deleted answers")?;
         let ticks = ticks_in(&data);
         self.check_ticks(person, campaign, &ticks)?;
         self.pages.get_mut(&screen).unwrap().views.insert(campaign, View { offer, ticks, is_drawn: false, is_deferred: false });
@@ -567,6 +638,7 @@ impl World<'_> {
 
     /// Lets the visible pages draw or defer their offers, and then checks everything that must hold between events.
     fn settle(&mut self) -> Verdict {
+        self.repeat_deleted_answers();
         loop {
             self.cluster.wait(0);
             self.observe()?;
@@ -610,6 +682,8 @@ impl World<'_> {
 
     fn check(&self) -> Verdict {
         self.cluster.check()?;
+        let is_deleted = |response: &Response| response.record.data.as_ref().is_some_and(|data| self.deleted.contains(data));
+        ensure(!self.cluster.responses().iter().any(is_deleted), "deleted answers are stored again")?;
         for ((_, campaign), asked) in self.asked.iter().filter(|(_, asked)| asked.is_awaited) {
             let must_arrive = self.pages[&asked.screen].is_visible && self.is_running(*campaign) && self.lease_until < self.cluster.now;
             ensure(!must_arrive, "a request is offered, and nothing comes")?;

@@ -3,6 +3,8 @@ import { type ReactNode, useState } from "react";
 import { useCaller } from "@/api/caller";
 import { NODE_URL } from "@/api/client";
 import type { Campaign } from "@/api/types";
+import type { Payload } from "@/features/content/payload";
+import { personalize } from "@/features/content/personalize";
 import { questionsOf } from "@/features/results/questions/model";
 import { useUserList } from "@/features/targeting/list/useUserList";
 import { VisitorsDisabled } from "@/features/targeting/VisitorsCard";
@@ -90,7 +92,9 @@ export function ShareDialog({ campaign, onClose }: { campaign: Campaign; onClose
 
 function EmailRating({ campaign, pageUrl }: PartProps): ReactNode {
   const [mergeField, setMergeField] = useState(`{{${TOKEN_COLUMN}}}`);
-  const [first] = questionsOf(campaign.engagement?.payload);
+  // The mail tool does not know Engage's placeholders, so they show their fallbacks.
+  const blanks = new Map(campaign.personalize?.map((name) => [name, ""]));
+  const [first] = questionsOf(personalize(campaign.engagement?.payload as Payload, blanks));
   if (first?.type !== "rating") return <p>This needs a survey whose first question is a rating.</p>;
   return (
     <>

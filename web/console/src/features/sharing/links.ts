@@ -10,7 +10,7 @@ const BATCH_SIZE = 10_000;
 export const LINK_COLUMN = "survey_link";
 export const TOKEN_COLUMN = "survey_token";
 /** A phone number or a negative number. `engage campaign links --merge` has the same rule. */
-const SIGNED_NUMBER = /^[+-][ \u00a0()./-]*\d[\d \u00a0()./-]*$/;
+const SIGNED_NUMBER = /^[+-](?=.*\d)(?:[\d \u00a0()./-]|,\d)*$/;
 
 /** Returns each user's token, and the node's warnings. */
 export async function createTokens(

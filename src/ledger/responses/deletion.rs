@@ -1,0 +1,216 @@
+//! Deletes single responses, on request or for retention.
+//!
+//! The answers leave the store, the outcomes, the open delivery and the remembered result. The delivery's record stays
+//! with a mark, which keeps later acks from storing the answers again. Totals and duplicates do not change.
+//!
+//! The ledger cannot read the store, so the caller describes each response in a [`Deletion`]. A response that settled
+//! before a merge is stored under the old ID, while its record has moved. The caller then deletes the record first and
+//! the response last, so that a retry still finds the response.
+
+use std::ops::RangeInclusive;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Response, ResponseChange, ResponseKey};
+use crate::ledger::campaign::Campaign;
+use crate::ledger::ledger::Ledger;
+use crate::ledger::model::effect::Effect;
+use crate::ledger::model::ids::UserId;
+use crate::ledger::model::reply::{Reply, State};
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::outcomes::outcome::{Outcome, Reason};
+use crate::ledger::user::answers::{SettledData, hash_of};
+use crate::ledger::user::context::Context;
+use crate::ledger::user::delivery::Ending;
+use crate::ledger::user::settled::Settled;
+use crate::ledger::user::state::User;
+
+/// Maximum number of deletions in one command.
+pub const DELETIONS_MAX: usize = 64;
+
+/// A stored response that is to be deleted. It has no answers, because it is written to the log.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Deletion {
+    pub key: ResponseKey,
+    /// Recognizes the answers that the caller has read. 0 if the record has none.
+    hash: u32,
+    /// When the delivery may have settled. A result with such a time has this response's answers.
+    settled: RangeInclusive<LedgerTime>,
+    /// The time of the response's last outcome is not after this.
+    changed_at: LedgerTime,
+    step: Step,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+enum Step {
+    /// Deletes everything, unless the user was merged into another.
+    All,
+    /// Deletes what a merge has moved to the user in the key.
+    Moved,
+    /// Deletes what has stayed under a merged ID.
+    Rest,
+}
+
+impl From<&Response> for Deletion {
+    fn from(Response { key, record }: &Response) -> Deletion {
+        let first = if record.is_late { key.window.opened_at() } else { record.at };
+        // A duplicate last changed when a later delivery got data, which may also have completed that one.
+        let last = LedgerTime(record.changed_at.0.saturating_sub(record.is_superseded.into())).max(record.at);
+        let (hash, changed_at) = (record.data.as_ref().map_or(0, hash_of), record.changed_at.max(record.at));
+        Deletion { key: key.clone(), hash, settled: first..=last, changed_at, step: Step::All }
+    }
+}
+
+impl Deletion {
+    /// Returns the step for the user that the response's ID was merged into.
+    #[must_use]
+    pub fn moved_to(&self, user: UserId) -> Deletion {
+        Deletion { key: ResponseKey { user, ..self.key.clone() }, step: Step::Moved, ..self.clone() }
+    }
+
+    /// Returns the step for what has stayed under a merged ID.
+    #[must_use]
+    pub fn left_with(&self, user: UserId) -> Deletion {
+        Deletion { key: ResponseKey { user, ..self.key.clone() }, step: Step::Rest, ..self.clone() }
+    }
+
+    /// Returns whether retention has to search the outcomes for this response, which costs much more than the rest.
+    pub(crate) fn has_outcomes_after(&self, cutoff: LedgerTime) -> bool {
+        self.hash != 0 && self.changed_at >= cutoff
+    }
+}
+
+/// Limits a deletion to the responses that retention has expired.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Expiry {
+    /// Identifies the setting. See [`crate::ledger::campaign::team::Retention`].
+    pub set_at: LedgerTime,
+    /// Responses expire if their last answer is before this time.
+    pub cutoff: LedgerTime,
+}
+
+/// The progress of retention on one shard.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ExpiryProgress {
+    pub latest: Expiry,
+    /// The campaigns' outcomes before this time have no data.
+    cleared_until: LedgerTime,
+}
+
+/// The result of deleting responses.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeletionReply {
+    /// The deletions that had no effect because their user was merged, each with the user that it was merged into.
+    pub merged: Vec<(Deletion, UserId)>,
+    /// Whether expired outcomes still have data, so that the caller must send another command.
+    pub has_more: bool,
+}
+
+impl Ledger {
+    pub(crate) fn delete_responses(&mut self, deletions: Vec<Deletion>, expiry: Option<Expiry>, effects: &mut Vec<Effect>) -> Reply {
+        let mut reply = DeletionReply::default();
+        let cutoff = match (expiry, self.campaigns.team.retention) {
+            (None, _) => None,
+            (Some(expiry), Some(retention)) if expiry.set_at == retention.set_at => Some(expiry.cutoff.min(retention.cutoff(self.now))),
+            // An admin has changed the setting since.
+            (Some(_), _) => return Reply::Deleted(reply),
+        };
+        if deletions.iter().any(|deletion| deletion.step == Step::Moved && self.merging.contains(&deletion.key.user)) {
+            return Reply::NotYet;
+        }
+        for deletion in deletions {
+            match self.merged_into(&deletion.key.user).filter(|_| deletion.step != Step::Rest) {
+                Some(target) => reply.merged.push((deletion, target)),
+                None => self.delete_response(deletion, cutoff, effects),
+            }
+        }
+        if let Some((expiry, cutoff)) = expiry.zip(cutoff) {
+            reply.has_more = self.clear_expired_outcomes(Expiry { cutoff, ..expiry });
+        }
+        Reply::Deleted(reply)
+    }
+
+    fn delete_response(&mut self, deletion: Deletion, cutoff: Option<LedgerTime>, effects: &mut Vec<Effect>) {
+        let Some(campaign) = self.campaigns.by_number(deletion.key.campaign).cloned() else { return };
+        let ResponseKey { user: id, window, .. } = &deletion.key;
+        // Retention must not take answers that arrived after its read. After a merge, the window may be another response's.
+        let needs_same_answers = cutoff.is_some() || deletion.step == Step::Moved;
+        let mut was_open = false;
+        if deletion.hash != 0 && deletion.step != Step::Rest {
+            self.load(id);
+            let delete = |user: &mut User, context: &mut Context<'_>| {
+                let is_changed = user.hash_of_answers(&campaign, &deletion).is_some_and(|hash| hash != deletion.hash);
+                (!(needs_same_answers && is_changed)).then(|| user.delete_answers(context, &campaign, &deletion))
+            };
+            let result = self.with_user(id, effects, delete);
+            self.users.mark_packable(id);
+            match result {
+                Some(None) if deletion.step == Step::Moved => return,
+                Some(None) => return self.change_responses(ResponseChange::Delete(deletion.key, cutoff)),
+                _ => was_open = result == Some(Some(true)),
+            }
+        }
+        // An open delivery takes its response along in a merge.
+        if deletion.step == Step::Moved && !was_open {
+            return;
+        }
+        // Earlier outcomes are cleared by their age.
+        if cutoff.is_none_or(|cutoff| deletion.has_outcomes_after(cutoff)) {
+            let times = cutoff.map_or(LedgerTime(0)..=self.now, |cutoff| cutoff..=deletion.changed_at);
+            self.outcomes.clear_data(times, Some(id), |outcome| outcome.id == *campaign.id() && outcome.window == Some(*window));
+        }
+        self.change_responses(ResponseChange::Delete(deletion.key, cutoff));
+    }
+
+    /// Clears the data of about one segment of the campaigns' expired outcomes. Returns whether more remain.
+    fn clear_expired_outcomes(&mut self, latest: Expiry) -> bool {
+        let from = self.campaigns.collection.expiry.cleared_until;
+        let cleared_until = self.outcomes.end_of_segment_after(from).map_or(latest.cutoff, |end| end.min(latest.cutoff));
+        let is_response = |outcome: &Outcome| self.campaigns.get(&outcome.id).is_some_and(|campaign| campaign.created_at <= outcome.at);
+        if from < cleared_until {
+            self.storage_effects.has_erased |= self.outcomes.clear_data(from..=LedgerTime(cleared_until.0 - 1), None, is_response);
+        }
+        self.campaigns.collection.expiry = ExpiryProgress { latest, cleared_until };
+        cleared_until < latest.cutoff
+    }
+}
+
+impl User {
+    fn record_of(&self, campaign: &Campaign, deletion: &Deletion) -> Option<Settled> {
+        self.settled.of(campaign.id()).find(|record| record.window == deletion.key.window)
+    }
+
+    fn hash_of_answers(&self, campaign: &Campaign, deletion: &Deletion) -> Option<u32> {
+        match self.replay.of(campaign.id()).find(|delivery| delivery.window == deletion.key.window) {
+            Some(open) => Some(open.settled_data().hash),
+            None => self.record_of(campaign, deletion).filter(|record| !record.is_deleted())?.data.map(|data| data.hash),
+        }
+    }
+
+    /// Returns whether the delivery was open.
+    fn delete_answers(&mut self, context: &mut Context<'_>, campaign: &Campaign, deletion: &Deletion) -> bool {
+        let window = deletion.key.window;
+        let open = self.replay.position(|delivery| delivery.is_of(campaign.id()) && delivery.window == window);
+        if let Some(index) = open {
+            self.replay.get_mut(index).clear_data();
+            self.settle(context, index, Ending::because(State::Withdrawn, Reason::ResponseDeleted));
+        }
+        if let Some(record) = self.record_of(campaign, deletion) {
+            self.remove_record(context, &record);
+            self.remember(&Settled { data: Some(SettledData::deleted(record.data)), ..record }, context);
+        }
+        self.remove_key_alias(campaign.id(), window);
+        let counts = self.participations.get(campaign.number).unfinished.is_some_and(|own| own.has_response(window));
+        self.participations.update(campaign.number, |own| {
+            let is_own = |at: LedgerTime| counts || deletion.settled.contains(&at) || open.is_some() && at == context.at;
+            if let Some(result) = own.result.as_mut().filter(|result| is_own(result.at)) {
+                result.delete_answers();
+            }
+            if let Some(unfinished) = own.unfinished.as_mut().filter(|_| counts || open.is_some()) {
+                unfinished.ticks.clear();
+            }
+        });
+        self.reevaluate_follow_ups(context.campaigns, campaign.id());
+        open.is_some()
+    }
+}

@@ -1,0 +1,62 @@
+// Retention on a real node, which is restarted under libfaketime to get old responses and a wrong clock.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { putCampaign } from "./lib/console.mjs";
+import { People } from "./lib/console-people.mjs";
+import { newNode } from "./lib/node.mjs";
+import { clockAt } from "./lib/nps-quarter.mjs";
+import { ADMIN_KEY } from "./lib/tokens.mjs";
+import { until } from "./lib/wait.mjs";
+
+const DAY_MS = 86_400_000;
+const SURVEY = { kind: "survey", questions: ["a", "b"].map((id) => ({ id, type: "text", title: id })) };
+const CHECKLIST = { kind: "engage.checklist", title: "Start", items: ["a", "b"].map((id) => ({ id, text: id })) };
+
+test("retention deletes old responses, and a wrong clock deletes no others", async (t) => {
+  const node = await newNode({ settings: { "outcomes.keep": "365d" } });
+  t.after(() => node.remove());
+  const get = async (path) => (await node.api.call("GET", path)).body;
+  async function lines(path) {
+    const response = await fetch(`${node.url}${path}`, { headers: { authorization: `Bearer ${ADMIN_KEY}` } });
+    return (await response.text()).split("\n").filter(Boolean).map(JSON.parse);
+  }
+  const respondents = async (id) => (await lines(`/v1/campaigns/${id}/responses`)).map(({ user }) => user).sort();
+  async function earlier(ageMs, act) {
+    node.variables = clockAt(Date.now() - ageMs);
+    await node.start();
+    const people = new People(node);
+    await act(people).finally(() => people.close());
+    await node.stop();
+  }
+
+  await earlier(100 * DAY_MS, async (people) => {
+    await putCampaign(node.api, "survey", SURVEY);
+    await putCampaign(node.api, "checklist", CHECKLIST);
+    await node.api.publish("ann", { id: "direct", payload: 1, steps: 1 });
+    await people.answer("ann", "direct", 1, { a: "direct" });
+    await people.answer("ann", "survey", 2, { a: "old" });
+    await people.answer("ann", "checklist", 0, { a: true });
+    await people.answer("bob", "survey", 1, { a: "old and open" });
+  });
+  await earlier(30 * DAY_MS - 30_000, (people) => people.answer("cat", "survey", 2, { a: "expires soon" }));
+  await earlier(10 * DAY_MS, (people) => people.answer("dan", "survey", 2, { a: "recent" }));
+
+  node.variables = {};
+  await node.start();
+  assert.deepEqual(await get("/v1/settings/expiring?keep_responses=31d"), { responses: 2 });
+  assert.equal((await node.api.call("PUT", "/v1/settings", { body: { keep_responses: "30d" } })).status, 200);
+  await until("the old answers leave the store and the outcomes", async () => {
+    const text = JSON.stringify([await lines("/v1/campaigns/survey/responses"), await lines("/v1/outcomes")]);
+    return !text.includes('"old') && text.includes('{"a":"direct"}');
+  });
+  assert.equal((await get("/v1/users/bob/engagements/survey")).state, "withdrawn");
+  assert.equal((await get("/v1/campaigns/survey")).totals.completed, 3);
+  assert.deepEqual(await respondents("checklist"), ["ann"]);
+  await node.stop();
+
+  node.variables = clockAt(Date.now() + 100 * DAY_MS);
+  await node.start();
+  await until("the cutoff advances", async () => !(await respondents("survey")).includes("cat"), 120_000);
+  assert.deepEqual(await respondents("survey"), ["dan"]);
+});
