@@ -45,7 +45,7 @@ async fn deletion_removes_only_the_answers() {
     assert_eq!(survey.get("/summary").await.ok(200)["groups"][0]["questions"]["nps"]["counts"], json!({"9": 1}));
     let campaign = survey.get("").await.ok(200);
     assert_eq!([&campaign["responses"], &campaign["totals"]["completed"]], [1, 2]);
-    expected.iter_mut().for_each(|outcome| drop(outcome.as_object_mut().unwrap().remove("data")));
+    expected.iter_mut().for_each(|outcome| outcome["data"] = Value::Null);
     assert_eq!(outcomes(&survey, &ann).await, expected);
     assert!(!offered_ids(&ann).await.contains(&json!(survey.id)));
     let audit = api.get("/v1/audit?limit=1000").await.text;

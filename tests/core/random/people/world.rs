@@ -278,8 +278,9 @@ impl World<'_> {
         ensure(self.cluster.responses() == others, "a deletion keeps its response, or changes another")?;
         let is_own = |outcome: &Outcome| outcome.id.as_str() == CAMPAIGNS[campaign] && outcome.window == Some(key.window);
         ensure(!self.cluster.outcomes_with_data().iter().any(is_own), "an outcome keeps deleted answers")?;
-        // A resumed attempt has a copy of the answers.
-        self.deleted.extend(record.data.clone().filter(|data| others.iter().all(|other| other.record.data.as_ref() != Some(data))));
+        // A resumed attempt has a copy of the answers, and the server's own ticks may come again.
+        let is_unique = parse(record.data.as_ref()).get("serial").is_some() && others.iter().all(|other| other.record.data != record.data);
+        self.deleted.extend(record.data.clone().filter(|_| is_unique));
         self.histories[person][campaign].delete(!record.state.is_settled());
         if !record.state.is_settled() {
             self.asked.entry((person, campaign)).and_modify(|asked| asked.is_awaited = false);
