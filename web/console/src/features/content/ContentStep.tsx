@@ -5,7 +5,7 @@ import { Button } from "@/ui/Button";
 import { AppearanceCard } from "./appearance/AppearanceCard";
 import { bindPayload } from "./binding";
 import { ContentContext } from "./fields/context";
-import { type ContentForm, parseContent, resolveSettling } from "./form";
+import { type ContentForm, parseContent, resolveSettleOn } from "./form";
 import { JsonCard } from "./JsonCard";
 import { ViewFields } from "./kinds";
 import { LanguagesCard } from "./LanguagesCard";
@@ -16,20 +16,22 @@ import { asBuiltIn } from "./payload";
 interface ContentProps {
   form: ContentForm;
   onChange: (form: ContentForm) => void;
-  isLocked: boolean;
+  /** The number of steps, once an offer has fixed it. */
+  lockedSteps: number | undefined;
   /** A variant has the steps, choices, buttons and settling of the main content. */
   isVariant: boolean;
   children: ReactNode;
 }
 
 /** The cards of the Content step. The editor supplies ProblemsContext, the name field and the preview. */
-export function ContentStep({ form, onChange, isLocked, isVariant, children }: ContentProps): ReactNode {
+export function ContentStep({ form, onChange, lockedSteps, isVariant, children }: ContentProps): ReactNode {
   const { content } = form;
+  const isLocked = lockedSteps !== undefined;
   const isJson = typeof content === "string";
   const view = asBuiltIn(parseContent(form).payload);
   function update(changes: Partial<ContentForm>): void {
     // After the first offer, adding or removing buttons no longer changes when the campaign settles.
-    const next = { ...form, ...(isLocked && resolveSettling(form, view)), ...changes };
+    const next = { ...form, ...(isLocked && { settleOn: resolveSettleOn(form, view) }), ...changes };
     const sources = { ...trackSources(form.sources ?? {}, view), ...changes.sources };
     onChange({ ...next, sources: trackSources(sources, parseContent(next).payload) });
   }
@@ -42,7 +44,7 @@ export function ContentStep({ form, onChange, isLocked, isVariant, children }: C
       {isJson ? (
         <JsonCard form={form} json={content} isCustom={!view && !isVariant} isLocked={isLocked} update={update} />
       ) : (
-        <ContentContext value={{ original: languagesOf(content)[0], isLocked, isVariant }}>
+        <ContentContext value={{ original: languagesOf(content)[0], isLocked, minSteps: lockedSteps ?? 1, isVariant }}>
           <ViewFields
             {...bindPayload(content, (next) => update({ content: next, lang: undefined }))}
             settleOn={{ value: form.settleOn, path: "engagement.settle_on", set: (settleOn) => update({ settleOn }) }}

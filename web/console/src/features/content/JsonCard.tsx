@@ -4,7 +4,7 @@ import { Card } from "@/ui/Page";
 import { PAYLOAD_PATH } from "./binding";
 import { LOCKED_HINT } from "./fields/context";
 import { IntegerInput } from "./fields/inputs";
-import { type ContentForm, resolveSettling } from "./form";
+import { type ContentForm, resolveSettleOn } from "./form";
 
 interface JsonProps {
   form: ContentForm;
@@ -52,7 +52,7 @@ export function JsonCard({ form, json, isCustom, isLocked, update }: JsonProps):
             path="engagement.settle_on"
             hint={hint}
             options={{ shown: "It is shown once", completed: "It is completed or dismissed" }}
-            value={resolveSettling(form, null).settleOn}
+            value={resolveSettleOn(form, null)}
             onChange={(settleOn) => update({ settleOn })}
           />
         </fieldset>

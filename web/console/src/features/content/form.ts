@@ -50,7 +50,9 @@ export function applyContent(
   const { payload, error } = parseContent(form);
   if (error) return { engagement: base, problems: [{ path: PAYLOAD_PATH, message: error }] };
   const [view, saved] = [asBuiltIn(payload), asBuiltIn(base.payload)];
-  const { steps, settleOn } = isLocked ? resolveSettling(toContentForm(base), saved) : resolveSettling(form, view);
+  const savedForm = toContentForm(base);
+  const steps = isLocked ? savedForm.steps : view ? defaultSteps(view) : form.steps;
+  const settleOn = isLocked ? resolveSettleOn(savedForm, saved) : resolveSettleOn(form, view);
   const engagement = patch(base, {
     payload: view ? completeIds(view, saved) : payload,
     steps: omitDefault(steps, defaultSteps(view), base.steps),
@@ -62,22 +64,27 @@ export function applyContent(
   }
   const binding = bindPayload(view);
   const inspection = inspectView(binding);
-  const stepsMessage = `The campaign must keep its ${plural(steps, "step")} in every variant, and once users have received it.`;
   const problems = [
     ...checkTexts(inspection.texts, languagesOf(view, form.translations)),
     ...inspection.problems,
     ...checkPages(at(binding, "where")),
     ...checkTheme(optionalObject(at(binding, "theme"))),
-    ...errorIf(steps !== defaultSteps(view), PAYLOAD_PATH, stepsMessage),
+    ...checkSteps(view, steps),
     ...checkClickCounts(buttonsOf(view), isLocked ? buttonsOf(saved) : [], settleOn),
   ];
   return { engagement, problems };
 }
 
-/** Returns the `steps` and `settle_on` that apply, including defaults. */
-export function resolveSettling(form: ContentForm, view: Payload | null): { steps: number; settleOn: SettleOn } {
-  const steps = view ? defaultSteps(view) : form.steps;
-  return { steps, settleOn: view && !isMessage(view) ? "completed" : (form.settleOn ?? defaultSettleOn(view, steps)) };
+/** Returns the `settle_on` that applies, including its default. */
+export function resolveSettleOn(form: ContentForm, view: Payload | null): SettleOn {
+  return view && !isMessage(view) ? "completed" : (form.settleOn ?? defaultSettleOn(view, form.steps));
+}
+
+function checkSteps(view: Payload, steps: number): Problem[] {
+  const isSurvey = view.kind === "survey";
+  const kept = isSurvey ? `at least ${plural(steps, "question")}` : `its ${plural(steps, "step")}`;
+  const message = `The campaign must keep ${kept} in every variant, and once users have received it.`;
+  return errorIf(isSurvey ? defaultSteps(view) < steps : defaultSteps(view) !== steps, PAYLOAD_PATH, message);
 }
 
 function omitDefault<T>(value: T, fallback: T, saved: T | null | undefined): T | null | undefined {

@@ -1,6 +1,6 @@
 import type { ReactNode } from "react";
 import { ContentStep } from "@/features/content/ContentStep";
-import { type ContentForm, parseContent } from "@/features/content/form";
+import { type ContentForm, parseContent, toContentForm } from "@/features/content/form";
 import { contentOf } from "@/features/experiments/form";
 import { Checkbox, Segmented } from "@/ui/Field";
 import { Card } from "@/ui/Page";
@@ -10,6 +10,7 @@ import { optionsOf, REMEMBER_MAX, type UserDataForm } from "./userData";
 /** Edits the main content or that of the selected variant. */
 export function ContentPanel({ editor }: { editor: EditorState }): ReactNode {
   const { steps, edit, isLocked } = editor;
+  const { engagement } = editor.definition;
   const { content, experiment } = editor.work.form;
   const { variants } = experiment;
   const variant = variants[steps.variant];
@@ -43,7 +44,7 @@ export function ContentPanel({ editor }: { editor: EditorState }): ReactNode {
       <ContentStep
         key={steps.variant}
         form={variant ? contentOf(variant, content) : content}
-        isLocked={isLocked}
+        lockedSteps={isLocked ? toContentForm(engagement).steps : undefined}
         isVariant={variant !== undefined}
         onChange={change}
       >

@@ -2,6 +2,7 @@ import { type ReactNode, useEffect, useState } from "react";
 import { CreationWarnings } from "@/features/campaigns/CreationWarnings";
 import { Button } from "@/ui/Button";
 import { ErrorNotice, Notice } from "@/ui/Notice";
+import { OriginalExclusion } from "./OriginalExclusion";
 import { ProblemList } from "./ProblemList";
 import { toProblem } from "./problems";
 import { ConflictError } from "./save";
@@ -25,7 +26,11 @@ export function EditorNotices({ editor, onReload }: { editor: EditorState; onRel
   }
   return (
     <>
-      {work.note && <Notice>{work.note}</Notice>}
+      {(work.note || work.original) && (
+        <Notice>
+          {work.note} <OriginalExclusion editor={editor} />
+        </Notice>
+      )}
       {work.saved && <CreationWarnings id={editor.id} />}
       {wasRestored && saving.isIdle && (
         <Notice>

@@ -22,7 +22,8 @@ import { isLaunched } from "./work";
 function describeLaunch({ starts_at, engagement, variants }: Definition): string {
   const start = Math.max(starts_at ?? 0, engagement.not_before ?? 0);
   const when = start > Date.now() ? `on ${formatDateTime(start)}` : "immediately";
-  const fixed = variants?.length ? "change its steps, variants or weights" : "add or remove steps";
+  const steps = asBuiltIn(engagement.payload)?.kind === "survey" ? "shorten or reorder it" : "add or remove steps";
+  const fixed = variants?.length ? `${steps}, or change its variants or weights` : steps;
   return `The campaign starts ${when}. You can then edit, pause or end it, but not ${fixed}.`;
 }
 

@@ -39,7 +39,12 @@ async function openCopy(key: string, id: string): Promise<Work> {
     ["running", "scheduled"].includes(campaign.state) &&
       "The original keeps running. Pause or end it, or users will get both.",
   ];
-  return { ...startWork(key, { ...settings, name: `${name} (copy)` }), note: notes.filter(Boolean).join(" ") };
+  const mayAskAgain = campaign.state !== "draft" && settings.automatic !== false;
+  return {
+    ...startWork(key, { ...settings, name: `${name} (copy)` }),
+    note: notes.filter(Boolean).join(" "),
+    original: mayAskAgain ? { id, hasHistory: !campaign.archived_at && !campaign.deleted_at } : undefined,
+  };
 }
 
 /** Returns the theme of the newest campaign that uses a built-in view. */

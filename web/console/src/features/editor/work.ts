@@ -41,6 +41,8 @@ export interface Work {
   attempt?: SaveAttempt;
   /** Advice that is shown until the first save. */
   note?: string;
+  /** The original of a copy, if some users may get both. */
+  original?: { id: string; hasHistory: boolean };
 }
 
 export interface Source {
@@ -96,9 +98,9 @@ export function hasChanges(work: Work): boolean {
 }
 
 /** Records that `cleanForm` was saved. Anything that was typed in the meantime stays in the form. */
-export function markSaved({ base, form }: Work, cleanForm: Form, saved: StoredCampaign): Work {
+export function markSaved({ base, form, original }: Work, cleanForm: Form, saved: StoredCampaign): Work {
   const key = workKey({ kind: "campaign", id: saved.campaign.id });
-  return { key, base, form: { ...form, again: form.again && !cleanForm.again }, cleanForm, saved };
+  return { key, base, form: { ...form, again: form.again && !cleanForm.again }, cleanForm, saved, original };
 }
 
 /** Continues on top of a colleague's version. `merged` has the changes of both. */

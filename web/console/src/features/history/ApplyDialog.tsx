@@ -3,6 +3,7 @@ import type { ReactNode } from "react";
 import { putCampaign } from "@/api/campaigns";
 import { hasStatus } from "@/api/errors";
 import type { Campaign, Definition } from "@/api/types";
+import { asBuiltIn } from "@/features/content/payload";
 import { describeCampaign } from "@/features/targeting/describe";
 import { Dialog } from "@/ui/Dialog";
 import { Notice, Warnings } from "@/ui/Notice";
@@ -18,13 +19,19 @@ interface Plan {
   result: Campaign;
 }
 
+/** Without `steps`, a new survey gets one step per question, and a survey that was offered keeps its steps. */
+function withoutSurveySteps(definition: Definition): Definition {
+  const { steps, ...engagement } = definition.engagement;
+  return asBuiltIn(engagement.payload)?.kind === "survey" ? { ...definition, engagement } : definition;
+}
+
 async function planChange(id: string, source: Definition): Promise<Plan> {
   const idError = validateId(id);
   if (idError) throw new Error(idError);
   const current = await findEditable(id);
   if (!current && (await findCampaign(id)))
     throw new Error(`The campaign ${id} was ended or deleted, and cannot be changed.`);
-  const definition = withDraft(source, current?.campaign.draft ?? true);
+  const definition = withDraft(withoutSurveySteps(source), current?.campaign.draft ?? true);
   const { campaign } = await putCampaign(id, definition, { etag: current?.etag ?? null, dryRun: true });
   return { current, definition, result: campaign };
 }

@@ -77,12 +77,14 @@ function diffSettings(before: Definition, after: Definition): Change[] {
   // The sentences omit a difference if they stay the same when it is reverted.
   const isOmitted = (reverted: object): boolean =>
     described.length === 0 || isSameJson(describeSettings({ ...after, ...reverted }), sentences);
+  // The steps of a built-in view follow from its payload, or from the launch.
+  const content = asBuiltIn(after.engagement.payload) ? ["payload", "steps"] : ["payload"];
   const omitted = [
     ...changedFields(before, after).filter(
       ([name, old]) => !["name", "draft", "engagement"].includes(name) && isOmitted({ [name]: old }),
     ),
     ...changedFields(before.engagement, after.engagement).filter(
-      ([name, old]) => name !== "payload" && isOmitted({ engagement: { ...after.engagement, [name]: old } }),
+      ([name, old]) => !content.includes(name) && isOmitted({ engagement: { ...after.engagement, [name]: old } }),
     ),
   ];
   return [

@@ -15,6 +15,7 @@ export interface ItemListProps<T> {
   /** Functions that create an item, by the label of their button. */
   add: Record<string, () => NoInfer<T>>;
   isLocked?: boolean;
+  canMove?: boolean;
   layout?: "rows" | "boxes" | "cards";
   children: (item: Binding<T>, index: number) => ReactNode;
 }
@@ -23,7 +24,7 @@ const FIRST_FIELD = "input, select";
 
 /** A list whose items can be added, moved, removed and restored. The focus follows each change. */
 export function ItemList<T>(props: ItemListProps<T>): ReactNode {
-  const { list, noun, min = 0, max = 20, add, layout = "boxes", children } = props;
+  const { list, noun, min = 0, max = 20, add, canMove = true, layout = "boxes", children } = props;
   const { isVariant } = useContext(ContentContext);
   const isLocked = props.isLocked || (isVariant && !list.path.endsWith(".next"));
   const items = list.value;
@@ -64,8 +65,8 @@ export function ItemList<T>(props: ItemListProps<T>): ReactNode {
           {children(item, index)}
           {!isLocked && (
             <div className="content-actions">
-              {moveButton(item.value, index, "up")}
-              {moveButton(item.value, index, "down")}
+              {canMove && moveButton(item.value, index, "up")}
+              {canMove && moveButton(item.value, index, "down")}
               <IconButton
                 icon={Trash2}
                 label={`Remove ${noun} ${index + 1}`}

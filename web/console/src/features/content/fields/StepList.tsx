@@ -1,6 +1,6 @@
 import { type ReactNode, useContext } from "react";
 import { ProblemsContext } from "@/ui/Field";
-import { Badge, Notice } from "@/ui/Notice";
+import { Badge } from "@/ui/Notice";
 import { type Question, type Stop, textOf } from "../payload";
 import { ContentContext } from "./context";
 import { ItemList, type ItemListProps } from "./ItemList";
@@ -9,28 +9,20 @@ import { ItemList, type ItemListProps } from "./ItemList";
 export function StepList<T extends Question | Stop>(
   props: ItemListProps<T> & { describe: (step: T) => string },
 ): ReactNode {
-  const { original, isLocked } = useContext(ContentContext);
+  const { original, isLocked, minSteps } = useContext(ContentContext);
   const errors = useContext(ProblemsContext).filter((problem) => !problem.isWarning);
   return (
-    <>
-      {isLocked && (
-        <Notice>
-          You cannot add, remove or reorder {props.noun}s, because users may be partway through. To use other{" "}
-          {props.noun}s, duplicate the campaign.
-        </Notice>
+    <ItemList {...props} min={minSteps} layout="cards" canMove={!isLocked}>
+      {(step, index) => (
+        <details className="content-card" name="content-step" open={index === 0}>
+          <summary data-path={step.path}>
+            {index + 1}. <bdi>{textOf(step.value.title, original) || `New ${props.noun}`}</bdi>{" "}
+            {errors.some(({ path }) => path.startsWith(step.path)) && <Badge tone="danger">Needs a fix</Badge>}
+            <small className="muted small">{props.describe(step.value)}</small>
+          </summary>
+          <div className="stack">{props.children(step, index)}</div>
+        </details>
       )}
-      <ItemList {...props} min={1} layout="cards" isLocked={isLocked}>
-        {(step, index) => (
-          <details className="content-card" name="content-step" open={index === 0}>
-            <summary data-path={step.path}>
-              {index + 1}. <bdi>{textOf(step.value.title, original) || `New ${props.noun}`}</bdi>{" "}
-              {errors.some(({ path }) => path.startsWith(step.path)) && <Badge tone="danger">Needs a fix</Badge>}
-              <small className="muted small">{props.describe(step.value)}</small>
-            </summary>
-            <div className="stack">{props.children(step, index)}</div>
-          </details>
-        )}
-      </ItemList>
-    </>
+    </ItemList>
   );
 }

@@ -1,6 +1,12 @@
 import { createContext } from "react";
 
-/** The original language of the texts, whether the campaign has been offered, and whether this is a variant. */
-export const ContentContext = createContext({ original: "en", isLocked: false, isVariant: false });
+export const ContentContext = createContext({
+  /** The original language of the texts. */
+  original: "en",
+  /** Whether the campaign has been offered. */
+  isLocked: false,
+  minSteps: 1,
+  isVariant: false,
+});
 
 export const LOCKED_HINT = "This cannot change, because users have received the campaign.";

@@ -1,8 +1,10 @@
-import type { ReactNode } from "react";
+import { type ReactNode, useContext } from "react";
 import { plural } from "@/lib/format";
+import { Notice } from "@/ui/Notice";
 import { Card } from "@/ui/Page";
 import { at, type Binding, itemsOf } from "../binding";
 import type { Inspection } from "../checks";
+import { ContentContext } from "../fields/context";
 import { DisplayCard } from "../fields/DisplayCard";
 import { TextInput } from "../fields/inputs";
 import { StepList } from "../fields/StepList";
@@ -35,10 +37,17 @@ function describe(question: Question): string {
 }
 
 export function SurveyFields(survey: Binding<Survey>): ReactNode {
+  const { isLocked, minSteps, isVariant } = useContext(ContentContext);
   const [heading, introduction, thanks] = surveyTexts(survey);
   return (
     <>
       <Card title="Questions">
+        {isLocked && !isVariant && (
+          <Notice>
+            You can add questions at the end. Nobody who has finished the survey is asked again. Users may be partway
+            through, so it keeps its order and at least {plural(minSteps, "question")}.
+          </Notice>
+        )}
         <StepList list={at(survey, "questions")} noun="question" add={ADD_BUTTONS} describe={describe}>
           {(question) => <QuestionFields key={question.value.id} question={question} all={survey.value.questions} />}
         </StepList>

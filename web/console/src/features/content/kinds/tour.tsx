@@ -1,8 +1,10 @@
-import type { ReactNode } from "react";
+import { type ReactNode, useContext } from "react";
+import { Notice } from "@/ui/Notice";
 import { Card } from "@/ui/Page";
 import { checkImage, ImageFields, imageTexts } from "../appearance/image";
 import { at, type Binding, itemsOf } from "../binding";
 import { checkLink, checkPages, checkSelector, errorIf, type Inspection } from "../checks";
+import { ContentContext } from "../fields/context";
 import { DisplayCard } from "../fields/DisplayCard";
 import { FlagInput, OptionInput, StringInput, TextInput, TextInputs } from "../fields/inputs";
 import { StepList } from "../fields/StepList";
@@ -44,10 +46,17 @@ export function inspectTour(tour: Binding<Tour>): Inspection {
 }
 
 export function TourFields(tour: Binding<Tour>): ReactNode {
+  const { isLocked } = useContext(ContentContext);
   return (
     <>
       <Card title="Stops">
-        <StepList list={at(tour, "stops")} noun="stop" add={{ Stop: newStop }} describe={describe}>
+        {isLocked && (
+          <Notice>
+            You cannot add, remove or reorder stops, because users may be partway through. To use other stops, duplicate
+            the campaign.
+          </Notice>
+        )}
+        <StepList list={at(tour, "stops")} noun="stop" add={{ Stop: newStop }} describe={describe} isLocked={isLocked}>
           {(stop) => <StopFields {...stop} />}
         </StepList>
         <TextInput entry={tourTitle(tour)} />
