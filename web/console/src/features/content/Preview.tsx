@@ -115,11 +115,13 @@ function Screen({ view, start, lang }: { view: Payload; start: number; lang: str
   return <div ref={screen} className="content-screen" data-slot={slotOf(view)} />;
 }
 
-/** Returns the index of the only question or stop that was added or edited, or else 0. */
+/** Returns the index at which the page of the only added or edited question or stop starts, or else 0. */
 function editedStep(before: Payload, after: Payload): number {
   const earlier = stepsOf(before);
   const edited = stepsOf(after).flatMap((step, index) => (isSameJson(step, earlier[index]) ? [] : [index]));
-  return edited.length === 1 ? (edited[0] ?? 0) : 0;
+  let start = edited.length === 1 ? (edited[0] ?? 0) : 0;
+  while (start > 0 && after.kind === "survey" && after.questions[start]?.same_page) start -= 1;
+  return start;
 }
 
 function fromStep(view: Payload, start: number): Payload {

@@ -1,7 +1,8 @@
 // Checks of fields that several kinds of view have.
 
 import type { Problem } from "@/ui/Field";
-import type { Binding } from "./binding";
+import { at, type Binding, itemsOf, optionalList } from "./binding";
+import type { Payload } from "./payload";
 import type { TextEntry } from "./texts";
 
 /** The translatable texts of a view or question, and the problems of its other fields. */
@@ -26,10 +27,22 @@ const PAGE_MISTAKES: [RegExp, string][] = [
   [/^[^?]*\/\.\.?([/?]|$)/, "A . or .. segment never matches. Write the path as the address bar shows it."],
 ];
 
-export function checkPages({ value = "", path }: Binding<string | undefined>): Problem[] {
+export function checkPages({ value = "", path }: { value: string | undefined; path: string }): Problem[] {
   const mistake = PAGE_MISTAKES.find(([pattern]) => pattern.test(value))?.[1];
   if (/^[^/*]/.test(value)) return [{ path, message: mistake ?? "Start the pattern with / or *, as in /reports/*." }];
   return mistake ? [{ path, message: mistake, isWarning: true }] : [];
+}
+
+export function checkDisplay(view: Binding<Payload>): Problem[] {
+  const { value: delay = 0, path } = at(view, "delay");
+  return [
+    ...checkPages(at(view, "where")),
+    ...itemsOf(optionalList(at(view, "except"))).flatMap((page) => [
+      ...errorIf(!page.value, page.path, "Enter a path, or remove this page."),
+      ...checkPages(page),
+    ]),
+    ...errorIf(!Number.isInteger(delay) || delay < 0 || delay > 3600, path, "Enter a whole number from 0 to 3,600."),
+  ];
 }
 
 const HOST = /^([\p{L}\p{N}-]+\.)+\p{L}[\p{L}\p{N}-]+(:\d+)?(?=[/?#]|$)/u;

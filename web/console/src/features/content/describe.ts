@@ -1,7 +1,7 @@
 // Describes a payload. It lists every field that it finds, so a new field needs at most a label.
 
 import { fieldLabel, TEXT_FIELDS, valueLabel } from "@/features/history/labels";
-import { formatList, humanize } from "@/lib/format";
+import { formatList, humanize, plural } from "@/lib/format";
 import { isObject } from "@/lib/json";
 import { languagesOf } from "./languages";
 import { asBuiltIn, kindLabel, languageName, type Payload, SLOT_LABELS, slotOf, type Texts, textOf } from "./payload";
@@ -15,14 +15,16 @@ export function describePlacement(payload: unknown): Record<string, string> {
   const view = asBuiltIn(payload);
   if (!view) return { Type: "Custom content, which your app displays" };
   const [original, ...translations] = languagesOf(view).map(languageName);
-  const { where } = view;
+  const { where, except = [], delay } = view;
   const hasStopPages = view.kind === "tour" && view.stops.some((stop) => stop.where);
-  const pages = where ? `Only on pages that match ${where}` : ALL_PAGES;
+  const excluded = except.length > 0 ? `, except ${formatList(except, "and", Infinity)}` : "";
+  const pages = (where ? `Only on pages that match ${where}` : ALL_PAGES) + excluded;
   const firstPage = view.kind === "tour" && view.stops[0]?.where;
   const stopPages = firstPage ? `Starts on pages that match ${firstPage}` : "Some stops have their own pages";
   return {
     Type: kindLabel(view.kind),
-    Pages: hasStopPages ? [...(where || !firstPage ? [pages] : []), stopPages].join(". ") : pages,
+    Pages: hasStopPages ? [...(where || excluded || !firstPage ? [pages] : []), stopPages].join(". ") : pages,
+    ...(delay ? { Delay: `After ${plural(delay, "second")} on a matching page` } : {}),
     ...(view.kind !== "tour" && { Position: POSITIONS[slotOf(view)] }),
     ...((view.lang || translations.length > 0) && {
       Language:
@@ -37,7 +39,9 @@ export function describePlacement(payload: unknown): Record<string, string> {
 export function describeContent(payload: unknown): Record<string, string> {
   const view = asBuiltIn(payload);
   if (!view) return { JSON: JSON.stringify(payload) };
-  const fields = fieldsOf(view).filter(([name]) => !["kind", "where", "slot", "lang"].includes(name));
+  const fields = fieldsOf(view).filter(
+    ([name]) => !["kind", "where", "except", "delay", "slot", "lang"].includes(name),
+  );
   return Object.fromEntries(
     fields.flatMap(([name, value]) =>
       Array.isArray(value)

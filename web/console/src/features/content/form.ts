@@ -4,7 +4,7 @@ import { isObject, isSameJson, parseExactJson } from "@/lib/json";
 import type { Problem } from "@/ui/Field";
 import { checkTheme } from "./appearance/theme";
 import { at, bindPayload, optionalObject, PAYLOAD_PATH, patch } from "./binding";
-import { checkPages, errorIf, warningIf } from "./checks";
+import { checkDisplay, errorIf, warningIf } from "./checks";
 import { completeIds } from "./ids";
 import { inspectView } from "./kinds";
 import { checkTexts, languagesOf } from "./languages";
@@ -67,7 +67,7 @@ export function applyContent(
   const problems = [
     ...checkTexts(inspection.texts, languagesOf(view, form.translations)),
     ...inspection.problems,
-    ...checkPages(at(binding, "where")),
+    ...checkDisplay(binding),
     ...checkTheme(optionalObject(at(binding, "theme"))),
     ...checkSteps(view, steps),
     ...checkClickCounts(buttonsOf(view), isLocked ? buttonsOf(saved) : [], settleOn),

@@ -29,6 +29,9 @@ interface View {
   title?: Texts;
   lang?: string;
   where?: string;
+  except?: string[];
+  /** In seconds. */
+  delay?: number;
   closable?: boolean;
 }
 
@@ -67,6 +70,7 @@ interface QuestionBase {
   image?: Image;
   optional?: boolean;
   next?: Branch[];
+  same_page?: boolean;
 }
 
 export interface RatingQuestion extends QuestionBase {
@@ -110,6 +114,7 @@ export interface Survey extends View {
   text?: Texts;
   slot?: Slot;
   questions: Question[];
+  record_page?: boolean;
   thanks?: Texts;
 }
 

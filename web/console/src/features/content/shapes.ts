@@ -33,7 +33,7 @@ const choices = list(object({ id: string, text: texts }));
 const scale = { score: oneOf("nps", "csat", "ces"), from: oneOf(0, 1), to: oneOf(2, 3, 4, 5, 6, 7, 8, 9, 10) };
 const questionBase = object(
   { id: string, title: texts },
-  { text: texts, image, optional: flag, next: list(branch), choices, advance: string },
+  { text: texts, image, optional: flag, next: list(branch), choices, advance: string, same_page: flag },
 );
 const questionTypes = [
   object({ type: oneOf("rating") }, { ...scale, look: string, low: texts, high: texts }),
@@ -50,14 +50,15 @@ const button = object({ text: texts }, { id: string, href: string, request: stri
 const item = object({ id: string, text: texts }, { href: string, request: string, event: string, done: string });
 // The views read these lists whatever the kind is.
 const steps = { questions: list(question), stops: list(stop) };
-const view = { ...steps, theme, title: texts, text: texts, lang: string, slot: string, where: string, closable: flag };
+const display = { slot: string, where: string, except: list(string), delay: number, closable: flag };
+const view = { ...steps, ...display, theme, title: texts, text: texts, lang: string };
 const message = object({}, { ...view, image, push: flag, buttons: list(button) });
 
 export const SHAPES = {
   banner: message,
   toast: message,
   modal: message,
-  survey: object({ questions: list(question) }, { ...view, thanks: texts }),
+  survey: object({ questions: list(question) }, { ...view, thanks: texts, record_page: flag }),
   tour: object({ stops: list(stop) }, view),
   "engage.checklist": object({ items: list(item) }, { ...view, thanks: texts }),
 };

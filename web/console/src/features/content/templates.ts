@@ -45,7 +45,12 @@ const ces = survey(
 );
 const choices = ["Dark mode", "Exports", "A mobile app"].map((text, index) => ({ id: `choice_${index + 1}`, text }));
 const poll = survey({ id: "poll", type: "one", title: "What should we build next?", choices, other: true });
-const feedback = survey({ id: "feedback", type: "text", title: "What would you like to tell us?", max: 1000 });
+const feedback = view({
+  kind: "survey",
+  questions: [{ id: "feedback", type: "text", title: "What would you like to tell us?", max: 1000 }],
+  thanks: "Thank you!",
+  record_page: true,
+});
 
 const tryButton = { id: "primary", text: "Try it", href: "/settings" };
 const banner = view({ kind: "banner", title: "Dark mode is here", push: true, buttons: [tryButton] });

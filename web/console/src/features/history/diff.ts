@@ -3,6 +3,7 @@
 import type { Definition } from "@/api/types";
 import { asBuiltIn, languageName } from "@/features/content/payload";
 import { describeSettings } from "@/features/targeting/describe";
+import { plural } from "@/lib/format";
 import { isObject, isSameJson } from "@/lib/json";
 import { fieldLabel, joinLabels, TEXT_FIELDS, valueLabel } from "./labels";
 
@@ -56,6 +57,7 @@ function changedFields(before: object, after: object): [string, unknown, unknown
 
 function display(value: unknown, field = ""): string | undefined {
   if (typeof value === "boolean") return value ? "Yes" : "No";
+  if (typeof value === "number" && field === "delay") return plural(value, "second");
   if (typeof value === "string" && value !== "") return valueLabel(field, value);
   if (Array.isArray(value) && value.length > 0) return value.map((item) => `(${display(item)})`).join(", ");
   if (!isObject(value)) return toJson(value);

@@ -26,7 +26,7 @@ const FIRST_FIELD = "input, select";
 export function ItemList<T>(props: ItemListProps<T>): ReactNode {
   const { list, noun, min = 0, max = 20, add, canMove = true, layout = "boxes", children } = props;
   const { isVariant } = useContext(ContentContext);
-  const isLocked = props.isLocked || (isVariant && !list.path.endsWith(".next"));
+  const isLocked = props.isLocked || (isVariant && !/\.(next|except)$/.test(list.path));
   const items = list.value;
   const root = useRef<HTMLDivElement>(null);
   const undo = useUndo<{ item: T; index: number }>(

@@ -34,13 +34,18 @@ export function TextInputs({ entries, lang }: { entries: TextEntry[]; lang?: str
   return entries.map((entry) => <TextInput key={entry.path} entry={entry} lang={lang} />);
 }
 
-type StringProps = Binding<string | undefined> & Omit<ComponentProps<typeof TextField>, "value" | "onChange">;
+type InputProps<T> = Binding<T | undefined> & Omit<ComponentProps<typeof TextField>, "value" | "onChange">;
 
 /** Edits a selector, link or pattern. */
-export function StringInput({ value = "", set, ...props }: StringProps): ReactNode {
+export function StringInput({ value = "", set, ...props }: InputProps<string>): ReactNode {
   return (
     <TextField spellCheck={false} value={value} onChange={(text) => set(text.trimStart() || undefined)} {...props} />
   );
+}
+
+export function NumberInput({ value, set, ...props }: InputProps<number>): ReactNode {
+  const change = (text: string): void => set(text ? Number(text) : undefined);
+  return <TextField type="number" value={String(value ?? "")} onChange={change} {...props} />;
 }
 
 export function LinkInput({ value, path, set }: Binding<string | undefined>): ReactNode {

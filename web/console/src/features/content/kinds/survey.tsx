@@ -6,10 +6,11 @@ import { at, type Binding, itemsOf } from "../binding";
 import type { Inspection } from "../checks";
 import { ContentContext } from "../fields/context";
 import { DisplayCard } from "../fields/DisplayCard";
-import { TextInput } from "../fields/inputs";
+import { FlagInput, TextInput } from "../fields/inputs";
 import { StepList } from "../fields/StepList";
 import type { Question, Survey } from "../payload";
 import { inspectQuestion, newQuestion, QuestionFields, TYPE_LABELS } from "../questions";
+import { repairPages } from "../questions/branches";
 import { optionalText, type TextEntry, withPrefix } from "../texts";
 
 const ADD_BUTTONS = Object.fromEntries(
@@ -33,12 +34,13 @@ export function inspectSurvey(survey: Binding<Survey>): Inspection {
 function describe(question: Question): string {
   const type = (question.type === "rating" && question.score?.toUpperCase()) || TYPE_LABELS[question.type];
   const rules = question.next?.length && plural(question.next.length, "branching rule");
-  return [type, question.optional && "optional", rules].filter(Boolean).join(" · ");
+  return [type, question.optional && "optional", question.same_page && "same page", rules].filter(Boolean).join(" · ");
 }
 
 export function SurveyFields(survey: Binding<Survey>): ReactNode {
   const { isLocked, minSteps, isVariant } = useContext(ContentContext);
   const [heading, introduction, thanks] = surveyTexts(survey);
+  const questions = at(survey, "questions");
   return (
     <>
       <Card title="Questions">
@@ -48,7 +50,12 @@ export function SurveyFields(survey: Binding<Survey>): ReactNode {
             through, so it keeps its order and at least {plural(minSteps, "question")}.
           </Notice>
         )}
-        <StepList list={at(survey, "questions")} noun="question" add={ADD_BUTTONS} describe={describe}>
+        <StepList
+          list={{ ...questions, set: (list) => questions.set(repairPages(list)) }}
+          noun="question"
+          add={ADD_BUTTONS}
+          describe={describe}
+        >
           {(question) => <QuestionFields key={question.value.id} question={question} all={survey.value.questions} />}
         </StepList>
         <TextInput entry={thanks} />
@@ -60,7 +67,13 @@ export function SurveyFields(survey: Binding<Survey>): ReactNode {
           </div>
         </details>
       </Card>
-      <DisplayCard view={survey} slot={at(survey, "slot")} />
+      <DisplayCard view={survey} slot={at(survey, "slot")}>
+        <FlagInput
+          label="Record the page"
+          hint="Each response then has the path of the page where it was given."
+          {...at(survey, "record_page")}
+        />
+      </DisplayCard>
     </>
   );
 }

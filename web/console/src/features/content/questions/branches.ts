@@ -1,5 +1,5 @@
 import type { Problem } from "@/ui/Field";
-import { at, type Binding, itemsOf, optionalList } from "../binding";
+import { at, type Binding, itemsOf, optionalList, patch } from "../binding";
 import { errorIf, warningIf } from "../checks";
 import { type Branch, type Question, scaleOf, textOf } from "../payload";
 
@@ -32,6 +32,17 @@ export function choiceLabels(question: Question, lang?: string): Map<string, str
   );
   return question.other ? labels.set("other", "Other") : labels;
 }
+
+/** A branch leaves at the end of a page, and arrives at the start of one. */
+export function canSharePage(question: Question, all: Question[]): boolean {
+  const previous = all[all.indexOf(question) - 1];
+  const isTarget = all.some(({ next }) => next?.some(({ to }) => to === question.id));
+  return previous !== undefined && !previous.next?.length && !isTarget;
+}
+
+/** Starts a new page at each question that can no longer share one. */
+export const repairPages = (all: Question[]): Question[] =>
+  all.map((question) => (canSharePage(question, all) ? question : patch(question, { same_page: undefined })));
 
 export function checkBranches(binding: Binding<Question>, later: Question[]): Problem[] {
   const question = binding.value;

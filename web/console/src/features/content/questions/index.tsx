@@ -11,7 +11,7 @@ import { newId } from "../ids";
 import type { Question } from "../payload";
 import { optionalText, requiredText, type TextEntry } from "../texts";
 import { Branching } from "./Branching";
-import { checkBranches } from "./branches";
+import { canSharePage, checkBranches } from "./branches";
 import { ChoiceFields, inspectChoice, newChoice } from "./choice";
 import { InfoFields, inspectInfo } from "./info";
 import { inspectRating, RatingFields } from "./rating";
@@ -33,8 +33,8 @@ export function newQuestion(type: Question["type"]): Question {
 
 /** Returns `target` with the fields that `question` has in common with it. */
 function convert(question: Question, target: Question): Question {
-  const { id, title, text, image, optional, next } = question;
-  const converted = patch(target, { id, title, text, image, optional, next });
+  const { id, title, text, image, optional, next, same_page } = question;
+  const converted = patch(target, { id, title, text, image, optional, next, same_page });
   if (!("choices" in question && "choices" in converted)) return converted;
   return patch(converted, { choices: question.choices, other: question.other, shuffle: question.shuffle });
 }
@@ -111,6 +111,9 @@ export function QuestionFields({ question, all }: { question: Binding<Question>;
         />
       )}
       <FlagInput label="Users can skip it" {...at(question, "optional")} />
+      {(value.same_page || canSharePage(value, all)) && (
+        <FlagInput label="Show on the same page as the previous question" {...at(question, "same_page")} />
+      )}
       <Branching question={question} all={all} />
     </>
   );

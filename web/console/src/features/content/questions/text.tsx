@@ -1,8 +1,7 @@
 import type { ReactNode } from "react";
-import { TextField } from "@/ui/Field";
 import { at, type Binding } from "../binding";
 import { errorIf, type Inspection } from "../checks";
-import { OptionInput } from "../fields/inputs";
+import { NumberInput, OptionInput } from "../fields/inputs";
 import type { TextQuestion } from "../payload";
 
 const INPUTS = { text: "Any text", email: "Email address", number: "Number", url: "URL", tel: "Phone number" };
@@ -13,18 +12,10 @@ export function inspectText({ value: { max = 500 }, path }: Binding<TextQuestion
 }
 
 export function TextFields(question: Binding<TextQuestion>): ReactNode {
-  const max = at(question, "max");
   return (
     <div className="fields">
       <OptionInput label="Answer format" {...at(question, "input")} fallback="text" options={INPUTS} />
-      <TextField
-        label="Maximum length"
-        type="number"
-        placeholder="500"
-        path={max.path}
-        value={String(max.value ?? "")}
-        onChange={(text) => max.set(text ? Number(text) : undefined)}
-      />
+      <NumberInput label="Maximum length" placeholder="500" {...at(question, "max")} />
     </div>
   );
 }
