@@ -13,6 +13,7 @@ import { Facts } from "@/ui/Page";
 import { WithCampaignLinks } from "./CampaignLinks";
 import { nameOf, RETENTION } from "./CampaignStatus";
 import { DependentsNotice, useDependents } from "./Dependents";
+import { OpenersNotice, useOpeners } from "./Openers";
 
 interface Props {
   campaign: Campaign;
@@ -35,11 +36,13 @@ export function EndDialog({ campaign, onClose }: Props): ReactNode {
     onSuccess: () => refreshCampaigns().then(onClose),
   });
   const dependents = useDependents(campaign);
-  const action = { label: "End campaign", run: end.mutate, isDangerous: true };
+  const openers = useOpeners(campaign);
+  const action = { label: "End campaign", run: end.mutate, isDangerous: true, isDisabled: openers.isChecking };
   return (
     <Dialog title={`End ${nameOf(campaign)}?`} onClose={onClose} mutation={end} action={action}>
       <p>{describeEffect(campaign)} The results are kept until you delete the campaign.</p>
       <p>An ended campaign cannot be restarted. To stop it temporarily, pause it instead.</p>
+      <OpenersNotice campaign={campaign} openers={openers} />
       <DependentsNotice dependents={dependents} tone="info">
         Exclusions keep working, but a follow-up reaches only the users who have already had this campaign.
       </DependentsNotice>
@@ -56,7 +59,8 @@ export function ArchiveDialog({ campaign, onClose }: Props): ReactNode {
   const inUse = archive.error instanceof ApiError && archive.error.problem.code === "in_use" ? archive.error : null;
   const mutation = inUse ? { ...archive, error: null } : archive;
   const dependents = useDependents(campaign);
-  const action = { label: "Archive campaign", run: archive.mutate, isDangerous: true };
+  const openers = useOpeners(campaign);
+  const action = { label: "Archive campaign", run: archive.mutate, isDangerous: true, isDisabled: openers.isChecking };
   return (
     <Dialog title={`Archive ${nameOf(campaign)}?`} onClose={onClose} mutation={mutation} action={action}>
       {(state !== "ended" || totals.open > 0) && <p>This ends the campaign. {describeEffect(campaign)}</p>}
@@ -71,6 +75,7 @@ export function ArchiveDialog({ campaign, onClose }: Props): ReactNode {
       <p>
         <strong>Archiving is permanent.</strong> To run the campaign again, duplicate it.
       </p>
+      <OpenersNotice campaign={campaign} openers={openers} />
       {inUse ? (
         <Notice tone="danger">
           <WithCampaignLinks text={toSentences(inUse.message)} />
@@ -94,8 +99,9 @@ export function DeleteDialog({ campaign, onClose }: Props): ReactNode {
   // The count is unknown during an upgrade.
   const mayLoseResponses = responses !== 0;
   const dependents = useDependents(campaign);
+  const openers = useOpeners(campaign);
   const needsId = mayLoseResponses || dependents.campaigns.length > 0;
-  const isDisabled = dependents.isChecking || (needsId && typedId !== id);
+  const isDisabled = dependents.isChecking || openers.isChecking || (needsId && typedId !== id);
   const action = { label: "Delete campaign", run: remove.mutate, isDangerous: true, isDisabled };
   return (
     <Dialog title={`Delete ${nameOf(campaign)}?`} onClose={onClose} mutation={remove} action={action}>
@@ -108,6 +114,7 @@ export function DeleteDialog({ campaign, onClose }: Props): ReactNode {
         <p>This campaign has no responses. It is removed after {RETENTION}.</p>
       )}
       {isEditable(campaign) && !draft && <p>{describeEffect(campaign)} To keep the results, end it instead.</p>}
+      <OpenersNotice campaign={campaign} openers={openers} />
       <DependentsNotice dependents={dependents} tone="warning">
         Deleting it erases who has had it. An exclusion then lets everyone in, and a follow-up reaches nobody.
       </DependentsNotice>

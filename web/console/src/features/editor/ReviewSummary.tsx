@@ -1,9 +1,12 @@
 import type { ReactNode } from "react";
 import type { Definition } from "@/api/types";
 import { describeContent, describePlacement } from "@/features/content/describe";
+import { asBuiltIn, CHECKLIST } from "@/features/content/payload";
 import { joinLabels } from "@/features/history/labels";
 import { describeCampaign } from "@/features/targeting/describe";
 import { useFollowed } from "@/features/targeting/rules/useFollowed";
+import { formatList } from "@/lib/format";
+import { Notice } from "@/ui/Notice";
 import { Card, Facts } from "@/ui/Page";
 
 /** Describes what each variant changes in the main content. */
@@ -25,8 +28,16 @@ function describeVariantContent({ variants, engagement }: Definition): Record<st
 /** Shows every field of the definition that a launch or publish saves. */
 export function ReviewSummary({ id, definition }: { id: string; definition: Definition }): ReactNode {
   const followed = useFollowed(definition.audience);
+  const view = asBuiltIn(definition.engagement.payload);
+  const events = view?.kind === CHECKLIST ? view.items.flatMap(({ event }) => (event ? `“${event}”` : [])) : [];
   return (
     <div className="editor-summary stack">
+      {events.length > 0 && (
+        <Notice>
+          Your page must track {formatList([...new Set(events)])}. An event from your backend ticks nothing. A backend
+          can set an attribute instead, for “Tick on attribute”.
+        </Notice>
+      )}
       <Card title="Summary">
         <Facts items={{ Name: definition.name, ID: id, ...describeCampaign(definition, followed) }} />
       </Card>

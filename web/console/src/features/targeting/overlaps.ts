@@ -1,11 +1,10 @@
 // Finds the campaigns that a campaign would wait behind, because each position on the page shows one view at a time.
 
-import { queryOptions, useQueries, useQuery } from "@tanstack/react-query";
+import { useQueries, useQuery } from "@tanstack/react-query";
 import { campaignsQuery } from "@/api/campaigns";
-import { api, bodyOf } from "@/api/client";
 import type { Campaign, Definition } from "@/api/types";
 import { nameOf } from "@/features/campaigns/CampaignStatus";
-import { createLimiter } from "@/features/campaigns/limiter";
+import { revisionQuery } from "@/features/campaigns/revisionQuery";
 import { asBuiltIn, isKind, type Payload, slotOf } from "@/features/content/payload";
 import { formatList } from "@/lib/format";
 import type { Problem } from "@/ui/Field";
@@ -13,15 +12,6 @@ import type { Problem } from "@/ui/Field";
 type Schedule = Pick<Definition, "starts_at" | "ends_at">;
 
 const PRIORITY_MAX = 100;
-const limit = createLimiter(3);
-
-const revisionQuery = ({ id, created_at, revision }: Campaign) =>
-  queryOptions({
-    queryKey: ["revision", id, created_at, revision],
-    queryFn: ({ signal }) =>
-      limit(signal, () => bodyOf(api.GET("/v1/campaigns/{id}", { params: { path: { id } }, signal }))),
-    staleTime: Number.POSITIVE_INFINITY,
-  });
 
 function runTogether(...schedules: Schedule[]): boolean {
   const start = Math.max(Date.now(), ...schedules.map(({ starts_at }) => starts_at ?? 0));
@@ -54,7 +44,6 @@ export function useOverlapWarnings(id: string, definition: Definition, isWanted:
     ["running", "scheduled"].includes(other.state) &&
     isKind(other.kind) &&
     runTogether(definition, other);
-  // The list has neither payloads nor priorities.
   const details = useQueries({
     queries: (enabled ? (list.data?.campaigns ?? []) : []).filter(isCandidate).map(revisionQuery),
   });

@@ -1,0 +1,68 @@
+// The unfinished campaigns with a checklist item or a button that opens another campaign.
+
+import { useQueries, useQuery } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { Link } from "react-router";
+import { campaignsQuery } from "@/api/campaigns";
+import type { Campaign } from "@/api/types";
+import { asBuiltIn, CHECKLIST, isMessage, textOf } from "@/features/content/payload";
+import { formatList } from "@/lib/format";
+import { campaignPath } from "@/lib/paths";
+import { Notice } from "@/ui/Notice";
+import { nameOf } from "./CampaignStatus";
+import { revisionQuery } from "./revisionQuery";
+
+const KINDS: unknown[] = [CHECKLIST, "banner", "toast", "modal"];
+
+interface Openers {
+  campaigns: { opener: Campaign; labels: string[] }[];
+  isChecking: boolean;
+  error: Error | null;
+}
+
+/** Returns the labels of the items or buttons that request `id`, in all variants. */
+function labelsOf({ engagement, variants }: Campaign, id: string): string[] {
+  const labels = [engagement, ...(variants ?? [])].flatMap((content) => {
+    const view = asBuiltIn(content?.payload);
+    const controls = view?.kind === CHECKLIST ? view.items : (view && isMessage(view) && view.buttons) || [];
+    return controls.filter(({ request }) => request === id).map(({ text }) => `“${textOf(text, view?.lang)}”`);
+  });
+  return [...new Set(labels)];
+}
+
+export function useOpeners({ id }: Campaign): Openers {
+  const list = useQuery(campaignsQuery);
+  const isCandidate = (other: Campaign): boolean =>
+    other.id !== id && other.state !== "ended" && KINDS.includes(other.kind);
+  const details = useQueries({ queries: (list.data?.campaigns ?? []).filter(isCandidate).map(revisionQuery) });
+  return {
+    campaigns: details
+      .flatMap(({ data }) => (data ? { opener: data, labels: labelsOf(data, id) } : []))
+      .filter(({ labels }) => labels.length > 0),
+    isChecking: !list.isFetchedAfterMount || details.some(({ isPending }) => isPending),
+    error: details.find(({ error }) => error)?.error ?? null,
+  };
+}
+
+export function OpenersNotice({ campaign, openers }: { campaign: Campaign; openers: Openers }): ReactNode {
+  const { campaigns, error } = openers;
+  return (
+    <>
+      {campaign.on_request && campaign.state !== "ended" && <p>Buttons in your app will no longer open it.</p>}
+      {error && <Notice tone="warning">Campaigns that open this one cannot be listed: {error.message}.</Notice>}
+      {campaigns.length > 0 && (
+        <Notice tone="warning">
+          <strong>Other campaigns open this one.</strong> Edit them first.
+          <ul>
+            {campaigns.map(({ opener, labels }) => (
+              <li key={opener.id}>
+                <Link to={campaignPath(opener.id)}>{nameOf(opener)}</Link>: {formatList(labels)} will open nothing.
+                {opener.kind === CHECKLIST && " Users may then be unable to finish the checklist."}
+              </li>
+            ))}
+          </ul>
+        </Notice>
+      )}
+    </>
+  );
+}
