@@ -4,7 +4,7 @@ import { Button } from "@/ui/Button";
 import { Dialog } from "@/ui/Dialog";
 import { ProblemsContext, Select } from "@/ui/Field";
 import { Badge } from "@/ui/Notice";
-import { Card } from "@/ui/Page";
+import { OptionalCard } from "@/ui/Optional";
 import { useUndo } from "@/ui/useUndo";
 import { bindPayload, PAYLOAD_PATH } from "./binding";
 import { confirmTranslations } from "./confirmed";
@@ -69,7 +69,11 @@ export function LanguagesCard({ payload, added, sources = {}, update }: Language
   }
 
   return (
-    <Card title="Languages" description="Users see each text in their own language, or else in the original.">
+    <OptionalCard
+      title="Languages"
+      isSet={translations.length > 0 || original !== "en"}
+      description="Users see each text in their own language, or else in the original."
+    >
       <div className="row bottom">
         <Select
           label="Original language"
@@ -107,7 +111,7 @@ export function LanguagesCard({ payload, added, sources = {}, update }: Language
           <p>Its translations are deleted from this campaign.</p>
         </Dialog>
       )}
-    </Card>
+    </OptionalCard>
   );
 }
 

@@ -24,7 +24,9 @@ function view(payload: Payload, options?: Partial<Engagement>): Engagement {
   return { payload: { ...payload, lang: "en" }, ...options };
 }
 
-const survey = (...questions: Question[]): Engagement => view({ kind: "survey", questions, thanks: "Thank you!" });
+// Without the group, closing one survey would show the next immediately.
+const survey = (...questions: Question[]): Engagement =>
+  view({ kind: "survey", questions, thanks: "Thank you!" }, { group: "surveys", spacing: "1d" });
 const comment = (title: string): Question => ({ id: "why", type: "text", title, optional: true });
 
 function rating(score: Score, title: string, low: string, high: string): Question {

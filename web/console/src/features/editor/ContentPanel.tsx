@@ -3,7 +3,7 @@ import { ContentStep } from "@/features/content/ContentStep";
 import { type ContentForm, parseContent, toContentForm } from "@/features/content/form";
 import { contentOf } from "@/features/experiments/form";
 import { Checkbox, Segmented } from "@/ui/Field";
-import { Card } from "@/ui/Page";
+import { OptionalCard } from "@/ui/Optional";
 import type { EditorState } from "./useEditor";
 import { optionsOf, REMEMBER_MAX, type UserDataForm } from "./userData";
 
@@ -57,6 +57,7 @@ export function ContentPanel({ editor }: { editor: EditorState }): ReactNode {
 function UserDataCards({ editor: { work, definition, edit } }: { editor: EditorState }): ReactNode {
   const { content, userData } = work.form;
   const options = optionsOf(definition, content);
+  const remembered = definition.remember ?? [];
   function checkboxes(setting: keyof UserDataForm, verb: string, max = Infinity): ReactNode {
     const names = definition[setting] ?? [];
     return options[setting].map(({ key, name, label }) => (
@@ -72,19 +73,21 @@ function UserDataCards({ editor: { work, definition, edit } }: { editor: EditorS
   }
   return (
     <>
-      <Card
+      <OptionalCard
         title="Personalisation"
+        isSet={options.personalize.length > 0}
         description="Type {{first_name|there}} in a text to show that attribute, or “there” if the user does not have it."
       >
         {checkboxes("personalize", "Fill in")}
-      </Card>
+      </OptionalCard>
       {options.remember.length > 0 && (
-        <Card
+        <OptionalCard
           title="Follow-ups"
+          isSet={options.remember.some(({ name, isDefault }) => isDefault !== remembered.includes(name))}
           description={`Other campaigns can select users by up to ${REMEMBER_MAX} remembered answers.`}
         >
           {checkboxes("remember", "Remember", REMEMBER_MAX)}
-        </Card>
+        </OptionalCard>
       )}
     </>
   );

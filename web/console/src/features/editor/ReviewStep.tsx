@@ -41,24 +41,6 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
   const publish = (): void => editor.save({ work, isDraft: false, onSaved: () => navigate(campaignPath(id)) });
   return (
     <>
-      <ProblemList editor={editor} tone="danger" />
-      <ProblemList editor={editor} tone="warning" />
-      {/* Publishing resolves a conflict in its own dialog. */}
-      {!toProblem(dryRun.error) && !hasStatus(dryRun.error, 412) && <ErrorNotice error={dryRun.error} />}
-      {launched && (
-        <Card title="Changes">
-          <DefinitionDiff
-            label="Changes to publish"
-            before={withDraft(launched.definition, false)}
-            after={withDraft(definition, false)}
-          />
-        </Card>
-      )}
-      <ReviewSummary id={id} definition={definition} />
-      <AudienceEstimate definition={definition} />
-      {!launched && asBuiltIn(definition.engagement.payload)?.kind === "survey" && (
-        <RecordCard form={work.form.targeting} onChange={(targeting) => editor.edit({ targeting })} />
-      )}
       <Card
         title={launched ? "Ready to publish?" : "Ready to launch?"}
         description={launched && campaign ? describePublish(campaign) : describeLaunch(definition)}
@@ -75,6 +57,26 @@ export function ReviewStep({ editor }: { editor: EditorState }): ReactNode {
           {launched ? "Publish changes" : "Launch"}
         </Button>
       </Card>
+      <ProblemList editor={editor} tone="danger" />
+      <ProblemList editor={editor} tone="warning" />
+      {/* Publishing resolves a conflict in its own dialog. */}
+      {!toProblem(dryRun.error) && !hasStatus(dryRun.error, 412) && <ErrorNotice error={dryRun.error} />}
+      {launched && (
+        <Card title="Changes">
+          <DefinitionDiff
+            label="Changes to publish"
+            before={withDraft(launched.definition, false)}
+            after={withDraft(definition, false)}
+          />
+        </Card>
+      )}
+      <RecordCard
+        form={work.form.targeting}
+        isAsked={!launched && asBuiltIn(definition.engagement.payload)?.kind === "survey"}
+        onChange={(targeting) => editor.edit({ targeting })}
+      />
+      <ReviewSummary id={id} definition={definition} />
+      <AudienceEstimate definition={definition} />
     </>
   );
 }

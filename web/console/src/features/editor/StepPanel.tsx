@@ -7,6 +7,7 @@ import { TimingStep } from "@/features/targeting/TimingStep";
 import { humanize } from "@/lib/format";
 import { Button } from "@/ui/Button";
 import { ProblemsContext, TextField } from "@/ui/Field";
+import { Optional } from "@/ui/Optional";
 import { ContentPanel } from "./ContentPanel";
 import { ReviewStep } from "./ReviewStep";
 import type { EditorState } from "./useEditor";
@@ -23,7 +24,7 @@ export function StepPanel({ editor, onAddUsers }: { editor: EditorState; onAddUs
       <ProblemsContext value={editor.problems.map(steps.attach)}>
         {steps.current === "content" && (
           <>
-            <div className="card fields">
+            <div className="card stack">
               <TextField
                 label="Name"
                 path="name"
@@ -31,14 +32,16 @@ export function StepPanel({ editor, onAddUsers }: { editor: EditorState; onAddUs
                 value={form.name}
                 onChange={(name) => edit({ name })}
               />
-              <TextField
-                label="ID"
-                path="id"
-                hint="It cannot change after the first save."
-                disabled={isIdFixed}
-                value={isIdFixed ? editor.id : (form.id ?? editor.id)}
-                onChange={(id) => edit({ id })}
-              />
+              <Optional title={<span className="muted small">ID: {editor.id}</span>} isSet={form.id !== undefined}>
+                <TextField
+                  label="ID"
+                  path="id"
+                  hint="It cannot change after the first save."
+                  disabled={isIdFixed}
+                  value={isIdFixed ? editor.id : (form.id ?? editor.id)}
+                  onChange={(id) => edit({ id })}
+                />
+              </Optional>
             </div>
             <ContentPanel editor={editor} />
           </>

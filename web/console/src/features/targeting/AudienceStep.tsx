@@ -5,6 +5,7 @@ import { plural } from "@/lib/format";
 import { isSameJson } from "@/lib/json";
 import { Button } from "@/ui/Button";
 import { Segmented, Select } from "@/ui/Field";
+import { OptionalCard } from "@/ui/Optional";
 import { Card } from "@/ui/Page";
 import { AudienceEstimate } from "./AudienceEstimate";
 import { attributesQuery } from "./attributes";
@@ -13,7 +14,6 @@ import { describeAudience } from "./describe";
 import { DEVICE_PRESETS, defaultDevices, findDevicePreset, isForWeb } from "./devices";
 import { type TargetingStepProps, toAudienceForm } from "./form";
 import { bindFields, CheckedField } from "./inputs";
-import { RecordCard } from "./RecordCard";
 import { MATCH_NOTHING } from "./rules/condition";
 import { RuleBuilder } from "./rules/RuleBuilder";
 import { useFollowed } from "./rules/useFollowed";
@@ -98,7 +98,6 @@ export function AudienceStep({ campaign, onAddUsers, ...step }: AudienceStepProp
       </Card>
       <VisitorsCard {...step} />
       <DevicesCard {...step} />
-      <RecordCard {...step} />
       {isCopying && (
         <CopyRulesDialog
           currentId={campaign?.id}
@@ -114,7 +113,7 @@ function DevicesCard({ form, onChange, definition: { engagement } }: TargetingSt
   const bind = bindFields(form.show_on, (show_on) => onChange({ ...form, show_on }));
   const presets = Object.keys(DEVICE_PRESETS).map((label) => [label, label] as const);
   return (
-    <Card title="Devices">
+    <OptionalCard title="Devices" isSet={form.show_on.preset !== null}>
       <div className="targeting-short">
         <Select<string>
           label="Show on"
@@ -134,6 +133,6 @@ function DevicesCard({ form, onChange, definition: { engagement } }: TargetingSt
           path="engagement.show_on"
         />
       )}
-    </Card>
+    </OptionalCard>
   );
 }

@@ -2,13 +2,18 @@ import { useQuery } from "@tanstack/react-query";
 import { type KeyboardEvent, type ReactNode, useState } from "react";
 import { Button } from "@/ui/Button";
 import { Checkbox, TextField } from "@/ui/Field";
-import { Card } from "@/ui/Page";
+import { OptionalCard } from "@/ui/Optional";
 import { attributesQuery } from "./attributes";
 import { RECORD_MAX, recordedNames, ruleAttributes, type TargetingStepProps } from "./form";
 
 const OFFERED_MAX = 12;
 
-export function RecordCard({ form, onChange }: Omit<TargetingStepProps, "definition">): ReactNode {
+/** `isAsked` opens the card even if nothing is recorded. */
+export function RecordCard({
+  form,
+  onChange,
+  isAsked,
+}: Omit<TargetingStepProps, "definition"> & { isAsked: boolean }): ReactNode {
   const [typed, setTyped] = useState("");
   const attributes = useQuery(attributesQuery).data?.attributes ?? [];
   const known = attributes.map(({ name }) => name);
@@ -35,8 +40,9 @@ export function RecordCard({ form, onChange }: Omit<TargetingStepProps, "definit
     add();
   }
   return (
-    <Card
+    <OptionalCard
       title="Attributes to record"
+      isSet={isAsked || recorded.length > 0}
       description="Which attributes do you want to split the results by? They are saved with each response, and cannot be added to earlier ones. Values from the user's login are always saved."
     >
       {names.length > 0 && (
@@ -66,6 +72,6 @@ export function RecordCard({ form, onChange }: Omit<TargetingStepProps, "definit
         </Button>
       </div>
       {isFull && <p className="text-warning">A campaign can record at most {RECORD_MAX} attributes.</p>}
-    </Card>
+    </OptionalCard>
   );
 }

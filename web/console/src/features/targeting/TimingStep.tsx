@@ -2,6 +2,7 @@ import { type ReactNode, useState } from "react";
 import { ALL_PAGES, describePlacement } from "@/features/content/describe";
 import { humanize } from "@/lib/format";
 import { Checkbox, type Problem, Segmented, Select, TextField } from "@/ui/Field";
+import { OptionalCard } from "@/ui/Optional";
 import { Card } from "@/ui/Page";
 import { describeTrigger, isUserPaced, QUOTAS } from "./describe";
 import { EventField } from "./events";
@@ -9,6 +10,9 @@ import { buildTrigger, REPEAT_PRESETS, type TargetingStepProps } from "./form";
 import { bindFields, CheckedField, DurationField } from "./inputs";
 import { OpeningCard } from "./OpeningCard";
 import { RuleBuilder } from "./rules/RuleBuilder";
+import { splitDuration } from "./values";
+
+const hasAmount = (duration: string): boolean => splitDuration(duration).amount !== "";
 
 export function TimingStep({ id, ...step }: TargetingStepProps & { id: string }): ReactNode {
   const { form, onChange } = step;
@@ -21,7 +25,11 @@ export function TimingStep({ id, ...step }: TargetingStepProps & { id: string })
     <div className="stack">
       <OpeningCard id={id} {...step} />
       {(form.automatic !== false || form.trigger.kind === "event") && <TriggerCard {...step} />}
-      <Card title="Schedule" description={`Times are in your time zone, ${zone}.`}>
+      <OptionalCard
+        title="Schedule"
+        isSet={form.starts_at || form.ends_at}
+        description={`Times are in your time zone, ${zone}.`}
+      >
         <div className="fields">
           <CheckedField
             type="datetime-local"
@@ -31,15 +39,19 @@ export function TimingStep({ id, ...step }: TargetingStepProps & { id: string })
           />
           <CheckedField type="datetime-local" label="End" hint="Leave empty to keep it running." {...bind("ends_at")} />
         </div>
-      </Card>
+      </OptionalCard>
       {(!isUserPaced(step.definition) || startsWithFrequency) && <FrequencyCard {...step} />}
-      <Card title="Quota" description="Stop at any of these numbers of users. Users who already have it can finish.">
+      <OptionalCard
+        title="Quota"
+        isSet={Object.values(form.stop_after).some(Boolean)}
+        description="Stop at any of these numbers of users. Users who already have it can finish."
+      >
         <div className="fields">
           {QUOTAS.map((key) => (
             <CheckedField key={key} type="number" label={humanize(key)} placeholder="No limit" {...bindQuota(key)} />
           ))}
         </div>
-      </Card>
+      </OptionalCard>
       <AdvancedSettings {...step} />
     </div>
   );
@@ -96,7 +108,10 @@ function FrequencyCard({ form, onChange }: TargetingStepProps): ReactNode {
   const bindWindow = bindFields(form.window, setWindow);
   const isCustom = form.window.preset === "custom";
   return (
-    <Card title="Frequency">
+    <OptionalCard
+      title="Frequency"
+      isSet={form.window.preset !== "forever" || hasAmount(form.snooze) || form.ignore_cap}
+    >
       <div className="fields">
         <Select
           label="Repeat"
@@ -119,36 +134,33 @@ function FrequencyCard({ form, onChange }: TargetingStepProps): ReactNode {
         value={form.ignore_cap ?? false}
         onChange={(isOn) => onChange({ ...form, ignore_cap: isOn || undefined })}
       />
-    </Card>
+    </OptionalCard>
   );
 }
 
-function AdvancedSettings({ form, onChange, definition: { engagement } }: TargetingStepProps): ReactNode {
+function AdvancedSettings({ form, onChange }: TargetingStepProps): ReactNode {
   const bind = bindFields(form, onChange, "engagement.");
-  const [startsOpen] = useState(Boolean(engagement.priority || engagement.group || engagement.unseen_after));
+  const isSet = form.priority || form.group || hasAmount(form.spacing) || hasAmount(form.unseen_after);
   return (
-    <details className="card" open={startsOpen}>
-      <summary>Advanced settings</summary>
-      <div className="stack">
-        <div className="fields">
-          <TextField label="Group" hint="A user sees one campaign of a group at a time." {...bind("group")} />
-          <DurationField label="Spacing" hint="The minimum gap within the group." {...bind("spacing")} />
-        </div>
-        <div className="fields">
-          <CheckedField
-            type="number"
-            label="Priority"
-            placeholder="0"
-            hint="Higher is shown first."
-            {...bind("priority")}
-          />
-          <DurationField
-            label="Report as unseen after"
-            hint="Tells your other tools, so that they can send an email or push."
-            {...bind("unseen_after")}
-          />
-        </div>
+    <OptionalCard title="Advanced settings" isSet={isSet}>
+      <div className="fields">
+        <TextField label="Group" hint="A user sees one campaign of a group at a time." {...bind("group")} />
+        <DurationField label="Spacing" hint="The minimum gap within the group." {...bind("spacing")} />
       </div>
-    </details>
+      <div className="fields">
+        <CheckedField
+          type="number"
+          label="Priority"
+          placeholder="0"
+          hint="Higher is shown first."
+          {...bind("priority")}
+        />
+        <DurationField
+          label="Report as unseen after"
+          hint="Tells your other tools, so that they can send an email or push."
+          {...bind("unseen_after")}
+        />
+      </div>
+    </OptionalCard>
   );
 }

@@ -4,14 +4,14 @@ import { scriptTag } from "@/lib/snippets";
 import { CopyableText } from "@/ui/Button";
 import { Checkbox } from "@/ui/Field";
 import { Notice } from "@/ui/Notice";
-import { Card } from "@/ui/Page";
+import { OptionalCard } from "@/ui/Optional";
 import type { TargetingStepProps } from "./form";
 
 export function VisitorsCard({ form, onChange, definition }: TargetingStepProps): ReactNode {
   const { public_url } = useCaller();
   const hasVariants = Boolean(definition.variants?.length);
   return (
-    <Card title="Visitors">
+    <OptionalCard title="Visitors" isSet={form.visitors}>
       <Checkbox
         label="Also show to signed-out visitors"
         hint={
@@ -37,7 +37,7 @@ export function VisitorsCard({ form, onChange, definition }: TargetingStepProps)
           <CopyableText text={scriptTag("data-visitors", public_url)} label="Copy script tag" />
         </>
       )}
-    </Card>
+    </OptionalCard>
   );
 }
 

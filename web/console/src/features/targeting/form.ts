@@ -165,9 +165,10 @@ export function applyTargeting(form: TargetingForm, base: Definition): { definit
   return { definition, problems };
 }
 
-/** Returns the step that has the field at `path`, or null if it is in neither. */
-export function targetingStepOf(path: string): "audience" | "timing" | null {
-  if (/^(audience|percent|visitors|record|engagement\.show_on)\b/.test(path)) return "audience";
+/** Returns the step that has the field at `path`, or null if it is not a targeting field. */
+export function targetingStepOf(path: string): "audience" | "timing" | "review" | null {
+  if (/^record\b/.test(path)) return "review";
+  if (/^(audience|percent|visitors|engagement\.show_on)\b/.test(path)) return "audience";
   if (/^(automatic|on_request|trigger|starts_at|ends_at|stop_after|ignore_cap)\b/.test(path)) return "timing";
   return /^engagement\.(window|snooze|priority|group|spacing|unseen_after)\b/.test(path) ? "timing" : null;
 }

@@ -33,7 +33,15 @@ function waitsBehind(definition: Definition, other: Campaign): boolean {
   return priorityOf(other) >= priorityOf(definition) || (view.kind === "banner" && otherView.kind !== "banner");
 }
 
-/** Returns a warning about the campaigns that go first in the same position. */
+/** A wait is harmless, unless the campaign can miss its moment or the other view tends to stay open. */
+function isWaitHarmful({ engagement, trigger, ends_at }: Definition, other: Campaign): boolean {
+  // The campaigns of a group are meant to take turns.
+  if (engagement.group && engagement.group === other.engagement?.group) return false;
+  const isLasting = other.kind === "banner" && other.engagement?.settle_on === "completed";
+  return isLasting || Boolean(trigger || ends_at || engagement.ttl);
+}
+
+/** Returns a warning about the campaigns that go first in the same position, if the wait matters. */
 export function useOverlapWarnings(id: string, definition: Definition, isWanted: boolean): Problem[] {
   // A campaign that only the user opens is not compared, because the user chooses the moment.
   const enabled = isWanted && definition.automatic !== false && asBuiltIn(definition.engagement.payload) !== null;
@@ -50,7 +58,9 @@ export function useOverlapWarnings(id: string, definition: Definition, isWanted:
   const path = "engagement.priority";
   const error = enabled && (list.error ?? details.find((query) => query.error)?.error);
   if (error) return [{ path, message: `Overlaps cannot be checked: ${error.message}.`, isWarning: true }];
-  const rivals = details.flatMap(({ data }) => (data && waitsBehind(definition, data) ? data : []));
+  const rivals = details.flatMap(({ data }) =>
+    data && waitsBehind(definition, data) && isWaitHarmful(definition, data) ? data : [],
+  );
   if (rivals.length === 0) return [];
   const names = formatList(rivals.map((other) => `“${nameOf(other)}”`));
   const highest = Math.max(...rivals.map(priorityOf));

@@ -1,7 +1,10 @@
+import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
+import { fetchSettings } from "@/api/settings";
+import { isSameJson } from "@/lib/json";
 import { Button } from "@/ui/Button";
 import { Checkbox, Field, Select, TextField } from "@/ui/Field";
-import { Card } from "@/ui/Page";
+import { OptionalCard } from "@/ui/Optional";
 import { at, type Binding, optionalObject } from "../binding";
 import { StringInput } from "../fields/inputs";
 import type { Payload, Theme } from "../payload";
@@ -23,8 +26,10 @@ const FONTS = {
 
 export function AppearanceCard(view: Binding<Payload>): ReactNode {
   const theme = optionalObject(at(view, "theme"));
+  const team = useQuery({ queryKey: ["team-theme"], queryFn: fetchSettings });
+  const hasOwnTheme = view.value.theme && !team.isPending && !isSameJson(view.value.theme, team.data?.settings.theme);
   return (
-    <Card title="Appearance" actions={<Button onClick={() => theme.set({})}>Reset theme</Button>}>
+    <OptionalCard title="Appearance" isSet={view.value.format || hasOwnTheme}>
       <ThemeFields {...theme} />
       <Checkbox
         label="Formatted text"
@@ -32,7 +37,8 @@ export function AppearanceCard(view: Binding<Payload>): ReactNode {
         value={view.value.format === "markdown"}
         onChange={(isOn) => at(view, "format").set(isOn ? "markdown" : undefined)}
       />
-    </Card>
+      <Button onClick={() => theme.set({})}>Reset theme</Button>
+    </OptionalCard>
   );
 }
 

@@ -1,20 +1,30 @@
 import type { ReactNode } from "react";
-import { Card } from "@/ui/Page";
+import { OptionalCard } from "@/ui/Optional";
 import { at, type Binding, optionalList } from "../binding";
 import { defaultSlot, type Payload, SLOT_LABELS, type Slot } from "../payload";
 import { ItemList } from "./ItemList";
 import { FlagInput, NumberInput, OptionInput, StringInput } from "./inputs";
 
+const FIELDS = ["slot", "where", "except", "delay", "closable", "push", "record_page"];
+
 interface DisplayProps<T> {
   view: Binding<T>;
   slot?: Binding<Slot | undefined>;
   isAlwaysClosable?: boolean;
+  /** Whether a setting in `children` that is outside the payload differs from its default. */
+  isSet?: boolean;
   children?: ReactNode;
 }
 
-export function DisplayCard<T extends Payload>({ view, slot, isAlwaysClosable, children }: DisplayProps<T>): ReactNode {
+export function DisplayCard<T extends Payload>({
+  view,
+  slot,
+  isAlwaysClosable,
+  isSet,
+  children,
+}: DisplayProps<T>): ReactNode {
   return (
-    <Card title="Display">
+    <OptionalCard title="Display" isSet={isSet || FIELDS.some((name) => name in view.value)}>
       <div className="fields">
         {slot && (
           <OptionInput label="Position" {...slot} fallback={defaultSlot(view.value.kind)} options={SLOT_LABELS} />
@@ -45,6 +55,6 @@ export function DisplayCard<T extends Payload>({ view, slot, isAlwaysClosable, c
       </ItemList>
       {!isAlwaysClosable && <FlagInput label="Show a close button" {...at(view, "closable")} fallback />}
       {children}
-    </Card>
+    </OptionalCard>
   );
 }

@@ -44,6 +44,7 @@ export function MessageFields(props: Binding<Message> & { settleOn: Binding<Sett
   const set = (next: Message): void => props.set(isAtTop(next) ? next : patch(next, { push: undefined }));
   const message = { value, path, set };
   const buttons = optionalList(at(message, "buttons"));
+  const settlesOn = settleOn.value ?? defaultSettleOn(value);
   const hasButtons = buttons.value.length > 0;
   return (
     <>
@@ -56,14 +57,19 @@ export function MessageFields(props: Binding<Message> & { settleOn: Binding<Sett
           {(button) => <ButtonFields {...button} />}
         </ItemList>
       </Card>
-      <DisplayCard view={message} slot={at(message, "slot")} isAlwaysClosable={!hasButtons}>
+      <DisplayCard
+        view={message}
+        slot={at(message, "slot")}
+        isAlwaysClosable={!hasButtons}
+        isSet={settlesOn !== defaultSettleOn(value)}
+      >
         {isAtTop(value) && <FlagInput label="Push the page down" {...at(message, "push")} />}
         {!isVariant && (!hasButtons || (settleOn.value && !isLocked)) && (
           <Checkbox
             label="Keep showing until it is closed or the campaign ends"
             hint={isLocked ? LOCKED_HINT : "Otherwise, each user sees it once."}
             disabled={isLocked}
-            value={(settleOn.value ?? defaultSettleOn(value)) === "completed"}
+            value={settlesOn === "completed"}
             onChange={(isOn) => settleOn.set(isOn ? "completed" : hasButtons ? "shown" : undefined)}
           />
         )}

@@ -1,6 +1,7 @@
 import { type ReactNode, useContext } from "react";
 import { plural } from "@/lib/format";
 import { Notice } from "@/ui/Notice";
+import { Optional } from "@/ui/Optional";
 import { Card } from "@/ui/Page";
 import { at, type Binding, itemsOf } from "../binding";
 import type { Inspection } from "../checks";
@@ -59,13 +60,10 @@ export function SurveyFields(survey: Binding<Survey>): ReactNode {
           {(question) => <QuestionFields key={question.value.id} question={question} all={survey.value.questions} />}
         </StepList>
         <TextInput entry={thanks} />
-        <details>
-          <summary>Heading and introduction</summary>
-          <div className="stack">
-            <TextInput entry={heading} />
-            <TextInput entry={introduction} />
-          </div>
-        </details>
+        <Optional title="Heading and introduction" isSet={heading.value || introduction.value}>
+          <TextInput entry={heading} />
+          <TextInput entry={introduction} />
+        </Optional>
       </Card>
       <DisplayCard view={survey} slot={at(survey, "slot")}>
         <FlagInput

@@ -1,5 +1,6 @@
-import { type ReactNode, useContext, useState } from "react";
+import { type ReactNode, useContext } from "react";
 import { Checkbox, Select } from "@/ui/Field";
+import { Optional } from "@/ui/Optional";
 import { at, type Binding, optionalList } from "../binding";
 import { ContentContext } from "../fields/context";
 import { ItemList } from "../fields/ItemList";
@@ -11,18 +12,14 @@ const CONDITIONS = { rating: "The rating is", choice: "The answer is any of", sk
 
 export function Branching({ question, all }: { question: Binding<Question>; all: Question[] }): ReactNode {
   const rules = optionalList(at(question, "next"));
-  const [startsOpen] = useState(rules.value.length > 0);
   const newRule = (): Branch => newBranch(question.value, conditionsFor(question.value)[0], "end");
   return (
-    <details open={startsOpen}>
-      <summary>Branching</summary>
-      <div className="stack">
-        <p className="muted small">The first matching rule applies. Otherwise, the next question follows.</p>
-        <ItemList list={rules} noun="rule" add={{ Rule: newRule }}>
-          {(rule) => <Rule rule={rule} question={question.value} all={all} />}
-        </ItemList>
-      </div>
-    </details>
+    <Optional title="Branching" isSet={rules.value.length > 0}>
+      <p className="muted small">The first matching rule applies. Otherwise, the next question follows.</p>
+      <ItemList list={rules} noun="rule" add={{ Rule: newRule }}>
+        {(rule) => <Rule rule={rule} question={question.value} all={all} />}
+      </ItemList>
+    </Optional>
   );
 }
 

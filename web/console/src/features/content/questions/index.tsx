@@ -2,11 +2,12 @@
 
 import { type ReactElement, type ReactNode, useContext, useRef } from "react";
 import { Checkbox, Select } from "@/ui/Field";
+import { Optional } from "@/ui/Optional";
 import { checkImage, ImageFields, imageTexts } from "../appearance/image";
 import { at, type Binding, patch } from "../binding";
 import type { Inspection } from "../checks";
 import { ContentContext } from "../fields/context";
-import { FlagInput, TextInputs } from "../fields/inputs";
+import { FlagInput, TextInput } from "../fields/inputs";
 import { newId } from "../ids";
 import type { Question } from "../payload";
 import { optionalText, requiredText, type TextEntry } from "../texts";
@@ -39,7 +40,7 @@ function convert(question: Question, target: Question): Question {
   return patch(converted, { choices: question.choices, other: question.other, shuffle: question.shuffle });
 }
 
-const commonTexts = (question: Binding<Question>): TextEntry[] => [
+const commonTexts = (question: Binding<Question>): [TextEntry, TextEntry] => [
   requiredText("Title", "title", at(question, "title")),
   optionalText("Description", "body", at(question, "text")),
 ];
@@ -89,11 +90,11 @@ export function QuestionFields({ question, all }: { question: Binding<Question>;
     earlier.current.set(value.type, value);
     set(convert(value, earlier.current.get(type) ?? newQuestion(type)));
   }
+  const [title, description] = commonTexts(question);
   const hint = isLocked && "If you change the type or scale, earlier answers are reported separately.";
   return (
     <>
-      <TextInputs entries={commonTexts(question)} />
-      <ImageFields {...at(question, "image")} />
+      <TextInput entry={title} />
       <Select
         label="Type"
         disabled={isVariant}
@@ -103,17 +104,21 @@ export function QuestionFields({ question, all }: { question: Binding<Question>;
         onChange={setType}
       />
       <TypeFields {...question} />
-      {(value.type === "rating" || value.type === "one") && (
-        <Checkbox
-          label="Continue as soon as an answer is clicked"
-          value={value.advance === "click"}
-          onChange={(isOn) => set(patch(value, { advance: isOn ? "click" : undefined }))}
-        />
-      )}
       <FlagInput label="Users can skip it" {...at(question, "optional")} />
       {(value.same_page || canSharePage(value, all)) && (
         <FlagInput label="Show on the same page as the previous question" {...at(question, "same_page")} />
       )}
+      <Optional title="More options" isSet={value.text || value.image || "advance" in value}>
+        <TextInput entry={description} />
+        <ImageFields {...at(question, "image")} />
+        {(value.type === "rating" || value.type === "one") && (
+          <Checkbox
+            label="Continue as soon as an answer is clicked"
+            value={value.advance === "click"}
+            onChange={(isOn) => set(patch(value, { advance: isOn ? "click" : undefined }))}
+          />
+        )}
+      </Optional>
       <Branching question={question} all={all} />
     </>
   );
