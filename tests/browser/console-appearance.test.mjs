@@ -13,6 +13,7 @@ import {
   openConsole,
   putCampaign,
   region,
+  section,
 } from "./lib/console.mjs";
 import { CHART, LOGO, loadedImages, serveImages } from "./lib/images.mjs";
 import { startNode } from "./lib/node.mjs";
@@ -35,6 +36,7 @@ test("an author brands a survey, with a live preview and contrast warnings", asy
   const page = await openConsole(t, browser, node, { path: "/new?template=nps", reducedMotion: "reduce" });
   await serveImages(page);
   const [card, preview] = [region(page, "Appearance"), region(page, "Preview")];
+  await section(page, "Appearance").click();
   await field(card, "Accent colour").pressSequentially("102a43");
   await expectText(card, "Low contrast in dark mode");
   await field(card, "Background colour picker").fill("#fff9db");
@@ -51,6 +53,7 @@ test("an author brands a survey, with a live preview and contrast warnings", asy
   await field(card, "Font").selectOption("Another font");
   await field(card, "Font name").fill("Open Sans");
   await field(card, "Formatted text").check();
+  await section(page, "More options").click();
   await field(page, "Image URL").first().fill(CHART);
   await field(page, "Image description").fill("Sales");
   await field(page, "Description").first().fill("Read the **new** [guide](/guide).");

@@ -14,6 +14,7 @@ import {
   openConsole,
   putCampaign,
   region,
+  section,
 } from "./lib/console.mjs";
 import { choose, press, type } from "./lib/keyboard.mjs";
 import { startNode } from "./lib/node.mjs";
@@ -68,6 +69,7 @@ test("job: a survey in three languages", async (t) => {
     German: ["Würden Sie uns empfehlen?", "Nein", "Ja", "Warum?"],
     French: ["Nous recommanderiez-vous ?", "Non", "Oui", "Pourquoi ?"],
   };
+  await press(section(page, "Languages"));
   for (const [language, texts] of Object.entries(translations)) {
     await choose(field(page, "Translate into"), language);
     await press(button(page, "Add language"));
@@ -137,8 +139,7 @@ test("an offered survey keeps its steps, and a replaced choice gets a new ID", a
     async () => (await node.api.call("GET", "/v1/campaigns/live")).body.totals.offered,
   );
   const page = await openConsole(t, browser, node, { path: "/campaigns/live/edit" });
-  await expectText(region(page, "Questions"), "You cannot add, remove or reorder questions");
-  assert.equal(await button(page, /Add Rating|(Move|Remove) question/).count(), 0);
+  await expectText(region(page, "Questions"), "keeps its order and at least 1 question");
   await button(page, "Remove choice 3").click();
   await expectFocus(field(page, "Choice 2"));
   await button(page, "Add Choice").click();

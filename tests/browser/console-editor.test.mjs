@@ -16,6 +16,7 @@ import {
   openConsole,
   putCampaign,
   region,
+  section,
 } from "./lib/console.mjs";
 import { Member } from "./lib/crowd.mjs";
 import { startNode } from "./lib/node.mjs";
@@ -74,6 +75,7 @@ test("a new campaign gets an unused ID, and only the review launches it", async 
   await until("the ID is unused", async () => (await field(page, "ID").inputValue()) === "cafe-nps-2");
   assert.equal(await button(page, "Launch").count(), 0);
   await checkPage(page, "editor");
+  await section(page, "ID: cafe-nps-2").click();
   await field(page, "ID").fill("cafe-nps");
   await button(page, "Save draft").click();
   await expectRejected(page, "ID");

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { openBrowser } from "./lib/browser.mjs";
-import { button, checkPage, download, expectText, field, link, openConsole, region } from "./lib/console.mjs";
+import { button, checkPage, download, expectText, field, link, openConsole, region, section } from "./lib/console.mjs";
 import { startNode } from "./lib/node.mjs";
 import { ADMIN_KEY, token } from "./lib/tokens.mjs";
 import { startPages } from "./lib/ui-site.mjs";
@@ -94,6 +94,7 @@ test("the script tag has the public address", async (t) => {
 
 test("signed-out visitors see a maintenance banner until they close it", async (t) => {
   const page = await openConsole(t, browser, node, { path: "/new?template=maintenance&step=audience" });
+  await section(page, "Visitors").click();
   await field(page, "Also show to signed-out visitors").check();
   const tag = await snippet(region(page, "Visitors"));
   await checkPage(page, "visitors");

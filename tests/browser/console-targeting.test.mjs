@@ -14,6 +14,7 @@ import {
   openConsole,
   putCampaign,
   region,
+  section,
 } from "./lib/console.mjs";
 import { Member } from "./lib/crowd.mjs";
 import { choose, press, type } from "./lib/keyboard.mjs";
@@ -135,6 +136,7 @@ test("rules are copied, recorded and edited as JSON, and problems appear at thei
   await button(page, "Save draft").click();
   await expectFocus(field(group(page, "Rule 3"), "Value"));
   await fillRule(page, 3, "email", "does not contain", "@example.com");
+  await step(page, "Review").click();
   await field(page, "email").uncheck();
   await field(page, "Attribute to record").fill("country");
   await page.keyboard.press("Enter");
@@ -142,6 +144,7 @@ test("rules are copied, recorded and edited as JSON, and problems appear at thei
   assert.deepEqual(saved.audience.match, { ...match, email: { $not: { $contains: "@example.com" } } });
   assert.deepEqual(saved.record.sort(), ["country", "plan", "signed_up"]);
 
+  await step(page, "Audience").click();
   await button(page, "Edit as JSON").click();
   await field(page, "Condition as JSON").fill('{"seats": {"$over": 5}}');
   await button(page, "Save draft").click();
@@ -156,6 +159,7 @@ test("rules are copied, recorded and edited as JSON, and problems appear at thei
 test("tags and a tour's devices are editable", async (t) => {
   const payload = { kind: "tour", stops: [{ title: "Welcome" }] };
   const page = await editDraft(t, "tour", "Audience", { payload, audience: { tags: { plan: ["pro"] } } });
+  await section(page, "Devices").click();
   assert.equal(await field(page, "Show on").inputValue(), "Web only");
   await field(page, "Value").fill('"a, b", pro');
   await field(page, "Show on").selectOption("All devices");
@@ -185,11 +189,13 @@ test("timing rejects incomplete input, uses the local time zone and keeps other 
   // Retyping the month keeps the rest of the date.
   await field(page, "End").press("Backspace");
   await page.keyboard.type("03");
+  await section(page, "Quota").click();
   await field(page, "Completed").pressSequentially("5e");
   await button(page, "Save draft").click();
   await expectFocus(field(page, "Completed"));
   await button(page, "Clear").click();
   await page.keyboard.type("500");
+  await section(page, "Frequency").click();
   await field(page, "Repeat").selectOption("Quarterly (90 days)");
   await field(page, "Snooze for").pressSequentially("1.5");
   await field(page, "Snooze for unit").selectOption("hours");

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { openBrowser } from "./lib/browser.mjs";
-import { button, expectText, field, link, openConsole, region } from "./lib/console.mjs";
+import { button, expectText, field, link, openConsole, region, section } from "./lib/console.mjs";
 import { CHART, LOGO, loadedImages, serveImages } from "./lib/images.mjs";
 import { signIn, startNodeWithProvider } from "./lib/oidc-provider.mjs";
 import { pickTarget } from "./lib/picker.mjs";
@@ -43,6 +43,7 @@ test("a person signs in, then builds, tests and launches a branded tour without 
 
   await signIn(page);
   await page.getByRole("link", { name: /^Tour/ }).click();
+  await section(page, "Appearance").click();
   await field(page, "Accent colour").fill("#c2410c");
   await field(page, "Logo URL").fill(LOGO);
   for (const [index, name] of STOPS.entries()) {

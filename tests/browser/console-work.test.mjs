@@ -16,6 +16,7 @@ import {
   openTab,
   putCampaign,
   region,
+  section,
 } from "./lib/console.mjs";
 import { startNode } from "./lib/node.mjs";
 import { COLLEAGUE_KEY, EDITOR_KEY } from "./lib/tokens.mjs";
@@ -156,6 +157,7 @@ test("Undo restores removed items, and keeps later edits", async (t) => {
   await field(page, "Choice 2").and(page.locator(":focus")).waitFor();
   await button(page, "Remove question 2").click();
   await button(page, "Remove question 2").click();
+  await section(page, "More options").click();
   await field(group(page, "question 1"), "Description").fill("Typed later");
   await checkPage(page, "undo");
   await undo();

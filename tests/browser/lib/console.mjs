@@ -72,6 +72,9 @@ export const link = (scope, name) => scope.getByRole("link", { name, exact: true
 export const region = (scope, name) => scope.getByRole("region", { name, exact: true });
 export const field = (scope, label) => scope.getByLabel(label, { exact: true });
 
+/** Returns the control that opens or closes an optional section. */
+export const section = (scope, title) => scope.locator("summary").filter({ hasText: title, visible: true });
+
 /** Waits until the element's text includes a string or matches a pattern. */
 export async function expectText(locator, expected) {
   let text;

@@ -5,6 +5,7 @@ import { checkPages } from "./checks";
 import { applyContent, toContentForm } from "./form";
 import { removeLanguage, setOriginalLanguage } from "./languages";
 import { asBuiltIn } from "./payload";
+import { repairPages } from "./questions/branches";
 import { TEMPLATES } from "./templates";
 
 const survey = (...questions: unknown[]) => ({ kind: "survey", questions });
@@ -36,12 +37,50 @@ test("steps and settle_on follow the payload until the first offer", () => {
   const base = { payload: survey(info), steps: 1 };
   const longer = survey(info, { ...info, id: "b" });
   expect(edit(base, longer).engagement).toEqual({ payload: longer });
-  expect(edit(base, longer, true).problems[0].message).toContain("must keep its 1 step");
   const plain = { kind: "toast", title: "A" };
   const withButton = { ...plain, buttons: [{ text: "B" }] };
   expect(edit({ payload: plain }, withButton).engagement.settle_on).toBeUndefined();
   expect(edit({ payload: plain }, withButton, true).engagement.settle_on).toBe("shown");
   expect(edit({ payload: withButton }, plain, true).engagement.settle_on).toBe("completed");
+});
+
+test("an offered survey can gain questions and keeps its steps", () => {
+  const [one, two, three] = [1, 2, 3].map((count) =>
+    survey(...[..."abc"].slice(0, count).map((id) => ({ ...info, id }))),
+  );
+  const extended = { payload: three, steps: 2 };
+  expect(edit({ payload: two }, three, true)).toEqual({ engagement: extended, problems: [] });
+  expect(edit(extended, two, true)).toEqual({ engagement: { payload: two, steps: 2 }, problems: [] });
+  expect(edit(extended, one, true).problems[0].message).toContain("at least 2 questions");
+  // A copy has not been offered.
+  expect(edit(extended, three).engagement).toEqual({ payload: three });
+  const tour = (...titles) => ({ kind: "tour", stops: titles.map((title) => ({ title })) });
+  expect(edit({ payload: tour("A") }, tour("A", "B"), true).problems[0].message).toContain("must keep its 1 step");
+});
+
+test("same_page is cleared on a first question, after a branch and on its target", () => {
+  const questions = [..."abcde"].map((id) => ({
+    ...info,
+    id,
+    same_page: true,
+    ...(id === "b" && { next: [{ to: "d" }] }),
+  }));
+  expect(
+    repairPages(questions)
+      .filter(({ same_page }) => same_page)
+      .map(({ id }) => id),
+  ).toEqual(["b", "e"]);
+});
+
+test.each([
+  [{ delay: 3600, except: ["/checkout/*"] }, []],
+  [{ delay: 3601 }, ["delay"]],
+  [{ delay: 1.5, except: ["/a", "", "checkout"] }, ["except[1]", "except[2]", "delay"]],
+])("the delay and the excluded pages are checked (%#)", (fields, paths) => {
+  const payload = { kind: "toast", title: "A", ...fields };
+  expect(edit({ payload }, payload).problems.map(({ path }) => path)).toEqual(
+    paths.map((path) => `engagement.payload.${path}`),
+  );
 });
 
 test("a new ID is readable, and is stable once it is saved", () => {
