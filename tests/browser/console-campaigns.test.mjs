@@ -77,7 +77,7 @@ test("the list shows rates and scores, and is sorted, searched and filtered", as
   await people.answer("dan", "nps", 0);
   const page = await openConsole(t, browser, node);
   const names = page.getByRole("table").getByRole("link");
-  await expectText(page.getByRole("row", { name: "Quarterly" }), /Running 4 3 3 75% NPS \+33/);
+  await expectText(page.getByRole("row", { name: "Quarterly" }), /Running 4 3 3 75% 3 of 4 NPS \+33/);
   await expectText(names, `a/b%2F ${MARKUP} Quarterly NPS`);
   await checkPage(page, "campaigns");
   await button(page, "Response rate").click();

@@ -7,6 +7,7 @@ import { openBrowser } from "./lib/browser.mjs";
 import {
   button,
   checkPage,
+  chooseDownload,
   definitionOf,
   download,
   expectText,
@@ -113,7 +114,7 @@ test("a running experiment reports its verdict, and keeps its weights", async (t
   await people.answer(users.get("offered"), "trial", 1, { score: 9 });
   await node.api.call("POST", `/v1/users/${users.get("control")}/events`, { body: { event: "export" } });
   const page = await openConsole(t, browser, node, { path: "/campaigns/trial" });
-  await expectText(region(page, "Experiment"), /Control group \d+ 0 1 [\d.]+% so far Baseline.*users do not count yet/);
+  await expectText(region(page, "Experiment"), /Control group \d+ 0 1 [\d.]+% 1 of \d+ so far Baseline.*users do not count yet/);
   await expectText(region(page, "Comparison"), /Variant NPS.* [ab] \+100/);
 
   // A verdict takes days, and a healthy node has no sample ratio mismatch.
@@ -151,7 +152,7 @@ test("a running experiment reports its verdict, and keeps its weights", async (t
 
   await visit(page, "/campaigns/trial");
   const download = page.waitForEvent("download");
-  await button(page, "Export assignments").click();
+  await chooseDownload(page, "Export assignments");
   assert.match(await readFile(await (await download).path(), "utf8"), new RegExp(`^${users.get("control")},none,`, "m"));
   await button(page, "Ship winner").click();
   await field(page.getByRole("dialog"), "Winner").selectOption("b");

@@ -6,6 +6,7 @@ import { openBrowser } from "./lib/browser.mjs";
 import {
   button,
   checkPage,
+  chooseDownload,
   definitionOf,
   download,
   expectText,
@@ -58,8 +59,8 @@ const visit = (page, path) => page.goto(`${node.url}/console#/campaigns/${path}`
 const stat = (page, name) => page.getByRole("figure", { name, exact: true });
 const rowOf = (page, user) => page.getByRole("row").filter({ has: link(page, user) });
 
-async function exportRows(page, label = "Export CSV") {
-  const { name, text } = await download(page, () => press(button(page, label)));
+async function exportRows(page, label = "Export CSV", start = chooseDownload) {
+  const { name, text } = await download(page, () => start(page, label));
   const [header, ...rows] = text.split("\r\n").slice(0, -1);
   return { name, header, rows: rows.sort() };
 }
@@ -216,10 +217,10 @@ test("the export suits the locale, and can fail or be cancelled", async (t) => {
   const files = [];
   page.on("download", (file) => files.push(file));
   await page.route(/responses$/, (route) => route.fulfill({ contentType: "text/csv", body: "user,at\r\nan" }));
-  await button(page, "Export CSV").click();
+  await chooseDownload(page, "Export CSV");
   await expectText(page.getByRole("alert"), "no file was saved");
   await page.route(/responses$/, () => {});
-  await button(page, "Export CSV").click();
+  await chooseDownload(page, "Export CSV");
   await button(page, "Cancel export").click();
   await page.unroute(/responses$/);
   const { header, rows } = await exportRows(page);
@@ -262,7 +263,7 @@ test("answers keep their meaning after an edit", async (t) => {
   await putCampaign(node.api, "news", { kind: "banner", text: "News", buttons: buttons.toReversed() });
   await visit(page, "news");
   await addFilter(page, "Button clicked", "Try it");
-  await expectText(region(page, "Button clicked"), "Read on 0 Try it 1 Clear the filters to see rates");
+  await expectText(region(page, "Button clicked"), "Read on 0 Try it 1 There are no rates");
   await link(page, "Responses").click();
   await expectText(rowOf(page, "ann"), "Try it");
   assert.match((await exportRows(page)).rows[0], /,Try it$/);
@@ -343,7 +344,8 @@ test("a tour has named steps, and exports its users", async (t) => {
   const page = await open(t, "tour");
   await page.getByText("Delivery totals").click();
   await expectText(region(page, "Funnel"), /1\. Search 2 .* 2\. Share 1 .* Dismissed 1/);
-  assert.match((await exportRows(page)).rows.join(" "), /^ann,2,completed,.*,Share bob,1,dismissed,.*,Search$/);
+  const { rows } = await exportRows(page, "Export CSV", (_, label) => press(button(page, label)));
+  assert.match(rows.join(" "), /^ann,2,completed,.*,Share bob,1,dismissed,.*,Search$/);
   await checkPage(page, "results-tour");
 });
 

@@ -479,6 +479,22 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/campaigns/{id}/responses/{user}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        delete: operations["deleteResponse"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/campaigns/{id}/revisions": {
         parameters: {
             query?: never;
@@ -824,6 +840,22 @@ export interface paths {
         };
         get: operations["getSettings"];
         put: operations["putSettings"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/settings/expiring": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get: operations["countExpiringResponses"];
+        put?: never;
         post?: never;
         delete?: never;
         options?: never;
@@ -1603,6 +1635,10 @@ export interface components {
             warnings?: string[];
             winner?: string | null;
         };
+        ExpiringResponses: {
+            responses: number;
+            warnings?: string[];
+        };
         ExplainReason: "draft" | "scheduled" | "paused" | "ended" | "storage" | "audience" | "percent" | "trigger" | "spacing" | "group" | "page" | "offline" | "open" | "settled" | "device" | "control" | "cap" | "on_request";
         ExplainedCampaign: {
             detail: string;
@@ -2020,7 +2056,7 @@ export interface components {
             readers: components["schemas"]["ReaderAnswer"][];
             warnings?: string[];
         };
-        Reason: "window_closed" | "ttl" | "max_offers" | "buffer_full" | "publisher" | "user_forgotten" | "reset" | "campaign_ended" | "spacing" | "merged";
+        Reason: "window_closed" | "ttl" | "max_offers" | "buffer_full" | "publisher" | "user_forgotten" | "reset" | "campaign_ended" | "spacing" | "merged" | "response_deleted";
         ReceivedEvent: {
             last_at: number;
             name: string;
@@ -2112,6 +2148,7 @@ export interface components {
         ServerMessage: components["schemas"]["Welcome"] | components["schemas"]["Offer"] | components["schemas"]["CaughtUp"] | components["schemas"]["Confirm"] | components["schemas"]["Progress"] | components["schemas"]["Update"] | components["schemas"]["Withdraw"] | components["schemas"]["Grant"] | components["schemas"]["Notice"] | components["schemas"]["WindowOpened"] | components["schemas"]["Tracked"] | components["schemas"]["Requested"] | components["schemas"]["Error"] | components["schemas"]["Pong"] | components["schemas"]["Bye"];
         Settings: {
             cap?: components["schemas"]["Cap"] | null;
+            keep_responses?: string | null;
             theme?: Record<string, unknown> | null;
             readonly warnings?: string[];
         };
@@ -4480,6 +4517,84 @@ export interface operations {
             };
         };
     };
+    deleteResponse: {
+        parameters: {
+            query?: {
+                window?: string;
+            };
+            header?: never;
+            path: {
+                id: string;
+                user: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            204: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            404: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     campaignRevisions: {
         parameters: {
             query?: never;
@@ -6183,6 +6298,74 @@ export interface operations {
                 };
             };
             415: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    countExpiringResponses: {
+        parameters: {
+            query: {
+                keep_responses: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ExpiringResponses"];
+                };
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
                 headers: {
                     "X-Request-Id": components["headers"]["RequestId"];
                     [name: string]: unknown;

@@ -87,6 +87,12 @@ export async function expectText(locator, expected) {
   );
 }
 
+/** Chooses an item of the Download menu. */
+export async function chooseDownload(page, name) {
+  await button(page, "Download").click();
+  await page.getByRole("menuitem", { name }).click();
+}
+
 /** Runs `start`, and returns the name and text of the file that it downloads. */
 export async function download(page, start) {
   const [file] = await Promise.all([page.waitForEvent("download"), start()]);

@@ -1,4 +1,4 @@
-// The team's settings: the theme of new campaigns, and the global cap.
+// The team's settings: the theme of new campaigns, the global cap, and the retention of responses.
 
 import { api, etagOf } from "./client";
 import { hasStatus } from "./errors";

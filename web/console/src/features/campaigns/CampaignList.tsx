@@ -5,9 +5,9 @@ import { Link, useSearchParams } from "react-router";
 import { archivedCampaignsQuery } from "@/api/campaigns";
 import type { Campaign } from "@/api/types";
 import { kindLabel } from "@/features/content/payload";
-import { responseRate } from "@/features/results/headline";
+import { formatCounts, formatRate, responseRate, shareOf } from "@/features/results/rates";
 import { describeAudience } from "@/features/targeting/describe";
-import { formatDate, formatPercent, humanize, NONE } from "@/lib/format";
+import { formatDate, humanize, NONE } from "@/lib/format";
 import { campaignPath } from "@/lib/paths";
 import { CardTable } from "@/ui/CardTable";
 import { TextField } from "@/ui/Field";
@@ -37,6 +37,16 @@ function isInTab(campaign: Campaign, tab: Tab): boolean {
   return tab === "all" ? !campaign.deleted_at : statusOf(campaign) === tab;
 }
 
+function ResponseRate({ campaign }: { campaign: Campaign }): ReactNode {
+  const rate = responseRate(campaign);
+  return (
+    <>
+      {formatRate(rate)}
+      {rate && <div className="muted small nowrap">{formatCounts(rate)}</div>}
+    </>
+  );
+}
+
 const COLUMNS: Column<Campaign>[] = [
   {
     header: "Campaign",
@@ -52,7 +62,12 @@ const COLUMNS: Column<Campaign>[] = [
   numberColumn("Shown", (row) => (row.draft ? null : row.totals.shown)),
   numberColumn("Completed", (row) => (row.draft ? null : row.totals.completed)),
   numberColumn("Responses", (row) => (row.draft ? null : row.responses)),
-  numberColumn("Response rate", responseRate, formatPercent),
+  {
+    header: "Response rate",
+    isNumeric: true,
+    sortBy: (row) => shareOf(responseRate(row)),
+    cell: (row) => <ResponseRate campaign={row} />,
+  },
   {
     header: "Score",
     isNumeric: true,

@@ -1,8 +1,9 @@
 import { useQuery } from "@tanstack/react-query";
-import { type ReactNode, useCallback, useState } from "react";
+import type { ReactNode } from "react";
 import type { Campaign } from "@/api/types";
 import { fetchScore } from "@/features/results/headline";
 import { NONE } from "@/lib/format";
+import { useOnScreen } from "@/lib/useOnScreen";
 import { createLimiter } from "./limiter";
 
 const SCORE_REFRESH_MS = 30_000;
@@ -10,12 +11,7 @@ const limit = createLimiter(3);
 
 /** A score reads every response, so it loads only while it is on screen, and reloads only after new activity. */
 export function CampaignScore({ campaign }: { campaign: Campaign }): ReactNode {
-  const [isOnScreen, setOnScreen] = useState(false);
-  const observe = useCallback((element: HTMLDivElement) => {
-    const observer = new IntersectionObserver((entries) => setOnScreen(entries.at(-1)?.isIntersecting ?? false));
-    observer.observe(element);
-    return () => observer.disconnect();
-  }, []);
+  const [isOnScreen, observe] = useOnScreen();
   const activity = [campaign.responses, ...campaign.totals.steps].join();
   const { data, error } = useQuery({
     queryKey: ["scores", campaign.id, campaign.created_at, campaign.revision],

@@ -17,7 +17,7 @@ import type { Work } from "./work";
 export function useWarnings(id: string, work: Work, definition: Definition, step: Step): Problem[] {
   const unknown = useUnknownAttributes(definition.personalize ?? []);
   return [
-    ...useEventWarnings(definition),
+    ...useEventWarnings(definition, work.saved?.campaign),
     ...useOverlapWarnings(id, definition, step === "timing" || step === "review"),
     ...[...(unknown?.values() ?? [])].map((message) => ({ path: "personalize", message, isWarning: true })),
     ...useTranslationWarnings(work, definition),

@@ -1,16 +1,15 @@
 import { useMutation } from "@tanstack/react-query";
-import { Download, Trophy } from "lucide-react";
+import { Trophy } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { refreshCampaigns } from "@/api/campaigns";
 import { useCaller } from "@/api/caller";
-import { api, bodyOf } from "@/api/client";
+import { api } from "@/api/client";
 import type { Campaign } from "@/api/types";
 import { isEditable } from "@/features/history/stored";
-import { safeName, saveFile } from "@/lib/files";
 import { Button } from "@/ui/Button";
 import { Dialog } from "@/ui/Dialog";
 import { Select } from "@/ui/Field";
-import { ErrorNotice, Notice } from "@/ui/Notice";
+import { Notice } from "@/ui/Notice";
 import type { Experiment, VariantResult } from "./queries";
 
 interface Props {
@@ -64,24 +63,5 @@ function WinnerDialog({ onClose, ...props }: Props & { onClose: () => void }): R
         change. <strong>This is permanent.</strong>
       </p>
     </Dialog>
-  );
-}
-
-export function AssignmentsButton({ campaign: { id } }: { campaign: Campaign }): ReactNode {
-  const download = useMutation({
-    mutationFn: async () => {
-      const options = { params: { path: { id } }, headers: { accept: "text/csv" }, parseAs: "blob" } as const;
-      const csv = await bodyOf(api.GET("/v1/campaigns/{id}/assignments", options));
-      // Without a byte order mark, Excel misreads non-ASCII characters.
-      saveFile(`assignments-${safeName(id)}.csv`, new Blob(["\ufeff", csv], { type: "text/csv" }));
-    },
-  });
-  return (
-    <div className="row end">
-      <ErrorNotice error={download.error} />
-      <Button disabled={download.isPending} onClick={() => download.mutate()}>
-        <Download /> Export assignments
-      </Button>
-    </div>
   );
 }

@@ -6,7 +6,7 @@ import { CardTable } from "@/ui/CardTable";
 import { Badge, Notice } from "@/ui/Notice";
 import { Card, Loaded } from "@/ui/Page";
 import { type Column, numberColumn } from "@/ui/Table";
-import { AssignmentsButton, ShipWinnerButton } from "./ExperimentActions";
+import { ShipWinnerButton } from "./ExperimentActions";
 import { type Experiment, hasExperiment, useExperiment, type VariantResult } from "./queries";
 import { describeGoal, describeWithin, formatShare } from "./variants";
 import { describeMissing, describeVerdict, formatPoints, formatRange } from "./verdict";
@@ -88,7 +88,6 @@ function Report({ campaign, experiment }: { campaign: Campaign; experiment: Expe
           first one.
         </p>
       )}
-      {!campaign.archived_at && !campaign.deleted_at && <AssignmentsButton campaign={campaign} />}
     </>
   );
 }
@@ -99,7 +98,8 @@ function Rate({ assigned, converted, matured, matured_converted }: VariantResult
     <>
       <strong>{formatShare(part, total)}</strong>
       <div className="muted small nowrap">
-        {matured > 0 ? `${formatNumber(part)} of ${formatNumber(total)}` : "so far"}
+        {formatNumber(part)} of {formatNumber(total)}
+        {matured === 0 && " so far"}
       </div>
     </>
   );

@@ -2,7 +2,7 @@ import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { type ReactNode, useEffect, useState } from "react";
 import { useLocation, useNavigate } from "react-router";
 import { ApiError } from "@/api/errors";
-import { ExportButton } from "@/features/results/ExportButton";
+import { Downloads } from "@/features/results/Downloads";
 import { plural } from "@/lib/format";
 import { Button } from "@/ui/Button";
 import { Select, TextField } from "@/ui/Field";
@@ -68,7 +68,11 @@ export function PastOutcomes({ segment }: { segment: string }): ReactNode {
         <Button type="submit" variant="primary">
           Show
         </Button>
-        <ExportButton fileName={`${name}.csv`} request={(signal) => requestCsv(toQuery(form), signal)} />
+        <Downloads
+          files={[
+            { label: "Export CSV", fileName: `${name}.csv`, request: (signal) => requestCsv(toQuery(form), signal) },
+          ]}
+        />
       </form>
       {/* Submitting the same filter again also reloads the first page. */}
       <OutcomePages key={key + segment} filter={parseFilter(segment)} />

@@ -6,22 +6,25 @@ import { formatNumber, plural } from "@/lib/format";
 import { Badge } from "@/ui/Notice";
 import { Card, Facts, Loaded } from "@/ui/Page";
 import { type Bar, Bars } from "./Bars";
-import { deliveryFunnel, responseFunnel, tickFunnel } from "./funnelSteps";
+import { addedIds, deliveryFunnel, responseFunnel, tickFunnel } from "./funnelSteps";
 import type { Summary } from "./queries";
+import type { History } from "./questions/history";
 import type { ResultQuestion } from "./questions/model";
 
 interface FunnelProps {
   campaign: Campaign;
   questions?: ResultQuestion[];
+  history?: History;
   summary?: UseQueryResult<Summary>;
   isFiltered: boolean;
 }
 
 const renderSteps = (steps: Bar[]): ReactNode => <Bars bars={steps} total={steps[0]?.count ?? 0} />;
 
-export function Funnel({ campaign, questions = [], summary, isFiltered }: FunnelProps): ReactNode {
+export function Funnel({ campaign, questions = [], history = [], summary, isFiltered }: FunnelProps): ReactNode {
   const { kind, totals } = campaign;
   const usesSummary = isFiltered && (kind === "survey" || kind === CHECKLIST) && summary;
+  const added = addedIds(campaign, questions, history);
   const filteredFunnel = kind === CHECKLIST ? tickFunnel : responseFunnel;
   const states = {
     "Not reached yet": totals.waiting,
@@ -38,9 +41,9 @@ export function Funnel({ campaign, questions = [], summary, isFiltered }: Funnel
   return (
     <Card title="Funnel" actions={basis && <Badge>{basis}</Badge>}>
       {usesSummary ? (
-        <Loaded query={summary}>{(data) => renderSteps(filteredFunnel(questions, data))}</Loaded>
+        <Loaded query={summary}>{(data) => renderSteps(filteredFunnel(questions, data, added))}</Loaded>
       ) : (
-        renderSteps(deliveryFunnel(campaign, questions, summary?.data))
+        renderSteps(deliveryFunnel(campaign, questions, added, summary?.data))
       )}
       <details>
         <summary>Delivery totals{isFiltered && " (not filtered)"}</summary>

@@ -7,13 +7,13 @@ import { useSearchParams } from "react-router";
 import type { Campaign } from "@/api/types";
 import { safeName } from "@/lib/files";
 import { ErrorNotice, Notice } from "@/ui/Notice";
-import { ExportButton } from "./ExportButton";
+import { assignmentsOf, type CsvFile, Downloads } from "./Downloads";
 import { FilterBar } from "./filters/FilterBar";
 import { type Filters, readFilters } from "./filters/filter";
 import { subjectsOf } from "./filters/subjects";
 import { requestCsv, type Summary, useHistory, useSummary } from "./queries";
 import { type History, withRemoved } from "./questions/history";
-import { questionsOf, type ResultQuestion, VARIANT } from "./questions/model";
+import { questionsOf, type ResultQuestion, stopTitlesOf, VARIANT } from "./questions/model";
 
 export interface ResponseData {
   campaign: Campaign;
@@ -47,26 +47,26 @@ export function ResponseView(props: { campaign: Campaign; children: (data: Respo
   const variant = campaign.variants?.length ? [VARIANT] : [];
   const attributes = [...new Set([...variant, ...campaign.record, ...(summary.data?.attributes ?? [])])].sort();
   const name = selectionName(campaign.id, filters);
+  const files: CsvFile[] = [
+    {
+      label: "Download spreadsheet",
+      fileName: `${name}.csv`,
+      sheet: { questions, isInWords: true },
+      request: (signal) => requestCsv(campaign.id, { ...selection, columns: "words" }, signal),
+    },
+    {
+      label: "Export CSV",
+      fileName: `responses-${name}.csv`,
+      sheet: { questions, stops: stopTitlesOf(payload) },
+      request: (signal) => requestCsv(campaign.id, selection, signal),
+    },
+    ...assignmentsOf(campaign),
+  ];
   return (
     <>
       <div className="heading">
         <FilterBar campaign={campaign} filters={filters} subjects={subjectsOf(questions, attributes)} />
-        {!error && (
-          <div className="row">
-            <ExportButton
-              fileName={`${name}.csv`}
-              questions={questions}
-              isInWords
-              request={(signal) => requestCsv(campaign.id, { ...selection, columns: "words" }, signal)}
-            />
-            <ExportButton
-              fileName={`responses-${name}.csv`}
-              payload={payload}
-              questions={questions}
-              request={(signal) => requestCsv(campaign.id, selection, signal)}
-            />
-          </div>
-        )}
+        {!error && <Downloads files={files} />}
       </div>
       {error && <Notice tone="danger">{error}</Notice>}
       <ErrorNotice error={summary.error ?? historyError} />

@@ -1,11 +1,16 @@
+import { Trash2 } from "lucide-react";
 import { type ReactNode, useRef, useState } from "react";
+import { useCaller } from "@/api/caller";
 import type { Campaign } from "@/api/types";
-import { formatNumber } from "@/lib/format";
-import { Button } from "@/ui/Button";
+import { formatNumber, plural } from "@/lib/format";
+import { Button, IconButton } from "@/ui/Button";
 import { CardTable } from "@/ui/CardTable";
+import { Checkbox } from "@/ui/Field";
+import { Notice } from "@/ui/Notice";
 import { Card, Loaded } from "@/ui/Page";
+import { DeleteResponsesDialog } from "./DeleteResponsesDialog";
 import { EmptyResults } from "./EmptyResults";
-import { PAGE_SIZE, useResponses } from "./queries";
+import { PAGE_SIZE, type ResponseLine, useResponses } from "./queries";
 import { type ResponseData, ResponseView } from "./ResponseView";
 import { responseColumns } from "./responseColumns";
 
@@ -21,6 +26,8 @@ export function Responses({ campaign }: { campaign: Campaign }): ReactNode {
   );
 }
 
+const keyOf = ({ user, window }: ResponseLine): string => `${window} ${user}`;
+
 function ResponseList({ campaign, filters, summary, questions, history }: ResponseData): ReactNode {
   const total = summary.data?.groups[0]?.responses;
   const [cursors, setCursors] = useState<string[]>([]);
@@ -29,24 +36,68 @@ function ResponseList({ campaign, filters, summary, questions, history }: Respon
   const { lines = [], next } = page.data ?? {};
   const offset = cursors.length * PAGE_SIZE;
   const range = `${formatNumber(offset + 1)}–${formatNumber(offset + lines.length)} of ${formatNumber(total)}`;
+  const canDelete = useCaller().canEdit && !campaign.deleted_at;
+  const [selectedKeys, setSelectedKeys] = useState<string[]>([]);
+  const selected = lines.filter((line) => selectedKeys.includes(keyOf(line)));
+  const [linesToDelete, setLinesToDelete] = useState<ResponseLine[] | null>(null);
+  const [deleted, setDeleted] = useState(0);
   function turnTo(target: string[]): void {
+    setSelectedKeys([]);
     setCursors(target);
     top.current?.focus();
     top.current?.scrollIntoView();
   }
+  function closeDialog(count: number): void {
+    setLinesToDelete(null);
+    setDeleted(count);
+    if (count === linesToDelete?.length) setSelectedKeys([]);
+    // The button that opened the dialog is about to disappear.
+    if (count > 0) requestAnimationFrame(() => top.current?.focus({ preventScroll: true }));
+  }
+  function renderControls(line: ResponseLine): ReactNode {
+    const key = keyOf(line);
+    const others = selectedKeys.filter((other) => other !== key);
+    return (
+      <>
+        <input
+          type="checkbox"
+          aria-label={`Select the response of ${line.user}`}
+          checked={selectedKeys.includes(key)}
+          onChange={({ target }) => setSelectedKeys(target.checked ? [...others, key] : others)}
+        />
+        <IconButton icon={Trash2} label="Delete response" onClick={() => setLinesToDelete([line])} />
+      </>
+    );
+  }
+  const actions = canDelete && lines.length > 0 && (
+    <>
+      {selected.length > 0 && (
+        <Button variant="danger" onClick={() => setLinesToDelete(selected)}>
+          Delete {selected.length} selected
+        </Button>
+      )}
+      <Checkbox
+        label="Select all on this page"
+        value={selected.length === lines.length}
+        onChange={(isOn) => setSelectedKeys(isOn ? lines.map(keyOf) : [])}
+      />
+    </>
+  );
   return (
     <div ref={top} tabIndex={-1} className="result-responses">
       <Card
         title="Responses"
         description={page.isPlaceholderData ? "Loading…" : lines.length > 0 && `${range}, newest first`}
+        actions={actions}
       >
+        {deleted > 0 && <Notice tone="good">Deleted {plural(deleted, "response")}.</Notice>}
         <Loaded query={page}>
           {() => (
             <CardTable
               label="Responses"
-              columns={responseColumns(lines, questions, history)}
+              columns={responseColumns(lines, questions, history, canDelete ? renderControls : undefined)}
               rows={lines}
-              rowKey={({ user, window }) => `${window} ${user}`}
+              rowKey={keyOf}
               empty={filters.isActive ? "No responses match the filters." : "No responses yet."}
             />
           )}
@@ -62,6 +113,7 @@ function ResponseList({ campaign, filters, summary, questions, history }: Respon
           </div>
         )}
       </Card>
+      {linesToDelete && <DeleteResponsesDialog id={campaign.id} lines={linesToDelete} onClose={closeDialog} />}
     </div>
   );
 }

@@ -4,16 +4,18 @@ import type { Campaign } from "@/api/types";
 import { Preview } from "@/features/content/Preview";
 import { ExperimentCard } from "@/features/experiments/ExperimentCard";
 import { safeName } from "@/lib/files";
+import { plural } from "@/lib/format";
 import { Notice } from "@/ui/Notice";
 import { Comparison } from "./Comparison";
-import { buttonsOf } from "./clicks";
+import { buttonsOf, countClicks } from "./clicks";
+import { assignmentsOf, Downloads } from "./Downloads";
 import { EmptyResults } from "./EmptyResults";
-import { ExportButton } from "./ExportButton";
 import { Funnel } from "./Funnel";
 import { readFilters } from "./filters/filter";
-import { requestCsv, useResponses } from "./queries";
-import { questionsOf } from "./questions/model";
+import { requestCsv, useResponses, useSummary } from "./queries";
+import { questionsOf, stopTitlesOf } from "./questions/model";
 import { QuestionCard } from "./questions/QuestionCard";
+import { countRemoved } from "./rates";
 import { hasResponses, type ResponseData, ResponseView } from "./ResponseView";
 import { DeliveryStats, ResponseStats } from "./Stats";
 import { Trend } from "./Trend";
@@ -34,20 +36,32 @@ export function Results({ campaign }: { campaign: Campaign }): ReactNode {
   );
 }
 
-function ResponseResults({ campaign, filters, summary, questions, attributes }: ResponseData): ReactNode {
+function ResponseResults({ campaign, filters, summary, questions, history, attributes }: ResponseData): ReactNode {
   const { selection, isActive: isFiltered } = filters;
   const hasTexts = questions.some(({ type }) => type === "text");
   const latest = useResponses(campaign, hasTexts ? selection : null).data?.lines ?? [];
   const buttons = buttonsOf(questions);
-  const shown = isFiltered ? null : campaign.totals.shown;
+  const total = useSummary(campaign, {}).data?.groups[0];
+  const clicks = buttons && total && countClicks(buttons, total);
+  const removed = countRemoved(campaign, clicks);
+  const hasRemoved = removed > 0;
+  const shown = isFiltered || hasRemoved ? null : campaign.totals.shown;
   const shared = { campaign, selection, questions };
   return (
     <>
-      <ResponseStats {...{ campaign, questions, filters }} group={summary.data?.groups[0]} />
-      {buttons && Boolean(campaign.variants?.length) && <VariantClicks {...{ campaign, buttons, isFiltered }} />}
+      <ResponseStats {...{ campaign, questions, filters, total, clicks }} group={summary.data?.groups[0]} />
+      {hasRemoved && (
+        <Notice>
+          At least {plural(removed, "response was", "responses were")} removed by deletion, retention or the erasure of
+          a user. The rates above still count removed responses, but scores and answers do not.
+        </Notice>
+      )}
+      {buttons && Boolean(campaign.variants?.length) && (
+        <VariantClicks {...{ campaign, buttons, isFiltered, hasRemoved }} />
+      )}
       <div className="result-overview">
         <Trend {...shared} attributes={attributes} />
-        <Funnel {...{ campaign, questions, summary, isFiltered }} />
+        <Funnel {...{ campaign, questions, history, summary, isFiltered }} />
       </div>
       <Comparison {...shared} />
       <div className="columns result-questions">
@@ -67,23 +81,25 @@ function ResponseResults({ campaign, filters, summary, questions, attributes }: 
 function DeliveryResults({ campaign }: { campaign: Campaign }): ReactNode {
   const [params] = useSearchParams();
   const filters = readFilters(params, Date.now());
-  const { id, totals, engagement } = campaign;
+  const { id, engagement } = campaign;
   const payload = engagement?.payload;
+  const users = {
+    label: "Export CSV",
+    fileName: `users-${safeName(id)}.csv`,
+    sheet: { questions: questionsOf(payload), stops: stopTitlesOf(payload) },
+    request: (signal: AbortSignal) => requestCsv(id, null, signal),
+  };
   return (
     <>
       <div className="heading">
         <p className="muted">The export lists each user's last step, for as long as outcomes are retained.</p>
-        <ExportButton
-          fileName={`users-${safeName(id)}.csv`}
-          payload={payload}
-          request={(signal) => requestCsv(id, null, signal)}
-        />
+        <Downloads files={[users, ...assignmentsOf(campaign)]} />
       </div>
       {filters.isActive && <Notice>This campaign has no responses, so the filters in this link do not apply.</Notice>}
       {questionsOf(payload).length > 0 && (
         <Notice>Button clicks are not counted, because this campaign is completed as soon as it is shown.</Notice>
       )}
-      <DeliveryStats totals={totals} />
+      <DeliveryStats campaign={campaign} />
       <div className="columns">
         <Funnel campaign={campaign} isFiltered={filters.isActive} />
         <Preview payload={payload} settings={campaign} />

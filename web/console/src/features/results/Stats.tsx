@@ -1,7 +1,7 @@
 import type { ReactNode } from "react";
 import { Link, useSearchParams } from "react-router";
 import type { Campaign } from "@/api/types";
-import { formatNumber, formatPercent, NONE, plural } from "@/lib/format";
+import { formatNumber, NONE, plural } from "@/lib/format";
 import { Stat } from "@/ui/Page";
 import { buttonsOf, countClicks, describeDeclines } from "./clicks";
 import { DAY_MS, dayOf, formatDays } from "./filters/dates";
@@ -12,23 +12,38 @@ import { useSummary } from "./queries";
 import type { Choices, Rating, ResultQuestion } from "./questions/model";
 import { mainRating, scoreFormat } from "./questions/score";
 import { countsOf, type Group } from "./questions/view";
+import {
+  type Clicks,
+  clickRate,
+  completionRate,
+  dismissalRate,
+  formatCounts,
+  formatRate,
+  type Rate,
+  responseRate,
+} from "./rates";
 
 interface ResponseStatsProps {
   campaign: Campaign;
   questions: ResultQuestion[];
   /** The responses that the filters select. It is missing while they load. */
   group: Group | undefined;
+  /** All responses. It is missing while they load. */
+  total: Group | undefined;
+  /** All stored clicks, if the campaign is a message. */
+  clicks: Clicks | undefined;
   filters: Filters;
 }
 
 export function ResponseStats(props: ResponseStatsProps): ReactNode {
-  const { campaign, questions, group, filters } = props;
+  const { campaign, questions, group, total, clicks, filters } = props;
   const rating = mainRating(questions);
   const buttons = buttonsOf(questions);
   const count = buttons ? clickMetric(buttons) : RESPONSES;
-  const total = useSummary(campaign, {}).data?.groups[0];
   const declines = buttons && <p className="user-text">{describeDeclines(buttons)}</p>;
-  const rate = { shown: campaign.totals.shown, isFiltered: filters.isActive };
+  const rates = buttons
+    ? { "Click rate": clicks ? clickRate(campaign, clicks) : null, "Dismissal rate": dismissalRate(campaign) }
+    : { "Response rate": responseRate(campaign), "Completion rate": completionRate(campaign) };
   return (
     <div className="stats">
       {rating && <ScoreStat {...props} rating={rating} />}
@@ -37,38 +52,21 @@ export function ResponseStats(props: ResponseStatsProps): ReactNode {
         {declines}
         {filters.days.from || filters.days.to ? <Change {...props} metric={count} /> : <CompareLink {...props} />}
       </Stat>
-      <RateStat label={buttons ? "Click rate" : "Response rate"} count={total && count.read(total)} {...rate}>
-        {declines}
-      </RateStat>
-      {buttons ? (
-        <RateStat label="Dismissal rate" count={campaign.totals.dismissed} {...rate} />
-      ) : (
-        <RateStat label="Completion rate" count={campaign.totals.completed} {...rate} />
+      {Object.entries(rates).map(
+        ([label, rate], index) =>
+          rate && (
+            <Stat key={label} label={label} value={formatRate(rate)}>
+              {formatCounts(rate)} shown{filters.isActive && " · not filtered"}
+              {index === 0 && declines}
+            </Stat>
+          ),
       )}
     </div>
   );
 }
 
 function clickMetric(buttons: Choices): Metric {
-  return { id: "clicks", label: "Clicks", read: (group) => countClicks(buttons, group), format: formatNumber };
-}
-
-interface RateStatProps {
-  label: string;
-  count: number | null | undefined;
-  shown: number;
-  isFiltered: boolean;
-  children?: ReactNode;
-}
-
-/** A share of everyone who was shown the campaign. Filters select only responses, so they cannot apply. */
-function RateStat({ label, count, shown, isFiltered, children }: RateStatProps): ReactNode {
-  return (
-    <Stat label={label} value={count == null || shown === 0 ? NONE : formatPercent(Math.min(1, count / shown))}>
-      {formatNumber(count)} of {formatNumber(shown)} shown{isFiltered && " · not filtered"}
-      {children}
-    </Stat>
-  );
+  return { id: "clicks", label: "Clicks", read: (group) => countClicks(buttons, group).clicks, format: formatNumber };
 }
 
 function ScoreStat({ rating, ...props }: ResponseStatsProps & { rating: Rating }): ReactNode {
@@ -123,15 +121,20 @@ function CompareLink({ campaign }: { campaign: Campaign }): ReactNode {
   );
 }
 
-export function DeliveryStats({ totals }: Pick<Campaign, "totals">): ReactNode {
-  const { offered, shown, completed, dismissed } = totals;
+export function DeliveryStats({ campaign }: { campaign: Campaign }): ReactNode {
+  const { offered, shown, completed, dismissed } = campaign.totals;
+  const describe = (rate: Rate | null): ReactNode => rate && `${formatRate(rate)} of ${formatNumber(rate.shown)} shown`;
   return (
     <div className="stats">
-      {Object.entries({ Shown: shown, Completed: completed, Dismissed: dismissed }).map(([label, count]) => (
-        <Stat key={label} label={label} value={formatNumber(count)}>
-          {offered > 0 && `${formatPercent(count / offered)} of ${formatNumber(offered)} reached`}
-        </Stat>
-      ))}
+      <Stat label="Shown" value={formatNumber(shown)}>
+        {offered > 0 && `Of ${formatNumber(offered)} reached`}
+      </Stat>
+      <Stat label="Completed" value={formatNumber(completed)}>
+        {describe(completionRate(campaign))}
+      </Stat>
+      <Stat label="Dismissed" value={formatNumber(dismissed)}>
+        {describe(dismissalRate(campaign))}
+      </Stat>
     </div>
   );
 }

@@ -13,18 +13,21 @@ import { countOf, countsOf, type Group } from "./questions/view";
 
 type Row = VariantResult & { group: Group | undefined };
 
-function columnsOf(buttons: Choices, rateLabel: string): Column<Row>[] {
+function columnsOf(buttons: Choices, rateLabel: string, hasRemoved: boolean): Column<Row>[] {
   const rateColumn = (header: string, count: (row: Row) => number): Column<Row> => ({
     header,
     isNumeric: true,
-    cell: (row) => (
-      <>
-        <strong>{formatPercent(count(row) / row.shown)}</strong>{" "}
-        <span className="muted small">
-          {formatNumber(count(row))} of {formatNumber(row.shown)}
-        </span>
-      </>
-    ),
+    cell: (row) =>
+      hasRemoved ? (
+        formatNumber(count(row))
+      ) : (
+        <>
+          <strong>{formatPercent(count(row) / row.shown)}</strong>{" "}
+          <span className="muted small">
+            {formatNumber(count(row))} of {formatNumber(row.shown)}
+          </span>
+        </>
+      ),
   });
   const perButton = buttons.choices.map(({ key, text }) =>
     rateColumn(`“${text}”`, ({ group }) => countOf(countsOf(group, buttons), [key])),
@@ -32,14 +35,19 @@ function columnsOf(buttons: Choices, rateLabel: string): Column<Row>[] {
   return [
     { header: "Variant", cell: ({ id }) => id },
     numberColumn("Shown", ({ shown }) => shown),
-    rateColumn(rateLabel, ({ group }) => countClicks(buttons, group)),
+    rateColumn(hasRemoved ? "Clicks" : rateLabel, ({ group }) => countClicks(buttons, group).clicks),
     ...(perButton.length > 1 ? perButton : []),
   ];
 }
 
 /** Compares the click rates of a message's variants. No filter applies, because none can select who was shown it. */
-export function VariantClicks(props: { campaign: Campaign; buttons: Choices; isFiltered: boolean }): ReactNode {
-  const { campaign, buttons, isFiltered } = props;
+export function VariantClicks(props: {
+  campaign: Campaign;
+  buttons: Choices;
+  isFiltered: boolean;
+  hasRemoved: boolean;
+}): ReactNode {
+  const { campaign, buttons, isFiltered, hasRemoved } = props;
   const experiment = useExperiment(campaign);
   // A winner freezes the numbers of users, so later clicks must not count.
   const to = experiment.data?.decided_at ?? undefined;
@@ -50,7 +58,9 @@ export function VariantClicks(props: { campaign: Campaign; buttons: Choices; isF
     .map((variant) => ({ ...variant, group: split.data?.groups.find(({ value }) => value === variant.id) }));
   const repeats = (campaign.engagement?.window ?? "forever") !== "forever";
   const notes = [
-    `Clicks divided by the users who were shown the variant${to ? ", until the winner was shipped" : ""}.`,
+    hasRemoved
+      ? "There are no rates, because the variants of the removed responses are unknown."
+      : `Clicks divided by the users who were shown the variant${to ? ", until the winner was shipped" : ""}.`,
     describeDeclines(buttons)?.concat(", which dismisses it."),
     (repeats || campaign.revision > 1) && "A user who gets it again counts once, but each click counts.",
   ];
@@ -66,7 +76,7 @@ export function VariantClicks(props: { campaign: Campaign; buttons: Choices; isF
             {() => (
               <CardTable
                 label="Clicks by variant"
-                columns={columnsOf(buttons, repeats ? "Clicks per user" : "Click rate")}
+                columns={columnsOf(buttons, repeats ? "Clicks per user" : "Click rate", hasRemoved)}
                 rows={rows}
                 rowKey={({ id }) => id}
               />

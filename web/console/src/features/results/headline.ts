@@ -1,16 +1,9 @@
-// The figures in the campaign list. The first page imports this file, so it must not import charts.
+// The score in the campaign list. The first page imports this file, so it must not import charts.
 
 import { api, bodyOf } from "@/api/client";
 import type { Campaign } from "@/api/types";
 import { own, questionsOf } from "./questions/model";
 import { mainRating, scoreFormat } from "./questions/score";
-
-/** The share of users who saw the campaign and responded. Works with the items of the campaign list. */
-export function responseRate({ kind, responses, totals }: Campaign): number | null {
-  // Other kinds may have no way to respond, and the list does not include their payload.
-  if (responses == null || totals.shown === 0 || (responses === 0 && kind !== "survey")) return null;
-  return Math.min(1, responses / totals.shown);
-}
 
 /** Loads the main score of a campaign from the list, such as { label: "NPS", value: 42, text: "+42" }. */
 export async function fetchScore(

@@ -89,6 +89,7 @@ export function useHistory({ id, revision, created_at, engagement }: Campaign): 
   });
   const stored = data.map((entry) => ({
     revision: entry.revision,
+    isDraft: Boolean(entry.definition.draft),
     questions: questionsOf(entry.definition.engagement.payload),
   }));
   return { history: stored.length > 0 ? stored : [{ revision, questions: questionsOf(engagement?.payload) }], error };

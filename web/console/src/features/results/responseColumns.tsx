@@ -1,14 +1,22 @@
 import type { ReactNode } from "react";
-import { Link } from "react-router";
+import { UserLink } from "@/features/users/UserLink";
 import { formatDateTime, humanize, NONE } from "@/lib/format";
 import { isObject } from "@/lib/json";
-import { userPath } from "@/lib/paths";
 import { Badge } from "@/ui/Notice";
 import type { Column } from "@/ui/Table";
 import { AnswerList } from "./AnswerList";
 import type { ResponseLine } from "./queries";
 import { counterpartOf, type History } from "./questions/history";
-import { extraFields, fieldsOf, formatAnswer, LANGUAGE, own, type ResultQuestion } from "./questions/model";
+import {
+  extraFields,
+  fieldsOf,
+  formatAnswer,
+  formatValue,
+  LANGUAGE,
+  own,
+  PAGE,
+  type ResultQuestion,
+} from "./questions/model";
 import { RatingBadge } from "./questions/rating";
 
 /** Returns the columns of the responses table. Each response is read against the revision that its user answered. */
@@ -16,6 +24,7 @@ export function responseColumns(
   lines: ResponseLine[],
   questions: ResultQuestion[],
   history: History,
+  renderControls?: (line: ResponseLine) => ReactNode,
 ): (Column<ResponseLine> | false)[] {
   const askedIn = ({ revision }: ResponseLine): ResultQuestion[] =>
     (revision ? history.find((entry) => entry.revision === revision) : history.at(-1))?.questions ?? [];
@@ -26,7 +35,15 @@ export function responseColumns(
     return fields.length > 0 ? Object.fromEntries(fields) : null;
   }
   return [
-    { header: "User", cell: (line) => <Respondent line={line} /> },
+    {
+      header: "User",
+      cell: (line) => (
+        <div className="result-respondent">
+          <Respondent line={line} />
+          {renderControls?.(line)}
+        </div>
+      ),
+    },
     lines.some(({ variant }) => variant) && { header: "Variant", cell: ({ variant }) => variant },
     ...questions.map((question) => ({
       header: question.title,
@@ -35,6 +52,10 @@ export function responseColumns(
         return <Answer question={asked} data={fieldsOf(line.data)} />;
       },
     })),
+    lines.some(({ data }) => fieldsOf(data)[PAGE]) && {
+      header: "Page",
+      cell: ({ data }) => <div className="user-text">{formatValue(fieldsOf(data)[PAGE])}</div>,
+    },
     lines.some((line) => otherData(line) !== null) && {
       header: "Data",
       cell: (line) => <AnswerList data={otherData(line)} />,
@@ -52,14 +73,12 @@ export function responseColumns(
 
 function Respondent({ line: { user, at, state, step, late, duplicate } }: { line: ResponseLine }): ReactNode {
   return (
-    <>
-      <Link className="user-text" to={userPath(user)}>
-        {user}
-      </Link>
+    <div>
+      <UserLink user={user} />
       <div className="muted small nowrap">{formatDateTime(at)}</div>
       {state !== "completed" && <Badge>{`${humanize(state)} after step ${step}`}</Badge>} {late && <Badge>Late</Badge>}{" "}
       {duplicate && <Badge>Duplicate, not counted</Badge>}
-    </>
+    </div>
   );
 }
 

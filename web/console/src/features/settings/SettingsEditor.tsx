@@ -16,12 +16,15 @@ import {
   applySettings,
   changedNames,
   describeCap,
+  describeRetention,
   rebase,
   type SaveResult,
   type SettingsForm,
   saveSettings,
+  shortenedRetention,
   toSettingsForm,
 } from "./form";
+import { RetentionCard, RetentionDialog } from "./Retention";
 
 const SAMPLE = {
   kind: "survey",
@@ -32,6 +35,7 @@ const SAMPLE = {
 export function SettingsEditor({ initial }: { initial: Settings }): ReactNode {
   const [base, setBase] = useState(() => toSettingsForm(initial));
   const [form, setForm] = useState(base);
+  const [periodToConfirm, setPeriodToConfirm] = useState<string | null>(null);
   const saving = useMutation({
     mutationFn: (sent: SettingsForm) => saveSettings(base, sent),
     onSuccess: ({ stored, conflicts }, sent) => {
@@ -50,7 +54,14 @@ export function SettingsEditor({ initial }: { initial: Settings }): ReactNode {
 
   function submit(event: SyntheticEvent): void {
     event.preventDefault();
-    if (canSave) saving.mutate(form);
+    if (!canSave) return;
+    const period = shortenedRetention(base, form);
+    if (period) setPeriodToConfirm(period);
+    else saving.mutate(form);
+  }
+  function confirmRetention(): void {
+    setPeriodToConfirm(null);
+    saving.mutate(form);
   }
   function discard(): void {
     setForm(base);
@@ -73,6 +84,7 @@ export function SettingsEditor({ initial }: { initial: Settings }): ReactNode {
           >
             <ThemeFields value={form.theme} path="theme" set={setTheme} />
           </Card>
+          <RetentionCard {...bind("keep_responses")} />
         </ProblemsContext>
         <Warnings warnings={saving.data?.stored.warnings} />
         {conflict && <ConflictNotice {...conflict} />}
@@ -93,6 +105,13 @@ export function SettingsEditor({ initial }: { initial: Settings }): ReactNode {
           </span>
         </div>
       </form>
+      {periodToConfirm && (
+        <RetentionDialog
+          period={periodToConfirm}
+          onConfirm={confirmRetention}
+          onClose={() => setPeriodToConfirm(null)}
+        />
+      )}
       <div className="editor-preview">
         <Preview payload={{ ...SAMPLE, theme: form.theme }} settings={{}} />
       </div>
@@ -120,10 +139,12 @@ function CapCard(props: { value: SettingsForm["cap"]; onChange: (cap: SettingsFo
 }
 
 function ConflictNotice({ stored, conflicts }: SaveResult): ReactNode {
+  const names = conflicts.map((name) => (name === "keep_responses" ? "retention" : name));
   return (
     <Notice tone="danger">
-      A colleague changed the {formatList(conflicts)} while you were editing, so nothing was saved.{" "}
+      A colleague changed the {formatList(names)} while you were editing, so nothing was saved.{" "}
       {conflicts.includes("cap") && `Their cap: ${describeCap(stored.cap)}. `}
+      {conflicts.includes("keep_responses") && `They keep responses ${describeRetention(stored.keep_responses)}. `}
       Discard your changes to keep theirs.
     </Notice>
   );

@@ -4,7 +4,7 @@ import { api, bodyOf } from "@/api/client";
 import { fetchSettings, type Settings } from "@/api/settings";
 import { checkTheme } from "@/features/content/appearance/theme";
 import type { Theme } from "@/features/content/payload";
-import { describeDuration, parseDuration, parseInteger, tryParse } from "@/features/targeting/values";
+import { describeDuration, parseDuration, parseInteger, toMs, tryParse } from "@/features/targeting/values";
 import { plural } from "@/lib/format";
 import { isSameJson } from "@/lib/json";
 import type { Problem } from "@/ui/Field";
@@ -12,17 +12,24 @@ import type { Problem } from "@/ui/Field";
 export interface SettingsForm {
   theme: Theme;
   cap: { isOn: boolean; max: string; per: string };
+  keep_responses: { isOn: boolean; period: string };
 }
 
 type SettingName = keyof SettingsForm;
 
-const NAMES: SettingName[] = ["theme", "cap"];
+const NAMES: SettingName[] = ["theme", "cap", "keep_responses"];
 const CAP_MAX = 20;
+/** The console must accept any period that the node has stored. */
+const RETENTION_MAX = `${Number.MAX_SAFE_INTEGER}ms`;
 
 export const NEEDS_UPGRADE = "Team settings are available once all nodes are upgraded.";
 
-export function toSettingsForm({ theme, cap }: Settings): SettingsForm {
-  return { theme: theme ?? {}, cap: { isOn: Boolean(cap), max: String(cap?.max ?? 2), per: cap?.per ?? "1d" } };
+export function toSettingsForm({ theme, cap, keep_responses }: Settings): SettingsForm {
+  return {
+    theme: theme ?? {},
+    cap: { isOn: Boolean(cap), max: String(cap?.max ?? 2), per: cap?.per ?? "1d" },
+    keep_responses: { isOn: Boolean(keep_responses), period: keep_responses ?? "365d" },
+  };
 }
 
 function required<T>(value: T | undefined, message: string): T {
@@ -39,9 +46,22 @@ function buildCap(form: SettingsForm["cap"], problems: Problem[]): Settings["cap
   return max && per ? { max, per } : null;
 }
 
-export function applySettings({ theme, cap }: SettingsForm): { settings: Settings; problems: Problem[] } {
+function buildRetention({ isOn, period }: SettingsForm["keep_responses"], problems: Problem[]): string | null {
+  if (!isOn) return null;
+  const parse = (): string => required(parseDuration(period, { min: "30d", max: RETENTION_MAX }), "Enter a period.");
+  return tryParse(problems, "keep_responses.period", parse) ?? null;
+}
+
+export function applySettings({ theme, cap, keep_responses }: SettingsForm): {
+  settings: Settings;
+  problems: Problem[];
+} {
   const problems = checkTheme({ value: theme, path: "theme", set: () => {} });
-  const settings = { theme: Object.keys(theme).length > 0 ? { ...theme } : null, cap: buildCap(cap, problems) };
+  const settings = {
+    theme: Object.keys(theme).length > 0 ? { ...theme } : null,
+    cap: buildCap(cap, problems),
+    keep_responses: buildRetention(keep_responses, problems),
+  };
   return { settings, problems };
 }
 
@@ -54,6 +74,18 @@ export function changedNames(before: SettingsForm, after: SettingsForm): Setting
 /** `at most 2 new campaigns per user in 1 day` */
 export function describeCap(cap: Settings["cap"]): string {
   return cap ? `at most ${plural(cap.max, "new campaign")} per user in ${describeDuration(cap.per)}` : "no limit";
+}
+
+/** `for 90 days` */
+export function describeRetention(period: Settings["keep_responses"]): string {
+  return period ? `for ${describeDuration(period)}` : "until their campaign is deleted";
+}
+
+/** Returns the new retention period if saving switches it on or shortens it, and so deletes responses. */
+export function shortenedRetention(before: SettingsForm, after: SettingsForm): string | null {
+  const old = applySettings(before).settings.keep_responses;
+  const period = applySettings(after).settings.keep_responses;
+  return period && (!old || toMs(period) < toMs(old)) ? period : null;
 }
 
 export interface SaveResult {

@@ -3,8 +3,9 @@
 import { queryOptions, useQuery } from "@tanstack/react-query";
 import type { ComponentProps, ReactNode } from "react";
 import { api, bodyOf } from "@/api/client";
-import type { Definition, Schemas } from "@/api/types";
+import type { Campaign, Definition, Schemas } from "@/api/types";
 import { asBuiltIn, CHECKLIST } from "@/features/content/payload";
+import { useExperiment } from "@/features/experiments/queries";
 import { findCloseMatch } from "@/lib/closeMatch";
 import { formatDateTime } from "@/lib/format";
 import { Button } from "@/ui/Button";
@@ -19,13 +20,19 @@ export const eventsQuery = queryOptions({
 
 const namesOf = (list: Schemas["EventList"] | undefined): string[] => list?.events.map(({ name }) => name) ?? [];
 
-export function useEventWarnings({ trigger, goal, engagement }: Definition): Problem[] {
+export function useEventWarnings({ trigger, goal, engagement }: Definition, saved?: Campaign): Problem[] {
+  const experiment = useExperiment(saved?.goal ? saved : undefined);
   const view = asBuiltIn(engagement.payload);
   const items = view?.kind === CHECKLIST ? view.items : [];
   const { data, error } = useQuery({ ...eventsQuery, enabled: Boolean(trigger || goal || items.length) });
   const names = namesOf(data);
+  // The nodes' list starts empty after a restart, but the campaign's results prove that an event has arrived.
+  const proven = [
+    (experiment.isLoading || experiment.data?.variants.some(({ converted }) => converted > 0)) && saved?.goal?.event,
+    Boolean(saved?.totals.offered) && saved?.trigger?.event,
+  ];
   function check(path: string, event: string | undefined, effect: string): Problem[] {
-    if (!event || names.includes(event)) return [];
+    if (!event || names.includes(event) || proven.includes(event)) return [];
     if (!data)
       return error ? [{ path, message: `The name cannot be checked: ${error.message}.`, isWarning: true }] : [];
     const match = findCloseMatch(event, names);

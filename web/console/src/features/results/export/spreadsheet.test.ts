@@ -23,3 +23,9 @@ test("rows can be split anywhere, and get decimal commas and no formulas", async
 });
 
 test("an aborted stream gives no file", () => expect(convert(new Error("aborted"))).rejects.toThrow("aborted"));
+
+test("the page stays the last column", async () => {
+  const response = new Response("user,at,$page\r\nann,0,/cart\r\n", { headers: { "content-type": "text/csv" } });
+  const file = await toSpreadsheet(response, { questions: [], stops: [], locale: "en" }, () => {});
+  expect(await file.text()).toContain("user,at,time (UTC),$page\r\nann,0,1970-01-01 00:00:00,/cart\r\n");
+});

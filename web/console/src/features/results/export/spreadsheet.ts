@@ -1,10 +1,11 @@
 // Adapts the node's CSV for spreadsheets. The node's columns keep their order, and readable ones follow them.
+// Only the page stays last.
 
 import Papa from "papaparse";
-import { fieldsOf, formatAnswer, own, type ResultQuestion } from "../questions/model";
+import { fieldsOf, formatAnswer, own, PAGE, type ResultQuestion } from "../questions/model";
 import { escapeAfterCommas, escapeText } from "./escape";
 
-interface SheetOptions {
+export interface SheetOptions {
   questions: ResultQuestion[];
   /** The titles of a tour's stops. */
   stops: string[];
@@ -110,8 +111,11 @@ export async function toSpreadsheet(
         : row;
     }
     const cells = row === header ? extendHeader(row, options) : extendRow(row, header, options, hasDecimalComma);
-    if (!hasDecimalComma) return cells;
-    return cells.map((cell, index) => escapeAfterCommas(cell, JSON_COLUMNS.includes(header?.[index] ?? "")));
+    const escaped = hasDecimalComma
+      ? cells.map((cell, index) => escapeAfterCommas(cell, JSON_COLUMNS.includes(header?.[index] ?? "")))
+      : cells;
+    if (header.at(-1) === PAGE) escaped.push(...escaped.splice(header.length - 1, 1));
+    return escaped;
   }
   for await (const rows of readRows(response, onProgress)) {
     // The browser can move blobs to disk, but keeps strings in memory.

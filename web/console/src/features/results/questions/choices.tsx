@@ -43,7 +43,9 @@ export function buttonsView(question: Choices): QuestionView {
       <>
         <Bars total={shown} bars={barsOf(question, counts)} />
         <p className="muted small">
-          {shown === null ? "Clear the filters to see rates." : `Shares of ${formatNumber(shown)} shown.`}
+          {shown === null
+            ? "There are no rates, because responses are filtered or were removed."
+            : `Shares of ${formatNumber(shown)} shown.`}
         </p>
       </>
     ),

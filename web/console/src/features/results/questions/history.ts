@@ -4,7 +4,7 @@ import type { Schemas } from "@/api/types";
 import { type Choice, own, type ResultQuestion } from "./model";
 
 /** The questions of each stored revision, newest first. */
-export type History = { revision: number; questions: ResultQuestion[] }[];
+export type History = { revision: number; isDraft?: boolean; questions: ResultQuestion[] }[];
 type Counts = Schemas["QuestionSummary"];
 
 /** Splits a key of the form `id` or `id@revision` into the ID and the questions that it may refer to. */

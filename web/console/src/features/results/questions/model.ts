@@ -38,6 +38,7 @@ export type Item = Base & { type: "item" };
 export type ResultQuestion = Rating | Choices | FreeText | Info | Item;
 
 export const LANGUAGE = "$lang";
+export const PAGE = "$page";
 export const VARIANT = "$variant";
 export const OTHER = "other";
 
@@ -135,6 +136,6 @@ export function formatAnswer(question: ResultQuestion, data: Record<string, unkn
 
 /** Returns the fields of a response's data that answer none of the questions. */
 export function extraFields(questions: ResultQuestion[], data: Record<string, unknown>): [string, unknown][] {
-  const known = [LANGUAGE, ...questions.flatMap(({ id }) => [id, `${id}.${OTHER}`])];
+  const known = [LANGUAGE, PAGE, ...questions.flatMap(({ id }) => [id, `${id}.${OTHER}`])];
   return Object.entries(data).filter(([name]) => !known.includes(name));
 }

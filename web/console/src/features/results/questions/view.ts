@@ -23,7 +23,7 @@ export interface Measure {
 export interface CardContext {
   /** The data of the newest responses. */
   latest: Record<string, unknown>[];
-  /** How often the campaign was shown, or null if a filter applies. */
+  /** How often the campaign was shown, or null if responses are filtered out or were removed. */
   shown: number | null;
 }
 
