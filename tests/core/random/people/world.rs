@@ -271,13 +271,16 @@ impl World<'_> {
         self.log.push(format!("  deletes {} of {} in {:?}", parse(record.data.as_ref()), key.user, record.state));
         let mut others = self.cluster.responses();
         others.retain(|other| other.key != *key);
-        if self.is_signed_in && key.user == user(0) {
+        // After a merge, a late answer has the window of the old ID's response.
+        let twin = others.iter().map(|other| &other.key).find(|other| (other.campaign, other.window) == (key.campaign, key.window));
+        if self.is_signed_in && key.user == user(0) && twin.is_none() {
             self.cluster.delete(Deletion::from(response).left_with(user(1)), None);
         }
         self.cluster.delete(response.into(), expiry);
         ensure(self.cluster.responses() == others, "a deletion keeps its response, or changes another")?;
         let is_own = |outcome: &Outcome| outcome.id.as_str() == CAMPAIGNS[campaign] && outcome.window == Some(key.window);
-        ensure(!self.cluster.outcomes_with_data().iter().any(is_own), "an outcome keeps deleted answers")?;
+        let mut kept = self.cluster.outcomes_with_data().into_iter().filter(is_own);
+        ensure(kept.all(|outcome| twin.is_some_and(|twin| twin.user == outcome.user)), "an outcome keeps deleted answers")?;
         // A resumed attempt has a copy of the answers, and the server's own ticks may come again.
         let is_unique = parse(record.data.as_ref()).get("serial").is_some() && others.iter().all(|other| other.record.data != record.data);
         self.deleted.extend(record.data.clone().filter(|_| is_unique));
