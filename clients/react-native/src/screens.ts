@@ -1,9 +1,9 @@
 /**
- * Matches a payload's `where` against the app's current screen.
+ * Matches a payload's `where` and `except` against the app's current screen.
  */
 import type { Delivery, Engage } from "../../js/src/types.ts";
 import { canDraw, isChecklist } from "../../js/src/ui/payload.ts";
-import { matchesPath } from "../../js/src/ui/where.ts";
+import { exceptions, matchesPath } from "../../js/src/ui/where.ts";
 
 /**
  * A screen's name counts as a path, so `Settings` matches `/Settings`. Custom payloads and requested deliveries belong
@@ -12,7 +12,8 @@ import { matchesPath } from "../../js/src/ui/where.ts";
 export function belongsOn({ payload, requested }: Delivery, screen = "/"): boolean {
   if (!canDraw(payload) || isChecklist(payload)) return true;
   if (payload.kind === "tour") return false;
-  return !!requested || typeof payload.where !== "string" || matchesPath(payload.where, screen.startsWith("/") ? screen : `/${screen}`);
+  const matches = (pattern: string): boolean => matchesPath(pattern, screen.startsWith("/") ? screen : `/${screen}`);
+  return !!requested || ((typeof payload.where !== "string" || matches(payload.where)) && !exceptions(payload.except).some(matches));
 }
 
 /** Puts deliveries that do not belong on the screen back in the queue, and offers the waiting ones that do. */

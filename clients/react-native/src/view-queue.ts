@@ -1,9 +1,10 @@
 /**
  * Chooses the one delivery or notice that is on screen, and applies the user's actions to it.
  */
-import { Keyboard } from "react-native";
+import { AppState, Keyboard } from "react-native";
 import type { Delivery, Engage, Notice } from "../../js/src/types.ts";
 import { hasInput } from "../../js/src/ui/answers.ts";
+import { countDelay, delayLeftMs, delayMs } from "../../js/src/ui/delay.ts";
 import { asDelivery, NOTICE_WAIT_MS } from "../../js/src/ui/notice.ts";
 import { isRequestNotice, REQUEST_NOTICE_MS, requestNotice } from "../../js/src/ui/request-notice.ts";
 import { displaces, hasEnded, inTurn } from "../../js/src/ui/turns.ts";
@@ -52,6 +53,7 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
   const displaced = new WeakSet<Delivery>();
   let isStopped = false;
   let endTimer: ReturnType<typeof setTimeout> | undefined;
+  let delayTimer: ReturnType<typeof setTimeout> | undefined;
   const drafts = draftsByClient.get(engage) ?? new Map<string, Draft>();
   draftsByClient.set(engage, drafts);
 
@@ -72,6 +74,16 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
     clearTimeout(endTimer);
     const leftMs = (current?.subject.endsAt ?? 0) - Date.now();
     if (leftMs > 0) endTimer = setTimeout(update, Math.min(leftMs, END_CHECK_MAX_MS));
+  };
+
+  /** Counts the delays, and defers the deliveries that still wait. */
+  const watchDelays = (): void => {
+    clearTimeout(delayTimer);
+    const renderable = [...engage.deliveries, ...notices.keys()].filter((one) => isRenderable(one.payload));
+    for (const one of renderable) countDelay(one, belongsOn(one, screen), engage.isVisible());
+    const delayed = waiting().filter(delayLeftMs);
+    if (delayed.length && engage.isVisible()) delayTimer = setTimeout(update, Math.min(...delayed.map(delayLeftMs)));
+    for (const one of delayed) one.defer();
   };
 
   const mayStay = ({ subject, isShown, isFinished }: NonNullable<typeof current>): boolean => {
@@ -132,10 +144,11 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
     }
     // A delivery that `when` holds back must not block its group. `look` offers it again.
     for (const subject of waiting()) if (!notices.has(subject) && !mayOpen(engage, subject, update)) subject.release();
+    watchDelays();
     // Only a requested view may replace a thank-you message, or cover the field in which the user is typing.
     const isBusy = current?.isFinished || Keyboard.isVisible();
     const order = inTurn(candidates());
-    const ready = waiting().filter((one) => canOpen(one) && (one.requested || !isBusy) && mayOpen(engage, one, update));
+    const ready = waiting().filter((one) => canOpen(one) && !delayLeftMs(one) && (one.requested || !isBusy) && mayOpen(engage, one, update));
     const fitting = order.filter((one) => ready.includes(one) && (!current || current.isFinished || displaces(order, one, current.subject)));
     // A new view that cannot open yet must not hold the global cap.
     for (const one of waiting()) if (usesCap(one) && one.state === "offered" && !fitting.includes(one)) one.defer();
@@ -149,7 +162,7 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
     // A notice has no acks, so a survey's answers would be lost.
     if (!isRenderable(notice.payload) || notice.payload.kind === "survey") return;
     const subject = asDelivery(notice, () => notices.delete(subject));
-    notices.set(subject, Date.now() + NOTICE_WAIT_MS);
+    notices.set(subject, Date.now() + NOTICE_WAIT_MS + delayMs(notice.payload));
     update();
   };
 
@@ -163,6 +176,7 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
   };
 
   const keyboard = Keyboard.addListener("keyboardDidHide", update);
+  const appState = AppState.addEventListener("change", update);
   const watchGrants = (delivery: Delivery): void => void delivery.on("resume", update);
   engage.deliveries.forEach(watchGrants);
   // Each `offer` follows a `change`, which updates the views.
@@ -175,7 +189,10 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
     stop() {
       isStopped = true;
       keyboard.remove();
+      appState.remove();
       clearTimeout(endTimer);
+      clearTimeout(delayTimer);
+      for (const one of candidates()) countDelay(one, true, false);
       for (const stop of stops) stop();
       // A banner that has settled must not reappear when the views are mounted again.
       if (current?.isShown) current.subject[current.isFinished ? "close" : "release"]();

@@ -308,6 +308,21 @@ test("views follow the screen, one at a time, and tours are never shown", async 
   expect((await node.api.delivery(app.user, "tour")).state).toBe("offered");
 });
 
+test("a view waits for its delay on a screen that is not excluded, and frees its group meanwhile", async () => {
+  const isDeferred = (id) => until(`${id} is deferred`, async () => (await node.api.delivery(app.user, id)).waits?.for === "app");
+  await app.publish("later", banner("Later", { delay: 3600 }), { priority: 9, group: "prompts" });
+  await app.publish("soon", banner("Soon", { delay: 1, except: ["/Checkout/*"] }), { settle_on: "completed", group: "prompts" });
+  app.render({ screen: "Checkout" });
+  await isDeferred("later");
+  await isDeferred("soon");
+  expect(chromium.mounted.size).toBe(0);
+  app.render({ screen: "Home" });
+  await app.showing("Soon");
+  app.render({ screen: "Checkout/Pay" });
+  await app.showingNothing();
+  expect((await node.api.delivery(app.user, "later")).state).toBe("offered");
+});
+
 test("typed text survives unmounted views and another view, and does not reach the next user", async () => {
   await app.putCampaign({ payload: SURVEY });
   app.render();

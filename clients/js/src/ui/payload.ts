@@ -30,6 +30,10 @@ interface Common {
   readonly lang?: string;
   readonly slot?: Slot;
   readonly where?: string;
+  /** The pages on which the view does not appear. */
+  readonly except?: readonly string[];
+  /** The seconds on a matching, visible page before the view appears. */
+  readonly delay?: number;
   readonly closable?: boolean;
 }
 

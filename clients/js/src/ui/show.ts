@@ -7,6 +7,7 @@ import { watchActivity } from "./activity.ts";
 import { createAnnouncer } from "./announcer.ts";
 import type { Answers } from "./answers.ts";
 import { createAttempts } from "./attempts.ts";
+import { countDelay, delayLeftMs, delayMs } from "./delay.ts";
 import { heading, linkSchemes } from "./dom.ts";
 import { isolateViews } from "./events.ts";
 import { isPicker, loadPicker } from "./load-picker.ts";
@@ -19,9 +20,11 @@ import { canDraw, isChecklist, type Payload, placeOf, pushesPage } from "./paylo
 import { isRequestNotice, requestNotice, type RequestOutcome } from "./request-notice.ts";
 import { createSpeech, languages } from "./speech.ts";
 import { isBarred, openModal } from "./target.ts";
+import { isStopOn } from "./tour-pages.ts";
 import { displaces, hasEnded, inTurn, isAwaited } from "./turns.ts";
 import type { View } from "./view.ts";
 import { createView } from "./views.ts";
+import { belongs, exceptions } from "./where.ts";
 
 /** How to show. */
 export interface ShowOptions {
@@ -68,6 +71,15 @@ const DEFER_AFTER_MS = 2000;
 
 /** What stays the same in this is the same view, drawn anew. */
 const formOf = (payload: unknown): string | false => canDraw(payload) && `${payload.kind} ${placeOf(payload)}`;
+
+const isExcluded = ({ payload, requested }: Delivery, path: string): boolean =>
+  !requested && exceptions((payload as Payload).except).some((pattern) => belongs(pattern, path));
+
+/** Whether time on this page counts towards the view's `delay`. A tour's target may still be missing. */
+const startsOn = (delivery: Delivery, path: string): boolean => {
+  const payload = delivery.payload as Payload;
+  return !isExcluded(delivery, path) && (payload.kind === "tour" ? isStopOn(payload, 0, path) : belongs(payload.where, path));
+};
 
 /** Draws what `engage` is offered, until it is stopped. */
 export function show(engage: Engage, options: ShowOptions = {}): { stop(): void } {
@@ -116,9 +128,10 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   /** It doesn't come again to who leaves its page. A tour goes on elsewhere. */
   const isOver = ({ delivery, view }: Item): boolean => !!view.isDone || (delivery.state === "completed" && (delivery.payload as Payload).kind !== "tour");
 
-  /** Frees the group of a view whose page or target is missing, or that `when` holds back. */
+  /** Frees the group of a view whose page or target is missing, or that `when`, `except` or `delay` holds back. */
   const deferIfMissing = (item: Item, isMissing: boolean): void => {
-    const missing = item.view.missingStep?.(isMissing && engage.isVisible() && path());
+    const isDue = isMissing && engage.isVisible() && !isExcluded(item.delivery, path()) && !delayLeftMs(item.delivery);
+    const missing = item.view.missingStep?.(isDue && path());
     if (!isMissing) return void (item.missingAt = undefined);
     item.missingAt ??= Date.now();
     const isInProgress = item.wasSeen || item.delivery.resumed;
@@ -146,11 +159,12 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     const overlay = topOverlay(modal);
     for (const item of all) {
       const { id, requested, payload } = item.delivery;
+      countDelay(item.delivery, startsOn(item.delivery, here), engage.isVisible());
       const isOpening = requested && (!item.wasSeen || attempts.isWaiting(id));
       if (isOpening && (payload as Payload).kind !== "tour") item.overlay = overlay;
     }
     const spotOf = (item: Item): Element | undefined =>
-      hasEnded(engage, item.delivery) ? undefined : (item.overlay === overlay && overlay) || item.view.spot(here);
+      hasEnded(engage, item.delivery) || isExcluded(item.delivery, here) ? undefined : (item.overlay === overlay && overlay) || item.view.spot(here);
     for (const { view, delivery } of all) if (view.lead && delivery.requested && opener.takeRequest(delivery.id)) view.lead(here);
     for (const item of all) {
       const { panel } = item;
@@ -164,7 +178,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
       } else panel.close();
     }
     const spotFor = (item: Item): Element | undefined =>
-      mayOpen(engage, item.delivery, look) ? spotOf(item) : undefined;
+      mayOpen(engage, item.delivery, look) && !delayLeftMs(item.delivery) ? spotOf(item) : undefined;
     for (const item of all) deferIfMissing(item, !item.panel.isOpen && !spotFor(item));
     const isWaitedFor = (one: Item): boolean => all.some((item) => !item.panel.isOpen && slotAt(item) === slotAt(one) && !!spotFor(item));
     const read = all.find((item) => item.view.isDone && Date.now() - (item.doneAt ??= Date.now()) >= THANKED_MS && isWaitedFor(item));
@@ -279,7 +293,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     if (!canDraw(notice.payload) || collectsData(notice.payload)) return;
     const delivery = asDelivery(notice, () => {});
     take(delivery);
-    setTimeout(() => items.get(delivery)?.wasSeen || remove(delivery), NOTICE_WAIT_MS);
+    setTimeout(() => items.get(delivery)?.wasSeen || remove(delivery), NOTICE_WAIT_MS + delayMs(notice.payload));
   };
 
   const reportRequest = (outcome: RequestOutcome): void => {
@@ -313,6 +327,8 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   if (document.readyState === "complete") begin();
   addEventListener("load", begin, { signal });
   addEventListener("popstate", look, { signal });
+  // A hidden page may be frozen before the next look, and that time must not count towards a delay.
+  document.addEventListener("visibilitychange", look, { signal });
   addEventListener("pageshow", returned, { signal });
   addEventListener("input", typed, { signal });
   addEventListener("keydown", typed, { signal });

@@ -30,6 +30,9 @@ export function belongs(where: unknown, path: string): boolean {
   return matchesRoute(wantedRoute, route) && (wantedHash === undefined || matchesRoute(wantedHash, hash));
 }
 
+/** Returns the patterns of a payload's `except`, without invalid values. */
+export const exceptions = (except: unknown): string[] => (Array.isArray(except) ? except.filter((one) => typeof one === "string") : []);
+
 /** Each parameter of the pattern must be present, in any order. A parameter without a value matches any value. */
 function matchesRoute(pattern: string, route: string): boolean {
   const [wantedPath, wantedQuery] = split(pattern, "?");
