@@ -29,7 +29,10 @@ function shuffled(question: Question): Question {
 export function showFirstScreen(screen: Screen, survey: Survey, answer: string | undefined, start: Start): void {
   const speech = screen.adopt(survey);
   const [question] = survey.questions;
-  if (!question) return screen.showMessage(welcome(answer, start));
+  if (!question) {
+    screen.showMessage(welcome(answer, start));
+    return;
+  }
 
   const { text, lang, dir } = screen.phrases();
   // The controls are described by the element with this ID.

@@ -94,6 +94,8 @@ export function createScreen(main: HTMLElement): Screen {
     panel = createPanel("center", speech, true, () => {});
     panel.setTheme(survey.theme);
     guardDoubleClicks(panel.element);
+    // After a long page of questions, the next one would start out of sight.
+    panel.element.addEventListener(STEP_EVENT, () => scrollTo(0, 0));
     draw(panel);
     panel.open(slot);
     // The focus makes a screen reader announce the new card.

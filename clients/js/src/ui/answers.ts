@@ -18,15 +18,16 @@ const sizeOf = (answers: Answers): number => new TextEncoder().encode(JSON.strin
 /** Returns whether the server accepts the answers, with `spareBytes` left for later questions. */
 export const fits = (answers: Answers, spareBytes = 0): boolean => sizeOf(answers) + spareBytes <= MAX_BYTES;
 
-/** Shortens the longest texts until the server accepts the answers. This is the last resort if choices overflow. */
+/** Shortens `$page`, and then the longest texts, until the server accepts the answers. Texts are the last resort if choices overflow. */
 export function fitted(answers: Answers): Answers {
   const fit = { ...answers };
   const lengthOf = (key: string): number => (typeof fit[key] === "string" ? (fit[key] as string).length : 0);
   for (let excess; (excess = sizeOf(fit) - MAX_BYTES) > 0; ) {
-    const key = Object.keys(fit).reduce((one, other) => (lengthOf(other) > lengthOf(one) ? other : one));
+    const key = fit.$page ? "$page" : Object.keys(fit).reduce((one, other) => (lengthOf(other) > lengthOf(one) ? other : one));
     if (!lengthOf(key)) break;
     // A character has six bytes at most, and one that is written as two halves keeps both or none.
     fit[key] = (fit[key] as string).slice(0, -Math.ceil(excess / 6)).replace(/[\uD800-\uDBFF]$/, "");
+    if (fit.$page === "") delete fit.$page;
   }
   return fit;
 }

@@ -72,6 +72,8 @@ export interface Question {
   readonly image?: Image;
   readonly optional?: boolean;
   readonly next?: readonly Next[];
+  /** Shows the question together with the one before. */
+  readonly same_page?: boolean;
   /** With `click`, a click on a rating or a single choice also sends it. */
   readonly advance?: "button" | "click";
   readonly look?: "numbers" | "stars" | "faces";
@@ -93,6 +95,8 @@ export interface Question {
 export interface Survey extends Common {
   readonly kind: "survey";
   readonly questions: readonly Question[];
+  /** Adds the page's path to the response, as `$page`. */
+  readonly record_page?: boolean;
   readonly thanks?: Texts;
 }
 

@@ -19,9 +19,12 @@ const within = (value: unknown, least: number, most: number, otherwise: number):
 /** What all radios or boxes of a question are called, and what their own words are. */
 const [ANSWER, OWN] = ["answer", "own"];
 
-function rating(question: Question, speech: Speech, answer: Answer): HTMLElement {
-  const { look, score, low, high } = question;
-  const [from, to] = SCORES[score as string] ?? [within(question.from, 0, 1, 1), within(question.to, 2, 10, 5)];
+/** Returns a rating's lowest and highest value. */
+export const rangeOf = ({ score, from, to }: Question): readonly [number, number] => SCORES[score as string] ?? [within(from, 0, 1, 1), within(to, 2, 10, 5)];
+
+function rating(question: Question, speech: Speech, answer: Answer, suffix: string): HTMLElement {
+  const { look, low, high } = question;
+  const [from, to] = rangeOf(question);
   const ends = [speech.text(low), speech.text(high)];
   const isDrawn = look === "stars" || look === "faces";
   const light = (value: number): void => marks.forEach((mark, at) => mark.classList.toggle("on", look === "stars" && value >= from + at));
@@ -32,16 +35,16 @@ function rating(question: Question, speech: Speech, answer: Answer): HTMLElement
     marks.push(mark);
     // What the ends mean is read with them.
     const name = [value, value === from ? ends[0] : value === to && ends[1]].filter((part) => part !== "" && part !== false).join(", ");
-    return make("label", {}, make("input", { type: "radio", name: ANSWER, value, required: !question.optional, checked: answer === value, "aria-label": name, change: () => light(value) }), mark);
+    return make("label", {}, make("input", { type: "radio", name: ANSWER + suffix, value, required: !question.optional, checked: answer === value, "aria-label": name, change: () => light(value) }), mark);
   });
   light(typeof answer === "number" ? answer : -1);
   const scale = make("div", { class: `scale ${isDrawn ? look : "numbers"}`, part: "scale" }, ...labels);
   return make("div", {}, scale, ends.some(Boolean) && make("div", { class: "ends", "aria-hidden": "true" }, ...ends.map((end) => make("span", {}, end))));
 }
 
-function choices({ type, choices = [], other, optional }: Question, speech: Speech, answer: Answer, own: Answer | undefined): HTMLElement {
+function choices({ type, choices = [], other, optional }: Question, speech: Speech, answer: Answer, own: Answer | undefined, suffix: string): HTMLElement {
   const chosen = [answer].flat();
-  const words = make("input", { class: "field own", part: "field", name: OWN, maxlength: 500, value: (own as string) ?? "", "aria-label": speech.word("other"), hidden: !chosen.includes("other") });
+  const words = make("input", { class: "field own", part: "field", name: OWN + suffix, maxlength: 500, value: (own as string) ?? "", "aria-label": speech.word("other"), hidden: !chosen.includes("other") });
   const all = other ? [...choices, { id: "other", text: speech.word("other") }] : choices;
   const changed = (): void => {
     words.hidden = !list.querySelector<HTMLInputElement>("[value=other]")?.checked;
@@ -53,7 +56,7 @@ function choices({ type, choices = [], other, optional }: Question, speech: Spee
       make(
         "label",
         { class: "choice", part: "choice" },
-        make("input", { type: type === "one" ? "radio" : "checkbox", name: ANSWER, value: id, required: type === "one" && !optional, checked: chosen.includes(id) }),
+        make("input", { type: type === "one" ? "radio" : "checkbox", name: ANSWER + suffix, value: id, required: type === "one" && !optional, checked: chosen.includes(id) }),
         make("span", {}, speech.text(text)),
       ),
     ),
@@ -62,9 +65,9 @@ function choices({ type, choices = [], other, optional }: Question, speech: Spee
   return list;
 }
 
-function text({ input = "text", max, optional }: Question, answer: Answer): HTMLElement {
+function text({ input = "text", max, optional }: Question, answer: Answer, suffix: string): HTMLElement {
   const most = within(max, 1, 1000, 500);
-  const common = { class: "field", part: "field", name: ANSWER, maxlength: most, required: !optional, "aria-labelledby": "title" };
+  const common = { class: "field", part: "field", name: ANSWER + suffix, maxlength: most, required: !optional, "aria-labelledby": `title${suffix}` };
   if (input === "text" && most > 100) return make("textarea", { ...common, rows: 3 }, (answer as string) ?? "");
   if (input === "number") {
     // The decimal keypad of an iPhone has no minus key. A length limit would silently cut off digits.
@@ -76,21 +79,21 @@ function text({ input = "text", max, optional }: Question, answer: Answer): HTML
   return make("input", { ...common, type, inputmode: input === "url" && "url", autocomplete: /^(email|tel|url)$/.test(input) && input, value: (answer as string) ?? "" });
 }
 
-/** The controls of a question; none where it only tells something. */
-export function controls(question: Question, speech: Speech, { [question.id]: answer = null, [`${question.id}.other`]: own }: Answers): HTMLElement | false {
+/** Returns a question's controls, unless its type is `info`. `suffix` distinguishes the questions of one form. */
+export function controls(question: Question, speech: Speech, { [question.id]: answer = null, [`${question.id}.other`]: own }: Answers, suffix = ""): HTMLElement | false {
   const { type } = question;
   if (type === "info") return false;
-  const control = type === "rating" ? rating(question, speech, answer) : type === "text" ? text(question, answer) : choices(question, speech, answer, own);
+  const control = type === "rating" ? rating(question, speech, answer, suffix) : type === "text" ? text(question, answer, suffix) : choices(question, speech, answer, own, suffix);
   const role = type === "text" ? undefined : type === "some" ? "group" : "radiogroup";
-  return make("div", { class: "ask", role, "aria-labelledby": role && "title", "aria-describedby": "fault" }, control);
+  return make("div", { class: "ask", role, "aria-labelledby": role && `title${suffix}`, "aria-describedby": `fault${suffix}` }, control);
 }
 
 /** What the controls say now. */
-export function read({ id, type }: Question, form: HTMLFormElement): Answers {
+export function read({ id, type }: Question, form: HTMLFormElement, suffix = ""): Answers {
   const data = new FormData(form);
-  const all = data.getAll(ANSWER) as string[];
+  const all = data.getAll(ANSWER + suffix) as string[];
   const [first] = all;
-  const own = all.includes("other") && data.get(OWN);
+  const own = all.includes("other") && data.get(OWN + suffix);
   const answer = !first ? null : type === "rating" ? Number(first) : type === "some" ? all : first;
   return { [id]: answer, ...(own ? { [`${id}.other`]: own as string } : {}) };
 }
@@ -108,9 +111,9 @@ export function stored(question: Question, speech: Speech, answers: Answers): An
 }
 
 /** Returns what is wrong with the answer, or an empty string. The browser's own messages are in the wrong language. */
-export function fault(question: Question, speech: Speech, form: HTMLFormElement, answer: Answer): string {
+export function fault(question: Question, speech: Speech, container: Element, answer: Answer): string {
   const { type, optional, min, max } = question;
-  const wrong = form.querySelector<HTMLInputElement>("input:invalid,textarea:invalid");
+  const wrong = container.querySelector<HTMLInputElement>("input:invalid,textarea:invalid");
   if (wrong?.validity.typeMismatch) return `${speech.word("format")} (name@example.com)`;
   if (wrong) return speech.word(wrong.validity.tooLong ? "full" : "required");
   if (asksNumber(question) && typeof answer === "string" && !parseNumber(answer, numberLangs(speech))) {

@@ -271,7 +271,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     const panel = createPanel(payload.kind === "tour" ? "tour" : placeOf(payload), speech(payload), false, () => view.close(), look);
     const draft = kept?.key === keyOf(delivery) ? kept.draft : undefined;
     const view = createView({
-      ...{ subject: delivery, panel, isPreview: false, draft, activity, speech, request, openCampaign, look },
+      ...{ subject: delivery, panel, isPreview: false, draft, activity, speech, path, request, openCampaign, look },
       over: () => remove(delivery),
       announce: () => announce(panel),
       expectReturn: () => opener.expect(delivery.id),

@@ -34,6 +34,7 @@ const STYLES = `
 }
 .corner { bottom: calc(var(--gap) + var(--keyboard, 0px) + env(safe-area-inset-bottom)); inset-inline-end: var(--gap); width: 384px; }
 .center { inset: 0 0 var(--keyboard, 0px); margin: auto; width: min(460px, 100vw - 32px); height: fit-content; }
+.wide:where(.corner, .center) { width: min(600px, 100vw - 32px); }
 .top, .bottom { inset-inline: 0; border-width: 0 0 1px; border-radius: 0; max-height: calc(var(--height, 100vh) * .8); }
 .top { top: 0; padding-top: env(safe-area-inset-top); }
 .bottom { bottom: var(--keyboard, 0px); border-width: 1px 0 0; padding-bottom: env(safe-area-inset-bottom); }
@@ -72,7 +73,7 @@ form, .line { display: flex; flex-direction: column; min-height: 0; margin: 0; }
 h2, p { margin: 0; overflow-wrap: anywhere; white-space: pre-line; }
 h2 { font-size: 17px; font-weight: 650; line-height: 1.35; letter-spacing: -.01em; outline: 0; padding-inline-end: 28px; }
 h2 + p { margin-top: 6px; }
-.lead + h2 { margin-top: 12px; }
+.lead + :is(h2, .question, .grid) { margin-top: 12px; }
 p { color: var(--muted); }
 .lead { font-size: 13px; padding-inline-end: 28px; }
 a { color: inherit; }
@@ -134,6 +135,25 @@ h2:focus-visible { outline: 0; }
 .ends { display: flex; justify-content: space-between; gap: 16px; margin-top: 6px; font-size: 13px; line-height: 1.35; }
 .ends span:last-child { text-align: end; }
 .ends { color: var(--muted); }
+
+/* Several questions on a page. A grid's rows stack unless there is room for each title beside its scale. */
+:is(.question, .grid) + :is(.question, .grid) { margin-top: 24px; }
+.question :is(.fault, .button) { margin-top: 8px; }
+.grid { container-type: inline-size; }
+.grid .question h2 { font-size: 15px; font-weight: 550; }
+.grid .question .ask { margin-top: 8px; }
+.grid .question + .question { margin-top: 16px; }
+@container (min-width: 480px) {
+  .grid .question { display: grid; grid-template-columns: minmax(0, 2fr) minmax(0, 3fr); column-gap: 16px; }
+  .grid .question + .question { margin-top: 8px; padding-top: 8px; border-top: 1px solid var(--line); }
+  /* The close button, which follows the form, must not cover the first scale. */
+  form:not(:last-child) .grid:first-child .question:first-child { margin-top: 28px; }
+  .grid .question > :first-child { align-self: start; padding-top: 12px; }
+  .grid .question h2 { padding: 0; }
+  .grid .question .ask { margin: 0; }
+  .grid .fault { grid-column: 2; }
+  .grid .shares-ends .ends { display: none; }
+}
 
 .choice input { position: absolute; top: 13px; inset-inline-start: 13px; width: 18px; height: 18px; margin: 0; accent-color: var(--accent); cursor: pointer; }
 .choice + .choice { margin-top: 8px; }

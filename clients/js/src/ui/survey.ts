@@ -1,14 +1,16 @@
 /**
- * A survey: one question at a time, each a step. What was answered is said with every step, so that another device can go on with it.
+ * A survey's state: the answers, the current page and the way to it. Each question is a step. Every ack has all answers
+ * so far, so that another device can continue.
  */
 import { type Answer, type Answers, fits, fitted, following, hasInput, wayFrom } from "./answers.ts";
 import { make, redraw } from "./dom.ts";
-import { limitEdit } from "./field-limit.ts";
 import { formatNumber } from "./numbers.ts";
 import type { Question, Survey } from "./payload.ts";
-import { asksNumber, controls, fault, numberLangs, read, stored } from "./questions.ts";
+import { asksNumber, numberLangs } from "./questions.ts";
 import type { Speech } from "./speech.ts";
-import { button, cross, headline, logo, onPages, overline, paragraph, picture, type Stage, type View } from "./view.ts";
+import { createForm, type SurveyForm } from "./survey-form.ts";
+import { pageAt, pageStart } from "./survey-pages.ts";
+import { button, cross, headline, logo, onPages, overline, paragraph, type Stage, type View } from "./view.ts";
 
 /** So many bytes each question that is still to come can count on. */
 const SPARE_BYTES = 48;
@@ -19,11 +21,11 @@ const SAVE_WAIT_MS = 1000;
 const copyOf = (answers: unknown): Answers => Object.assign(Object.create(null), answers);
 
 export interface SurveyView extends View {
-  /** Sends a new answer to the first question, and continues at the first open question of its branch. */
+  /** Sends a new answer to the first question, and continues at the first open question of its branch. A shared page stays open. */
   answerFirst(answer: Answers): void;
 }
 
-export function createSurvey({ subject, panel, speech: speechOf, isPreview, draft, over }: Stage): SurveyView {
+export function createSurvey({ subject, panel, speech: speechOf, isPreview, draft, path, over }: Stage): SurveyView {
   const { element } = panel;
   /** What was answered or skipped, also in a branch that was left. */
   let given: Answers;
@@ -33,7 +35,9 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   let drawn: readonly Question[];
   /** The questions that led to this one, by index. */
   let trail: number[];
+  /** The index of the current page's first question. */
   let at: number;
+  let form: SurveyForm | undefined;
   /** Steps never go back. */
   let highest: number;
   let isDone = false;
@@ -41,6 +45,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
 
   const payload = (): Survey => subject.payload as Survey;
   const questions = (): readonly Question[] => payload().questions;
+  const page = (): Question[] => pageAt(questions(), at);
 
   const begin = (): void => {
     given = copyOf(subject.data);
@@ -48,15 +53,22 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     highest = Math.min(subject.nextStep, questions().length) - 1;
     seek();
     if (draft && hasInput(draft)) subject.markStarted?.();
-    if (draft && (questions()[at] as Question).id in draft) take(draft, known);
+    // An empty control must not hide an answer that another device has given to part of the page.
+    const drafted = page().filter(({ id }) => (draft?.[id] ?? null) !== null);
+    for (const { id } of drafted) take({ [id]: draft?.[id] ?? null, [`${id}.other`]: draft?.[`${id}.other`] ?? null }, known);
+  };
+
+  /** Goes to the page that has the question `index`, and drops the rest of the trail. */
+  const turnTo = (index: number): void => {
+    at = pageStart(questions(), index);
+    trail = trail.filter((earlier) => earlier < at);
   };
 
   /** Goes to the first question that has no answer. */
   const seek = (): void => {
     trail = wayFrom(0, questions(), given);
-    at = trail.pop() as number;
-    // All of them have an answer, and nobody has sent it: the publisher has changed the ways meanwhile.
-    if (!questions()[at]) at = trail.pop() as number;
+    // After an edit, every question may have an answer although the response is not completed.
+    turnTo(trail.filter((index) => questions()[index]).pop() as number);
   };
 
   /** Takes over answers; a choice that has no words of their own has none any more. */
@@ -67,12 +79,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     }
   };
 
-  /** What the question on the screen is answered with now. */
-  const typed = (): Answers => {
-    const form = element.querySelector("form");
-    const question = drawn[at];
-    return form && question ? read(question, form) : {};
-  };
+  const typed = (): Answers => (form && !isDone ? form.input() : {});
 
   /** Of the questions on the way here, and, for who has gone back, of those that they have answered further along it; of no others. */
   const answers = (speech: Speech): Answers => {
@@ -88,24 +95,28 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     return { ...all, $lang: speech.lang };
   };
 
+  /** Returns the data of an ack. `$page` is the page on which the user first answered, also if that was on another device. */
+  const response = (speech: Speech): Answers => {
+    if (payload().record_page !== true) return fitted(answers(speech));
+    given.$page ??= path?.().split(/[?#]/)[0] ?? null;
+    return fitted({ ...answers(speech), ...(given.$page && { $page: given.$page }) });
+  };
+
   /** Users take a clicked rating or choice for an answer. Text counts only once it is sent. */
-  const takeSelection = (speech: Speech): void => {
-    const question = questions()[at] as Question;
-    const { id, type } = question;
-    const selected = typed()[id] ?? null;
-    if (type === "text" || selected === null || fault(question, speech, element.querySelector("form") as HTMLFormElement, selected)) return;
-    if ([selected].flat().includes("other")) given[id] = selected;
-    else take({ [id]: selected }, given);
+  const takeSelections = (): void => {
+    for (const [id, selected] of Object.entries(form?.selections() ?? {})) {
+      if ([selected].flat().includes("other")) given[id] = selected;
+      else take({ [id]: selected }, given);
+    }
   };
 
   const close = (): void => {
     if (isDone) return over();
     if (payload().closable === false) return;
     const speech = speechOf(payload());
-    takeSelection(speech);
-    const said = answers(speech);
+    takeSelections();
     // There is more in it than the language.
-    void subject.dismiss(Object.keys(said).length > 1 ? fitted(said) : undefined);
+    void subject.dismiss(Object.keys(answers(speech)).length > 1 ? response(speech) : undefined);
     over();
   };
 
@@ -121,22 +132,28 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     else over();
   };
 
-  const goOn = (speech: Speech, answer: Answers): void => {
+  /** Acks the first `count` questions. The last step would complete the survey, and there may be more questions than steps. */
+  const save = (speech: Speech, count: number): void => {
+    highest = Math.max(highest, count);
+    const data = response(speech);
+    // A survey that settles when it is shown would end with its first ack, so its answers wait for the completion.
+    if (subject.settleOn === "completed" && subject.steps > 1) void subject.step(Math.min(highest, subject.steps - 1), data);
+  };
+
+  const goOn = (speech: Speech, pageAnswers: Answers): void => {
     if (isDone) return;
-    const { id } = questions()[at] as Question;
     subject.markStarted?.();
-    take(answer, given, known);
-    trail.push(at);
-    at = following(questions(), at, answer[id] as Answer);
-    const data = fitted(answers(speech));
+    take(pageAnswers, given, known);
+    for (const { id } of page()) {
+      trail.push(at);
+      at = following(questions(), at, pageAnswers[id] as Answer);
+    }
     if (at >= questions().length) {
       isDone = true;
-      void subject.complete(data);
+      void subject.complete(response(speech));
       finish();
     } else {
-      highest = Math.max(highest, at);
-      // One that ends by being shown would end with its first answer: that is kept, until all are there.
-      if (subject.settleOn === "completed" && subject.steps > 1) void subject.step(Math.min(highest, subject.steps - 1), data);
+      save(speech, at);
       draw(true);
     }
   };
@@ -155,106 +172,65 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     return { ...question, choices: [...choices].sort((one, other) => order.findIndex((it) => it.id === one.id) - order.findIndex((it) => it.id === other.id)) };
   };
 
-  const drawQuestion = (speech: Speech): Node[] => {
-    const question = questions()[at] as Question;
-    const { type, optional, href, id } = question;
-    const isLast = at === questions().length - 1;
-    const error = make("p", { class: "fault", id: "fault", role: "alert" });
-    const isLink = type === "info" && !!href;
-    const skip = (): void => goOn(speech, { [id]: null });
-    const clicked = (): void => goOn(speech, { [id]: "clicked" });
-    const label = speech.text(question.button);
-    const forward = speech.word(isLast ? "send" : "next");
-    const hasRoom = (spareBytes?: number): boolean => {
-      const all = answers(speech);
-      take(read(question, form), all);
-      return fits(all, spareBytes);
-    };
-    const submit = (event: Event): void => {
-      event.preventDefault();
-      // Blanks around a text say nothing, and are no answer.
-      for (const field of form.querySelectorAll<HTMLInputElement>(".field")) {
-        const words = field.value.trim();
-        if (words !== field.value) field.value = words;
-      }
-      const answer = type === "info" ? { [id]: isLink ? null : "clicked" } : read(question, form);
-      // The text may have been typed before the user went back and made another answer longer.
-      const isTooLong = !!form.querySelector<HTMLInputElement>(".field:not([hidden])")?.value && !hasRoom();
-      error.textContent = isTooLong ? speech.word("full") : fault(question, speech, form, answer[id] as Answer);
-      if (!error.textContent) return goOn(speech, stored(question, speech, answer));
-      (form.querySelector<HTMLElement>("input:invalid,textarea:invalid") ?? form.querySelector<HTMLElement>("input,textarea"))?.focus();
-      // On a low screen all of it scrolls.
-      error.scrollIntoView({ block: "nearest" });
-    };
-    const advanceOnClick = (event: MouseEvent): void => {
-      const radio = (event.composedPath()[0] as Element).closest("label")?.querySelector<HTMLInputElement>("[type=radio]");
-      // Arrow keys click every radio that they pass, but without a click count. A label repeats its click on the radio.
-      if (question.advance !== "click" || !event.detail || !radio?.isConnected || radio.value === "other") return;
-      radio.checked = true;
-      goOn(speech, read(question, form));
-    };
-    /** Rejects input that the server would not accept. */
-    const edited = (event: InputEvent): void => {
-      const field = event.composedPath()[0] as HTMLInputElement;
-      subject.markStarted?.();
-      if (event.isComposing) return;
-      const earlier = answers(speech);
-      const later = questions().filter((one, index) => index > at && !(one.id in earlier));
-      const spareBytes = later.reduce((sum, one) => sum + one.id.length + SPARE_BYTES, 0);
-      const isFull = field.matches(".field") && limitEdit(field, () => hasRoom(spareBytes));
-      error.textContent = isFull ? speech.word("full") : "";
-    };
-    const back = (): void => {
-      take(typed(), known);
-      at = trail.pop() as number;
-      draw(true);
-    };
-    // A stored number has a decimal point, which may mean thousands in the user's language.
-    const isStoredNumber = asksNumber(question) && typeof given[id] === "string" && known[id] === given[id];
-    const values = isStoredNumber ? { [id]: formatNumber(given[id] as string, numberLangs(speech)) } : known;
-    const form = make(
-      "form",
-      { novalidate: true, submit, click: advanceOnClick, input: edited, compositionend: edited },
-      make(
-        "div",
-        { class: "body" },
-        logo(payload()),
-        !trail.length && overline(speech, payload().title),
-        !trail.length && paragraph(speech, payload().text, { class: "lead" }),
-        headline(speech, question.title),
-        paragraph(speech, question.text),
-        picture(speech, question.image),
-        controls(shuffled(question), speech, values),
-      ),
-      make(
-        "div",
-        { class: "foot end" },
-        // Below a long list nobody would see it.
-        error,
-        !!trail.length && button(speech.word("back"), "bare first", "back", back),
-        !!optional && button(speech.word("skip"), "bare", "skip", skip),
-        isLink && button(label || speech.word("open"), "", "link", clicked, href, true),
-        button((!isLink && type === "info" && label) || forward, isLink ? "quiet" : "", "next", undefined),
-      ),
-    );
+  /** `$page` does not count, because it is clipped to the room that the answers leave. */
+  const hasRoom = (speech: Speech, input: Answers, typingIn?: Question): boolean => {
+    const all = answers(speech);
+    const open = questions().filter(({ id }, index) => typingIn && index >= at && id !== typingIn.id && !(id in all) && (input[id] ?? null) === null);
+    take(input, all);
+    return fits(all, open.reduce((sum, { id }) => sum + id.length + SPARE_BYTES, 0));
+  };
+
+  const back = (): void => {
+    take(typed(), known);
+    turnTo(trail[trail.length - 1] as number);
+    draw(true);
+  };
+
+  const drawPage = (speech: Speech): Node[] => {
+    const current = page();
+    const end = at + current.length;
+    const values = copyOf(known);
+    for (const { id } of current.filter(asksNumber)) {
+      // A stored number has a decimal point, which may mean thousands in the user's language.
+      if (typeof given[id] === "string" && known[id] === given[id]) values[id] = formatNumber(given[id] as string, numberLangs(speech));
+    }
+    const intro = trail.length ? [] : [overline(speech, payload().title), paragraph(speech, payload().text, { class: "lead" })];
+    form = createForm({
+      page: current.map(shuffled),
+      speech,
+      values,
+      header: [logo(payload()), ...intro],
+      isLast: end === questions().length,
+      hasRoom: (input, typingIn) => hasRoom(speech, input, typingIn),
+      onInput: () => subject.markStarted?.(),
+      onSend: (pageAnswers) => goOn(speech, pageAnswers),
+      onBack: trail.length ? back : undefined,
+    });
     const bar = make("i", {});
-    bar.style.width = `${((at + 1) / (questions().length + 1)) * 100}%`;
-    return [make("div", { class: "bar", "aria-hidden": "true", hidden: questions().length === 1 }, bar), form];
+    bar.style.width = `${(end / (questions().length + 1)) * 100}%`;
+    return [make("div", { class: "bar", "aria-hidden": "true", hidden: current.length === questions().length }, bar), form.element];
+  };
+
+  /** Keeps the input and the page after an edit. Returns false if none of the page's questions is left. */
+  const followEdit = (): boolean => {
+    const indexesOf = (earlier: readonly (Question | undefined)[]): number[] =>
+      earlier.map((one) => questions().findIndex(({ id }) => id === one?.id)).filter((index) => index >= 0);
+    take(typed(), known);
+    const [now] = indexesOf(pageAt(drawn, at));
+    trail = indexesOf(trail.map((index) => drawn[index]));
+    if (now === undefined) seek();
+    else turnTo(now);
+    return now !== undefined;
   };
 
   const draw = (isNew = false): void => {
     const speech = speechOf(payload());
-    // The publisher changed it: what was typed stays, and so does the question, if it is still there.
-    if (!isNew && !isDone && drawn) {
-      take(typed(), known);
-      const [now = -1, ...way] = [at, ...trail].map((index) => questions().findIndex(({ id }) => id === drawn[index]?.id));
-      [at, trail] = [now, way.filter((index) => index >= 0)];
-      if ((isNew = at < 0)) seek();
-    }
+    if (!isNew && !isDone && drawn) isNew = !followEdit();
     drawn = questions();
-    const content = isDone ? drawThanks(speech) : drawQuestion(speech);
+    const content = isDone ? drawThanks(speech) : drawPage(speech);
     const canClose = isDone || payload().closable !== false;
     redraw(element, isNew, ...content, ...(canClose ? [cross(speech, close)] : []));
+    element.classList.toggle("wide", !!element.querySelector(".grid"));
   };
 
   begin();
@@ -267,16 +243,27 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
       take(answer, known);
       [at, trail] = [0, []];
       draw(true);
-      element.querySelector("form")?.requestSubmit();
+      const valid = form?.validate(1);
       // An invalid answer stays on the screen with its error.
-      if (isDone || !at) return;
+      if (!valid) return;
+      const speech = speechOf(payload());
+      if (page().length > 1) {
+        subject.markStarted?.();
+        take(valid, given);
+        return save(speech, 1);
+      }
+      goOn(speech, valid);
+      if (isDone) return;
       seek();
       draw(true);
     },
     progress() {
       if (isDone) return;
-      // An earlier answer was corrected there.
-      if (subject.nextStep - 1 <= highest) return take(subject.data as Answers, given, known);
+      const theirs = copyOf(subject.data);
+      // The step no longer rises if the survey has more questions than steps.
+      const isAhead = subject.nextStep - 1 > highest || page().some(({ id }) => id in theirs && !(id in given));
+      // Otherwise the other device has corrected an earlier answer.
+      if (!isAhead) return take(theirs, given, known);
       begin();
       draw(true);
     },

@@ -178,7 +178,8 @@ export function openView(
       panel.guard();
     },
     progress({ step, data }) {
-      if (step < offer.step - 1) return;
+      // The view counts questions, and there may be more of them than steps.
+      if (step < Math.min(offer.step, offer.steps) - 1) return;
       offer = { ...offer, step: step + 1, data: data ?? offer.data };
       view.progress?.();
     },
