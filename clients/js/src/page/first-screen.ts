@@ -16,7 +16,7 @@ export function welcome(answer: string | undefined, start: Start): Message {
   const run = (): void => start(answer);
   if (!answer) return { title: "welcome", action: ["start", run] };
   // Only a rating is shown. A choice's ID means nothing to the user, and anyone can put text in a URL.
-  return { title: "chosen", detail: /^\d\d?$/.test(answer) ? answer : undefined, action: ["confirm", run] };
+  return { title: "chosen", detail: /^(\d|10)$/.test(answer) ? answer : undefined, action: ["confirm", run] };
 }
 
 function shuffled(question: Question): Question {

@@ -1,1 +1,0 @@
-import{Dn as e,En as t,Kn as n}from"./index-jVBdwW-W.js";var r=n({queryKey:[`attributes`],queryFn:({signal:n})=>e(t.GET(`/v1/attributes`,{signal:n})),staleTime:6e4});export{r as t};
