@@ -102,6 +102,7 @@ test("the tutorial leads from the login link to a first answer", async (t) => {
   const node = await serve(t, { terminal: true });
   const [printed, secret] = await until("the link is printed", () => /http\S+#login=(\w+)(?=\s)/.exec(node.output()));
   assert.equal(printed, `${node.url}/console#login=${secret}`);
+  assert.match(node.output(), /#login=.*first start.*new cluster/s);
   assert.equal((await new Api(node.url, secret).call("GET", "/v1/key")).status, 401, "the secret is not an API key");
 
   const page = await openConsole(t, browser, node, { path: `login=${secret}`, key: null });
@@ -112,6 +113,7 @@ test("the tutorial leads from the login link to a first answer", async (t) => {
   await page.getByRole("link", { name: /^NPS survey/ }).click();
   await link(page, "Review").click();
   await button(page, "Launch").click();
+  await page.getByText("Waiting for the first user").waitFor();
   await link(page, "Open the sample page").click();
   await expectText(page.getByRole("main"), "Connected as engage-sample-user");
   await page.getByRole("radio").first().waitFor();
@@ -122,7 +124,7 @@ test("the tutorial leads from the login link to a first answer", async (t) => {
   await link(page, "Responses").click();
   await expectText(region(page, "Responses"), "From the sample page");
 
-  await page.goto(`${node.url}/console#/sample`);
+  await page.getByRole("navigation", { name: "Main" }).getByRole("link", { name: "Sample page" }).click();
   await button(page, "Reset the sample user").click();
   await page.getByRole("radio").first().waitFor();
   await link(region(page, "Results"), "NPS survey").click();
@@ -150,6 +152,7 @@ test("no link is printed to a pipe, or for a configured API key", async (t) => {
     await node.stop();
     assert.match(node.output(), /first start.*engage has stopped/s);
     assert.doesNotMatch(node.output(), /login=/);
+    assert.equal(node.output().includes("disables the generated admin key"), Boolean(options.variables));
   }
 });
 

@@ -103,17 +103,14 @@ impl Started {
         let Started { node, file, mut signals } = self;
         let greeting = Greeting { config: node.config(), url: node.url(), file: file.as_deref(), program: program() };
         output::note(format_args!("{}", greeting.serves()));
-        if node.has_made_cluster() {
-            output::note(format_args!("{NEW_CLUSTER}"));
-        }
+        // Anything but a terminal may be a log, which must not contain the link.
+        let login_link = std::io::stderr().is_terminal().then(|| node.create_login_link()).flatten();
+        output::note(format_args!("{}", greeting.console(login_link)));
         if matches!(node.secrets(), Origin::Created(_)) {
             output::note(format_args!("{}", greeting.first_start()));
         }
-        // Anything but a terminal may be a log, which must not contain the link.
-        if std::io::stderr().is_terminal()
-            && let Some(link) = node.create_login_link()
-        {
-            output::note(format_args!("\nlog in to the console with this link, which works once within 10 minutes:\n\n  {link}\n"));
+        if node.has_made_cluster() {
+            output::note(format_args!("{NEW_CLUSTER}"));
         }
         let storage = match node.config().node.storage {
             Storage::Disk => format!("its data is stored in {}", node.config().node.data_dir.display()),

@@ -1,4 +1,4 @@
-//! The messages that a node prints at startup: its address and, on first start, next steps. They contain no secrets.
+//! The messages that a node prints at startup: its address, its console and, on first start, next steps.
 
 use std::path::{Path, PathBuf};
 
@@ -33,12 +33,30 @@ impl Greeting<'_> {
         format!("engage serves {} as node {}; pid {}", self.url, node.name, std::process::id())
     }
 
-    /// The first-start message: the location of the generated secrets, example commands and console URLs.
+    /// Explains how to open the console. `login_link` is the only secret in any of these messages.
+    pub(in crate::cli) fn console(&self, login_link: Option<String>) -> String {
+        if let Some(link) = login_link {
+            return format!("\nlog in to the console with this link, which works once within 10 minutes:\n\n  {link}\n");
+        }
+        let (keys, file) = (&self.config.auth.api_keys, self.secrets_file());
+        let generated = secrets::read(&self.config.node.data_dir).ok().flatten();
+        let key = match generated.map(|generated| generated.auth.api_keys.iter().any(|key| keys.contains(key))) {
+            Some(true) => format!("the API key in {}", file.display()),
+            Some(false) => format!("a key from auth.api_keys, which disables the generated admin key in {}", file.display()),
+            None => "one of your API keys".to_owned(),
+        };
+        format!("the console is at {}/console; log in with {key}", self.url)
+    }
+
+    fn secrets_file(&self) -> PathBuf {
+        self.config.node.data_dir.join(secrets::FILE_NAME)
+    }
+
+    /// The first-start message: the location of the generated secrets, and example commands.
     pub(in crate::cli) fn first_start(&self) -> String {
-        let secrets = self.config.node.data_dir.join(secrets::FILE_NAME);
         let mut text = format!(
             "first start: generated secrets are in {}, readable only by you; commands on this machine use them automatically.\ntry these in other terminals:\n",
-            secrets.display()
+            self.secrets_file().display()
         );
         let (node, local) = self.options();
         for command in [
@@ -48,17 +66,7 @@ impl Greeting<'_> {
         ] {
             text += &format!("\n  {} {command}", self.program);
         }
-        let key = if self.has_generated_key() { "the API key from that file" } else { "one of your API keys" };
-        text + &format!(
-            "\n\nor open the console with {key}:\n\n  {0}/console\n  {0}/console#campaigns   create a survey and read its answers",
-            self.url
-        )
-    }
-
-    /// Whether the node uses the API key that it generated.
-    fn has_generated_key(&self) -> bool {
-        let generated = secrets::read(&self.config.node.data_dir).ok().flatten();
-        generated.is_none_or(|generated| generated.auth.api_keys == self.config.auth.api_keys)
+        text + "\n"
     }
 
     /// Returns the options that select this node and its files. Another terminal has the same working directory, but

@@ -1,11 +1,12 @@
 //! A first start without secrets. The node generates them, and the client commands find them.
 
+use std::future::ready;
 use std::os::unix::fs::PermissionsExt;
 
-use crate::support::fresh;
 use crate::support::node::{Node, Settings};
 use crate::support::runner::run;
 use crate::support::token::SECRET;
+use crate::support::{fresh, wait};
 
 #[tokio::test]
 async fn loopback_node_generates_secrets_that_client_commands_find() {
@@ -27,11 +28,10 @@ async fn loopback_node_generates_secrets_that_client_commands_find() {
         let output = run(&arguments, &environment);
         assert_eq!(output.code, 0, "{arguments:?}: {}", output.stderr);
     }
-    let printed = node.log();
+    let printed = wait::until("the greeting is complete", || ready(Some(node.log()).filter(|log| log.contains("new cluster: ")))).await;
     for command in ["engage token", "engage publish", "engage connect"] {
         assert!(printed.contains(command), "the next commands to try are printed: {printed}");
     }
-    assert!(printed.contains(&format!("{url}/console")), "the console URL is printed: {printed}");
     for line in generated.lines().filter_map(|line| line.split('"').nth(1)).filter(|value| value.len() >= 32) {
         assert!(!printed.contains(line), "a secret is in the log");
     }
@@ -39,6 +39,8 @@ async fn loopback_node_generates_secrets_that_client_commands_find() {
     node.stop_and_start_again();
     assert_eq!(std::fs::read_to_string(&secrets).expect("the secrets can be read"), generated, "the secrets are generated only once");
     assert_eq!(run(&["status", "--url", &url], &environment).code, 0);
+    let console = format!("the console is at {url}/console; log in with the API key in");
+    wait::until("each start prints the console's address", || ready((node.log().matches(&console).count() == 2).then_some(()))).await;
 }
 
 #[test]

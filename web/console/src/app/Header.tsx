@@ -1,14 +1,18 @@
 import { useMutation } from "@tanstack/react-query";
 import { LogOut } from "lucide-react";
-import type { ReactNode } from "react";
+import { type ReactNode, useEffect } from "react";
 import { Link, NavLink, useLocation } from "react-router";
 import { logOutBrowser } from "@/api/browserSession";
 import { useCaller } from "@/api/caller";
 import { NODE_URL } from "@/api/client";
 import { listRecords } from "@/features/unsaved/store";
+import { readStored, writeStored } from "@/lib/storage";
 import { Button, IconButton } from "@/ui/Button";
 import { Badge, Notice } from "@/ui/Notice";
 import icon from "./icon.svg";
+
+/** The sample page joins the navigation once this tab has opened it. */
+const SAMPLE_OPENED = "engage-sample-opened";
 
 export function Header(): ReactNode {
   const { name, role, manual_url, isAdmin, canEdit } = useCaller();
@@ -20,7 +24,12 @@ export function Header(): ReactNode {
       return null;
     },
   });
-  const isOperations = /^\/(overview|nodes|shards)/.test(useLocation().pathname);
+  const { pathname } = useLocation();
+  const isOperations = /^\/(overview|nodes|shards)/.test(pathname);
+  const isSample = pathname === "/sample";
+  useEffect(() => {
+    if (isSample) writeStored(SAMPLE_OPENED, "true");
+  }, [isSample]);
   return (
     <header className="app-header">
       <Button className="visually-hidden" onClick={() => document.getElementById("main")?.focus()}>
@@ -46,6 +55,7 @@ export function Header(): ReactNode {
           </>
         )}
         {canEdit && <NavLink to="/settings">Team settings</NavLink>}
+        {isAdmin && (isSample || readStored(SAMPLE_OPENED)) && <NavLink to="/sample">Sample page</NavLink>}
         {manual_url && (
           <a href={manual_url} target="_blank" rel="noreferrer">
             Manual

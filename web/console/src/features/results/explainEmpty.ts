@@ -25,7 +25,7 @@ function explainAudience({ audience, totals }: Campaign, estimate: Estimate | un
   if (!estimate || estimate.users > 0) return null;
   if (estimate.known === 0) {
     const text = "No user has connected yet. The script tag is under Settings, in Details for developers.";
-    return { title, text, isMistake: true };
+    return { title: "Waiting for the first user", text };
   }
   const known = `${estimate.exact ? "" : "a sample of "}${plural(estimate.known, "known user")}`;
   const text = `Among ${known}, none is selected. Check the rules and the percentage. New users who match still get it.`;
