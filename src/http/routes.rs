@@ -66,7 +66,7 @@ const LINKS_ROUTE: &str = "/v1/campaigns/{id}/links";
 /// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
 const AUDITED_ROUTES: [(Method, &str, Action, Target); 26] = [
     (Method::POST, "/v1/sso/sign-out", Action::Always("sso.sign_out"), Target::SetByHandler),
-    (Method::PUT, "/v1/settings", Action::Always("settings.update"), Target::Path),
+    (Method::PUT, "/v1/settings", Action::Always("settings.update"), Target::SetByHandler),
     (Method::DELETE, "/v1/users/{user}", Action::Always("user.erase"), Target::User),
     (Method::GET, "/v1/users/{user}/export", Action::Always("user.export"), Target::User),
     (Method::POST, "/v1/users/{user}/picker", Action::Always("picker.start"), Target::User),

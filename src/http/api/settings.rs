@@ -19,7 +19,7 @@ use super::delivery_responses::raw_json;
 use crate::config::Role;
 use crate::http::export;
 use crate::http::middleware::auth::Caller;
-use crate::http::middleware::warnings;
+use crate::http::middleware::{audit, warnings};
 use crate::http::problem::Problem;
 use crate::http::request::body;
 use crate::http::request::input::Query;
@@ -104,8 +104,12 @@ pub async fn put(
     let mut settings = settings::read(&body::read_json(&request, payload, limits).await?)?;
     let stored = campaigns.team_settings().await?.retention.map_or(Millis(0), |retention| retention.period);
     settings.retention.take_if(|retention| retention.period == stored);
-    if settings.retention.is_some() && caller.role != Role::Admin {
-        return Err(Problem::new(Code::Forbidden, "only an admin can change `keep_responses`; hint: omit it").field(KEEP_RESPONSES));
+    if let Some(retention) = settings.retention {
+        if caller.role != Role::Admin {
+            return Err(Problem::new(Code::Forbidden, "only an admin can change `keep_responses`").field(KEEP_RESPONSES));
+        }
+        let period = if retention.period == Millis(0) { "off".to_owned() } else { duration::format(retention.period) };
+        audit::set_target(&request, &format!("{KEEP_RESPONSES}={period}"));
     }
     warnings::warn(&request, Vec::from_iter(campaigns.cap_warning(settings.cap).await?));
     let saved = campaigns.save_team_settings(settings, expected).await.map_err(|error| api.unavailable(error))?;

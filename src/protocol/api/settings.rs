@@ -19,7 +19,9 @@ const PER_MAX: Millis = Millis(365 * 86_400_000);
 /// Parses the body of a PUT. A missing or null setting is off, except that a missing `keep_responses` stays as it is.
 pub(crate) fn read(body: &[u8]) -> Result<TeamSettings, BodyError> {
     let fields = Fields::read(body, &["theme", "cap", KEEP_RESPONSES])?;
-    let period = fields.duration(KEEP_RESPONSES, KEEP_RANGE)?.unwrap_or(Millis(0));
+    // The general hint for durations names only values that are too short.
+    let invalid = |_| BodyError::bad(KEEP_RESPONSES, r#"must be a duration from "30d" to "36500d"; hint: a year is "365d""#);
+    let period = fields.duration(KEEP_RESPONSES, KEEP_RANGE).map_err(invalid)?.unwrap_or(Millis(0));
     let retention = fields.raw(KEEP_RESPONSES).map(|_| Retention::new(period));
     let cap = fields.value("cap").map(cap).transpose().map_err(|error| error.under("cap"))?;
     Ok(TeamSettings { revision: 0, theme: fields.value("theme").map(theme).transpose()?, cap, retention })

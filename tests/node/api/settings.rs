@@ -129,4 +129,6 @@ async fn only_an_admin_changes_retention_and_a_put_without_it_keeps_it() {
     assert_eq!(client.expiring_responses("30d").await.expect("a count"), 0);
     settings(&["--keep-all-responses"]);
     assert_eq!(admin.get("/v1/settings").await.ok(200), json!({"theme": null, "cap": null}));
+    let audit = admin.get("/v1/audit").await.text;
+    assert_eq!(["=364d", "=off"].map(|value| audit.matches(&format!("keep_responses{value}")).count()), [1, 1], "{audit}");
 }

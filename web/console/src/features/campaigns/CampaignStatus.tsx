@@ -8,6 +8,7 @@ import { Badge, Notice, type Tone } from "@/ui/Notice";
 type Status = Campaign["state"] | "archived" | "deleted";
 
 /** The API does not report the node's setting. */
+export const RESULTS_KEPT = "Responses are kept until you delete the campaign, or for your team's retention period.";
 export const RETENTION = "the retention period (7 days by default)";
 const STORAGE_WARNING_RATIO = 0.8;
 const TONES: Partial<Record<Status, Tone>> = { running: "good", scheduled: "info", paused: "warning" };
@@ -66,13 +67,16 @@ export function StatusNotice({ campaign }: { campaign: Campaign }): ReactNode {
   if (archived_at) {
     return (
       <Notice>
-        This campaign was archived on {formatDate(archived_at)}. Its results are final, and are kept until you delete
-        it.
+        This campaign was archived on {formatDate(archived_at)}. Its results are final. {RESULTS_KEPT}
       </Notice>
     );
   }
   if (ended_by) {
-    return <Notice>This campaign {ENDED_BY[ended_by] ?? "ended"}. Its results are kept until you delete it.</Notice>;
+    return (
+      <Notice>
+        This campaign {ENDED_BY[ended_by] ?? "ended"}. {RESULTS_KEPT}
+      </Notice>
+    );
   }
   if (isBlockedForVisitorsOnly(campaign)) return <VisitorsBlockedNotice campaign={campaign} />;
   if (blocked_by) {

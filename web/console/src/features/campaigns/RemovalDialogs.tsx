@@ -11,7 +11,7 @@ import { TextField } from "@/ui/Field";
 import { Notice } from "@/ui/Notice";
 import { Facts } from "@/ui/Page";
 import { WithCampaignLinks } from "./CampaignLinks";
-import { nameOf, RETENTION } from "./CampaignStatus";
+import { nameOf, RESULTS_KEPT, RETENTION } from "./CampaignStatus";
 import { DependentsNotice, useDependents } from "./Dependents";
 import { OpenersNotice, useOpeners } from "./Openers";
 
@@ -40,7 +40,9 @@ export function EndDialog({ campaign, onClose }: Props): ReactNode {
   const action = { label: "End campaign", run: end.mutate, isDangerous: true, isDisabled: openers.isChecking };
   return (
     <Dialog title={`End ${nameOf(campaign)}?`} onClose={onClose} mutation={end} action={action}>
-      <p>{describeEffect(campaign)} The results are kept until you delete the campaign.</p>
+      <p>
+        {describeEffect(campaign)} {RESULTS_KEPT}
+      </p>
       <p>An ended campaign cannot be restarted. To stop it temporarily, pause it instead.</p>
       <OpenersNotice campaign={campaign} openers={openers} />
       <DependentsNotice dependents={dependents} tone="info">
