@@ -12,7 +12,6 @@ use crate::ledger::model::reply::Reply;
 use crate::ledger::responses::layouts::Layouts;
 use crate::ledger::responses::question_map::QuestionMap;
 use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
-use crate::protocol::kinds;
 
 /// Whether the commands of a change are committed.
 pub(super) enum Mode {
@@ -46,11 +45,6 @@ impl Campaigns {
             revisions.truncate(REVISIONS_MAX);
         }
         Ok(revisions)
-    }
-
-    /// Returns whether any stored revision records the page of a response. `campaign` must include its payload.
-    pub(crate) async fn has_recorded_page(&self, campaign: &Campaign) -> Result<bool, ReadError> {
-        Ok(self.revisions(campaign).await?.iter().any(|revision| revision.spec.payloads().any(kinds::records_page)))
     }
 
     /// Returns the layouts that users may have answered. `campaign` must include its payload.

@@ -13,7 +13,7 @@ use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::services::campaigns::{Answer, Campaigns};
 
-use super::columns::{AnswerColumns, QuestionColumns};
+use super::columns::{AnswerColumns, QuestionColumns, has_recorded_page};
 use super::to_problem;
 use crate::http::api::delivery_responses::raw_json;
 use crate::http::export::{self, Format, json};
@@ -71,7 +71,7 @@ pub async fn answers(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
         Format::Ndjson => None,
         Format::Csv if has_questions => {
             let columns = QuestionColumns::new(&campaign.spec().engagement.payload, campaigns.question_map(&campaign).await?);
-            Some(AnswerColumns::of(QuestionColumns { has_page: campaigns.has_recorded_page(&campaign).await?, ..columns }))
+            Some(AnswerColumns::of(QuestionColumns { has_page: has_recorded_page(&campaigns, &campaign).await?, ..columns }))
         }
         Format::Csv => Some(AnswerColumns::Fields),
     };

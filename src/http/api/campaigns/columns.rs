@@ -2,6 +2,8 @@
 
 use bytes::Bytes;
 
+use crate::interfaces::ReadError;
+use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::experiment::Variant;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::VariantId;
@@ -9,7 +11,7 @@ use crate::ledger::responses::question_map::{Origin, QuestionMap};
 use crate::ledger::responses::{Response, ResponseRecord};
 use crate::protocol::kinds;
 use crate::protocol::server_message;
-use crate::services::campaigns::Answer;
+use crate::services::campaigns::{Answer, Campaigns};
 
 use super::answers::state;
 use crate::http::export::table::{self, Cell};
@@ -23,6 +25,11 @@ pub(crate) struct QuestionColumns {
     pub map: QuestionMap,
     /// Whether `$page` has a column. It is the table's last, because imports rely on the positions of the others.
     pub has_page: bool,
+}
+
+/// Returns whether any stored revision records the page of a response. `campaign` must include its payload.
+pub(super) async fn has_recorded_page(campaigns: &Campaigns, campaign: &Campaign) -> Result<bool, ReadError> {
+    Ok(campaigns.revisions(campaign).await?.iter().any(|revision| revision.spec.payloads().any(kinds::records_page)))
 }
 
 impl QuestionColumns {

@@ -25,7 +25,7 @@ use crate::services::campaigns::{Campaigns, Page, Selection};
 use crate::services::merges::Merges;
 use crate::util::clock;
 
-use super::columns::{QuestionColumns, ResponseColumns};
+use super::columns::{QuestionColumns, ResponseColumns, has_recorded_page};
 use super::spreadsheet::Spreadsheet;
 use super::to_problem;
 use crate::http::api::delivery_responses::raw_json;
@@ -154,7 +154,7 @@ pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request:
     }
     let (campaign, all) = select(&api, &campaigns, &request, &query).await?;
     let selection = Selection { changed_since, ..all.clone() };
-    let has_page = format == Format::Csv && campaigns.has_recorded_page(&campaign).await?;
+    let has_page = format == Format::Csv && has_recorded_page(&campaigns, &campaign).await?;
     let columns_for = |attributes: Vec<String>| {
         let questions = QuestionColumns { has_page, ..QuestionColumns::new(&campaign.spec().engagement.payload, all.map.clone()) };
         if layout == Some("words") {

@@ -137,7 +137,6 @@ pub struct AudienceUsersRequest {
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LookupRequest {
-    #[schema(inline)]
     by: LookupKey,
     /// User IDs or email addresses, of at most 320 bytes each.
     #[schema(max_items = 10_000)]
@@ -146,6 +145,7 @@ pub struct LookupRequest {
     after: Option<String>,
 }
 
+/// Whether the values are user IDs or email addresses.
 #[derive(Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 enum LookupKey {

@@ -7,8 +7,9 @@ import { Badge, Notice, type Tone } from "@/ui/Notice";
 
 type Status = Campaign["state"] | "archived" | "deleted";
 
-/** The API does not report the node's setting. */
 export const RESULTS_KEPT = "Responses are kept until you delete the campaign, or for your team's retention period.";
+
+/** The API does not report the node's setting. */
 export const RETENTION = "the retention period (7 days by default)";
 const STORAGE_WARNING_RATIO = 0.8;
 const TONES: Partial<Record<Status, Tone>> = { running: "good", scheduled: "info", paused: "warning" };
