@@ -280,7 +280,7 @@ test("what is told of campaigns is as described", async () => {
   }
   const { window } = await node.api.delivery("hal", "nps");
   const messages = [{ type: "ack", id: "nps", window, step: 1, data: { q: 1 } }];
-  await ask("POST /v1/messages", { body: { token: token("hal"), device: "d1", messages } }, 200);
+  await ask("POST /v1/messages", { key: null, body: { token: token("hal"), device: "d1", messages } }, 200);
   for (const [user, status] of [["hal", 204], ["hal", 404], ["%00", 400]]) await ask("DELETE /v1/campaigns/{id}/responses/{user}", { id: "nps", user }, status);
   const launch = "POST /v1/campaigns/{id}/launch";
   await ask(launch, { id: "nps" }, 200);
