@@ -102,7 +102,6 @@ test("the tutorial leads from the login link to a first answer", async (t) => {
   const node = await serve(t, { terminal: true });
   const [printed, secret] = await until("the link is printed", () => /http\S+#login=(\w+)(?=\s)/.exec(node.output()));
   assert.equal(printed, `${node.url}/console#login=${secret}`);
-  assert.match(node.output(), /#login=.*first start.*new cluster/s);
   assert.equal((await new Api(node.url, secret).call("GET", "/v1/key")).status, 401, "the secret is not an API key");
 
   const page = await openConsole(t, browser, node, { path: `login=${secret}`, key: null });
@@ -141,6 +140,7 @@ test("the tutorial leads from the login link to a first answer", async (t) => {
   await second.goto(printed);
   await second.getByText("already used or has expired").waitFor();
   await node.stop();
+  assert.match(node.output(), /#login=.*first start.*new cluster/s);
   assert.match(node.output(), /\/session/);
   assert.equal(node.output().split(secret).length - 1, 1, "no log line has the secret");
 });

@@ -1814,6 +1814,7 @@ export interface components {
             user?: string | null;
         };
         ListedStatus: "listed" | "duplicate" | "error";
+        LookupKey: "id" | "email";
         LookupMatch: {
             user: string;
             value: string;
@@ -1825,7 +1826,7 @@ export interface components {
         };
         LookupRequest: {
             after?: string | null;
-            by: "id" | "email";
+            by: components["schemas"]["LookupKey"];
             values: string[];
         };
         MemberAnswer: {

@@ -1,1 +1,0 @@
-import{Dn as e,En as t,qn as n}from"./index-DjqIjjQ1.js";var r=n({queryKey:[`attributes`],queryFn:({signal:n})=>e(t.GET(`/v1/attributes`,{signal:n})),staleTime:6e4});export{r as t};

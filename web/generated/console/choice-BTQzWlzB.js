@@ -1,1 +1,0 @@
-import{An as e,f as t,jn as n,kn as r}from"./index-DjqIjjQ1.js";var i=e=>`${r}record-${e}`,a=({path:e,name:t})=>n(i(e),t);function o(n,r){let a=t(n).filter(e=>e.path===r);return a.find(({name:t})=>t===e(i(r)))??a[0]??null}export{o as n,a as t};
