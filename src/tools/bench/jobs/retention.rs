@@ -20,6 +20,9 @@ use crate::tools::bench::report::Report;
 use crate::tools::bench::run::{Show, Stage};
 use crate::util::clock;
 
+/// The warm-up and the baseline each last at least a second for this many responses.
+const RESPONSES_PER_BASELINE_S: usize = 25_000;
+
 /// Lets `response_count` users answer once each, expires their responses, and adds the figures to `report`.
 pub(super) async fn measure(
     report: &mut Report,
@@ -29,6 +32,9 @@ pub(super) async fn measure(
     show: Show<'_>,
 ) -> Result<(), BenchError> {
     show(Stage::step(format!("starting {} nodes in this process for retention", own.node_count)));
+    // The work that follows a large load would otherwise raise the baseline.
+    let least = Duration::from_secs((response_count / RESPONSES_PER_BASELINE_S) as u64);
+    let options = &Options { warm_up: options.warm_up.max(least), span: options.span.max(least), ..options.clone() };
     let background = Background::start(own, options, show).await?;
     let (api, mut rng) = (background.nodes.api(0)?, StdRng::seed_from_u64(survey::SEED));
     // A new shard starts its response store at the first read of results.
