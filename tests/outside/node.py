@@ -25,11 +25,11 @@ class Node:
         self.url = f"http://127.0.0.1:{port}"
         self.bearer = {"Authorization": f"Bearer {KEY}"}
 
-    def call(self, method, path, body=None, timeout=10):
+    def call(self, method, path, body=None, timeout=10, token=None):
         """Makes a call on a connection of its own; status and body."""
         connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=timeout)
         with contextlib.closing(connection):
-            headers = dict(self.bearer)
+            headers = {"Authorization": f"Bearer {token}"} if token else dict(self.bearer)
             if body is not None:
                 headers["Content-Type"] = "application/json"
             connection.request(method, path, None if body is None else json.dumps(body), headers)

@@ -63,6 +63,15 @@ class Life:
         self.thread.join()
 
 
+def store_response(to):
+    """Stores a response that a generated request can delete."""
+    assert to.call("PUT", "/v1/campaigns/answered", {"audience": "listed", "engagement": {"payload": 1}})[0] == 201
+    assert to.call("POST", "/v1/campaigns/answered/users", {"users": ["respondent"]})[0] == 200
+    window = json.loads(to.call("GET", "/v1/users/respondent/engagements/answered")[1])["window"]
+    ack = {"type": "ack", "id": "answered", "window": window, "step": 1, "data": {"nps": 9}}
+    assert to.call("POST", "/v1/messages", {"device": "phone", "messages": [ack]}, token=node.token("respondent"))[0] == 200
+
+
 def run(examples, cases_min):
     tool = tools.python_tool("schemathesis")
     failures, seen, started = [], collections.Counter(), time.monotonic()
@@ -77,6 +86,9 @@ def run(examples, cases_min):
             "token": ("schemathesis.toml", node.token(USER), ["--include-tag", "clients"]),
         }
         for name, (config, bearer, which) in passes.items():
+            # The pass before it deletes whatever it finds.
+            if name == "known":
+                store_response(to)
             report = tools.FOLDER / f"schemathesis-{name}.ndjson"
             command = [tool, "--config-file", HERE / config, "run", f"{to.url}/openapi.json", "--header", f"Authorization: Bearer {bearer}", *which]
             command += ["--seed", str(SEED), "--max-examples", str(examples), "--report", "ndjson", "--report-ndjson-path", report]
