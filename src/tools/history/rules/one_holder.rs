@@ -182,7 +182,13 @@ impl Move<'_, '_> {
             Leave::Lost => self.lost_lease_over(t),
         });
         let by_server = connection.ended.is_some_and(|(t, code)| if code.is_some() { self.in_flight(t) } else { self.lost_lease_over(t) });
-        by_client || by_server || self.was_free_by_fault(connection) || self.is_unseen(connection)
+        // A request moves a delivery without waiting, so the holder can close before its withdraw arrives.
+        let closed_in_flight = connection.end.is_some_and(|(t, leave)| matches!(leave, Leave::Closed) && self.in_flight(t));
+        by_client
+            || by_server
+            || closed_in_flight && self.is_requested()
+            || self.was_free_by_fault(connection)
+            || self.is_unseen(connection)
     }
 
     /// Returns whether the holder's node has been unreachable for a lease, or was asked to disconnect its clients.

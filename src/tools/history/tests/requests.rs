@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::samples::{Sample, WALL_MS, payload};
-use crate::tools::history::record::{Event, Key, OnRequest, Targets};
+use crate::tools::history::record::{Event, Key, Leave, OnRequest, Targets};
 
 /// Builds a history from steps such as `request 1`. The campaign is `x`, and `w1` is a window. Steps use session 1
 /// until `on 2` selects another. Odd sessions are a phone, and even sessions are a laptop.
@@ -23,6 +23,7 @@ pub fn history(steps: &str) -> Sample {
             sample
         }
         ["ended"] => sample.then(Event::Ended { session, code: None }),
+        ["closed"] => sample.end(session, Leave::Closed),
         ["hello"] => sample.hello(session),
         ["rules", version] => sample.then(Event::Rules { version: version.parse().expect("a number") }),
         ["end"] => sample.then(Event::EndCampaign { id: id() }),
@@ -129,6 +130,14 @@ fn requested_offer_may_exceed_max_in_flight_by_one() {
 fn withdraw_for_a_request_may_be_lost_only_with_its_connection() {
     for (steps, is_violation) in [("ended, on 2, request 1", false), ("ended, on 2", true), ("on 2, request 1", true)] {
         let sample = history(&format!("repeat automatic, offer w1, on 2, hello, on 1, {steps}, wait, offer w1"));
+        assert_eq!(sample.with(|run| run.lease_ms = 60_000).broken().contains(&"G5"), is_violation, "{steps}");
+    }
+}
+
+#[test]
+fn holder_may_close_while_the_withdraw_for_a_request_is_in_flight() {
+    for (steps, is_violation) in [("on 1, closed", false), ("on 1, wait, closed", true)] {
+        let sample = history(&format!("repeat automatic, offer w1, on 2, hello, request 1, wait, offer w1, {steps}"));
         assert_eq!(sample.with(|run| run.lease_ms = 60_000).broken().contains(&"G5"), is_violation, "{steps}");
     }
 }
