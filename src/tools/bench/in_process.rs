@@ -13,9 +13,9 @@ use super::jobs::answers::folder_bytes;
 use super::options::{LoadTarget, Own};
 use crate::client::Api;
 use crate::config::Config;
-use crate::interfaces::{Propose, Read, ShardStatus};
+use crate::interfaces::{Done, Propose, Read, ShardStatus};
 use crate::ledger::model::ids::{ShardId, UserId};
-use crate::ledger::{Applied, Command, Ledger, Reply};
+use crate::ledger::{Command, Ledger, Reply};
 use crate::node::Node;
 use crate::shard::Shards;
 use crate::util::clock;
@@ -60,10 +60,7 @@ impl InProcessCluster {
 
     /// Like [`propose`], for a command that has no user.
     pub(crate) fn propose_to(&self, shard: ShardId, command: Command) -> oneshot::Receiver<Option<Reply>> {
-        let (sender, receiver) = oneshot::channel();
-        let done = move |result: Result<Applied, _>| drop(sender.send(result.ok().map(|applied| applied.reply)));
-        self.owner(shard).propose_to(shard, command, Box::new(done));
-        receiver
+        reply_to(|done| self.owner(shard).propose_to(shard, command, done))
     }
 
     /// Returns the approximate size of the nodes' data directories.
@@ -185,8 +182,11 @@ const REPLICATION: usize = 3;
 
 /// Proposes a command. The receiver yields `None` if the command was not applied.
 pub(crate) fn propose(owner: &Arc<Shards>, command: Command) -> oneshot::Receiver<Option<Reply>> {
+    reply_to(|done| owner.propose(command, done))
+}
+
+fn reply_to(propose: impl FnOnce(Done)) -> oneshot::Receiver<Option<Reply>> {
     let (sender, receiver) = oneshot::channel();
-    let done = move |result: Result<Applied, _>| drop(sender.send(result.ok().map(|applied| applied.reply)));
-    owner.propose(command, Box::new(done));
+    propose(Box::new(move |result| drop(sender.send(result.ok().map(|applied| applied.reply)))));
     receiver
 }

@@ -9,6 +9,7 @@ use std::sync::{Mutex, PoisonError};
 
 use tempfile::TempDir;
 
+use crate::support::cluster::Cluster;
 use crate::support::host::Host;
 use crate::support::member::Member;
 use crate::support::node::Settings;
@@ -65,7 +66,15 @@ impl Installation {
         symlink(binary, self.link()).expect("the link is created");
     }
 
-    /// Returns a seat that runs the installed binary instead of this build.
+    /// Restarts the member at `index`, which runs this installation, with the current build.
+    pub async fn upgrade(&self, cluster: &mut Cluster, index: usize) {
+        cluster.stop(index).await;
+        self.replace(&current());
+        cluster.restart(index).await;
+        cluster.until_healthy().await;
+    }
+
+    /// Returns a host that runs the installed binary instead of this build.
     pub fn host(&self) -> Host {
         let link = self.link().to_str().expect("the path is UTF-8").to_owned();
         Host::on_loopback().launched_by(vec!["sh".to_owned(), "-c".to_owned(), "shift; exec \"$0\" \"$@\"".to_owned(), link])

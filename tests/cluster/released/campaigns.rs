@@ -21,10 +21,7 @@ async fn drafts_are_saved_and_launched_while_an_older_node_owns_shard_0() {
         cluster.until_balanced().await;
         let view = cluster.view().await;
         let upgraded = (0..NODES).find(|index| view.leader(0) != Some(cluster.name(*index).as_str())).expect("a follower");
-        cluster.stop(upgraded).await;
-        installations[upgraded].replace(&binary::current());
-        cluster.restart(upgraded).await;
-        cluster.until_healthy().await;
+        installations[upgraded].upgrade(&mut cluster, upgraded).await;
         for index in 0..NODES {
             let (api, id) = (cluster.member(index).admin(), format!("news-{index}"));
             let path = format!("/v1/campaigns/{id}");

@@ -83,12 +83,6 @@ async fn links_are_short_only_after_the_switch_and_older_ones_keep_working() {
     let Some(released) = binary::released("7caf48e") else { return };
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
     let mut cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;
-    let upgrade = async |cluster: &mut Cluster, index: usize| {
-        cluster.stop(index).await;
-        installations[index].replace(&binary::current());
-        cluster.restart(index).await;
-        cluster.until_healthy().await;
-    };
     let opens = async |cluster: &Cluster, index: usize, token: &Value| {
         let mut page = page_hello(token).connect_to(&cluster.member(index).address()).await;
         page.expect("caught_up").await;
@@ -96,8 +90,8 @@ async fn links_are_short_only_after_the_switch_and_older_ones_keep_working() {
     };
     create_survey(&cluster.member(0).admin(), "nps", json!({"on_request": "once", "automatic": false})).await;
     let of_release = link_token(&cluster.member(0).admin(), "nps", "ann").await;
-    for index in 1..NODES {
-        upgrade(&mut cluster, index).await;
+    for (index, installation) in installations.iter().enumerate().skip(1) {
+        installation.upgrade(&mut cluster, index).await;
     }
     let new = cluster.member(1).admin();
     let mut mixed = send(&new, Method::POST, LINKS, &json!({"users": ["bob"]})).await.ok(200);
@@ -105,7 +99,7 @@ async fn links_are_short_only_after_the_switch_and_older_ones_keep_working() {
     let of_mixed_cluster = mixed["links"][0]["token"].take();
     opens(&cluster, 0, &of_mixed_cluster).await;
 
-    upgrade(&mut cluster, 0).await;
+    installations[0].upgrade(&mut cluster, 0).await;
     // Saving a campaign switches the rules.
     let other = json!({"engagement": {"payload": 1}, "audience": "listed"});
     let is_short = |token: &Value| token.as_str().is_some_and(|token| token.len() <= 160);

@@ -56,10 +56,7 @@ async fn responses_of_3bbb3be_keep_their_meaning_through_an_upgrade_and_a_failov
     let before = questions(survey.at(cluster.member(0).address())).await;
 
     for (index, installation) in installations.iter().enumerate() {
-        cluster.stop(index).await;
-        installation.replace(&binary::current());
-        cluster.restart(index).await;
-        cluster.until_healthy().await;
+        installation.upgrade(&mut cluster, index).await;
         for asked in 0..3 {
             assert_eq!(questions(survey.at(cluster.member(asked).address())).await, before, "{} nodes are upgraded", index + 1);
         }

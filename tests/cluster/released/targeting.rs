@@ -28,14 +28,8 @@ async fn targeting_is_rejected_until_the_upgrade_is_finished() {
     let Some(released) = binary::released("f9d87e2") else { return };
     let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
     let mut cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;
-    let upgrade = async |cluster: &mut Cluster, index: usize| {
-        cluster.stop(index).await;
-        installations[index].replace(&binary::current());
-        cluster.restart(index).await;
-        cluster.until_healthy().await;
-    };
-    for index in 1..NODES {
-        upgrade(&mut cluster, index).await;
+    for (index, installation) in installations.iter().enumerate().skip(1) {
+        installation.upgrade(&mut cluster, index).await;
     }
     let api = cluster.member(1).admin();
     let campaign = json!({"engagement": {"payload": 1}, "audience": {"match": {"plan": "pro"}}, "trigger": {"event": "checkout"}});
@@ -51,7 +45,7 @@ async fn targeting_is_rejected_until_the_upgrade_is_finished() {
     cluster.until_healthy().await;
     send(&cluster.member(0).admin(), Method::GET, "/v1/campaigns/csat", &Value::Null).await.problem(404, "not_found");
 
-    upgrade(&mut cluster, 0).await;
+    installations[0].upgrade(&mut cluster, 0).await;
     for (method, path, body) in &requests {
         let response = wait::until("the new rules are in use", || async {
             Some(send(&api, method.clone(), path, body).await).filter(|response| !needs_upgrade(response))
