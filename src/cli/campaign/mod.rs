@@ -7,6 +7,7 @@ mod add;
 mod links;
 mod merge_file;
 mod ending;
+mod delete_response;
 mod display;
 mod history;
 mod sync;
@@ -21,8 +22,9 @@ use serde_json::json;
 use serde_json::value::RawValue;
 
 use self::add::Add;
+use self::delete_response::DeleteResponse;
 use self::display::{rows, sentences, storage_warning};
-use self::ending::{Archive, DeleteResponse, End};
+use self::ending::{Archive, End};
 use self::experiment::Winner;
 use self::history::Definition;
 use self::links::Links;
