@@ -38,17 +38,28 @@ pub struct Deletion {
     settled: RangeInclusive<LedgerTime>,
     /// The time of the response's last outcome is not after this.
     changed_at: LedgerTime,
-    step: Step,
+    part: Part,
 }
 
+/// The part of a response that a deletion covers. After a merge, the parts may be on different shards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-enum Step {
-    /// Deletes everything, unless the user was merged into another.
-    All,
-    /// Deletes what a merge has moved to the user in the key.
-    Moved,
-    /// Deletes what has stayed under a merged ID.
-    Rest,
+enum Part {
+    /// Everything. The deletion has no effect if the user was merged into another.
+    Whole,
+    /// The delivery or its record, which a merge has moved to the user in the key.
+    MovedByMerge,
+    /// The stored response and its outcomes, which have stayed under a merged ID.
+    LeftByMerge,
+}
+
+/// The result of deleting the answers that a user's state holds.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum UserAnswers {
+    /// They differ from those that the caller has read, and are kept.
+    Changed,
+    DeletedFromOpenDelivery,
+    /// The delivery was settled, or there were no answers.
+    NoOpenDelivery,
 }
 
 impl From<&Response> for Deletion {
@@ -57,21 +68,21 @@ impl From<&Response> for Deletion {
         // A duplicate last changed when a later delivery got data, which may also have completed that one.
         let last = LedgerTime(record.changed_at.0.saturating_sub(record.is_superseded.into())).max(record.at);
         let (hash, changed_at) = (record.data.as_ref().map_or(0, hash_of), record.changed_at.max(record.at));
-        Deletion { key: key.clone(), hash, settled: first..=last, changed_at, step: Step::All }
+        Deletion { key: key.clone(), hash, settled: first..=last, changed_at, part: Part::Whole }
     }
 }
 
 impl Deletion {
-    /// Returns the step for the user that the response's ID was merged into.
+    /// Returns the deletion for the user that the response's ID was merged into.
     #[must_use]
     pub fn moved_to(&self, user: UserId) -> Deletion {
-        Deletion { key: ResponseKey { user, ..self.key.clone() }, step: Step::Moved, ..self.clone() }
+        Deletion { key: ResponseKey { user, ..self.key.clone() }, part: Part::MovedByMerge, ..self.clone() }
     }
 
-    /// Returns the step for what has stayed under a merged ID.
+    /// Returns the deletion for what has stayed under a merged ID.
     #[must_use]
     pub fn left_with(&self, user: UserId) -> Deletion {
-        Deletion { key: ResponseKey { user, ..self.key.clone() }, step: Step::Rest, ..self.clone() }
+        Deletion { key: ResponseKey { user, ..self.key.clone() }, part: Part::LeftByMerge, ..self.clone() }
     }
 
     /// Returns whether retention has to search the outcomes for this response, which costs much more than the rest.
@@ -115,11 +126,11 @@ impl Ledger {
             // An admin has changed the setting since.
             (Some(_), _) => return Reply::Deleted(reply),
         };
-        if deletions.iter().any(|deletion| deletion.step == Step::Moved && self.merging.contains(&deletion.key.user)) {
+        if deletions.iter().any(|deletion| deletion.part == Part::MovedByMerge && self.merging.contains(&deletion.key.user)) {
             return Reply::NotYet;
         }
         for deletion in deletions {
-            match self.merged_into(&deletion.key.user).filter(|_| deletion.step != Step::Rest) {
+            match self.merged_into(&deletion.key.user).filter(|_| deletion.part != Part::LeftByMerge) {
                 Some(target) => reply.merged.push((deletion, target)),
                 None => self.delete_response(deletion, cutoff, effects),
             }
@@ -132,34 +143,40 @@ impl Ledger {
 
     fn delete_response(&mut self, deletion: Deletion, cutoff: Option<LedgerTime>, effects: &mut Vec<Effect>) {
         let Some(campaign) = self.campaigns.by_number(deletion.key.campaign).cloned() else { return };
-        let ResponseKey { user: id, window, .. } = &deletion.key;
-        // Retention must not take answers that arrived after its read. After a merge, the window may be another response's.
-        let needs_same_answers = cutoff.is_some() || deletion.step == Step::Moved;
-        let mut was_open = false;
-        if deletion.hash != 0 && deletion.step != Step::Rest {
-            self.load(id);
-            let delete = |user: &mut User, context: &mut Context<'_>| {
-                let is_changed = user.hash_of_answers(&campaign, &deletion).is_some_and(|hash| hash != deletion.hash);
-                (!(needs_same_answers && is_changed)).then(|| user.delete_answers(context, &campaign, &deletion))
-            };
-            let result = self.with_user(id, effects, delete);
-            self.users.mark_packable(id);
-            match result {
-                Some(None) if deletion.step == Step::Moved => return,
-                Some(None) => return self.change_responses(ResponseChange::Delete(deletion.key, cutoff)),
-                _ => was_open = result == Some(Some(true)),
-            }
-        }
-        // An open delivery takes its response along in a merge.
-        if deletion.step == Step::Moved && !was_open {
+        let answers = self.delete_user_answers(&campaign, &deletion, cutoff.is_some(), effects);
+        // Only an open delivery takes its response along in a merge.
+        if deletion.part == Part::MovedByMerge && answers != UserAnswers::DeletedFromOpenDelivery {
             return;
         }
         // Earlier outcomes are cleared by their age.
-        if cutoff.is_none_or(|cutoff| deletion.has_outcomes_after(cutoff)) {
+        if answers != UserAnswers::Changed && cutoff.is_none_or(|cutoff| deletion.has_outcomes_after(cutoff)) {
+            let ResponseKey { user, window, .. } = &deletion.key;
             let times = cutoff.map_or(LedgerTime(0)..=self.now, |cutoff| cutoff..=deletion.changed_at);
-            self.outcomes.clear_data(times, Some(id), |outcome| outcome.id == *campaign.id() && outcome.window == Some(*window));
+            self.outcomes.clear_data(times, Some(user), |outcome| outcome.id == *campaign.id() && outcome.window == Some(*window));
         }
         self.change_responses(ResponseChange::Delete(deletion.key, cutoff));
+    }
+
+    fn delete_user_answers(
+        &mut self,
+        campaign: &Campaign,
+        deletion: &Deletion,
+        is_retention: bool,
+        effects: &mut Vec<Effect>,
+    ) -> UserAnswers {
+        if deletion.hash == 0 || deletion.part == Part::LeftByMerge {
+            return UserAnswers::NoOpenDelivery;
+        }
+        // Retention must not take answers that arrived after its read. After a merge, the window may be another response's.
+        let needs_same_answers = is_retention || deletion.part == Part::MovedByMerge;
+        let id = &deletion.key.user;
+        self.load(id);
+        let answers = self.with_user(id, effects, |user, context| {
+            let is_changed = user.hash_of_answers(campaign, deletion).is_some_and(|hash| hash != deletion.hash);
+            if needs_same_answers && is_changed { UserAnswers::Changed } else { user.delete_answers(context, campaign, deletion) }
+        });
+        self.users.mark_packable(id);
+        answers.unwrap_or(UserAnswers::NoOpenDelivery)
     }
 
     /// Clears the data of about one segment of the campaigns' expired outcomes. Returns whether more remain.
@@ -187,8 +204,7 @@ impl User {
         }
     }
 
-    /// Returns whether the delivery was open.
-    fn delete_answers(&mut self, context: &mut Context<'_>, campaign: &Campaign, deletion: &Deletion) -> bool {
+    fn delete_answers(&mut self, context: &mut Context<'_>, campaign: &Campaign, deletion: &Deletion) -> UserAnswers {
         let window = deletion.key.window;
         let open = self.replay.position(|delivery| delivery.is_of(campaign.id()) && delivery.window == window);
         if let Some(index) = open {
@@ -211,6 +227,6 @@ impl User {
             }
         });
         self.reevaluate_follow_ups(context.campaigns, campaign.id());
-        open.is_some()
+        if open.is_some() { UserAnswers::DeletedFromOpenDelivery } else { UserAnswers::NoOpenDelivery }
     }
 }

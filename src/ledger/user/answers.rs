@@ -149,7 +149,8 @@ impl User {
     pub fn store_late_answer(&mut self, context: &mut Context<'_>, record: Settled, device: &DeviceId, ack: &Ack) -> Settled {
         let (Some(data), Ok(step)) = (&ack.data, u8::try_from(ack.step)) else { return record };
         if record.is_deleted() {
-            // The ack has written the answers to the log again. This change removes no response, but compacts the log.
+            // The ack has written the answers to the log again. Every `Delete` makes the node rewrite its log, and this
+            // one removes no response, because no answer is earlier than its cutoff.
             let campaign = record.campaign_delivery.map_or(0, |past| past.campaign_number);
             let key = ResponseKey { campaign, user: context.user.clone(), window: record.window };
             context.responses.push(ResponseChange::Delete(key, Some(LedgerTime(0))));
