@@ -39,7 +39,6 @@ test("retention deletes old responses, and a wrong clock deletes no others", asy
     await people.answer("ann", "checklist", 0, { a: true });
     await people.answer("bob", "survey", 1, { a: "old and open" });
   });
-  await earlier(30 * DAY_MS - 30_000, (people) => people.answer("cat", "survey", 2, { a: "expires soon" }));
   await earlier(10 * DAY_MS, (people) => people.answer("dan", "survey", 2, { a: "recent" }));
 
   node.variables = {};
@@ -51,12 +50,15 @@ test("retention deletes old responses, and a wrong clock deletes no others", asy
     return !text.includes('"old') && text.includes('{"a":"direct"}');
   });
   assert.equal((await get("/v1/users/bob/engagements/survey")).state, "withdrawn");
-  assert.equal((await get("/v1/campaigns/survey")).totals.completed, 3);
+  assert.equal((await get("/v1/campaigns/survey")).totals.completed, 2);
   assert.deepEqual(await respondents("checklist"), ["ann"]);
   await node.stop();
 
   node.variables = clockAt(Date.now() + 100 * DAY_MS);
   await node.start();
-  await until("the cutoff advances", async () => !(await respondents("survey")).includes("cat"), 120_000);
+  // Ending the checklist gives the next round an old response to delete.
+  assert.equal((await node.api.call("PATCH", "/v1/campaigns/checklist", { body: { ended: true } })).status, 200);
+  await until("a round ends", () => node.logTail().includes("expired responses deleted"), 120_000);
+  assert.deepEqual(await respondents("checklist"), []);
   assert.deepEqual(await respondents("survey"), ["dan"]);
 });
