@@ -231,6 +231,7 @@ pub struct Window {
 pub struct Outcomes {
     pub keep: Span,
     pub max_bytes: Size,
+    pub repeated_offers: bool,
 }
 
 impl Outcomes {
@@ -240,7 +241,7 @@ impl Outcomes {
 
 impl Default for Outcomes {
     fn default() -> Self {
-        Outcomes { keep: Span::from_ms(7 * 24 * 3_600_000), max_bytes: Size::from_bytes(512 * 1024 * 1024) }
+        Outcomes { keep: Span::from_ms(7 * 24 * 3_600_000), max_bytes: Size::from_bytes(512 * 1024 * 1024), repeated_offers: true }
     }
 }
 
@@ -442,7 +443,7 @@ impl Default for Cluster {
             election_timeout_max: Span::from_ms(500),
             quorum_wait: Span::from_ms(0),
             commit_delay: Span::from_ms(0),
-            ack_delay: Span::from_ms(15),
+            ack_delay: Span::from_ms(25),
             snapshot_log_bytes: Size::from_mib(64),
             snapshot_interval: Span::from_secs(600),
             threads: 0,

@@ -105,7 +105,7 @@ impl Ledger {
 
     /// Installs new settings without lowering the rule version.
     ///
-    /// Rule version 1 does not encode the newer fields. They are ignored even if the command was never serialized, so
+    /// An older rule version does not encode the newer fields. They are ignored even if the command was never serialized, so
     /// that the proposing replica does not diverge from the others.
     fn apply_settings(&mut self, settings: Settings) {
         let own = &self.settings;
@@ -116,7 +116,9 @@ impl Ledger {
         };
         let (version_before, version) = (own.version, known.version.max(own.version));
         let is_new_key = own.hash_key == HashKey::default() && known.version.hashes_erased_sign_outs();
-        self.settings = Settings { version, hash_key: if is_new_key { known.hash_key } else { own.hash_key }, ..known };
+        let hash_key = if is_new_key { known.hash_key } else { own.hash_key };
+        let omits_repeated_offers = known.omits_repeated_offers && known.version.may_omit_repeated_offers();
+        self.settings = Settings { version, hash_key, omits_repeated_offers, ..known };
         if version.keeps_past_outcomes_hidden() && version_before.hides_past_outcomes() {
             self.outcomes.history_since = self.now;
         }

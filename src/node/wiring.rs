@@ -129,6 +129,7 @@ fn ledger_settings(config: &Config) -> Settings {
         version: Version::RELEASED,
         outcomes_keep: Millis(config.outcomes.keep.ms()),
         outcomes_bytes_max: outcomes_bytes(config) / u64::from(cluster.shards),
+        omits_repeated_offers: !config.outcomes.repeated_offers,
         ..Settings::default()
     }
 }

@@ -49,13 +49,17 @@ pub struct Settings {
     /// The key for hashing the IDs of erased users. A ledger keeps the first key that it receives.
     #[serde(default)]
     pub hash_key: HashKey,
+    /// Only a delivery's first offer is reported as an outcome.
+    #[serde(default)]
+    pub omits_repeated_offers: bool,
 }
 impl_extensible!(
     Settings,
     released: 10,
     first: u64,
     as_released: |settings| settings.version.uses_original_format() && settings.window_length.0 > 0,
-    until 14: |settings| !settings.version.hashes_erased_sign_outs()
+    until 14: |settings| !settings.version.hashes_erased_sign_outs(),
+    until 15: |settings| !settings.omits_repeated_offers || !settings.version.may_omit_repeated_offers()
 );
 
 /// A random key, or all zeros if none is set. `Debug` does not print it.
@@ -133,6 +137,7 @@ impl Default for Settings {
             outcomes_bytes_max: 32 * 1024 * 1024,
             outcomes_behind: 0,
             hash_key: HashKey::default(),
+            omits_repeated_offers: false,
         }
     }
 }

@@ -695,6 +695,11 @@ impl Version {
     /// The first version that decodes the deletion of single responses, and their retention.
     pub(crate) const DELETIONS: Version = Version::TENTH;
 
+    /// The settings can turn off the outcomes of a delivery's later offers.
+    pub(crate) fn may_omit_repeated_offers(self) -> bool {
+        self >= Version::TENTH
+    }
+
     /// Every node accepts the short form of a link's token.
     pub(crate) fn has_short_links(self) -> bool {
         self >= Version::TENTH

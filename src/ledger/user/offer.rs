@@ -94,12 +94,15 @@ impl User {
     fn offer(&mut self, context: &mut Context<'_>, index: usize, candidate: &Candidate) {
         self.switch_to_winner(context, index);
         let delivery = self.replay.get_mut(index);
-        if delivery.state == State::Queued {
+        let is_first = delivery.state == State::Queued;
+        if is_first {
             context.campaigns.count(&delivery.content, |totals| totals.moved(State::Queued, State::Offered));
         }
         delivery.offer_to(&candidate.device);
         let delivery = self.replay.get(index);
-        context.report(OutcomeKind::Offered, OutcomeSubject::delivery(delivery, Some(&candidate.device)));
+        if is_first || !context.settings.omits_repeated_offers {
+            context.report(OutcomeKind::Offered, OutcomeSubject::delivery(delivery, Some(&candidate.device)));
+        }
         context.send(candidate.connection, self.offer_action(context, delivery, &candidate.device, delivery.offers));
     }
 

@@ -220,8 +220,14 @@ fn upgrade_changes_the_lifetime_of_new_deliveries_only() {
 
 #[test]
 fn settings_have_the_same_effect_after_a_log_round_trip() {
-    for version in [Version::RELEASED, Version::NEWEST] {
-        let settings = Settings { version, outcomes_keep: Millis(77_000), outcomes_bytes_max: 77_777, ..Settings::default() };
+    for version in [Version::RELEASED, Version::NINTH, Version::NEWEST] {
+        let settings = Settings {
+            version,
+            outcomes_keep: Millis(77_000),
+            outcomes_bytes_max: 77_777,
+            omits_repeated_offers: true,
+            ..Settings::default()
+        };
         for command in [Command::take_over(settings.clone()), Command::Upgrade { settings }] {
             let read: Command = postcard::from_bytes(&postcard::to_allocvec(&command).unwrap()).unwrap();
             for before in [Version::RELEASED, Version::NEWEST] {

@@ -9,6 +9,8 @@ use engage::ledger::campaign::registry::CampaignFilter;
 use engage::ledger::model::ids::ReaderName;
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::time::Millis;
+use engage::ledger::model::version::Version;
+use engage::ledger::outcomes::outcome::OutcomeKind;
 
 const DAY: u64 = 24 * HOUR;
 
@@ -165,5 +167,21 @@ fn small_feed_reports_high_usage_before_it_evicts() {
         );
         assert_eq!(restored(&snapshot_chunks(&harness.ledger)).unwrap().outcomes(), harness.ledger.outcomes());
         retained_count(&harness);
+    }
+}
+
+#[test]
+fn repeated_offers_can_be_omitted() {
+    for (version, omits_repeated_offers, expected_count) in
+        [(Version::NEWEST, false, 3), (Version::NEWEST, true, 1), (Version::NINTH, true, 3)]
+    {
+        let mut harness = Harness::with_version(version, Settings { omits_repeated_offers, ..Settings::default() });
+        harness.publish(engagement("nps"));
+        for _ in 0..3 {
+            assert!(harness.attach("phone")[0].starts_with("phone: offer nps"));
+            harness.close("phone");
+            harness.ledger = restored(&snapshot_chunks(&harness.ledger)).unwrap();
+        }
+        assert_eq!(harness.ledger.outcomes().total(OutcomeKind::Offered), expected_count, "{version:?}");
     }
 }

@@ -192,3 +192,18 @@ async fn invalid_query_is_rejected() {
         response.problem(400, "bad_request");
     }
 }
+
+#[tokio::test]
+async fn repeated_offers_are_reported_unless_turned_off() {
+    for (keys, expected) in [(&[][..], "published offered offered"), (&[("outcomes.repeated_offers", "false")], "published offered")] {
+        let node = dedicated(keys);
+        let api = Api::admin(&node);
+        api.queue_plain("ann", "nps").await;
+        for _ in 0..2 {
+            let mut device = Device::connect(&node, "ann", "d1").await;
+            assert_eq!(device.offers_until_caught_up().await.len(), 1);
+            device.close().await;
+        }
+        assert_eq!(outcome_kinds(&api.outcomes_of("ann").await).join(" "), expected);
+    }
+}
