@@ -34,6 +34,9 @@ pub(in crate::cli) struct Bench {
     /// Run `page-views` without campaigns, then with this many campaigns that have conditions, and compare the CPU cost
     #[arg(long, value_name = "COUNT", value_parser = input::whole::<usize>(1..=10_000))]
     conditions: Option<usize>,
+    /// Run `page-views` while a survey waits for another page, so that each view is offered the survey and defers it
+    #[arg(long, conflicts_with = "conditions")]
+    waiting_survey: bool,
     /// Run `absent` with a plain campaign, then with variants and a goal, and compare the bytes per user
     #[arg(long)]
     experiment: bool,
@@ -73,7 +76,7 @@ pub(in crate::cli) struct Bench {
     /// Add this delay to each sync on the second node, and report `deliver` latency separately for its shards
     #[arg(long, value_name = "SPAN", conflicts_with_all = ["memory", "url"], value_parser = input::span())]
     slow_disk: Option<Span>,
-    /// `cluster.commit_delay` of the started nodes: how long a publish or ack may wait to be batched
+    /// `cluster.commit_delay` of the started nodes: the interval at which publishes and acks are committed
     #[arg(long, value_name = "SPAN", default_value = "0s", conflicts_with = "url", value_parser = input::span())]
     commit_delay: Span,
     /// Duration of the measurement; in `answers` and `attributes`, the time between snapshots; in `history`,
@@ -143,7 +146,7 @@ enum JobName {
     Growth,
     /// Recovery time when owners are killed under load
     Failover,
-    /// CPU, disk writes and latency of one-second connections with nothing to receive, five per user
+    /// CPU, disk writes and latency of one-second connections with nothing to show, five per user
     PageViews,
     /// Time until a campaign reaches all connected users; with --rate, also the latency of other deliveries
     Campaign,
@@ -183,6 +186,7 @@ impl Bench {
         let progress = |stage: Stage| show(&mut display.borrow_mut(), stage);
         let report = match (options.job, self.conditions) {
             (Job::PageViews, Some(count)) => bench::run_conditions(&options, count, &progress).await?,
+            (Job::PageViews, None) if self.waiting_survey => bench::run_waiting_survey(&options, &progress).await?,
             (Job::Absent, _) if self.experiment => bench::run_experiment(&options, &progress).await?,
             (Job::Campaign, _) if self.personalize => bench::run_personalized(&options, &progress).await?,
             (Job::Campaign, _) if self.ack => bench::run_acked(&options, &progress).await?,
@@ -252,6 +256,9 @@ impl Bench {
         }
         if self.conditions.is_some() && job != Job::PageViews {
             bail!("{} does not support --conditions; hint: use --conditions with page-views", job.name());
+        }
+        if self.waiting_survey && job != Job::PageViews {
+            bail!("{} does not support --waiting-survey; hint: use --waiting-survey with page-views", job.name());
         }
         if (self.campaigns.is_some() || self.freeing) && job != Job::History {
             bail!("{} does not support --campaigns or --freeing; hint: use them with history", job.name());

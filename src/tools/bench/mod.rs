@@ -37,4 +37,4 @@ pub use jobs::freeing::run_freeing;
 pub use jobs::history::run_history;
 pub use jobs::visitors::{Crowd, run_visitors};
 pub use report::Report;
-pub use run::{Show, Stage, draw, run, run_answers, run_conditions, run_with_pids};
+pub use run::{Show, Stage, draw, run, run_answers, run_conditions, run_waiting_survey, run_with_pids};

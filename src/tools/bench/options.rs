@@ -32,7 +32,7 @@ pub enum Job {
     Growth,
     /// Recovery time when owners are killed under load.
     Failover,
-    /// The cost of short connections that have nothing to receive.
+    /// The cost of short connections that have nothing to show.
     PageViews,
     /// The time until a campaign has reached all connected users.
     Campaign,

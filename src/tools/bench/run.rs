@@ -119,6 +119,18 @@ pub async fn run_conditions(options: &Options, campaign_count: usize, show: Show
     conditions::run(options, campaign_count, show).await
 }
 
+/// Runs [`Job::PageViews`] while a survey waits for another page.
+///
+/// # Errors
+/// Returns [`BenchError`] if the job cannot be completed.
+pub async fn run_waiting_survey(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
+    if matches!(options.place, LoadTarget::Given { .. }) {
+        return Err(BenchError::CreatesCampaigns { job: options.job.name() });
+    }
+    let nodes = TargetNodes::prepare(options, &|progress| show(Stage::Nodes(progress))).await?;
+    page_views::run_with_survey(&nodes, options, show).await
+}
+
 /// Writes a latency plot to `path`. Returns false if the report has no latency data.
 ///
 /// # Errors

@@ -35,6 +35,11 @@ pub(crate) fn ack(id: &str, window: &str) -> String {
     format!(r#"{{"type":"ack","id":"{id}","window":"{window}","step":1}}"#)
 }
 
+/// Builds the message with which a client defers an offer that is for another page.
+pub(crate) fn defer(id: &str, window: &str) -> String {
+    format!(r#"{{"type":"defer","id":"{id}","window":"{window}","deferred":true,"request":1}}"#)
+}
+
 /// Builds a hello. Unconfirmed acks and open deliveries are both given as (ID, window).
 pub(crate) fn hello(token: &str, acks: &[(String, String)], open: &[(String, String)]) -> String {
     let acks: Vec<_> = acks.iter().map(|(id, window)| json!({"id": id, "window": window, "step": 1})).collect();

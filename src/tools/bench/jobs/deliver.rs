@@ -215,6 +215,8 @@ async fn connect(context: &Rc<WorkerContext>, numbers: impl Iterator<Item = usiz
     while let Some(done) = tasks.join_next().await {
         connected.extend(done.ok().flatten());
     }
+    // Each node welcomes its users in batches. In that order, the load would move from one node to the next.
+    connected.sort_unstable_by_key(|(user, _)| user.number);
     connected
 }
 

@@ -1,4 +1,4 @@
-//! The `page-views` job: measures the cost of short connections that have nothing to receive.
+//! The `page-views` job: measures the cost of short connections that have nothing to show.
 
 use std::io;
 use std::rc::Rc;
@@ -26,6 +26,16 @@ pub(crate) const VIEWS_PER_USER: usize = 5;
 const STAY: Duration = Duration::from_secs(1);
 /// Running campaigns whose audiences match no user.
 const CAMPAIGN_COUNT: usize = 20;
+/// The ID of the campaign that waits for another page.
+const SURVEY: &str = "waiting-survey";
+
+/// Like [`run`], while a survey for every user waits for another page. Each view is offered the survey, and defers it.
+pub(crate) async fn run_with_survey(nodes: &TargetNodes, options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
+    nodes.put_campaign(SURVEY, json!("everyone"), options.payload_bytes).await?;
+    let mut report = run(nodes, options, show).await?;
+    report.title.push_str(", with a waiting survey");
+    Ok(report)
+}
 
 pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let (user_count, rate) = (options.user_count, options.rate.unwrap_or(PAGE_VIEW_RATE));
@@ -39,6 +49,7 @@ pub(crate) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
 
     let mut report = Report::new(format!("page-views, {user_count} users, target {rate}/s"));
     report.add("page_views", "page views", views.tally.caught_up.count() as f64);
+    report.add("deferred_offers", "deferred offers", views.tally.offered.count() as f64);
     if let Some(cpu_ms) = views.cpu_ms_per_view {
         report.add("server_cpu_ms_per_view", "CPU ms per view, all nodes", cpu_ms);
     }
@@ -122,23 +133,41 @@ async fn browse(context: Rc<WorkerContext>, share: WorkerShare, plan: Plan) -> T
     context.take()
 }
 
-/// Connects, waits for `caught_up`, stays and closes. Like a load balancer, it picks another node for each view.
+/// Connects, waits for `caught_up`, defers the survey if it is offered, stays and closes. Like a load balancer, it picks
+/// another node for each view.
 async fn view(context: &WorkerContext, number: usize, pass: usize, intended: Instant) -> io::Result<()> {
     let token = context.tagged_token(&user_name(number), [("plan".to_owned(), "free".to_owned())]);
     let mut socket = Socket::open(context.address_of(number + pass), context.rank_of(number)).await?;
-    socket.send(&body::hello(&token, &[], &[])).await?;
-    let mut is_caught_up = false;
+    socket.send(&json!({"type": "hello", "token": token, "device": "phone", "defer": true}).to_string()).await?;
+    let (mut is_caught_up, mut defer) = (false, None);
     while !is_caught_up {
         let read = socket.read(|text| {
-            server_message::each(text, |message| match message.as_ref().map(|message| &*message.kind) {
-                Some("welcome") => {}
-                Some("caught_up") => is_caught_up = true,
-                other => context.tally.borrow_mut().error(format!("unexpected message: {}", other.unwrap_or("invalid JSON"))),
+            server_message::each(text, |message| match message {
+                Some(message) if message.kind == "welcome" => {}
+                Some(message) if message.kind == "caught_up" => is_caught_up = true,
+                Some(message) if message.kind == "offer" && message.id.as_deref() == Some(SURVEY) => {
+                    context.record_latency(intended, |tally| &mut tally.offered);
+                    defer = Some(body::defer(SURVEY, message.window()));
+                }
+                other => {
+                    let kind = other.as_ref().map_or("invalid JSON", |message| &message.kind);
+                    context.tally.borrow_mut().error(format!("unexpected message: {kind}"));
+                }
             });
         });
         read.await?;
     }
     context.record_latency(intended, |tally| &mut tally.caught_up);
-    tokio::time::sleep(STAY).await;
+    let leaves_at = clock::monotonic() + STAY;
+    if let Some(defer) = defer {
+        socket.send(&defer).await?;
+        let mut is_granted = false;
+        while !is_granted {
+            socket
+                .read(|text| server_message::each(text, |message| is_granted |= message.is_some_and(|message| message.kind == "grant")))
+                .await?;
+        }
+    }
+    tokio::time::sleep_until(leaves_at.into()).await;
     socket.close().await
 }
