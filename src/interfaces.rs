@@ -70,8 +70,14 @@ pub trait Propose: Send + Sync {
         self.propose(command, done);
     }
 
-    /// Like [`Propose::propose`], for a connection's ack while its user has no other command in flight. On a busy shard,
-    /// it waits briefly for the next command. See [`crate::ledger::Ledger::is_independent_ack`].
+    /// Like [`Propose::propose`], for a hello, detach, visibility change or deferral of a user's only connection. On a
+    /// busy node, it waits for the shard's next other command, or at most 100 ms.
+    fn propose_page_view(&self, command: Command, done: Done) {
+        self.propose(command, done);
+    }
+
+    /// A released name of [`Propose::propose`].
+    #[doc(hidden)]
     fn propose_ack(&self, command: Command, done: Done) {
         self.propose(command, done);
     }

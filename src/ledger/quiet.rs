@@ -30,7 +30,7 @@ impl Ledger {
                         .erased_sign_outs
                         .before(self.settings.hash_key, id, Revoked::AllTokens, at)
                         .is_some_and(|before| attach.issued_at < before);
-                is_idle && !is_signed_out && is_plain(user, attach, at) && !self.has_campaign_for(id, Some(user), attach, at)
+                is_idle && !is_signed_out && is_plain(user, attach, at) && !self.has_campaign_for(id, user, attach, at)
             }
             Command::Detach { .. } | Command::Visible { .. } => is_idle,
             _ => false,
@@ -38,40 +38,10 @@ impl Ledger {
         user.window.filter(|window| is_quiet && !window.is_closed(at))
     }
 
-    /// Whether `command` is a hello that will probably get only a welcome, even if it has to open a session window.
-    #[must_use]
-    pub fn is_empty_hello(&self, command: &Command, at: LedgerTime) -> bool {
-        let Command::Attach { user: id, attach } = command else { return false };
-        let known = self.known(id);
-        let user = known.as_deref();
-        attach.greeting == Greeting::Hello
-            && !command.is_from_link()
-            && attach.acks.is_empty()
-            && attach.open.is_empty()
-            && user.is_none_or(|user| user.has_nothing_to_show(&self.campaigns, at, self.settings.version) && user.spreads.is_empty())
-            && !self.has_campaign_for(id, user, attach, at)
-    }
-
-    /// Whether `command` is an ack that could be applied as late as `until` and would only be confirmed: it comes from
-    /// the user's only device, and no other delivery, follow-up or timer depends on it.
-    #[must_use]
-    pub fn is_independent_ack(&self, command: &Command, until: LedgerTime) -> bool {
-        let Command::Ack { user: id, by, ack } = command else { return false };
-        let Some(user) = self.users.hot(id) else { return false };
-        by.connection.is_some()
-            && user.devices.len() == 1
-            && user.devices.connection_of(&by.device) == by.connection
-            && user.replay.iter().all(|delivery| delivery.is_held_by(&by.device))
-            && user.due.is_none_or(|due| due > until)
-            && user.open_merges().next().is_none()
-            && !user.is_behind_campaigns(&self.campaigns, &self.settings, until)
-            && !self.campaigns.followed.contains(&ack.id)
-    }
-
-    fn has_campaign_for(&self, id: &UserId, user: Option<&User>, attach: &Attach, at: LedgerTime) -> bool {
+    fn has_campaign_for(&self, id: &UserId, user: &User, attach: &Attach, at: LedgerTime) -> bool {
         let subject = Subject::connecting(id, user, attach, &self.campaigns, at, self.settings.version);
         let campaigns = self.campaigns.for_user(&subject);
-        let is_new = |id| user.is_none_or(|user| user.may_receive(&self.campaigns, at, self.settings.version, id));
+        let is_new = |id| user.may_receive(&self.campaigns, at, self.settings.version, id);
         campaigns.iter().any(|id| is_new(id) && self.campaigns.device_filter(id, at, self.settings.version).accepts(&attach.context))
     }
 }
@@ -95,4 +65,18 @@ fn is_plain(user: &User, attach: &Attach, at: LedgerTime) -> bool {
         && attach.acks.is_empty()
         && attach.open.is_empty()
         && !user.is_signed_out(attach.issued_at)
+}
+
+// Names of released versions. They picked the commands that could wait, and `false` was always a safe answer.
+#[doc(hidden)]
+impl Ledger {
+    #[must_use]
+    pub fn is_empty_hello(&self, _command: &Command, _at: LedgerTime) -> bool {
+        false
+    }
+
+    #[must_use]
+    pub fn is_independent_ack(&self, _command: &Command, _until: LedgerTime) -> bool {
+        false
+    }
 }

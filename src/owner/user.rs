@@ -30,7 +30,6 @@ use crate::interfaces::session::Item;
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, UserId};
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::window::Window;
 use crate::ledger::{Applied, Command};
 use crate::telemetry::traces::Commit;
 
@@ -140,11 +139,12 @@ impl User {
                 return;
             };
             self.in_flight += 1;
-            let quiet = self.preview_quiet(&command, &reply_to);
+            let is_alone = self.concerns_only_connection(&command, &reply_to);
+            // A command in flight could create a delivery.
+            let quiet = (is_alone && self.urgent_results_left == 0).then(|| self.shared.propose.preview_quiet(&command)).flatten();
+            let is_reattach = matches!(reply_to, ReplyTo::Attach { word: AttachResponse::Resumed, .. });
             let early_welcome =
                 if let ReplyTo::Attach { attempt, word: AttachResponse::Welcome } = reply_to { Some(attempt) } else { None };
-            // The ledger cannot tell yet whether the offer of a publish in flight depends on an ack.
-            let is_lone_ack = self.in_flight == 1 && matches!(reply_to, ReplyTo::Device { .. });
             let guard = ReplyGuard::new(Arc::clone(&self.mailbox), self.epoch, reply_to);
             let commit = Commit::begin(&command);
             let done = move |result: Result<Applied, ProposeError>| {
@@ -155,8 +155,8 @@ impl User {
             };
             let Some((window, at)) = quiet else {
                 self.urgent_results_left = self.in_flight;
-                if is_lone_ack {
-                    self.shared.propose.propose_ack(command, Box::new(done));
+                if is_alone && !is_reattach {
+                    self.shared.propose.propose_page_view(command, Box::new(done));
                 } else {
                     self.shared.propose.propose(command, Box::new(done));
                 }
@@ -170,16 +170,15 @@ impl User {
         }
     }
 
-    /// Returns the session window and the time if a command's commit may wait. That requires that it concerns the user's
-    /// only connection, and that no command in flight could create a delivery.
-    fn preview_quiet(&self, command: &Command, reply_to: &ReplyTo) -> Option<(Window, LedgerTime)> {
-        let is_alone = match reply_to {
+    /// Whether a command is an attach, detach, visibility change or deferral that no other connection of the user waits for.
+    fn concerns_only_connection(&self, command: &Command, reply_to: &ReplyTo) -> bool {
+        match reply_to {
             ReplyTo::Attach { attempt, .. } => self.attached.len() == 1 && self.attached.of_attempt(*attempt).is_some(),
             ReplyTo::Visible { .. } => self.attached.len() == 1,
             ReplyTo::Gone { .. } => self.attached.is_empty(),
-            ReplyTo::Device { .. } | ReplyTo::Call { .. } | ReplyTo::Nobody | ReplyTo::Request(_) => false,
-        };
-        if is_alone && self.urgent_results_left == 0 { self.shared.propose.preview_quiet(command) } else { None }
+            ReplyTo::Nobody => matches!(command, Command::Defer { .. }) && self.attached.len() == 1,
+            ReplyTo::Device { .. } | ReplyTo::Call { .. } | ReplyTo::Request(_) => false,
+        }
     }
 
     /// Queues the command that detaches a connection.

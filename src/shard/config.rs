@@ -32,9 +32,9 @@ pub struct Tuning {
     pub entry_bytes_max: u64,
     /// Maximum number of proposed but unapplied entries per shard. All but the first are full.
     pub entries_in_flight_max: usize,
-    /// Maximum time that publishes and acks wait to be batched. 0 disables the delay.
+    /// The interval at which publishes and acks are committed, even on a quiet node. 0 leaves them to `ack_delay_ms`.
     pub commit_delay_ms: u64,
-    /// Maximum time that an ack waits for the next command of a busy shard. 0 disables the delay.
+    /// The interval at which a busy node commits publishes, acks and events. 0 disables the delay.
     pub ack_delay_ms: u64,
     /// Maximum time that quiet commands wait to be batched. Edges must not time out an attach that waits this long.
     pub quiet_delay_ms: u64,
@@ -127,7 +127,7 @@ impl Default for Tuning {
             entry_bytes_max: 64 * 1024,
             entries_in_flight_max: 4,
             commit_delay_ms: 0,
-            ack_delay_ms: 15,
+            ack_delay_ms: 25,
             quiet_delay_ms: 1_000,
             user_in_flight_max: 64,
             heartbeat_ms: 100,

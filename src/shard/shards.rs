@@ -18,9 +18,10 @@ use super::data_dir::identity::Identity;
 use super::erasure::{self, Erasures};
 use super::error::ShardError;
 use super::group::advance_pace::NodeAdvances;
-use super::group::cycles::Cycles;
+use super::group::commit_clock::CommitClock;
 use super::group::groups::{Groups, Slot};
 use super::group::meta_group::MetaGroup;
+use super::group::queue::Queue;
 use super::group::raft_group::{Common, raft_config};
 use super::group::shard_group::{Group, StartState};
 use super::hash;
@@ -31,9 +32,8 @@ use super::state::replicated::Replicated;
 use super::state::spill;
 use crate::interfaces::peers::{NodeId, Peers, Serve};
 use crate::interfaces::{Done, EffectSink, Propose, ProposeError};
-use crate::ledger::model::command::By;
 use crate::ledger::model::ids::{ShardId, UserId};
-use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::model::window::Window;
 use crate::ledger::{Command, Ledger};
@@ -189,17 +189,23 @@ impl Shards {
     pub(super) fn count(&self) -> u16 {
         u16::try_from(self.groups.shards.len()).expect("shard count fits in u16")
     }
+
+    /// Adds a command to the queue of its user's shard. A command without a user is rejected.
+    fn enqueue(&self, command: Command, done: Done, push: fn(&Queue, Command, Done)) {
+        match command.user().and_then(|user| self.groups.peek(hash::shard_of(user, self.count()))) {
+            Some(group) => push(&group.queue, command, done),
+            None => done(Err(ProposeError::Unavailable)),
+        }
+    }
 }
 
 impl Propose for Shards {
     fn propose(&self, command: Command, done: Done) {
-        let shard = command.user().map(|user: &UserId| hash::shard_of(user, self.count()));
-        // A command without a user has no shard to route to and is rejected.
-        match shard.and_then(|shard| self.groups.peek(shard)) {
-            Some(group) if group.queue.has_quiet() && is_empty_hello(&group, &command) => group.queue.push_empty_hello(command, done),
-            Some(group) => group.queue.push(command, done),
-            None => done(Err(ProposeError::Unavailable)),
-        }
+        self.enqueue(command, done, Queue::push);
+    }
+
+    fn propose_page_view(&self, command: Command, done: Done) {
+        self.enqueue(command, done, Queue::push_page_view);
     }
 
     fn preview_quiet(&self, command: &Command) -> Option<(Window, LedgerTime)> {
@@ -211,24 +217,14 @@ impl Propose for Shards {
             return None;
         }
         group.ledger.try_read(|ledger| {
-            let at = next_time(ledger);
+            // An estimate of the next entry's timestamp.
+            let at = ledger.now().max(LedgerTime(clock::cluster_ms()));
             Some((ledger.quiet_window(command, at)?, at))
         })?
     }
 
     fn propose_quiet(&self, command: Command, done: Done) {
-        match command.user().and_then(|user| self.groups.peek(hash::shard_of(user, self.count()))) {
-            Some(group) => group.queue.push_quiet(command, done),
-            None => done(Err(ProposeError::Unavailable)),
-        }
-    }
-
-    fn propose_ack(&self, command: Command, done: Done) {
-        match command.user().and_then(|user| self.groups.peek(hash::shard_of(user, self.count()))) {
-            Some(group) if may_delay_ack(&group, &command) => group.queue.push_ack(command, done),
-            Some(group) => group.queue.push(command, done),
-            None => done(Err(ProposeError::Unavailable)),
-        }
+        self.enqueue(command, done, Queue::push_quiet);
     }
 
     fn flush_quiet(&self, user: &UserId) {
@@ -247,25 +243,6 @@ impl Propose for Shards {
             _ => done(Err(ProposeError::Unavailable)),
         }
     }
-}
-
-/// Whether a command is an empty hello. Returns `false` instead of waiting for the ledger's lock.
-fn is_empty_hello(group: &Group, command: &Command) -> bool {
-    matches!(command, Command::Attach { .. })
-        && group.ledger.try_read(|ledger| ledger.is_empty_hello(command, next_time(ledger))) == Some(true)
-}
-
-/// Whether an ack may wait for the shard's next command. Returns `false` instead of waiting for the ledger's lock.
-fn may_delay_ack(group: &Group, command: &Command) -> bool {
-    let Command::Ack { by: By { connection: Some(connection), .. }, .. } = command else { return false };
-    let delay = Millis(group.core.tuning.ack_delay_ms);
-    group.queue.count_ack(*connection)
-        && group.ledger.try_read(|ledger| ledger.is_independent_ack(command, next_time(ledger).plus(delay))) == Some(true)
-}
-
-/// Estimates the timestamp of the ledger's next entry.
-fn next_time(ledger: &Ledger) -> LedgerTime {
-    ledger.now().max(LedgerTime(clock::cluster_ms()))
 }
 
 fn scans_max() -> usize {
@@ -310,7 +287,7 @@ async fn open(config: ShardsConfig, home: &Home, ports: ShardPorts, identity: &I
     let ShardPorts { peers, effects, meta } = ports;
     let common = Arc::new(Common {
         advances: NodeAdvances::default(),
-        cycles: Cycles::start(),
+        commit_clock: Arc::new(CommitClock::new(&config.tuning)),
         raft: raft_config(&config.tuning)?,
         me: identity.node_id,
         is_founding: home.is_founding(),

@@ -29,15 +29,14 @@ pub struct FakeLedger {
 
 struct Record {
     commands: Vec<Command>,
-    delayable_acks: Vec<Command>,
+    page_views: Vec<Command>,
     held: VecDeque<(Command, Done)>,
     script: Script,
 }
 
 impl FakeLedger {
     pub fn new(script: impl FnMut(&Command) -> Option<Result<Applied, ProposeError>> + Send + 'static) -> Arc<FakeLedger> {
-        let state =
-            Mutex::new(Record { commands: Vec::new(), delayable_acks: Vec::new(), held: VecDeque::new(), script: Box::new(script) });
+        let state = Mutex::new(Record { commands: Vec::new(), page_views: Vec::new(), held: VecDeque::new(), script: Box::new(script) });
         Arc::new(FakeLedger { state, readable: Arc::default() })
     }
 
@@ -53,9 +52,9 @@ impl FakeLedger {
         self.state().commands.clone()
     }
 
-    /// The commands that were proposed with [`Propose::propose_ack`].
-    pub fn delayable_acks(&self) -> Vec<Command> {
-        self.state().delayable_acks.clone()
+    /// The commands that were proposed with [`Propose::propose_page_view`].
+    pub fn page_views(&self) -> Vec<Command> {
+        self.state().page_views.clone()
     }
 
     /// Completes the oldest held command.
@@ -84,8 +83,8 @@ impl Propose for FakeLedger {
         }
     }
 
-    fn propose_ack(&self, command: Command, done: Done) {
-        self.state().delayable_acks.push(command.clone());
+    fn propose_page_view(&self, command: Command, done: Done) {
+        self.state().page_views.push(command.clone());
         self.propose(command, done);
     }
 

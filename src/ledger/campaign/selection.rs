@@ -93,13 +93,12 @@ impl<'a> Subject<'a> {
     /// Describes the user as they will be once a device has connected with this hello.
     pub fn connecting(
         id: &'a UserId,
-        user: Option<&'a User>,
+        user: &'a User,
         attach: &'a Attach,
         campaigns: &'a Campaigns,
         at: LedgerTime,
         version: Version,
     ) -> Subject<'a> {
-        let profile = user.and_then(|user| user.profile.as_deref());
         Subject {
             id,
             at,
@@ -107,8 +106,8 @@ impl<'a> Subject<'a> {
             presence: Presence::Connected,
             is_visitor: attach.is_visitor,
             tags: Some(&attach.tags),
-            profile,
-            user,
+            profile: user.profile.as_deref(),
+            user: Some(user),
             campaigns,
             inputs: OnceCell::new(),
         }

@@ -82,9 +82,11 @@ impl User {
         }
     }
 
-    /// Returns whether every delivery waits for the cap or for a request, and no device has one.
+    /// Returns whether every delivery waits for its time, the cap or a request, and no device has one.
     pub fn has_nothing_to_show(&self, campaigns: &Campaigns, at: LedgerTime, version: Version) -> bool {
-        let waits = |delivery: &Delivery| delivery.waits_for_request() || self.cap_wait(campaigns, delivery, at, version).is_some();
+        let waits = |delivery: &Delivery| {
+            delivery.is_waiting(at) || delivery.waits_for_request() || self.cap_wait(campaigns, delivery, at, version).is_some()
+        };
         self.replay.iter().all(|delivery| delivery.holders().is_empty() && waits(delivery))
     }
 }

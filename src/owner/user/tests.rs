@@ -6,14 +6,14 @@ use crate::edge::session_handle::SessionHandle;
 use crate::edge::testing::fakes::{
     FakeLedger, ack, attach, confirm, connection, device, effect, engagement, offer, success, success_with, until, user, window,
 };
-use crate::edge::testing::harness::{FakeOutbox, TestNode};
+use crate::edge::testing::harness::{FakeOutbox, ME, SHARD, TestNode, owner};
 use crate::interfaces::calls::CallError;
 use crate::interfaces::calls::Users as _;
 use crate::interfaces::session::DeviceMessage;
 use crate::interfaces::{EffectSink as _, ProposeError};
 use crate::ledger::Applied;
 use crate::ledger::campaign::tags::Tags;
-use crate::ledger::model::command::{Attach, By, Key, Visibility};
+use crate::ledger::model::command::{Attach, By, Defer, Key, Visibility};
 use crate::ledger::model::effect::{Action, CloseReason, WithdrawReason};
 use crate::ledger::model::engagement::{Payload, Scope, Targets};
 use crate::ledger::model::reply::{AckReply, AttachReply, Reply, State};
@@ -42,6 +42,7 @@ fn summary(command: &Command) -> String {
         Command::Attach { attach, .. } => format!("attach {}", attach.device),
         Command::Ack { ack, .. } => format!("ack {}", ack.id),
         Command::Dismiss { id, .. } => format!("dismiss {id}"),
+        Command::Defer { .. } => "defer".to_owned(),
         Command::Visible { visibility, .. } => format!("{visibility:?}"),
         Command::Detach { device, departure, .. } => format!("detach {device} {departure:?}"),
         Command::Notice { id, outcome, .. } => format!("notice {id} {outcome:?}"),
@@ -134,20 +135,35 @@ async fn in_flight_and_queued_commands_are_limited() {
 }
 
 #[actix_web::test]
-async fn ack_may_be_delayed_only_without_another_command_in_flight() {
+async fn page_view_may_wait_but_a_reattach_or_handover_may_not() {
     tokio::time::pause();
-    let node = TestNode::new(FakeLedger::new(|_| None));
-    let (outbox, handle) = node.connect(attach("phone", 1));
-    until("the hello is proposed", || node.ledger.held_count() == 1).await;
-    send_requests(&handle, vec![ack_request("a", 1)]);
-    until("the first ack is proposed", || node.ledger.held_count() == 2).await;
-    for command in node.ledger.commands() {
-        node.ledger.release(Ok(success(&command)));
-    }
-    until("the first ack is confirmed", || outbox.kinds() == ["welcome", "confirm"]).await;
-    send_requests(&handle, vec![ack_request("b", 2), ack_request("c", 3)]);
-    until("both acks are proposed", || node.ledger.held_count() == 2).await;
-    assert_eq!(node.ledger.delayable_acks().iter().map(summary).collect::<Vec<_>>(), ["ack b"]);
+    let node = TestNode::new(FakeLedger::accepting_all());
+    let proposed = async |count: usize| until("the command is proposed", || node.ledger.commands().len() == count).await;
+    let send = |handle, said| send_requests(handle, vec![ClientRequest { said, reference: None }]);
+    let defer = DeviceMessage::Defer(Defer::new(Key { id: engagement("a"), window: window("w1") }, 1));
+    let (_, phone) = node.connect(attach("phone", 1));
+    proposed(1).await;
+    send(&phone, defer.clone());
+    proposed(2).await;
+    send(&phone, DeviceMessage::Visible(Visibility::Hidden));
+    proposed(3).await;
+
+    node.registry.disowned(SHARD);
+    node.registry.owned(SHARD, 2);
+    node.owners.set(Some(owner(ME, 2)));
+    proposed(4).await;
+    let (_, laptop) = node.connect(attach("laptop", 2));
+    proposed(5).await;
+    send(&phone, defer);
+    proposed(6).await;
+    send(&phone, DeviceMessage::Visible(Visibility::Visible));
+    proposed(7).await;
+    node.sessions.close(&phone, Departure::Closed);
+    proposed(8).await;
+    node.sessions.close(&laptop, Departure::Closed);
+    proposed(9).await;
+    let page_views: Vec<_> = node.ledger.page_views().iter().map(summary).collect();
+    assert_eq!(page_views, ["attach phone", "defer", "Hidden", "detach laptop Closed"]);
 }
 
 #[actix_web::test]

@@ -15,6 +15,6 @@ pub(super) mod proposer;
 pub(super) mod advance_pace;
 mod sweep_rate;
 pub(super) mod queue;
-pub(super) mod cycles;
+pub(super) mod commit_clock;
 pub(super) mod in_flight;
 pub(super) mod read;

@@ -15,7 +15,6 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tracing::{debug, info, warn};
 
 use super::advance_pace::{AdvancePace, NodeAdvances, Workload};
-use super::cycles::{Cycles, Ticket};
 use super::in_flight::{InFlight, OwnResult, Waiter};
 use super::queue::{Queue, Queued};
 use crate::interfaces::peers::Peers;
@@ -76,7 +75,6 @@ pub struct ProposerParts {
     /// Changes whenever this node gains or loses ownership of any shard.
     pub ownership_changed: Arc<watch::Sender<u64>>,
     pub advances: NodeAdvances,
-    pub cycles: Cycles,
     /// Requests to pause proposing.
     pub holds: mpsc::Receiver<Hold>,
 }
@@ -98,8 +96,6 @@ pub struct Proposer {
     /// Ledger time is ahead of cluster time, and that has been reported.
     is_ahead: bool,
     in_flight: InFlight,
-    /// Held until the oldest entry in flight has its result.
-    ticket: Option<Ticket>,
     pace: AdvancePace,
     holding: Option<Hold>,
     /// The applied rule version of the ledger.
@@ -169,7 +165,6 @@ impl Proposer {
             jumps: ClockJumps::default(),
             is_ahead: false,
             in_flight,
-            ticket: None,
             pace,
             holding: None,
             version: Version::RELEASED,
@@ -345,17 +340,10 @@ impl Proposer {
             // The takeover keeps failing, so stop making callers wait for it.
             Stage::Elected { delay, .. } if delay >= TAKEOVER_RETRY_MAX => self.parts.queue.reject_all(),
             Stage::Elected { .. } | Stage::TakingOver { .. } => {}
-            Stage::Serving { term } => {
-                if self.in_flight.len() == 0 && self.holding.is_none() && self.parts.queue.is_due() && self.is_replicated() {
-                    self.ticket = self.parts.cycles.join(&self.parts.queue).await;
-                }
-                while self.has_capacity() && self.propose_one(term).await {}
-                self.ticket.take_if(|_| self.in_flight.len() == 0);
-            }
+            Stage::Serving { term } => while self.has_capacity() && self.propose_one(term).await {},
         }
     }
 
-    /// Without other replicas, an entry is too cheap to wait for a cycle.
     fn is_replicated(&self) -> bool {
         self.parts.raft.metrics().borrow_watched().membership_config.nodes().nth(1).is_some()
     }
@@ -399,11 +387,11 @@ impl Proposer {
         command
     }
 
-    /// Proposes one entry. Returns `false` if there is nothing to propose or the commit delay has not elapsed.
+    /// Proposes one entry. Returns `false` if there is nothing to propose or no command is due.
     async fn propose_one(&mut self, term: u64) -> bool {
-        let at = self.stamp();
+        let (now, at) = (clock::monotonic(), self.stamp());
         let advance = self.take_advance(at);
-        if advance.is_none() && self.parts.queue.held_until().is_some_and(|until| until > clock::monotonic()) {
+        if advance.is_none() && self.parts.queue.held_until().is_some_and(|until| until > now) {
             return false;
         }
         let waiting = self.parts.queue.take(self.parts.tuning.entry_commands_max, self.parts.tuning.entry_bytes_max);
@@ -414,7 +402,8 @@ impl Proposer {
         let upgrade = self.upgrade_for(&waiting);
         // An import fills the queue by design, so its own delay does not indicate overload.
         let is_awaited = |command: &Command| command.user().is_some() && !matches!(command, Command::Identify { .. });
-        let due_at = waiting.iter().filter(|queued| is_awaited(&queued.command)).map(|queued| queued.due_at).min();
+        let due_at =
+            waiting.iter().filter(|queued| is_awaited(&queued.command)).map(|queued| queued.deadline.unwrap_or(queued.queued_at)).min();
         let advance_count = if advance.is_some() { self.pace.start(self.workload(&waiting)) } else { 0 };
         let count = waiting.len() + advance_count + [renews, upgrade.is_some()].into_iter().map(usize::from).sum::<usize>();
         // Allocate exactly: the log keeps this vector, and most entries have few commands.
@@ -440,8 +429,8 @@ impl Proposer {
                 (queued.done)(Err(ProposeError::TooNew));
                 continue;
             };
-            if let (Command::Attach { attach, .. }, Some(since)) = (&mut command, queued.held_since) {
-                attach.waited.0 += Millis::from(clock::monotonic().saturating_duration_since(since)).0;
+            if let Command::Attach { attach, .. } = &mut command {
+                attach.waited.0 += Millis::from(now.saturating_duration_since(queued.queued_at)).0;
             }
             commands.push(self.in_ledger_time(command));
             waiters.push(Waiter::Caller(queued.done));
@@ -506,7 +495,7 @@ impl Proposer {
 
     fn workload(&self, waiting: &[Queued]) -> Workload {
         let is_sweeping = self.parts.ledger.read(Ledger::is_sweeping);
-        let may_take_several = self.version.owner_paces_sweep() && !waiting.iter().any(|queued| queued.is_urgent);
+        let may_take_several = self.version.owner_paces_sweep() && waiting.iter().all(|queued| queued.deadline.is_some());
         Workload { is_sweeping, may_take_several, has_backlog: self.parts.effects.has_backlog() }
     }
 
@@ -539,7 +528,6 @@ impl Proposer {
     }
 
     fn finish(&mut self, result: Result<Replies, ProposeError>) {
-        self.ticket = None;
         if let Some(timing) = self.in_flight.oldest_timing().filter(|_| result.is_ok()) {
             self.pace.record_commit(timing);
         }

@@ -15,7 +15,7 @@ use tokio::task::JoinHandle;
 use tracing::warn;
 
 use super::advance_pace::NodeAdvances;
-use super::cycles::Cycles;
+use super::commit_clock::CommitClock;
 use super::maintenance::Maintenance;
 use crate::interfaces::EffectSink;
 use crate::interfaces::peers::{NodeId, Peers};
@@ -55,7 +55,7 @@ pub struct Common {
     pub outcomes_changed: Arc<watch::Sender<u64>>,
     pub ownership_changed: Arc<watch::Sender<u64>>,
     pub advances: NodeAdvances,
-    pub cycles: Cycles,
+    pub commit_clock: Arc<CommitClock>,
     pub snapshot_turns: Arc<Semaphore>,
     pub version_mismatch_log: Arc<LogThrottle>,
     pub erasures: Arc<Erasures>,

@@ -80,7 +80,7 @@ impl Group {
     async fn run(shard: ShardId, ledger: Arc<LedgerCell>, source: Source, common: &Arc<Common>) -> Result<Group, ShardError> {
         let (core, leading) = RaftGroup::open(shard, GroupState::Shard(ledger.clone()), source, common).await?;
         let responses = core.snapshots.responses().expect("a shard has a response store").clone();
-        let queue = Arc::new(Queue::new(&common.config.tuning));
+        let queue = Arc::new(Queue::new(&common.config.tuning, Arc::clone(&common.commit_clock)));
         let (serving_sender, serving) = watch::channel(None);
         let (holds, holds_receiver) = mpsc::channel(1);
         let proposer = Proposer::new(ProposerParts {
@@ -98,7 +98,6 @@ impl Group {
             serving: serving_sender,
             ownership_changed: common.ownership_changed.clone(),
             advances: common.advances.clone(),
-            cycles: common.cycles.clone(),
             holds: holds_receiver,
         });
         let (stop, stopped) = oneshot::channel();

@@ -27,7 +27,8 @@ async fn commit_takes_one_message_and_ignores_a_slow_follower() {
         let started = clock::monotonic();
         cluster.propose(publish(&name, &format!("e{number}"))).await;
         assert_eq!(clock::monotonic(), started);
-        sleep(Duration::from_millis(10)).await;
+        // Any faster, and the commands would wait for the commit clock.
+        sleep(Duration::from_millis(30)).await;
     }
     assert_eq!(cluster.net.append_count(NEAR) - before, 40);
     cluster.stop().await;

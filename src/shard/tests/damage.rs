@@ -15,7 +15,7 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::ShardError;
 use crate::shard::alone::NoPeers;
 use crate::shard::group::advance_pace::NodeAdvances;
-use crate::shard::group::cycles::Cycles;
+use crate::shard::group::commit_clock::CommitClock;
 use crate::shard::group::raft_group::{Common, raft_config};
 use crate::shard::group::shard_group::{Group, StartState};
 use crate::shard::log::committer::{Committer, Request};
@@ -154,7 +154,7 @@ async fn disk_failure_stops_the_group_without_committing() {
     let config = config(Some(folder.path()));
     let common = Common {
         advances: NodeAdvances::default(),
-        cycles: Cycles::start(),
+        commit_clock: Arc::new(CommitClock::new(&config.tuning)),
         raft: raft_config(&config.tuning).unwrap(),
         me: NodeId(1),
         is_founding: true,

@@ -21,7 +21,7 @@ mod identity;
 mod replicas;
 mod batching;
 mod commit_delay;
-mod ack_delay;
+mod commit_clock;
 mod quiet_commands;
 mod failover;
 mod transfers;

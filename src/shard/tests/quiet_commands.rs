@@ -32,27 +32,19 @@ fn propose_quiet(cluster: &Cluster, command: Command) -> oneshot::Receiver<bool>
     receiver
 }
 
-async fn time_of(cluster: &Cluster, command: Command) -> Duration {
-    let start = clock::monotonic();
-    cluster.propose(command).await;
-    clock::monotonic() - start
-}
-
 #[tokio::test(start_paused = true)]
-async fn empty_hello_waits_only_on_a_shard_with_quiet_commands() {
-    let (cluster, names) = with_users(4).await;
-    let undelayed = time_of(&cluster, attach(&names[0], EDGE)).await;
-
+async fn quiet_command_waits_a_second_or_for_the_next_command() {
+    let (cluster, names) = with_users(2).await;
     tokio::time::sleep_until(clock::next_multiple(1_000).into()).await;
-    let quiet = propose_quiet(&cluster, attach(&names[1], EDGE));
-    let delayed = time_of(&cluster, attach(&names[2], EDGE)).await;
-    assert!((Duration::from_millis(50)..Duration::from_millis(150)).contains(&(delayed - undelayed)), "{delayed:?}");
-    assert_eq!(quiet.await, Ok(true));
+    let started = clock::monotonic();
+    assert_eq!(propose_quiet(&cluster, attach(&names[0], EDGE)).await, Ok(true));
+    let waited = clock::monotonic() - started;
+    assert!(waited > Duration::from_millis(900), "{waited:?}");
 
-    cluster.propose(publish(&names[3], "waiting")).await;
-    let quiet = propose_quiet(&cluster, attach(&names[1], EDGE));
-    assert!(time_of(&cluster, attach(&names[3], EDGE)).await < Duration::from_millis(20), "an offer is never delayed");
-    assert_eq!(quiet.await, Ok(true));
+    let mut quiet = propose_quiet(&cluster, attach(&names[0], EDGE));
+    cluster.propose(publish(&names[1], "nps")).await;
+    assert_eq!(quiet.try_recv(), Ok(true));
+    assert!(clock::monotonic() - started < waited + Duration::from_millis(20));
     cluster.stop().await;
 }
 

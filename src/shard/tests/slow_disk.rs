@@ -12,10 +12,10 @@ use tokio::sync::{Semaphore, watch};
 use super::cluster::{Cluster, try_propose, user_of};
 use super::support::*;
 use crate::interfaces::peers::NodeId;
-use crate::ledger::model::ids::ShardId;
+use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::shard::alone::NoPeers;
 use crate::shard::group::advance_pace::NodeAdvances;
-use crate::shard::group::cycles::Cycles;
+use crate::shard::group::commit_clock::CommitClock;
 use crate::shard::group::raft_group::{Common, raft_config};
 use crate::shard::group::shard_group::{Group, StartState};
 use crate::shard::log::committer::{Committer, CommitterThread, Request};
@@ -92,7 +92,7 @@ impl Held {
         config.tuning.stop_timeout_ms = SHORT.as_millis() as u64;
         let common = Arc::new(Common {
             advances: NodeAdvances::default(),
-            cycles: Cycles::start(),
+            commit_clock: Arc::new(CommitClock::new(&config.tuning)),
             raft: raft_config(&config.tuning).unwrap(),
             me: NodeId(1),
             is_founding: true,
@@ -173,21 +173,22 @@ async fn slow_leader_disk_at_most_doubles_p99() {
     disks.iter().for_each(|disk| disk.slow_down(SYNC));
     let cluster = Cluster::on_disks(folder.path(), &disks).await;
     cluster.change("the second node leads", ShardId(1), async |leader| leader.shards.transfer(ShardId(1), NodeId(2)).await).await;
-    let p99_of = async |shard, prefix| {
+    let p99_of = async |shard| {
         let owner = cluster.owner(shard).await;
         let name = user_of(&owner.shards, shard);
         let mut took = Vec::new();
-        for number in 0..COMMITS {
+        for _ in 0..COMMITS {
             tokio::time::sleep(3 * SYNC).await;
             let started = clock::monotonic();
-            try_propose(&owner.shards, publish(&name, &format!("{prefix}{number}"))).await.unwrap();
+            // Unlike a publish, a re-attach never waits for the commit clock.
+            try_propose(&owner.shards, attach(&name, EdgeId(7))).await.unwrap();
             took.push(clock::monotonic() - started);
         }
         took.sort();
         (owner.id, took[COMMITS * 99 / 100 - 1])
     };
     disks[0].slow_down(SLOW_SYNC);
-    let ((slow_owner, on_slow_disk), (_, elsewhere)) = tokio::join!(p99_of(SHARD, "after"), p99_of(ShardId(1), "after"));
+    let ((slow_owner, on_slow_disk), (_, elsewhere)) = tokio::join!(p99_of(SHARD), p99_of(ShardId(1)));
     assert_eq!(slow_owner, NodeId(1));
     assert!(on_slow_disk <= 2 * elsewhere, "{on_slow_disk:?} and {elsewhere:?}");
     assert!((SYNC..SLOW_SYNC / 2).contains(&elsewhere), "a commit must wait for a fast sync only: {elsewhere:?}");

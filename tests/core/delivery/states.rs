@@ -1,6 +1,7 @@
 //! Delivery states: how acks, dismissals, snoozes, expiry and withdrawal advance and settle a delivery.
 
 use crate::harness::*;
+use engage::ledger::Command;
 use engage::ledger::model::effect::WithdrawReason;
 use engage::ledger::model::engagement::{Engagement, SettleOn, Targets};
 use engage::ledger::model::reply::{AckReply, EndState, PublishReply, State};
@@ -150,6 +151,15 @@ fn not_before_delays_the_offer() {
     assert_eq!(harness.attach("phone"), ["phone: caught up"]);
     assert!(harness.advance(HOUR - 1).is_empty());
     assert_eq!(harness.advance(1), ["phone: offer nps #1 step 1/1"]);
+}
+
+#[test]
+fn hello_is_quiet_until_a_scheduled_delivery_is_due() {
+    let mut harness = Harness::new();
+    harness.publish(Engagement { not_before: Some(LedgerTime(harness.now + HOUR)), ..engagement("nps") });
+    let hello = Command::Attach { user: harness.user.clone(), attach: harness.hello("phone") };
+    let is_quiet_after = |span_ms| harness.ledger.quiet_window(&hello, LedgerTime(harness.now + span_ms)).is_some();
+    assert!(is_quiet_after(HOUR - 1) && !is_quiet_after(HOUR));
 }
 
 #[test]

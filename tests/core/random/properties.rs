@@ -277,7 +277,6 @@ impl World {
             }
             Step::Ack { user, device, id, step } => {
                 let Some(ack) = self.ack((user, device), id, step) else { return Vec::new() };
-                self.check_independent_ack(user, device, ack.clone());
                 vec![self.apply_ack(user, device, Command::Ack { user: user_id(user), by: By::posted(device_id(device)), ack })]
             }
             Step::Dismiss { user, device, id } => {
@@ -566,16 +565,6 @@ impl World {
         }
         self.check_effects(&applied);
         vec![applied]
-    }
-
-    /// Checks on a copy of the ledger that an ack which may be delayed causes no offer or other message.
-    fn check_independent_ack(&self, user: u8, device: u8, ack: Ack) {
-        let by = By { connection: self.live.get(&(user, device)).copied(), ..By::posted(device_id(device)) };
-        let (until, command) = (LedgerTime(self.now + 15), Command::Ack { user: user_id(user), by, ack });
-        if self.ledger.is_independent_ack(&command, until) {
-            let applied = self.ledger.clone().apply(command, until);
-            assert!(applied.effects.is_empty(), "{applied:?}");
-        }
     }
 
     fn advance(&mut self, span_ms: u64) -> Vec<Applied> {
