@@ -275,7 +275,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanize1024 }}B, over 80% of its available memory"
-          description: "The node is killed if it runs out of memory. See Sizing in docs/operating/performance.md."
+          description: "The node is killed if it runs out of memory. See docs/operating/sizing.md."
 
       # Replicas need a few minutes to spread after zones are set or a node is added.
       - alert: EngageZoneLossBreaksQuorum

@@ -144,7 +144,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
-          # The memory limit determines the default ledger limit. See Sizing in docs/operating/performance.md.
+          # The memory limit determines the default ledger limit. See docs/operating/sizing.md.
           resources:
             requests: {cpu: "1", memory: 1Gi}
             limits: {memory: 4Gi}

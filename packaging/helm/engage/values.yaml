@@ -55,7 +55,7 @@ service:
   type: ClusterIP
   annotations: {}
 
-# The memory limit determines the default ledger limit. See Sizing in docs/operating/performance.md.
+# The memory limit determines the default ledger limit. See docs/operating/sizing.md.
 resources:
   requests: {cpu: "1", memory: 1Gi}
   limits: {memory: 4Gi}
