@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
+use super::cold_users::ColdUser;
 use super::content::RecentContents;
 use super::extensible::impl_extensible;
 use super::notes::Notes;
@@ -43,8 +44,8 @@ pub const SNAPSHOT_VERSION: u16 = RELEASED_FORMAT + Version::NEWEST.0 - Version:
 
 /// The target size of a chunk.
 const CHUNK_BYTES: usize = 256 * 1024;
-/// A restore packs idle users after every batch of this size, so that they are never all hot at the same time.
-const PACKED_AFTER: u64 = 256;
+/// A restore compresses idle users in batches of this size.
+const IDLE_USERS_MAX: usize = 1_024;
 
 /// An immutable view of a ledger, from which a snapshot is written. It shares its memory with the ledger.
 #[derive(Clone, Debug)]
@@ -350,6 +351,8 @@ pub struct Restore {
     format: u16,
     /// Restores the sharing of content that was published to many users.
     recent: RecentContents,
+    /// Idle users that are not in the ledger yet.
+    idle_users: Vec<ColdUser>,
 }
 
 /// The size of the content cache during a restore.
@@ -372,6 +375,7 @@ impl Default for Restore {
             has_head: false,
             format: RELEASED_FORMAT,
             recent,
+            idle_users: Vec::new(),
         }
     }
 }
@@ -508,12 +512,16 @@ impl Restore {
             user.settled.recompute_due(self.ledger.settings.window_carry);
         }
         let share = UserTotals::of(&user);
-        *self.ledger.users.get_or_insert(id) = user;
         self.ledger.update_indexes(id, UserTotals::default(), share);
-        self.ledger.users.mark_packable(id);
+        if user.is_packable() {
+            self.idle_users.push(ColdUser::of(id, user));
+        } else {
+            *self.ledger.users.get_or_insert(id) = user;
+        }
         self.users_left -= 1;
-        if self.users_left.is_multiple_of(PACKED_AFTER) {
-            self.ledger.pack();
+        if self.users_left == 0 || self.idle_users.len() == IDLE_USERS_MAX {
+            let dues = self.ledger.users.insert_cold(std::mem::take(&mut self.idle_users));
+            self.ledger.expiry.follow(Some(dues));
         }
     }
 

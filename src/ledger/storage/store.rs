@@ -204,6 +204,21 @@ impl Store {
         Some(bucket.insert_cold(cold_user))
     }
 
+    /// Adds new users without ever making them hot. This is fastest if they are in the order of [`Store::iter`].
+    pub fn insert_cold(&mut self, cold_users: Vec<ColdUser>) -> Dues {
+        self.count += cold_users.len();
+        let mut by_bucket = BTreeMap::<usize, Vec<ColdUser>>::new();
+        for cold_user in cold_users {
+            by_bucket.entry(bucket_of(&cold_user.id)).or_default().push(cold_user);
+        }
+        let mut dues = Dues::default();
+        for (index, mut new) in by_bucket {
+            new.sort_unstable_by(|one, other| one.id.cmp(&other.id));
+            Arc::make_mut(&mut self.buckets[index]).merge_cold(new, &mut dues);
+        }
+        dues
+    }
+
     /// Applies `change` to every user, hot or cold.
     pub fn change_all(&mut self, carry: Millis, mut change: impl FnMut(&mut User)) {
         for bucket in self.buckets.iter_mut().filter(|bucket| !bucket.is_empty()) {
@@ -305,12 +320,18 @@ impl Bucket {
         dues
     }
 
-    /// Packs all idle users, and repacks the chunks that they sort into.
+    /// Packs all idle users.
     fn pack(&mut self, dues: &mut Dues) {
         self.packable = 0;
         let ids: Vec<_> = self.hot.iter().filter(|(_, user)| user.is_packable()).map(|(id, _)| id.clone()).collect();
         let cold = ids.iter().filter_map(|id| Some(ColdUser::of(id, Arc::unwrap_or_clone(self.hot.remove(id)?))));
-        let mut new = cold.collect::<Vec<_>>().into_iter().peekable();
+        let new = cold.collect();
+        self.merge_cold(new, dues);
+    }
+
+    /// Adds users that are sorted by ID, and repacks the chunks that they sort into.
+    fn merge_cold(&mut self, new: Vec<ColdUser>, dues: &mut Dues) {
+        let mut new = new.into_iter().peekable();
         let mut loose = Vec::new();
         let mut chunks = std::mem::take(&mut self.cold).into_iter().peekable();
         while let Some(chunk) = chunks.next() {
