@@ -170,7 +170,7 @@ impl User {
         }
     }
 
-    /// Whether a command is an attach, detach, visibility change or deferral that no other connection of the user waits for.
+    /// Whether a command is an attach, detach, visibility change or deferral, and the user has no other connection.
     fn concerns_only_connection(&self, command: &Command, reply_to: &ReplyTo) -> bool {
         match reply_to {
             ReplyTo::Attach { attempt, .. } => self.attached.len() == 1 && self.attached.of_attempt(*attempt).is_some(),

@@ -25,7 +25,7 @@ const PAUSE_INTERVALS: u64 = 40;
 /// The interval of page views is the quiet delay divided by this: 100 ms by default.
 const PAGE_VIEW_DIVISOR: u64 = 10;
 
-/// The commit clock of one node. Each method counts a command and returns its deadline, or `None` if it need not wait.
+/// The commit clock of one node. Scheduling counts a command and returns its deadline, or `None` if it need not wait.
 pub struct CommitClock {
     commands: Rounds,
     page_views: Rounds,
@@ -58,6 +58,7 @@ impl CommitClock {
         }
     }
 
+    /// For a hello, detach, visibility change or deferral of a user's only connection.
     pub fn schedule_page_view(&self) -> Option<Instant> {
         self.page_views.schedule()
     }

@@ -419,19 +419,19 @@ impl Proposer {
         }
         // An entry is applied atomically, so the commands after the upgrade run under the new rules.
         let version = upgrade.unwrap_or(self.version);
-        for queued in waiting {
+        for mut queued in waiting {
             if matches!(queued.command, Command::SignOut { .. }) && self.may_predecessor_welcome() {
                 // The router retries the call.
                 (queued.done)(Err(ProposeError::Unavailable));
                 continue;
             }
-            let Some(mut command) = queued.command.for_version(version) else {
+            if let Command::Attach { attach, .. } = &mut queued.command {
+                attach.waited.0 += Millis::from(now.saturating_duration_since(queued.queued_at)).0;
+            }
+            let Some(command) = queued.command.for_version(version) else {
                 (queued.done)(Err(ProposeError::TooNew));
                 continue;
             };
-            if let Command::Attach { attach, .. } = &mut command {
-                attach.waited.0 += Millis::from(now.saturating_duration_since(queued.queued_at)).0;
-            }
             commands.push(self.in_ledger_time(command));
             waiters.push(Waiter::Caller(queued.done));
         }

@@ -3,11 +3,13 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use tokio::sync::oneshot;
+
 use super::cluster::*;
 use super::support::*;
-use crate::interfaces::ProposeError;
+use crate::interfaces::{Propose as _, ProposeError, Read as _};
 use crate::ledger::Command;
-use crate::ledger::model::ids::{EngagementId, ShardId};
+use crate::ledger::model::ids::{EdgeId, EngagementId, ShardId};
 use crate::ledger::model::version::Version;
 use crate::shard::replication::wire::Kind;
 
@@ -54,5 +56,18 @@ async fn rejected_upgrade_is_retried_with_the_next_command() {
     assert_eq!(leader.shards.newest_term(SHARD), term, "a takeover reloaded the version: the test checked nothing");
     assert_eq!(version(), Some(Version::NEWEST));
     cluster.net.heal();
+    cluster.stop().await;
+}
+
+/// Rule version 1 cannot decode a hello's waiting time.
+#[tokio::test(start_paused = true)]
+async fn delayed_hello_keeps_the_format_of_the_first_rules() {
+    let cluster = Cluster::released(3).await;
+    let shards = &cluster.owner(SHARD).await.shards;
+    let name = user_of(shards, SHARD);
+    let (sender, result) = oneshot::channel();
+    shards.propose_quiet(attach(&name, EdgeId(7)), Box::new(|result| drop(sender.send(result))));
+    let applied_at = result.await.unwrap().unwrap().at;
+    assert_eq!(shards.user(&user(&name)).await.unwrap().unwrap().devices[0].connected_at, applied_at);
     cluster.stop().await;
 }
