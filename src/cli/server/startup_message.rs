@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::cli::target::url_of;
-use crate::config::{Config, secrets};
+use crate::config::{Config, Role, secrets};
 
 /// Warns that a new cluster was created. After data loss, publishers and clients cannot tell it from the old cluster.
 pub(in crate::cli) const NEW_CLUSTER: &str = "new cluster: this node had no data and created a single-node cluster; if it belongs to an existing cluster, stop it and run `engage join …` with an empty data_dir or once with --set-aside";
@@ -42,10 +42,12 @@ impl Greeting<'_> {
         let generated = secrets::read(&self.config.node.data_dir).ok().flatten();
         let key = match generated.map(|generated| generated.auth.api_keys.iter().any(|key| keys.contains(key))) {
             Some(true) => format!("the API key in {}", file.display()),
-            Some(false) => format!("a key from auth.api_keys, which disables the generated admin key in {}", file.display()),
+            Some(false) => format!("one of your API keys; configuring them disables the generated admin key in {}", file.display()),
             None => "one of your API keys".to_owned(),
         };
-        format!("the console is at {}/console; log in with {key}", self.url)
+        let has_admin = keys.iter().any(|key| key.role == Role::Admin);
+        let warning = if has_admin { "" } else { "\nno API key has the role admin, which `engage status`, backups and erasures need" };
+        format!("the console is at {}/console; log in with {key}{warning}", self.url)
     }
 
     fn secrets_file(&self) -> PathBuf {
@@ -106,6 +108,7 @@ fn quoted(path: &Path) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::{ApiKey, Secret};
 
     #[test]
     fn default_config_needs_no_options() {
@@ -113,6 +116,16 @@ mod tests {
         let greeting = Greeting { config: &config, url: url_of(&config), file: None, program: "engage".to_owned() };
         assert_eq!(greeting.options(), (String::new(), String::new()));
         assert!(greeting.first_start().contains("data/secrets.toml"));
+    }
+
+    #[test]
+    fn missing_admin_key_is_reported() {
+        for (role, is_reported) in [(Role::Publish, true), (Role::Admin, false)] {
+            let mut config = Config::default();
+            config.auth.api_keys = vec![ApiKey { name: "app".to_owned(), key: Secret::new("key"), role }];
+            let greeting = Greeting { config: &config, url: url_of(&config), file: None, program: "engage".to_owned() };
+            assert_eq!(greeting.console(None).contains("no API key has the role admin"), is_reported);
+        }
     }
 
     #[test]
