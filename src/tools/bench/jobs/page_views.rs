@@ -97,8 +97,12 @@ pub(crate) async fn measure(nodes: &TargetNodes, options: &Options, pass_count: 
     let plan = Plan { user_count, pass_count, begun, rate };
     let workers = Workers::start(shared, options.thread_count, move |context, share| browse(context, share, plan))?;
     // One wait per pass over the users, because each wait has a timeout.
+    let show_total = |stage: Stage| match stage {
+        Stage::Count { done, what, .. } => show(Stage::Count { done, all: (pass_count * user_count) as u64, what }),
+        Stage::Nodes(_) | Stage::Say(_) => show(stage),
+    };
     for pass in 1..=pass_count {
-        workers.reach((pass * user_count) as u64, "page views", |shared| &shared.exchange_count, show).await?;
+        workers.reach((pass * user_count) as u64, "page views", |shared| &shared.exchange_count, &show_total).await?;
     }
     let (cpu, disk) = (nodes.cpu_seconds(), nodes.disk_written_bytes());
     let tally = workers.finish().await?;
