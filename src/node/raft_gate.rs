@@ -11,6 +11,7 @@ use bytes::Bytes;
 use crate::interfaces::network::Network;
 use crate::interfaces::peers::{Lane, NodeId, PeerError, PeerResponder, Peers, Serve, Service};
 use crate::ledger::model::version::Version;
+use crate::shard::{GroupRejection, encode_rejection};
 
 /// Gates outgoing Raft messages.
 pub(super) struct GatedPeers(pub Arc<dyn Network>);
@@ -34,7 +35,8 @@ impl Peers for GatedPeers {
     }
 }
 
-/// Gates incoming Raft messages. Until this process is accepted, peers get no response, as if it had not started.
+/// Gates incoming Raft messages. Until this process is accepted, it rejects requests as if its groups had stopped.
+/// Without a response, a leader could wait for the long timeout of an append.
 pub(super) struct GatedService {
     pub network: Arc<dyn Network>,
     pub service: Arc<dyn Serve>,
@@ -50,6 +52,8 @@ impl Serve for GatedService {
     fn asked(&self, from: NodeId, body: Bytes, responder: PeerResponder) {
         if self.network.is_heard() {
             self.service.asked(from, body, responder);
+        } else {
+            responder.send(encode_rejection(GroupRejection::Stopped));
         }
     }
 }

@@ -56,6 +56,7 @@ pub use log::ram_disk::RamDisk;
 pub use replication::changes::ChangeError;
 pub use replication::members::{Follower, Members};
 pub use replication::wipe::Leave;
+pub(crate) use replication::wire::{GroupRejection, encode_rejection};
 pub use shards::{ShardPorts, Shards};
 pub use state::replicated::{Replicated, SavedStateError};
 
