@@ -56,9 +56,11 @@ test("retention deletes old responses, and a wrong clock deletes no others", asy
 
   node.variables = clockAt(Date.now() + 100 * DAY_MS);
   await node.start();
+  const roundCount = () => node.logTail(Number.POSITIVE_INFINITY).split("expired responses deleted").length;
+  const roundsBefore = roundCount();
   // Ending the checklist gives the next round an old response to delete.
   assert.equal((await node.api.call("PATCH", "/v1/campaigns/checklist", { body: { ended: true } })).status, 200);
-  await until("a round ends", () => node.logTail().includes("expired responses deleted"), 120_000);
+  await until("a round ends", () => roundCount() > roundsBefore, 120_000);
   assert.deepEqual(await respondents("checklist"), []);
   assert.deepEqual(await respondents("survey"), ["dan"]);
 });
