@@ -82,7 +82,12 @@ async fn zones_set_on_a_running_cluster_move_replicas() {
         cluster.until_healthy().await;
     }
     cluster.until_zone_safe(3).await;
-    assert!(is_spread(&cluster.until_healthy().await));
+    cluster.until_healthy().await;
+    // Each member learns the last zone from its own replica of the metadata.
+    for index in 0..4 {
+        let poll = || async { cluster.view_of(index).await.filter(is_spread) };
+        until_with_deadline(CHANGE_DEADLINE, poll, || "every shard spans three zones".to_owned()).await;
+    }
     let status = cluster.run_cli(0, &["status"]).await;
     assert!(status.stdout.contains("ZONE") && status.stderr.contains("survives the loss of any one zone"), "{}", status.stderr);
     assert_eq!(cluster.admin().metric(r#"engage_zone_groups_at_risk{zone="a"}"#).await, 0.0);
