@@ -1,4 +1,4 @@
-//! Limits the number of commit rounds per second on a node.
+//! Limits the number of commits per second on a node.
 //!
 //! Most of a commit's cost is per log entry, sync and message, and a shard that proposes whenever it can uses all spare
 //! CPU time for them. On a busy node, frequent commands therefore wait for a tick that all shards share. The clock only
@@ -13,10 +13,10 @@ use crate::util::clock;
 
 /// A node is busy once its commands are this many ahead of one per interval.
 const BURST_COMMANDS: u64 = 8;
-/// A round with this many commands gains little by growing further.
-const FULL_ROUND_COMMANDS: u32 = 128;
-/// The wait of a full round. A shard learns the new deadline from its next command, which this delay leaves time for.
-const FULL_ROUND_DELAY: Duration = Duration::from_millis(2);
+/// A tick comes early once this many commands wait for it, because a larger batch gains little.
+const FULL_TICK_COMMANDS: u32 = 128;
+/// The time until that early tick. It is not zero, because a shard learns of the new deadline only with its next command.
+const FULL_TICK_DELAY: Duration = Duration::from_millis(2);
 /// The first and the highest value of [`State::credit`].
 const CREDIT_FIRST: u32 = 2;
 const CREDIT_MAX: u32 = 16;
@@ -27,16 +27,16 @@ const PAGE_VIEW_DIVISOR: u64 = 10;
 
 /// The commit clock of one node. Scheduling counts a command and returns its deadline, or `None` if it need not wait.
 pub struct CommitClock {
-    commands: Rounds,
-    page_views: Rounds,
+    commands: Ticks,
+    page_views: Ticks,
     commit_delay_ms: u64,
 }
 
 impl CommitClock {
     pub fn new(tuning: &Tuning) -> CommitClock {
         CommitClock {
-            commands: Rounds::new(tuning.ack_delay_ms),
-            page_views: Rounds::new(tuning.quiet_delay_ms / PAGE_VIEW_DIVISOR),
+            commands: Ticks::new(tuning.ack_delay_ms),
+            page_views: Ticks::new(tuning.quiet_delay_ms / PAGE_VIEW_DIVISOR),
             commit_delay_ms: tuning.commit_delay_ms,
         }
     }
@@ -64,8 +64,8 @@ impl CommitClock {
     }
 }
 
-/// The rounds for one kind of command.
-struct Rounds {
+/// The ticks for one kind of command.
+struct Ticks {
     /// 0 disables the wait.
     interval_ms: u64,
     state: Mutex<State>,
@@ -75,44 +75,52 @@ struct Rounds {
 struct State {
     /// A leaky bucket that measures the rate of commands: the monotonic time at which it is empty.
     busy_until_ms: u64,
-    /// The time of the latest round, and the number of its commands.
-    round: Option<(Instant, u32)>,
-    /// Measures whether waiting collects commands. Each round costs one, and each command that joins a round in the
-    /// second half of its wait earns one. Senders that wait for their results earn none, because they return early.
+    latest: Option<Tick>,
+    /// Measures whether waiting collects commands. Each tick costs one, and each command that arrives in the second half
+    /// of a wait earns one. Senders that wait for their results earn none, because they send again just after a tick.
     credit: u32,
     paused_until_ms: u64,
 }
 
-impl Rounds {
-    fn new(interval_ms: u64) -> Rounds {
-        Rounds { interval_ms, state: Mutex::default() }
+struct Tick {
+    at: Instant,
+    command_count: u32,
+}
+
+impl Ticks {
+    fn new(interval_ms: u64) -> Ticks {
+        Ticks { interval_ms, state: Mutex::default() }
     }
 
     fn schedule(&self) -> Option<Instant> {
         let (now, now_ms, interval_ms) = (clock::monotonic(), clock::monotonic_ms(), self.interval_ms);
         let burst_ms = BURST_COMMANDS * interval_ms;
-        let mut state = self.state.lock().expect("lock poisoned");
+        let state = &mut *self.state.lock().expect("lock poisoned");
         state.busy_until_ms = (state.busy_until_ms.max(now_ms) + interval_ms).min(now_ms + 2 * burst_ms);
-        if state.busy_until_ms <= now_ms + burst_ms || now_ms < state.paused_until_ms {
+        let is_busy = state.busy_until_ms > now_ms + burst_ms;
+        if !is_busy || now_ms < state.paused_until_ms {
             state.credit = CREDIT_FIRST;
             return None;
         }
-        state.round = match state.round {
-            Some((at, count)) if now < at => {
-                let is_late = at - now <= Duration::from_millis(interval_ms) / 2;
-                state.credit = (state.credit + u32::from(is_late)).min(CREDIT_MAX);
-                Some((if count < FULL_ROUND_COMMANDS { at } else { at.min(now + FULL_ROUND_DELAY) }, count + 1))
+        if let Some(tick) = state.latest.as_mut().filter(|tick| now < tick.at) {
+            if tick.at - now <= Duration::from_millis(interval_ms) / 2 {
+                state.credit = (state.credit + 1).min(CREDIT_MAX);
             }
-            _ if state.credit == 0 => {
-                (state.credit, state.paused_until_ms) = (CREDIT_FIRST, now_ms + PAUSE_INTERVALS * interval_ms);
-                None
+            if tick.command_count >= FULL_TICK_COMMANDS {
+                tick.at = tick.at.min(now + FULL_TICK_DELAY);
             }
-            _ => {
-                state.credit -= 1;
-                // By the wall clock, all nodes tick together, and so followers can share syncs too.
-                Some((now + Duration::from_millis(interval_ms - clock::wall_ms() % interval_ms), 1))
-            }
-        };
-        state.round.map(|(at, _)| at)
+            tick.command_count += 1;
+            return Some(tick.at);
+        }
+        if state.credit == 0 {
+            state.credit = CREDIT_FIRST;
+            state.paused_until_ms = now_ms + PAUSE_INTERVALS * interval_ms;
+            return None;
+        }
+        state.credit -= 1;
+        // By the wall clock, all nodes tick together, and so followers can share syncs too.
+        let at = now + Duration::from_millis(interval_ms - clock::wall_ms() % interval_ms);
+        state.latest = Some(Tick { at, command_count: 1 });
+        Some(at)
     }
 }

@@ -200,7 +200,7 @@ impl Worker {
                 false => self.receiver.try_recv().ok(),
             };
             if is_busy || !self.receiver.is_empty() {
-                // The other groups of a round are about to append too.
+                // The other groups on this tick of the commit clock are about to append too.
                 tokio::task::yield_now().await;
             }
             is_stopping = self.gather(&mut batch, next);

@@ -1,4 +1,4 @@
-//! A busy node commits in rounds, but does not slow down senders that wait for their results. Time is paused, so only
+//! A busy node commits on ticks, but does not slow down senders that wait for their results. Time is paused, so only
 //! deliberate waits take any time.
 
 use std::collections::BTreeSet;
@@ -52,11 +52,11 @@ fn nps(name: &str) -> Command {
 }
 
 fn multiples(interval_ms: u64) -> BTreeSet<u64> {
-    (1..=1_000 / interval_ms).map(|round| round * interval_ms).collect()
+    (1..=1_000 / interval_ms).map(|tick| tick * interval_ms).collect()
 }
 
 #[tokio::test(start_paused = true)]
-async fn shards_share_rounds_after_a_burst() {
+async fn shards_share_ticks_after_a_burst() {
     let (cluster, name) = node_with(|_| ()).await;
     let applied = send_at(&cluster, steady(), Shards::propose, nps).await;
     assert_eq!(applied[..8], [1, 3, 5, 7, 9, 11, 13, 15]);
@@ -70,7 +70,7 @@ async fn shards_share_rounds_after_a_burst() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn rounds_continue_while_commands_pause_or_arrive_early() {
+async fn ticks_continue_while_commands_pause_or_arrive_early() {
     let (cluster, _) = node_with(|_| ()).await;
     let times = steady().into_iter().filter(|at| !(200..500).contains(at) || at % 25 < 3).collect();
     let applied = send_at(&cluster, times, Shards::propose, nps).await;
@@ -79,7 +79,7 @@ async fn rounds_continue_while_commands_pause_or_arrive_early() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn full_round_starts_early() {
+async fn full_tick_comes_early() {
     let (cluster, _) = node_with(|config| config.tuning.user_in_flight_max = 256).await;
     let applied = send_at(&cluster, [vec![1; 8], vec![5; 140]].concat(), Shards::propose, nps).await;
     assert_eq!(applied[8..], [7; 140]);
@@ -87,7 +87,7 @@ async fn full_round_starts_early() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn page_views_share_longer_rounds() {
+async fn page_views_share_longer_ticks() {
     let (cluster, _) = node_with(|_| ()).await;
     let applied = send_at(&cluster, steady(), Shards::propose_page_view, |name| attach(name, EDGE)).await;
     assert_eq!(applied[8..].iter().copied().collect::<BTreeSet<_>>(), multiples(100));
