@@ -49,10 +49,8 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
     if matches!(options.job, Job::Failover | Job::Estimates) && matches!(options.place, LoadTarget::Given { .. }) {
         return Err(BenchError::NeedsOwnNodes { job: options.job.name() });
     }
-    if matches!(options.job, Job::PageViews | Job::Campaign | Job::Events | Job::Triggers)
-        && matches!(options.place, LoadTarget::Given { .. })
-    {
-        return Err(BenchError::CreatesCampaigns { job: options.job.name() });
+    if matches!(options.job, Job::PageViews | Job::Campaign | Job::Events | Job::Triggers) {
+        forbid_existing_cluster(options)?;
     }
     match options.job {
         Job::Commit => return commit::run(options, show).await,
@@ -113,9 +111,7 @@ pub async fn run_answers(options: &Options, response_count: usize, show: Show<'_
 /// # Errors
 /// Returns [`BenchError`] if the job cannot be completed.
 pub async fn run_conditions(options: &Options, campaign_count: usize, show: Show<'_>) -> Result<Report, BenchError> {
-    if matches!(options.place, LoadTarget::Given { .. }) {
-        return Err(BenchError::CreatesCampaigns { job: options.job.name() });
-    }
+    forbid_existing_cluster(options)?;
     conditions::run(options, campaign_count, show).await
 }
 
@@ -124,11 +120,17 @@ pub async fn run_conditions(options: &Options, campaign_count: usize, show: Show
 /// # Errors
 /// Returns [`BenchError`] if the job cannot be completed.
 pub async fn run_waiting_survey(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
-    if matches!(options.place, LoadTarget::Given { .. }) {
-        return Err(BenchError::CreatesCampaigns { job: options.job.name() });
-    }
+    forbid_existing_cluster(options)?;
     let nodes = TargetNodes::prepare(options, &|progress| show(Stage::Nodes(progress))).await?;
     page_views::run_with_survey(&nodes, options, show).await
+}
+
+/// A job that creates campaigns would show them to an existing cluster's users.
+pub(super) fn forbid_existing_cluster(options: &Options) -> Result<(), BenchError> {
+    match options.place {
+        LoadTarget::Given { .. } => Err(BenchError::CreatesCampaigns { job: options.job.name() }),
+        LoadTarget::Own(_) => Ok(()),
+    }
 }
 
 /// Writes a latency plot to `path`. Returns false if the report has no latency data.

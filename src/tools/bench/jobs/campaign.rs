@@ -11,9 +11,9 @@ use serde_json::{Value, json};
 use super::deliver;
 use super::targeting::segment::Identifier;
 use crate::tools::bench::BenchError;
-use crate::tools::bench::options::{LoadTarget, Options};
+use crate::tools::bench::options::Options;
 use crate::tools::bench::report::Report;
-use crate::tools::bench::run::{Show, Stage, user_name};
+use crate::tools::bench::run::{Show, Stage, forbid_existing_cluster, user_name};
 use crate::tools::bench::target_nodes::TargetNodes;
 use crate::util::clock;
 
@@ -50,9 +50,7 @@ pub async fn run_acked(options: &Options, show: Show<'_>) -> Result<Report, Benc
 }
 
 async fn start_nodes(options: &Options, show: Show<'_>) -> Result<TargetNodes, BenchError> {
-    if matches!(options.place, LoadTarget::Given { .. }) {
-        return Err(BenchError::CreatesCampaigns { job: options.job.name() });
-    }
+    forbid_existing_cluster(options)?;
     TargetNodes::prepare(options, &|progress| show(Stage::Nodes(progress))).await
 }
 
