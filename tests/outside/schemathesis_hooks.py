@@ -15,6 +15,9 @@ def before_load_schema(ctx, raw_schema):
             events = answer.get("content", {}).get("text/event-stream", {})
             if "x-item-schema" in events:
                 events["schema"] = events["x-item-schema"]
+    # These schemas describe a request and its response. They are open, because a later version may add response fields.
+    for name in ("Settings", "Cap", "SsoSignOut"):
+        raw_schema["components"]["schemas"][name]["additionalProperties"] = False
     # The webhooks that it makes lead back to the node under test, and nowhere else.
     raw_schema["components"]["schemas"]["Webhook"]["properties"]["url"] = {"type": "string", "enum": [os.environ["WEBHOOK_URL"]]}
 
