@@ -15,7 +15,7 @@ export interface Admission {
   isReachable(): Promise<boolean>;
 }
 
-const isBusyResponse = ({ status }: Response): boolean => status === 429 || status === 503;
+export const isBusyResponse = ({ status }: Response): boolean => status === 429 || status === 503;
 
 export function createAdmission(url: string): Admission {
   let isBusy = false;

@@ -3,6 +3,7 @@
  */
 import type { Survey } from "../ui/payload.ts";
 import type { Address } from "./address.ts";
+import { isBusyResponse } from "./admission.ts";
 import type { Phrase } from "./phrases.ts";
 
 export interface Preview {
@@ -27,7 +28,7 @@ export async function loadPreview(url: string, address: Address, onWait: (status
     const body = (await response?.json().catch(() => undefined)) as (Preview & { code?: string }) | undefined;
     const result = response?.ok && body?.survey ? body : DEAD_LINKS[body?.code ?? ""];
     if (result) return result;
-    onWait(response?.status === 429 || response?.status === 503 ? "busy" : "offline");
+    onWait(response && isBusyResponse(response) ? "busy" : "offline");
     await new Promise((resolve) => setTimeout(resolve, waitMs * (1 + Math.random())));
   }
 }
