@@ -5,14 +5,12 @@ import type { ReactNode } from "react";
 import { Link } from "react-router";
 import { campaignsQuery } from "@/api/campaigns";
 import type { Campaign } from "@/api/types";
-import { asBuiltIn, CHECKLIST, isMessage, textOf } from "@/features/content/payload";
+import { asBuiltIn, CHECKLIST, isMessage, isMessageKind, textOf } from "@/features/content/payload";
 import { formatList } from "@/lib/format";
 import { campaignPath } from "@/lib/paths";
 import { Notice } from "@/ui/Notice";
 import { nameOf } from "./CampaignStatus";
 import { revisionQuery } from "./revisionQuery";
-
-const KINDS: unknown[] = [CHECKLIST, "banner", "toast", "modal"];
 
 interface Openers {
   campaigns: { opener: Campaign; labels: string[] }[];
@@ -33,7 +31,7 @@ function labelsOf({ engagement, variants }: Campaign, id: string): string[] {
 export function useOpeners({ id }: Campaign): Openers {
   const list = useQuery(campaignsQuery);
   const isCandidate = (other: Campaign): boolean =>
-    other.id !== id && other.state !== "ended" && KINDS.includes(other.kind);
+    other.id !== id && other.state !== "ended" && (other.kind === CHECKLIST || isMessageKind(other.kind));
   const details = useQueries({ queries: (list.data?.campaigns ?? []).filter(isCandidate).map(revisionQuery) });
   return {
     campaigns: details

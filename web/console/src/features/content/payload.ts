@@ -169,7 +169,9 @@ const SCALES: Record<Score, [number, number]> = { nps: [0, 10], csat: [1, 5], ce
 export const isKind = (kind: unknown): kind is Payload["kind"] =>
   typeof kind === "string" && Object.hasOwn(KIND_LABELS, kind);
 
-export const isMessage = (view: Payload): view is Message => ["banner", "toast", "modal"].includes(view.kind);
+export const isMessageKind = (kind: unknown): boolean => kind === "banner" || kind === "toast" || kind === "modal";
+
+export const isMessage = (view: Payload): view is Message => isMessageKind(view.kind);
 
 export const kindLabel = (kind: unknown): string => (isKind(kind) ? KIND_LABELS[kind] : "Custom");
 

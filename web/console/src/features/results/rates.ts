@@ -2,6 +2,7 @@
 // count is unknown. They use the totals, which deletions, retention and erasures do not change.
 
 import type { Campaign } from "@/api/types";
+import { isMessageKind } from "@/features/content/payload";
 import { formatNumber, formatPercent } from "@/lib/format";
 
 export interface Rate {
@@ -15,10 +16,8 @@ export interface Clicks {
   declines: number;
 }
 
-const MESSAGE_KINDS = ["banner", "toast", "modal"];
-
 /** A late answer can belong to a delivery that was never reported as shown. */
-export const rateOf = (count: number, shown: number): Rate | null =>
+const rateOf = (count: number, shown: number): Rate | null =>
   shown > 0 ? { count: Math.min(count, shown), shown } : null;
 
 export const shareOf = (rate: Rate | null): number | null => rate && rate.count / rate.shown;
@@ -27,7 +26,7 @@ export const formatCounts = ({ count, shown }: Rate): string => `${formatNumber(
 
 export function responseRate({ kind, automatic, responses, totals }: Campaign): Rate | null {
   // The list has no payloads, so only a stored response proves that another kind collects any.
-  const collects = kind === "survey" || (Boolean(responses) && !MESSAGE_KINDS.includes(kind ?? ""));
+  const collects = kind === "survey" || (Boolean(responses) && !isMessageKind(kind));
   // Users who ignore a link or a button are never counted.
   if (!collects || automatic === false) return null;
   // Answers that arrive late, or only with a dismissal, finish no step.
