@@ -7,9 +7,8 @@ use crate::ledger::model::effect::PersonalValues;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::personalize;
-use crate::protocol::kinds::PAGE_ANSWER;
 use crate::protocol::kinds::words::{choice_label, items, plain, translate};
-use crate::protocol::kinds::{checklist_items, is_built_in};
+use crate::protocol::kinds::{PAGE_ANSWER, checklist_items, is_built_in};
 
 /// Further answers are only counted.
 pub(super) const ANSWERS_MAX: usize = 50;
