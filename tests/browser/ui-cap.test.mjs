@@ -1,43 +1,32 @@
 // An offer that the built-in views cannot show does not hold the global cap, with a real node.
 
 import assert from "node:assert/strict";
-import { after, afterEach, before, beforeEach, test } from "node:test";
-import { complaints, openBrowser } from "./lib/browser.mjs";
-import { startNode } from "./lib/node.mjs";
-import { startPages } from "./lib/ui-site.mjs";
-import { until } from "./lib/wait.mjs";
+import { beforeEach, test } from "node:test";
+import { setUpViews } from "./lib/ui-live.mjs";
 
-const SCRIPT = `addEventListener("engage", ({ detail }) => { window.engage = detail; });`;
+const live = setUpViews();
+
 const UNCAPPED = { ignore_cap: true };
 
-let browser, site, node, context, user, faults;
-let userCount = 0;
-const campaigns = new Set();
+const view = (page, title) => page.getByRole("region", { name: title });
+const withdraw = (title) => live.node.api.withdraw(live.user, live.idOf(title));
+const waitsFor = (title, reason) => live.reaches(({ waits }) => waits?.for === reason, title);
 
-before(async () => {
-  const nodes = [];
-  [browser, site] = await Promise.all([openBrowser(), startPages({ nodes })]);
-  node = await startNode({ origins: [site.origin] });
-  nodes.push(node.url, node.url.replace("http", "ws"));
-});
+async function launch(title, payload, fields, engagement) {
+  const body = { engagement: { payload: { ...payload, title }, settle_on: "completed", ...engagement }, audience: "everyone", ...fields };
+  const response = await live.node.api.call("PUT", `/v1/campaigns/${live.idOf(title)}`, { body });
+  assert.equal(response.status, 201, JSON.stringify(response.body));
+  live.campaigns.add(live.idOf(title));
+}
 
-beforeEach(async () => {
-  context = await browser.newContext({ reducedMotion: "reduce" });
-  user = `user-${++userCount}`;
-  await setCap(1);
-});
+async function setCap(max) {
+  assert.equal((await live.node.api.call("PUT", "/v1/settings", { body: { cap: { max, per: "1d" } } })).status, 200);
+}
 
-afterEach(async () => {
-  await context.close();
-  for (const id of campaigns) await node.api.call("DELETE", `/v1/campaigns/${id}`);
-  campaigns.clear();
-  assert.deepEqual(faults, []);
-});
-
-after(() => Promise.all([browser?.close(), node?.remove(), site?.close()]));
+beforeEach(() => setCap(1));
 
 test("an offer that waits for its slot frees the cap, and then needs a grant", async () => {
-  const page = await open();
+  const page = await live.open();
   await launch("maintenance", { kind: "banner" }, UNCAPPED);
   await view(page, "maintenance").waitFor();
   await launch("news", { kind: "banner" });
@@ -45,19 +34,19 @@ test("an offer that waits for its slot frees the cap, and then needs a grant", a
   await launch("tip", { kind: "toast" });
   await view(page, "tip").waitFor();
 
-  await node.api.withdraw(user, idOf("maintenance"));
+  await withdraw("maintenance");
   await waitsFor("news", "cap");
   // The slot stays free during the wait for the grant.
   await launch("outage", { kind: "banner" }, UNCAPPED);
   await view(page, "outage").waitFor();
   assert.equal(await view(page, "news").count(), 0);
-  await node.api.withdraw(user, idOf("outage"));
+  await withdraw("outage");
   await setCap(2);
   await view(page, "news").waitFor();
 });
 
 test("a waiting offer is deferred while the page is hidden", async () => {
-  const page = await open({ html: "<dialog>Cookies</dialog>" });
+  const page = await live.open({ html: "<dialog>Cookies</dialog>" });
   await page.evaluate(() => document.querySelector("dialog").showModal());
   await launch("news", { kind: "banner" });
   await page.waitForFunction(() => engage.deliveries.length);
@@ -71,7 +60,7 @@ test("a waiting offer is deferred while the page is hidden", async () => {
 });
 
 test("a custom payload frees the cap, and reaches a later handler only after a grant", async () => {
-  const page = await open();
+  const page = await live.open();
   await launch("custom", {});
   await waitsFor("custom", "app");
   await launch("tip", { kind: "toast" });
@@ -88,43 +77,12 @@ test("a custom payload frees the cap, and reaches a later handler only after a g
 });
 
 test("an uncapped offer keeps its group's turn while it waits for its slot", async () => {
-  const page = await open();
+  const page = await live.open();
   await launch("maintenance", { kind: "banner" }, UNCAPPED);
   await view(page, "maintenance").waitFor();
   await launch("news", { kind: "banner" }, UNCAPPED, { group: "news" });
   await page.waitForFunction(() => engage.deliveries.length === 2);
   // The server handles a device's messages in order, so a deferral would arrive before this event.
   await page.evaluate(() => engage.track("sync"));
-  assert.equal((await node.api.delivery(user, idOf("news"))).holders.length, 1);
+  assert.equal((await live.node.api.delivery(live.user, live.idOf("news"))).holders.length, 1);
 });
-
-const idOf = (title) => `${title}-${user}`;
-const view = (page, title) => page.getByRole("region", { name: title });
-
-async function setCap(max) {
-  assert.equal((await node.api.call("PUT", "/v1/settings", { body: { cap: { max, per: "1d" } } })).status, 200);
-}
-
-async function launch(title, payload, fields, engagement) {
-  const body = { engagement: { payload: { ...payload, title }, settle_on: "completed", ...engagement }, audience: "everyone", ...fields };
-  const response = await node.api.call("PUT", `/v1/campaigns/${idOf(title)}`, { body });
-  assert.equal(response.status, 201, JSON.stringify(response.body));
-  campaigns.add(idOf(title));
-}
-
-async function open(content) {
-  const page = await context.newPage();
-  faults = complaints(page);
-  const attributes = `data-url="${node.url}" data-token-url="/engage-token?user=${user}"`;
-  await page.goto(site.add({ tag: `<script type="module" src="/engage-ui.js" ${attributes}></script>`, script: SCRIPT, ...content }));
-  await page.evaluate(() => engage.ready());
-  return page;
-}
-
-function waitsFor(title, reason) {
-  const delivery = () => node.api.delivery(user, idOf(title));
-  return until(
-    async () => `${title} waits for ${reason}; it is ${JSON.stringify(await delivery())}`,
-    async () => (await delivery())?.waits?.for === reason,
-  );
-}

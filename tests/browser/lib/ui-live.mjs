@@ -61,6 +61,9 @@ export function setUpViews() {
   }
 
   const live = {
+    /** The IDs of the campaigns to delete after the test. */
+    campaigns,
+
     idOf: (name = "it") => `${name}-${live.user}`,
 
     /** Creates or edits a campaign. */
