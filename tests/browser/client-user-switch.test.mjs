@@ -5,6 +5,7 @@ import { createRequire } from "node:module";
 import { after, afterEach, before, beforeEach, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { complaints, openBrowser } from "./lib/browser.mjs";
+import { putCampaign } from "./lib/console.mjs";
 import { startNode } from "./lib/node.mjs";
 import { signed, token } from "./lib/tokens.mjs";
 import { startPages } from "./lib/ui-site.mjs";
@@ -42,9 +43,7 @@ before(async () => {
   [browser, site] = await Promise.all([openBrowser(), startPages({ nodes })]);
   node = await startNode({ origins: [site.origin], settings: { "visitors.enabled": "true" } });
   nodes.push(node.url, node.url.replace("http", "ws"));
-  const rules = { audience: "everyone", on_request: "repeat", automatic: false, visitors: true };
-  const body = { engagement: { payload: survey("Any feedback?") }, ...rules };
-  await node.api.call("PUT", "/v1/campaigns/feedback", { body });
+  await putCampaign(node.api, "feedback", survey("Any feedback?"), { on_request: "repeat", automatic: false, visitors: true });
   const { outputFiles } = await createRequire(CLIENT)("esbuild").build({
     stdin: { contents: REACT_APP, loader: "jsx", resolveDir: CLIENT },
     define: { NODE_URL: JSON.stringify(node.url) },
@@ -209,9 +208,7 @@ test("the tag changes between a visitor and a user", async () => {
 });
 
 test("an event that waits for a check survives a page load", async () => {
-  const engagement = { payload: { kind: "toast", title: "Thanks" } };
-  const body = { engagement, audience: "everyone", trigger: { event: "paid" } };
-  assert.ok((await node.api.call("PUT", "/v1/campaigns/thanks", { body })).status < 300);
+  await putCampaign(node.api, "thanks", { kind: "toast", title: "Thanks" }, { trigger: { event: "paid" } });
   const page = await open("tag");
   await startSlowCheck(page);
   await page.evaluate(() => engageEvents.push(["paid"]));

@@ -87,7 +87,7 @@ test("a link connects only after a click, survives a reload, and thanks only for
   assert.deepEqual([cookies, origins], [[], []]);
 });
 
-const responseOf = async (user, campaign = "nps") => {
+const responseOf = async (user, campaign) => {
   const { step, data } = await node.api.delivery(user, campaign);
   return { step, data };
 };
