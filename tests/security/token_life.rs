@@ -2,7 +2,6 @@
 //! console's sample token is a user's token.
 
 use futures_util::future::join_all;
-use reqwest::Method;
 use serde_json::{Value, json};
 
 use self::Kind::{Link, User, Visitor};
@@ -15,7 +14,7 @@ use crate::support::device::Device;
 use crate::support::fresh;
 use crate::support::hello::Hello;
 use crate::support::node::Node;
-use crate::support::requests::{link_token, new_visitor, page_hello};
+use crate::support::requests::{link_token, new_visitor, page_hello, put_campaign};
 use crate::support::token::{seconds_from_now, token};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -206,7 +205,7 @@ async fn token_keeps_its_limits_through_a_merge_sign_out_and_erasure() {
         ("triggered", json!({"trigger": {"event": "checkout", "count": 9}})),
     ] {
         (campaign["engagement"], campaign["audience"]) = (json!({"payload": "text", "steps": 2}), json!("everyone"));
-        api.send(api.request(Method::PUT, &format!("/v1/campaigns/{id}")).json(&campaign)).await.ok(201);
+        put_campaign(&api, id, &campaign).await;
     }
     for row in RESULTS {
         let transports = [Transport::Post, Transport::Socket, Transport::SocketHello, Transport::StreamHello];

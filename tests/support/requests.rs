@@ -6,8 +6,7 @@ use serde_json::{Value, json};
 use super::api::{Api, ApiResponse};
 use super::device::Device;
 use super::hello::Hello;
-use super::node::Address;
-use super::node::Node;
+use super::node::{Address, Node};
 
 /// Creates a survey of two steps for everyone. `options` are further fields of the campaign.
 pub async fn create_survey(api: &Api, id: &str, options: Value) {
@@ -21,9 +20,9 @@ pub async fn create_survey(api: &Api, id: &str, options: Value) {
     put_campaign(api, id, &body).await;
 }
 
-/// Creates a campaign.
-pub async fn put_campaign(api: &Api, id: &str, body: &Value) {
-    api.send(api.request(Method::PUT, &format!("/v1/campaigns/{id}")).json(body)).await.ok(201);
+/// Creates a campaign and returns the response.
+pub async fn put_campaign(api: &Api, id: &str, body: &Value) -> Value {
+    api.send(api.request(Method::PUT, &format!("/v1/campaigns/{id}")).json(body)).await.ok(201)
 }
 
 /// Requests the survey page's first screen with a link's token.

@@ -17,12 +17,11 @@ use serde_json::json;
 use super::archives::{named, save};
 use super::campaigns::{nps, put};
 use super::responses::{change, store_of, text};
-use crate::audience::targeting::{explain, restart};
+use crate::audience::targeting::{DAY, explain, restart};
 use crate::delivery::merges::{merge, step, user};
 use crate::harness::*;
 
 const MINUTE: u64 = 60_000;
-const DAY: u64 = 24 * HOUR;
 
 fn requestable(mode: OnRequest, is_manual: bool) -> CampaignSpec {
     let mut spec = nps();

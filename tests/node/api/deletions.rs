@@ -1,6 +1,5 @@
 //! Deleting one response. `durability::erasure` checks the files, and the browser test `retention` deletes by age.
 
-use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::responses::start_survey;
@@ -8,6 +7,7 @@ use crate::nodes::common;
 use crate::support::api::Api;
 use crate::support::fresh;
 use crate::support::node::ADMIN_KEY;
+use crate::support::requests::put_campaign;
 use crate::support::runner::run;
 use crate::support::survey::{Respondent, Survey, columns};
 
@@ -121,7 +121,7 @@ async fn follow_up_that_tests_a_deleted_answer_excludes_the_user() {
     for (test, reaches_ann) in tests {
         let id = fresh("follow-up");
         let body = json!({"engagement": {"payload": 1}, "audience": {"match": {"$campaign": {"id": survey.id, "match": test}}}});
-        api.send(api.request(Method::PUT, &format!("/v1/campaigns/{id}")).json(&body)).await.ok(201);
+        put_campaign(&api, &id, &body).await;
         let reached = [offered_ids(&ann).await, offered_ids(&bob).await].map(|ids| ids.contains(&json!(id)));
         assert_eq!(reached, [reaches_ann, true], "{test}");
     }

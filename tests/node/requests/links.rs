@@ -146,7 +146,7 @@ async fn reminder_makes_the_responses_of_merged_ids_duplicates() {
         let offer = device.offers_until_caught_up().await.remove(0);
         device.ack_with_data(&offer, 1, &json!({"nps": 2})).await;
         device.dismiss(&offer).await;
-        api.post("/v1/users/ann/merge", &json!({"from": id})).await.ok(200);
+        merge(&api, "ann", id).await;
     }
     let counts = async || api.get("/v1/campaigns/nps/summary").await.ok(200)["groups"][0]["questions"]["nps"]["counts"].clone();
     assert_eq!(counts().await, json!({"2": 3}));

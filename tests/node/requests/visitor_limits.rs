@@ -1,7 +1,6 @@
 //! Visitors cannot crowd out users or break their results, and every limit on visitors is reported.
 
 use futures_util::{StreamExt as _, stream};
-use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::connect_idle;
@@ -9,7 +8,7 @@ use crate::nodes::dedicated;
 use crate::support::api::Api;
 use crate::support::device::Device;
 use crate::support::node::{ADMIN_KEY, Node};
-use crate::support::requests::{create_survey, new_visitor, page_hello, request, requested_offer};
+use crate::support::requests::{create_survey, new_visitor, page_hello, put_campaign, request, requested_offer};
 use crate::support::runner::run;
 use crate::support::stream::Stream;
 use crate::support::wait;
@@ -167,7 +166,7 @@ async fn quota_for_visitors_and_sign_out_of_a_key_warn() {
     for is_for_visitors in [false, true] {
         let body =
             json!({"engagement": {"payload": "text"}, "audience": "everyone", "visitors": is_for_visitors, "stop_after": {"completed": 5}});
-        let saved = api.send(api.request(Method::PUT, &format!("/v1/campaigns/quota-{is_for_visitors}")).json(&body)).await.ok(201);
+        let saved = put_campaign(&api, &format!("quota-{is_for_visitors}"), &body).await;
         assert_eq!(saved["warnings"].to_string().contains("`stop_after` also counts visitors"), is_for_visitors, "{saved}");
     }
     let key_name = api.get("/v1/key").await.ok(200)["name"].clone();
