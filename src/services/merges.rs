@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tracing::{debug, info, warn};
+use tracing::{info, warn};
 
 use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::{Read, ReadError, ShardStatus};
@@ -302,7 +302,7 @@ impl Merges {
     pub(crate) async fn mark_duplicates(&self, is_selected: impl Fn(&ShardStatus) -> bool) {
         for shard in self.read.status().into_iter().filter(|shard| shard.merging > 0 && is_selected(shard)) {
             if let Err(error) = self.mark_duplicates_of(shard.shard).await {
-                debug!(shard = shard.shard.0, %error, "failed to mark duplicate responses; retrying");
+                warn!(shard = shard.shard.0, %error, "failed to mark duplicate responses; retrying");
             }
         }
     }
