@@ -46,6 +46,8 @@ const LABELED_COUNTERS: [(&str, &str, &[&str]); 8] = [
             "visitors_overload",
             "visitors_ledger",
             "feeds",
+            "lookups",
+            "previews",
             "publishes",
             "connects_per_second",
             "messages_per_second",
