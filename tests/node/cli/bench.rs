@@ -116,8 +116,7 @@ fn page_views_are_counted() {
 #[test]
 fn page_views_defer_a_waiting_survey() {
     let job = ["page-views", "--waiting-survey", "--nodes", "1", "--memory", "--shards", "2", "--users", "5", "--rate", "4"];
-    let report = run_job(&job, SPANS[0]);
-    assert_eq!((metric(&report, "page_views"), metric(&report, "deferred_offers")), (25.0, 25.0), "{report}");
+    expect_results(&job, |report| (metric(report, "page_views"), metric(report, "deferred_offers")) == (25.0, 25.0));
     let rejected = bench(&["deliver", "--waiting-survey"]);
     assert!(rejected.code == 1 && rejected.stderr.contains("use --waiting-survey with page-views"), "{}", rejected.stderr);
 }
