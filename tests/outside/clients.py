@@ -102,7 +102,6 @@ def more_tool(name):
     return tools.python_tool(name, HERE / "requirements.txt")
 
 
-IN_CI = [python_client]
 ALL = [python_client, models, generator_python, generator_go, typescript]
 
 
