@@ -148,7 +148,9 @@ impl Move<'_, '_> {
     }
 
     /// Like `lease_over`, but for a lost connection, whose lease is measured only in ledger time.
-    fn lost_lease_over(&self, t: u64) -> bool {
+    fn lost_lease_over(&self, connection: &Connection<'_>, lost: u64) -> bool {
+        // A connection that began during a partition may have been on its lease already, waiting to re-attach.
+        let t = if self.facts.faults.is_silenced(connection.node, connection.hello) { connection.hello } else { lost };
         let order = crate::tools::history::order::Order::of(&[]);
         let ledger = self.stamps.before(order, t).unwrap_or(self.old.at);
         let has_leapt =
@@ -179,9 +181,10 @@ impl Move<'_, '_> {
         let by_client = connection.end.is_some_and(|(t, leave)| match leave {
             // A close between the decision and the receipt of the offer also counts, as the withdraw was in flight.
             Leave::Closed => self.before_new(t) || t <= self.new.t,
-            Leave::Lost => self.lost_lease_over(t),
+            Leave::Lost => self.lost_lease_over(connection, t),
         });
-        let by_server = connection.ended.is_some_and(|(t, code)| if code.is_some() { self.in_flight(t) } else { self.lost_lease_over(t) });
+        let by_server =
+            connection.ended.is_some_and(|(t, code)| if code.is_some() { self.in_flight(t) } else { self.lost_lease_over(connection, t) });
         // A request moves a delivery without waiting, so the holder can close before its withdraw arrives.
         let closed_in_flight = connection.end.is_some_and(|(t, leave)| matches!(leave, Leave::Closed) && self.in_flight(t));
         by_client

@@ -194,6 +194,16 @@ fn offering() -> Vec<Planted> {
             "G5",
             two().fault("n2", Fault::Loss).fault("n2", Fault::Heal).wait(101).fault("n1", Fault::Pause).wait(5).offer(2, 1),
         ),
+        (
+            "lost after connecting once a partition had healed",
+            "G5",
+            Sample::held_after(&[Fault::Cut, Fault::Heal]).hello(2).wait(4).end(1, Leave::Lost).wait(5).offer(2, 1),
+        ),
+        (
+            "lost after connecting in a partition less than a lease ago",
+            "G5",
+            Sample::held_after(&[Fault::Cut]).fault("n1", Fault::Heal).hello(2).end(1, Leave::Lost).wait(1).offer(2, 1),
+        ),
         ("another node's kill", "G5", two().fault("n2", Fault::Kill).wait(60).offer(2, 1)),
         ("holder reconnects in time with the key open", "G5", two().end(1, Leave::Lost).hello_with(3, &[key()]).wait(80).offer(2, 1)),
         ("holder closes after the second offer", "G5", two().offer(2, 1).end(1, Leave::Closed)),

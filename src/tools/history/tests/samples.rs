@@ -303,7 +303,13 @@ impl Sample {
 
     /// A delivery that was published and offered to the phone.
     pub fn held() -> Sample {
-        Sample::new(Targets::Active).publish(1).published(1, 201, "queued").hello(1).offer(1, 1)
+        Sample::held_after(&[])
+    }
+
+    /// Like [`Sample::held`], after these faults of the holder's node.
+    pub fn held_after(faults: &[Fault]) -> Sample {
+        let published = Sample::new(Targets::Active).publish(1).published(1, 201, "queued");
+        faults.iter().fold(published, |sample, fault| sample.fault("n1", *fault)).hello(1).offer(1, 1)
     }
 
     /// Returns the violated rules in time order.

@@ -51,6 +51,10 @@ fn moving() -> Vec<Case> {
             two().fault("n2", Fault::Loss).wait(8).fault("n1", Fault::Pause).wait(5).offer(2, 1),
         ),
         ("a node that was cut off a lease ago", two().fault("n1", Fault::Cut).wait(10).offer(2, 1)),
+        (
+            "lost after connecting in a partition a lease ago",
+            Sample::held_after(&[Fault::Cut]).fault("n1", Fault::Heal).hello(2).wait(3).end(1, Leave::Lost).wait(5).offer(2, 1),
+        ),
         ("one-way partition a lease ago", two().fault("n1", Fault::CutOneWay).wait(10).offer(2, 1)),
         ("a node that was wiped a lease ago", two().fault("n1", Fault::Wipe).wait(10).offer(2, 1)),
         ("node disconnected its clients", two().fault("n1", Fault::Stop).offer(2, 1).then(ended(1, Some(1012)))),
