@@ -700,6 +700,11 @@ impl Version {
         self >= Version::TENTH
     }
 
+    /// A summary can group by a question, and counts an invalid answer or language as missing.
+    pub(crate) fn groups_by_valid_answers(self) -> bool {
+        self >= Version::TENTH
+    }
+
     /// Every node accepts the short form of a link's token.
     pub(crate) fn has_short_links(self) -> bool {
         self >= Version::TENTH

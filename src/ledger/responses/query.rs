@@ -58,6 +58,10 @@ impl ResponseQuery {
     pub fn for_version(&self, version: Version) -> Option<ResponseQuery> {
         match self {
             _ if version < Version::RESPONSE_STORE => None,
+            // An older owner takes a question for an attribute. It also counts an invalid language, so that result must
+            // come from `Summary`, which is not cached.
+            ResponseQuery::Tally { spec, .. } if spec.is_by_client_data() && !version.groups_by_valid_answers() => None,
+            ResponseQuery::Summary { spec, .. } if spec.by_question().is_some() && !version.groups_by_valid_answers() => None,
             ResponseQuery::Summary { spec, after } if version < Version::REVISIONS => {
                 let SummarySpec { campaign, map, range, filter: None, interval, by, newest, after: None, .. } = spec.clone() else {
                     return None;

@@ -53,7 +53,7 @@ impl SummarySpec {
     }
 
     /// Returns the index in the map of the question that `by` names.
-    fn by_question(&self) -> Option<usize> {
+    pub(super) fn by_question(&self) -> Option<usize> {
         let key = self.by.as_deref()?.strip_prefix(ANSWER_PREFIX)?;
         self.map.questions.iter().position(|question| question.key == key)
     }

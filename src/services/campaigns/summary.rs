@@ -99,7 +99,7 @@ impl Campaigns {
             let query = ResponseQuery::Tally { spec: part(), changed_since: spec.changed_since, after: after.clone() };
             let mut reply = self.parts.read.responses(shard, &query).await?;
             if reply == ResponseReply::NoStore && spec.changed_since.is_none() {
-                // This owner counts duplicates. Its upgrade will change the counts, but not the digest.
+                // This owner counts by older rules. Its upgrade will change the counts, but not the digest.
                 is_cacheable = false;
                 reply = self.parts.read.responses(shard, &ResponseQuery::Summary { spec: part(), after }).await?;
             }
