@@ -37,7 +37,8 @@ pub(in crate::cli) struct Settings {
 
 impl Settings {
     pub(in crate::cli) async fn run(&self) -> anyhow::Result<()> {
-        let api = self.options.target.api(Permission::Edit)?;
+        let changes_retention = self.keep_responses.is_some() || self.keep_all_responses;
+        let api = self.options.target.api(if changes_retention { Permission::Admin } else { Permission::Edit })?;
         let before = api.settings().await?;
         let mut settings = before.clone();
         if self.no_cap || self.cap.is_some() {

@@ -110,14 +110,17 @@ async fn filled_quota_withdraws_the_other_offers() {
 
 #[tokio::test]
 async fn only_an_admin_changes_retention_and_a_put_without_it_keeps_it() {
-    let node = dedicated(&[("auth.api_keys", &format!("admin:{ADMIN_KEY}:admin,maria:{EDITOR_KEY}:editor"))]);
+    let keys = format!("admin:{ADMIN_KEY}:admin,maria:{EDITOR_KEY}:editor");
+    let node = dedicated(&[("auth.api_keys", &keys)]);
     let (admin, editor) = (Api::admin(&node), Api::with_key(&node, Some(EDITOR_KEY)));
     let keep = |period: Value| json!({"keep_responses": period});
     assert_eq!(put(&admin, "*", keep(json!("29d"))).await.problem(400, "bad_request")["field"], "keep_responses");
     put(&editor, "*", keep(json!("30d"))).await.problem(403, "forbidden");
     put(&editor, "*", keep(Value::Null)).await.ok(200);
 
-    let settings = |option: &[&str]| run(&[&["settings", "--url", &node.url(), "--key", ADMIN_KEY], option].concat(), &[]).stdout;
+    // The command must pick the admin's key from the configuration.
+    let environment = [("ENGAGE_AUTH__API_KEYS", keys.as_str())];
+    let settings = |option: &[&str]| run(&[&["settings", "--url", &node.url()], option].concat(), &environment).stdout;
     assert!(settings(&["--keep-responses", "52 weeks"]).contains("364d"));
     for body in [json!({}), keep(json!("364d"))] {
         assert_eq!(put(&editor, "*", body).await.ok(200)["keep_responses"], "364d");
