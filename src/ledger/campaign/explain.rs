@@ -227,7 +227,9 @@ impl Inquiry<'_> {
             State::Withdrawn => "it was withdrawn",
             _ => "it expired",
         };
+        let opens_on_request = campaign.spec().options.on_request.is_some() && record.yields_to_request(campaigns);
         let next = match campaigns.counts_until(&record, version) {
+            LedgerTime(u64::MAX) if opens_on_request => "it is not shown again, except on request".to_owned(),
             LedgerTime(u64::MAX) => "it is not shown again".to_owned(),
             until => format!("it can be shown again in {}", self.until(until)),
         };

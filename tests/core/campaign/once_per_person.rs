@@ -69,7 +69,10 @@ fn closed_replay_leaves_the_completion_in_force() {
     harness.request("phone", "nps");
     assert_eq!(confirmed(&harness.dismiss("phone", "nps").0), "Dismissed 0/3 yours", "a replay is never snoozed");
     harness.advance(3 * DAY);
-    assert_eq!(explain(&harness), (Cause::Settled, "the user completed it 3 days ago; it is not shown again".to_owned()));
+    assert_eq!(
+        explain(&harness),
+        (Cause::Settled, "the user completed it 3 days ago; it is not shown again, except on request".to_owned())
+    );
 }
 
 #[test]
