@@ -14,7 +14,7 @@ use crate::cli::progress::ProgressDisplay;
 use crate::config::{Config, Storage};
 use crate::node::backup::{self, RestoreError, Summary};
 
-const ERASURE_REMINDER: &str = "users who were erased after that time are back; repeat those erasures once the cluster is running";
+const ERASURE_REMINDER: &str = "users who were erased and responses that were deleted after that time are back; repeat those erasures and deletions once the cluster is running";
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct Restore {
