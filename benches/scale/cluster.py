@@ -3,6 +3,7 @@
 import argparse
 import contextlib
 import http.client
+import json
 import os
 import pathlib
 import resource
@@ -27,6 +28,16 @@ def positive(text: str) -> int:
     if int(text) < 1:
         raise argparse.ArgumentTypeError("must be at least 1")
     return int(text)
+
+
+@contextlib.contextmanager
+def collect_figures(as_json: bool) -> Iterator[dict[str, float]]:
+    """Yields an empty set of figures. With `as_json`, prints them at the end, and sends all other output to stderr."""
+    figures: dict[str, float] = {}
+    with contextlib.redirect_stdout(sys.stderr if as_json else sys.stdout):
+        yield figures
+    if as_json:
+        print(json.dumps({"figures": figures}))
 
 
 def raise_file_limit() -> int:
