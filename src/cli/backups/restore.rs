@@ -14,7 +14,8 @@ use crate::cli::progress::ProgressDisplay;
 use crate::config::{Config, Storage};
 use crate::node::backup::{self, RestoreError, Summary};
 
-const ERASURE_REMINDER: &str = "users who were erased and responses that were deleted after that time are back; repeat those erasures and deletions once the cluster is running";
+const DELETED_DATA_REMINDER: &str =
+    "users and responses that were deleted after that time are back; repeat those erasures and deletions once the cluster is running";
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct Restore {
@@ -55,7 +56,7 @@ impl Restore {
             )?;
         }
         output::note(format_args!(
-            "{data_dir} now holds {} from cluster {} as of {}, ready to start as a new single-node cluster\n{ERASURE_REMINDER}\n{}",
+            "{data_dir} now holds {} from cluster {} as of {}, ready to start as a new single-node cluster\n{DELETED_DATA_REMINDER}\n{}",
             output::count(summary.users, "user"),
             from.cluster_id,
             output::time(from.made_at_ms),
