@@ -191,6 +191,15 @@ pub(super) fn leaf_validity(key: &str, path: Option<&Path>) -> Result<(), String
     problem.map_or(Ok(()), |what| Err(format!("{key} {what}")))
 }
 
+/// Checks a replacement for the cluster certificate. Open links would hide a wrong one until they reconnect.
+///
+/// # Errors
+/// Returns the first problem, prefixed with its key.
+pub(super) fn cluster_certificate(config: &Config) -> Result<(), String> {
+    leaf_validity("cluster.tls_cert", config.cluster.tls_cert.as_deref())?;
+    peer_rejections(config).first().map_or(Ok(()), |what| Err(format!("cluster.tls_cert {what}")))
+}
+
 /// Describes the first certificate in the chain that is expired or not yet valid. Unreadable files are reported
 /// elsewhere.
 fn chain_validity_problem(path: &Path) -> Option<String> {

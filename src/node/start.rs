@@ -225,10 +225,8 @@ fn http_cert_reloader(config: &Config, certificate: Arc<Certificate>) -> Reloada
 fn link_cert_reloader(config: &Config, tls: LinkTls) -> Reloadable {
     let cluster = &config.cluster;
     let files = [&cluster.tls_cert, &cluster.tls_key, &cluster.tls_ca].into_iter().flatten().cloned().collect();
-    let path = cluster.tls_cert.clone();
-    let read = move || {
-        check::leaf_validity("cluster.tls_cert", path.as_deref()).and_then(|()| tls.read_again().map_err(|error| error.to_string()))
-    };
+    let config = config.clone();
+    let read = move || check::cluster_certificate(&config).and_then(|()| tls.read_again().map_err(|error| error.to_string()));
     Reloadable { what: "cluster certificates and key", files, read: Box::new(read) }
 }
 

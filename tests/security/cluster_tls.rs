@@ -70,3 +70,21 @@ async fn node_with_certificate_from_another_ca_is_rejected() {
     trusted.start(&["join", &member.cluster_address()]);
     wait::until("the node has joined", || std::future::ready(trusted.is_ready_now().then_some(()))).await;
 }
+
+#[tokio::test]
+async fn reload_ignores_a_certificate_that_peers_would_reject() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let ours = Authority::new();
+    let files = ours.issue(&dir.path().join("n1"));
+    let member = start_node(&files).await;
+    let foreign = Authority::new().issue(&dir.path().join("foreign"));
+    std::fs::rename(&foreign.cert, &files.cert).expect("a file can be replaced");
+    std::fs::rename(&foreign.key, &files.key).expect("a file can be replaced");
+    let is_logged = |part: &str| std::future::ready(member.log().contains(part).then_some(()));
+    wait::until("the reload fails", || is_logged("not signed by a CA in cluster.tls_ca")).await;
+    let mut trusted = Member::new("n2", tls_settings(Some(&ours.issue(&dir.path().join("n2")))), Host::on_loopback());
+    trusted.start(&["join", &member.cluster_address()]);
+    wait::until("a node joins through the previous certificate", || std::future::ready(trusted.is_ready_now().then_some(()))).await;
+    ours.issue(&dir.path().join("n1"));
+    wait::until("a valid certificate is reloaded", || is_logged("files reloaded")).await;
+}
