@@ -44,6 +44,7 @@ test("retention deletes old responses, and a wrong clock deletes no others", asy
   node.variables = {};
   await node.start();
   assert.deepEqual(await get("/v1/settings/expiring?keep_responses=31d"), { responses: 2 });
+  assert.deepEqual(await get("/v1/settings/expiring"), { responses: 0 });
   assert.equal((await node.api.call("PUT", "/v1/settings", { body: { keep_responses: "30d" } })).status, 200);
   await until("the old answers leave the store and the outcomes", async () => {
     const text = JSON.stringify([await lines("/v1/campaigns/survey/responses"), await lines("/v1/outcomes")]);
@@ -63,4 +64,5 @@ test("retention deletes old responses, and a wrong clock deletes no others", asy
   await until("a round ends", () => roundCount() > roundsBefore, 120_000);
   assert.deepEqual(await respondents("checklist"), []);
   assert.deepEqual(await respondents("survey"), ["dan"]);
+  assert.deepEqual(await get("/v1/settings/expiring"), { responses: 1 });
 });

@@ -6329,8 +6329,8 @@ export interface operations {
     };
     countExpiringResponses: {
         parameters: {
-            query: {
-                keep_responses: string;
+            query?: {
+                keep_responses?: string;
             };
             header?: never;
             path?: never;

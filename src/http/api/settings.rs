@@ -122,13 +122,20 @@ pub async fn put(
 /// Scans all responses, and changes nothing.
 #[utoipa::path(
     get, path = "/v1/settings/expiring", tag = "campaigns", operation_id = "countExpiringResponses",
-    params(("keep_responses" = String, Query, description = "The period, at least `30d`.", example = "365d")),
+    params(("keep_responses" = Option<String>, Query, example = "365d",
+        description = "The period, at least `30d`. Defaults to the current setting, which gives 0 while retention is off.")),
     responses((status = 200, description = "The count.", body = ExpiringResponses)),
 )]
 pub async fn expiring(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let _permit = api.limits.feeds.enter()?;
-    let period = settings::period(Query::read(&request, &[KEEP_RESPONSES])?.text(KEEP_RESPONSES).unwrap_or_default())?;
-    let responses = export::scan(async { campaigns.count_expired(period).await.map_err(|error| to_problem(&api, error)) }).await?;
+    let period = match Query::read(&request, &[KEEP_RESPONSES])?.text(KEEP_RESPONSES) {
+        Some(text) => Some(settings::period(text)?),
+        None => campaigns.team_settings().await?.retention.map(|retention| retention.period),
+    };
+    let responses = match period {
+        Some(period) => export::scan(async { campaigns.count_expired(period).await.map_err(|error| to_problem(&api, error)) }).await?,
+        None => 0,
+    };
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(ExpiringResponses { responses }))
 }
 
