@@ -14,8 +14,8 @@ use crate::cli::progress::ProgressDisplay;
 use crate::config::{Config, Storage};
 use crate::node::backup::{self, RestoreError, Summary};
 
-const DELETED_DATA_REMINDER: &str =
-    "users and responses that were deleted after that time are back; repeat those erasures and deletions once the cluster is running";
+const UNDONE_CHANGES_REMINDER: &str =
+    "the restore undoes later erasures, response deletions and sign-outs; hint: repeat them once the cluster is running";
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct Restore {
@@ -56,7 +56,7 @@ impl Restore {
             )?;
         }
         output::note(format_args!(
-            "{data_dir} now holds {} from cluster {} as of {}, ready to start as a new single-node cluster\n{DELETED_DATA_REMINDER}\n{}",
+            "{data_dir} now holds {} from cluster {} as of {}, ready to start as a new single-node cluster\n{UNDONE_CHANGES_REMINDER}\n{}",
             output::count(summary.users, "user"),
             from.cluster_id,
             output::time(from.made_at_ms),

@@ -32,7 +32,7 @@ const PEOPLE_MAX: usize = 256;
 const NAME_MAX_BYTES: usize = 254;
 const ATTEMPTS_MAX: usize = 8;
 const NAME_OF_KEY: &str =
-    "`name` is the name of an API key, and neither the key nor its console sessions have ended; hint: remove or replace the key";
+    "this name belongs to an API key, and neither the key nor its console sessions have ended; hint: remove or replace the key";
 
 /// The time of each sign-out, by name in lower case.
 type Times = BTreeMap<String, u64>;
