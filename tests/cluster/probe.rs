@@ -99,3 +99,12 @@ impl Probe {
 async fn publish(api: &Api, user: &str) -> Value {
     api.queue(user, &json!({"id": fresh("steps"), "payload": 1, "steps": STEPS})).await
 }
+
+/// Returns a user with one pending delivery, on a shard that one of `owners` leads.
+pub async fn user_owned_by(cluster: &Cluster, owners: &[NodeIndex]) -> String {
+    let probes = Probe::for_each_shard(cluster).await;
+    let view = cluster.until_balanced().await;
+    let names: Vec<String> = owners.iter().map(|index| cluster.name(*index)).collect();
+    let is_owned = |probe: &&Probe| names.iter().any(|name| view.leader(probe.shard) == Some(name.as_str()));
+    probes.iter().find(is_owned).expect("each node leads a shard").user.clone()
+}

@@ -7,7 +7,7 @@ use engage::util::clock;
 use serde_json::{Value, json};
 
 use crate::load::{Load, Size, assert_enough_samples};
-use crate::probe::Probe;
+use crate::probe::user_owned_by;
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::device::{Device, Event};
 use crate::support::hello::Hello;
@@ -50,15 +50,6 @@ async fn next_of_type(device: &mut Device, kind: &str) -> (Instant, Value, Vec<V
             other => panic!("expected {kind}, got {other:?} after {before:?}"),
         }
     }
-}
-
-/// Returns a user with one pending delivery, on a shard that one of `owners` leads.
-async fn user_owned_by(cluster: &Cluster, owners: &[NodeIndex]) -> String {
-    let probes = Probe::for_each_shard(cluster).await;
-    let view = cluster.until_balanced().await;
-    let names: Vec<String> = owners.iter().map(|index| cluster.name(*index)).collect();
-    let is_owned = |probe: &&Probe| names.iter().any(|name| view.leader(probe.shard) == Some(name.as_str()));
-    probes.iter().find(is_owned).expect("each node leads a shard").user.clone()
 }
 
 fn isolate(cluster: &Cluster, index: NodeIndex, state: LinkState) {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use crate::load::{Load, Size, assert_enough_samples};
+use crate::probe::user_owned_by;
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::device::{Device, Event};
 use crate::support::hello::Hello;
@@ -15,6 +16,7 @@ use engage::tools::history::record::Fault;
 async fn quorum_loss_rejects_writes_and_stops_offers() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     let (api, address, user) = (cluster.member(0).admin(), cluster.member(0).address(), fresh("user"));
+    let local_user = user_owned_by(&cluster, &[0]).await;
     api.queue(&user, &json!({"id": "held", "payload": 1, "steps": 3})).await;
     let mut device = Hello::new(&user, "d1").connect_to(&address).await;
     let offer = device.offers_until_caught_up().await.remove(0);
@@ -22,7 +24,11 @@ async fn quorum_loss_rejects_writes_and_stops_offers() {
         cluster.member_mut(index).kill();
     }
 
-    let rejected = wait::within("the publish is rejected", api.publish(&user, &json!({"id": "later", "payload": 1}))).await;
+    // The survivor still proposes for the shards that it owns, but must not report success.
+    let later = json!({"id": "later", "payload": 1});
+    let publishes = async { tokio::join!(api.publish(&user, &later), api.publish(&local_user, &later)) };
+    let (rejected, uncommitted) = wait::within("the publishes are rejected", publishes).await;
+    uncommitted.problem(503, "unavailable");
     rejected.problem(503, "unavailable");
     assert!(rejected.header("retry-after").parse::<u64>().is_ok(), "{rejected:?}");
     wait::until("the node is not ready", || async { (api.get("/readyz").await.status == 503).then_some(()) }).await;
@@ -44,7 +50,7 @@ async fn quorum_loss_rejects_writes_and_stops_offers() {
     cluster.until_all_led().await;
     wait::until("the node is ready", || async { (api.get("/readyz").await.status == 200).then_some(()) }).await;
     assert!(
-        matches!(api.publish(&user, &json!({"id": "later", "payload": 1})).await.status, 200 | 201),
+        matches!(api.publish(&user, &later).await.status, 200 | 201),
         "the retry must succeed, whether or not the rejected publish was committed"
     );
     cluster.restart(2).await;
