@@ -73,6 +73,7 @@ async fn node_with_certificate_from_another_ca_is_rejected() {
 
 #[tokio::test]
 async fn reload_ignores_a_certificate_that_peers_would_reject() {
+    let expected = expected_result("reload failed");
     let dir = tempfile::tempdir().expect("a temporary directory");
     let ours = Authority::new();
     let files = ours.issue(&dir.path().join("n1"));
@@ -82,6 +83,7 @@ async fn reload_ignores_a_certificate_that_peers_would_reject() {
     std::fs::rename(&foreign.key, &files.key).expect("a file can be replaced");
     let is_logged = |part: &str| std::future::ready(member.log().contains(part).then_some(()));
     wait::until("the reload fails", || is_logged("not signed by a CA in cluster.tls_ca")).await;
+    assert!(member.log().contains(expected.text()), "{}", member.log());
     let mut trusted = Member::new("n2", tls_settings(Some(&ours.issue(&dir.path().join("n2")))), Host::on_loopback());
     trusted.start(&["join", &member.cluster_address()]);
     wait::until("a node joins through the previous certificate", || std::future::ready(trusted.is_ready_now().then_some(()))).await;
