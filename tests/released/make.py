@@ -46,6 +46,8 @@ class Publisher:
         self.published: dict[str, dict[str, Engagement]] = {}
         # Further paths whose responses are recorded.
         self.reads: list[str] = []
+        # By user, the windows of records that a request has superseded. The server keeps those for only a day.
+        self.superseded: dict[str, list[str]] = {}
 
     def publish(self, user: str, id: str, **more: Any) -> None:
         engagement = {"id": id, "payload": {"title": f"{id} für {user}", "questions": [1, 2.5, None]}, **more}
@@ -262,7 +264,9 @@ def one_user(to: Publisher, user: str, made_until: int) -> dict[str, Any]:
     tablet = Screen(to.node, user, "tablet")
     offers = [compared(offer) for offer in tablet.offers.values()]
     tablet.close()
-    return {"user": user, "deliveries": [compared(one) for one in deliveries], "outcomes": outcomes, "again": again, "offers": offers}
+    superseded = to.superseded.get(user, [])
+    lasting = [compared(one) for one in deliveries if one["window"] not in superseded]
+    return {"user": user, "superseded": superseded, "deliveries": lasting, "outcomes": outcomes, "again": again, "offers": offers}
 
 
 def now_ms() -> int:
@@ -476,6 +480,7 @@ def requests(node: Node) -> Publisher:
             phone.device.say({"type": "request", "id": "feedback", "ref": score})
             phone.offers["feedback"] = phone.device.hear_until("offer")[-1]
             phone.ack("feedback", 2, data={"score": score})
+            to.superseded.setdefault(user, [phone.offers["feedback"]["window"]])
         phone.close()
 
     items = [{"id": "profile", "text": "Profile"}, {"id": "invite", "text": "Invite"}]

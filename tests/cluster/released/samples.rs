@@ -265,12 +265,15 @@ async fn until_leases_end(api: &Api, user: &str) {
 async fn assert_user_unchanged(api: &Api, user: &Value) {
     let name = text(user, "user");
     let difference = RefCell::new(None);
+    // A superseded record is kept for only a day, so only its outcomes are compared.
+    let is_superseded = |delivery: &Value| user["superseded"].as_array().is_some_and(|windows| windows.contains(&delivery["window"]));
     // Timers that became due while no node was running may take a moment to fire.
     let poll = || async {
-        let list = api.get(&format!("{}?limit=1000", engagements(name))).await.ok(200);
+        let page = api.get(&format!("{}?limit=1000", engagements(name))).await.ok(200);
+        let deliveries: Vec<&Value> = list(&page, "deliveries").iter().filter(|delivery| !is_superseded(delivery)).collect();
         // An `unseen` outcome may have become due since the sample was written.
         let outcomes: Vec<Value> = api.outcomes_of(name).await.into_iter().filter(|outcome| outcome["outcome"] != "unseen").collect();
-        let actual = json!({"deliveries": list["deliveries"], "outcomes": outcomes});
+        let actual = json!({"deliveries": deliveries, "outcomes": outcomes});
         let recorded = json!({"deliveries": user["deliveries"], "outcomes": user["outcomes"]});
         difference.replace(Placeholders::default().difference(&actual, &recorded));
         difference.borrow().is_none().then_some(())
