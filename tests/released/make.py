@@ -46,7 +46,7 @@ class Publisher:
         self.published: dict[str, dict[str, Engagement]] = {}
         # Further paths whose responses are recorded.
         self.reads: list[str] = []
-        # By user, the windows of records that a request has superseded. The server keeps those for only a day.
+        # By user, the windows of records that a request has superseded.
         self.superseded: dict[str, list[str]] = {}
 
     def publish(self, user: str, id: str, **more: Any) -> None:
@@ -476,11 +476,13 @@ def requests(node: Node) -> Publisher:
         phone.ack("start", 0, data={"profile": True})
         phone.ack("past", 2, data={"score": 9})
         phone.ack("news", 2)
+        windows: list[str] = []
         for score in (3, 8):
             phone.device.say({"type": "request", "id": "feedback", "ref": score})
             phone.offers["feedback"] = phone.device.hear_until("offer")[-1]
             phone.ack("feedback", 2, data={"score": score})
-            to.superseded.setdefault(user, [phone.offers["feedback"]["window"]])
+            windows.append(phone.offers["feedback"]["window"])
+        to.superseded[user] = windows[:-1]
         phone.close()
 
     items = [{"id": "profile", "text": "Profile"}, {"id": "invite", "text": "Invite"}]
