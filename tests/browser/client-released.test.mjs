@@ -15,8 +15,8 @@ import { startPages } from "./lib/ui-site.mjs";
 import { until } from "./lib/wait.mjs";
 
 const CURRENT = "current";
-const V0_4_0 = "7caf48e";
-const RELEASES = ["1f145af", "f9d87e2", "3bbb3be", "db8544f", V0_4_0];
+const SINCE_0_4_0 = ["7caf48e", "5274d2f"];
+const RELEASES = ["1f145af", "f9d87e2", "3bbb3be", "db8544f", ...SINCE_0_4_0];
 
 let browser, app, site, node, proxy, protocol, context, faults, user;
 let testCount = 0;
@@ -100,7 +100,7 @@ describe("tabs", () => {
     });
   }
 
-  for (const [leading, following] of pairsWith(V0_4_0)) {
+  for (const [leading, following] of SINCE_0_4_0.flatMap(pairsWith)) {
     test(`a ${following} tab tracks and requests through a ${leading} leader`, async () => {
       await loadTab(leading);
       const follower = await loadTab(following);
@@ -122,7 +122,7 @@ function dropBeacons() {
   window.fetch = (url, init) => (init?.keepalive ? Promise.reject(new TypeError("offline")) : fetch(url, init));
 }
 
-for (const [writer, reader] of pairsWith(V0_4_0)) {
+for (const [writer, reader] of SINCE_0_4_0.flatMap(pairsWith)) {
   describe(`${reader} reads what ${writer} stored`, () => {
     async function openViews(version, identity = `data-token="${token(user)}"`) {
       const page = await context.newPage();
@@ -194,7 +194,7 @@ for (const [writer, reader] of pairsWith(V0_4_0)) {
   });
 }
 
-for (const [first, second] of pairsWith(V0_4_0)) {
+for (const [first, second] of SINCE_0_4_0.flatMap(pairsWith)) {
   test(`a ${second} script tag replaces the client of a ${first} tag only after it has closed`, async () => {
     const page = await context.newPage();
     await page.goto(site.add({ script: SCRIPT, tag: "", policy: "connect-src *" }));

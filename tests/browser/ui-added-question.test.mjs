@@ -6,7 +6,14 @@ import { press, sees, textbox, setUpViews } from "./lib/ui-live.mjs";
 
 const live = setUpViews();
 
-const RELEASES = { current: undefined, "0.1.0": "f9d87e2", "0.2.0": "3bbb3be", "0.3.0": "db8544f", "0.4.0": "7caf48e" };
+const RELEASES = {
+  current: undefined,
+  "0.1.0": "f9d87e2",
+  "0.2.0": "3bbb3be",
+  "0.3.0": "db8544f",
+  "0.4.0": "7caf48e",
+  "0.5.0": "5274d2f",
+};
 
 /** Launches or edits a survey with one text question per letter, and waits until these pages have it. */
 async function ask(ids, ...pages) {
