@@ -1,10 +1,11 @@
-# Runs the stages of .ci/run in parallel.
+# Runs the stages of .ci/run in parallel. The release workflow calls this one.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
 
 permissions:
   contents: read
@@ -14,10 +15,46 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
+  # Provides the binaries for the upgrade tests. Each is built only if it is not in the cache.
+  released:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        commit: ["1f145af", "f9d87e2", "3bbb3be", "db8544f", "7caf48e", "5274d2f"]
+    steps:
+      - id: cache
+        uses: actions/cache@v4
+        with:
+          path: engage-${{ matrix.commit }}
+          key: released-ubuntu-24.04-${{ matrix.commit }}
+      - if: steps.cache.outputs.cache-hit != 'true'
+        uses: actions/checkout@v4
+        with:
+          # Git cannot fetch a commit by its short hash.
+          fetch-depth: 0
+          persist-credentials: false
+      - if: steps.cache.outputs.cache-hit != 'true'
+        name: Build
+        run: |
+          git switch --detach ${{ matrix.commit }}
+          cargo build --release --locked --bin engage
+          strip -o engage-${{ matrix.commit }} target/release/engage
+      - uses: actions/upload-artifact@v4
+        with:
+          name: released-${{ matrix.commit }}
+          path: engage-${{ matrix.commit }}
+          if-no-files-found: error
+          retention-days: 3
+
   check:
     name: ${{ matrix.stages }}
+    needs: released
+    # Also runs if a binary is missing, because branch protection counts a skipped job as passed.
+    if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
@@ -42,4 +79,16 @@ jobs:
       - uses: Swatinem/rust-cache@v2
         with:
           key: ${{ matrix.stages }}
+      - uses: actions/download-artifact@v4
+        if: contains(matrix.stages, 'rust')
+        with:
+          pattern: released-*
+          merge-multiple: true
+          path: ${{ runner.temp }}/released
+      # Artefacts lose their permissions.
+      - run: chmod +x "$RUNNER_TEMP"/released/engage-*
+        if: contains(matrix.stages, 'rust')
       - run: .ci/run ${{ matrix.stages }}
+        env:
+          # An upgrade test fails if its binary is not in this folder.
+          ENGAGE_RELEASED: ${{ runner.temp }}/released

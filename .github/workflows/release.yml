@@ -1,4 +1,4 @@
-# Builds the release artefacts from a tag such as v0.4.0, and attaches them to a draft release.
+# Tests a tag such as v0.4.0, builds its artefacts, and attaches them to a draft release.
 name: Release
 
 on:
@@ -9,7 +9,12 @@ permissions:
   contents: read
 
 jobs:
+  # Includes the upgrade tests.
+  tests:
+    uses: ./.github/workflows/ci.yml
+
   server:
+    needs: tests
     runs-on: ${{ matrix.runner }}
     # The binaries need this image's glibc (2.35) or a newer one, as docs/operating/install.md states.
     container: ubuntu:22.04
@@ -39,10 +44,11 @@ jobs:
           tar -czf "artefacts/engage-${GITHUB_REF_NAME#v}-$(uname -m)-linux.tar.gz" LICENSE README.md -C "$(dirname "$program")" engage
       - uses: actions/upload-artifact@v4
         with:
-          name: server-${{ matrix.runner }}
+          name: package-server-${{ matrix.runner }}
           path: artefacts
 
   clients:
+    needs: tests
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
@@ -61,7 +67,7 @@ jobs:
           helm package packaging/helm/engage --destination artefacts
       - uses: actions/upload-artifact@v4
         with:
-          name: clients
+          name: package-clients
           path: artefacts
 
   draft:
@@ -72,6 +78,8 @@ jobs:
     steps:
       - uses: actions/download-artifact@v4
         with:
+          # Leaves out the binaries of earlier releases, which the tests upload.
+          pattern: package-*
           merge-multiple: true
       - run: sha256sum -- * >../SHA256SUMS && mv ../SHA256SUMS .
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See docs/changelog.md." -- *
