@@ -2,7 +2,7 @@
 //! lost its lease.
 //!
 //! The check depends on when the second offer was decided. If the clocks of clients and nodes agree, the offer's ledger
-//! time gives that to the millisecond. If clocks jumped or were apart, ledger time only orders offers and withdraws.
+//! time is a close estimate of that. If clocks jumped or were apart, ledger time only orders offers and withdraws.
 //! The offer then counts as decided when it was received, which excuses its time in flight.
 //!
 //! A lease is measured in ledger time, so a clock jump may end the lease of a *lost* connection early. For a live
@@ -17,6 +17,9 @@ use crate::tools::history::record::{Clocks, Entry, Event, Fault, Key, Leave, Ses
 
 /// Tolerance for wall clocks that are read with millisecond precision.
 const ROUNDING_US: u64 = 2_000;
+
+/// How far ledger time can be behind clocks that agree. Nodes compare their clocks with an error of half a round trip.
+const LEDGER_LAG_US: u64 = 250_000;
 
 /// Maximum time in flight for a message or Close frame. It may be lost if the connection fails in that time.
 const IN_FLIGHT_US: u64 = 500_000;
@@ -139,8 +142,14 @@ impl Move<'_, '_> {
         if self.clocks_agree() { by_ledger } else { self.new.t }
     }
 
+    /// Returns the latest time at which the new offer and its withdraw were sent. Both wait for the decision's commit,
+    /// which can take any time.
+    fn sent_us(&self) -> u64 {
+        self.decided_us().max(self.new.t)
+    }
+
     fn before_new(&self, t: u64) -> bool {
-        t <= self.decided_us().saturating_add(ROUNDING_US)
+        t <= self.decided_us().saturating_add(LEDGER_LAG_US).min(self.sent_us()).saturating_add(ROUNDING_US)
     }
 
     fn lease_over(&self, t: u64) -> bool {
@@ -159,7 +168,7 @@ impl Move<'_, '_> {
     }
 
     fn in_flight(&self, t: u64) -> bool {
-        t <= self.decided_us().saturating_add(IN_FLIGHT_US)
+        t <= self.sent_us().saturating_add(IN_FLIGHT_US)
     }
 
     fn was_withdrawn(&self, connection: &Connection<'_>) -> bool {

@@ -11,7 +11,7 @@ use super::requests;
 use crate::tools::history::Violation;
 use crate::tools::history::connection::Connection;
 use crate::tools::history::facts::Facts;
-use crate::tools::history::record::Event;
+use crate::tools::history::record::{Entry, Event};
 
 /// How long a fault's effects may outlast it. Also the allowance beyond `request_timeout` for a busy machine.
 const GRACE_US: u64 = 3_000_000;
@@ -61,21 +61,29 @@ fn ended(facts: &Facts<'_>, connection: &Connection<'_>) -> Option<Violation> {
 }
 
 fn errors(facts: &Facts<'_>, connection: &Connection<'_>, ids: &FinalIds<'_>) -> Vec<Violation> {
-    let may_wait_for_merge = |t: u64| {
-        let mut answers = requests::of_connection(facts, connection).into_iter().filter_map(|request| request.answered);
-        ids.is_merged(connection.user) && answers.any(|position| facts.entries[position].t == t)
-    };
-    let is_excused = |t: u64, retry: bool| {
-        if retry { may_be_late(facts, connection, (t, t)) || may_wait_for_merge(t) } else { is_excused(facts, connection, (t, t)) }
-    };
-    // The ledger may no longer have a delivery from an earlier window.
-    let is_forgotten = |code: &str| code == "unknown_delivery" && acks_of_other_windows(facts, connection);
-    let unexcused = connection.errors.iter().filter(|(t, code, retry)| !is_excused(*t, *retry) && !is_forgotten(code));
-    let report = |(t, code, _): &(u64, &str, bool)| {
-        let text = format!("session {} of {} on {} received error {code}", connection.session, connection.user, connection.node);
-        Violation::new("G8", *t, text).on(connection.session)
-    };
-    unexcused.map(report).collect()
+    let mut found = Vec::new();
+    for &position in &connection.seen {
+        let Entry { t, what: Event::Error { code, retry, reference, .. }, .. } = &facts.entries[position] else { continue };
+        let is_allowed = if *retry {
+            let request = requests::of_connection(facts, connection).into_iter().find(|request| request.answered == Some(position));
+            // A timeout can arrive long after the fault that used up most of its time.
+            let sent = match (&request, reference) {
+                (Some(request), _) => Some(facts.entries[request.sent].t),
+                (None, Some(reference)) => connection.asked.get(reference).map(|ack| ack.t),
+                (None, None) => connection.welcome.is_none().then_some(connection.hello),
+            };
+            may_be_late(facts, connection, (sent.unwrap_or(*t).min(*t), *t)) || request.is_some() && ids.is_merged(connection.user)
+        } else {
+            is_excused(facts, connection, (*t, *t))
+        };
+        // The ledger may no longer have a delivery from an earlier window.
+        let is_forgotten = code == "unknown_delivery" && acks_of_other_windows(facts, connection);
+        if !is_allowed && !is_forgotten {
+            let text = format!("session {} of {} on {} received error {code}", connection.session, connection.user, connection.node);
+            found.push(Violation::new("G8", *t, text).on(connection.session));
+        }
+    }
+    found
 }
 
 fn acks_of_other_windows(facts: &Facts<'_>, connection: &Connection<'_>) -> bool {

@@ -8,5 +8,6 @@ mod planted;
 mod requests;
 mod responses;
 pub(super) mod samples;
+mod slow;
 mod triggers;
 mod variants;
