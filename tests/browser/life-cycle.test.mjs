@@ -9,6 +9,7 @@ import { startPages } from "./lib/ui-site.mjs";
 import { until } from "./lib/wait.mjs";
 
 const ANSWERS = { rating: 9, reason: "It is fast", comment: "Call me" };
+const NOT_RESTORED = "the browser did not use its back/forward cache";
 
 let browser, site, node, device, user;
 let users = 0;
@@ -37,17 +38,17 @@ test("a survey is answered with mouse and keyboard, and resumes after a reload",
   await assertStored();
 });
 
-test("an offline answer on a restored page is sent by the next visit", async () => {
+test("an offline answer on a restored page is sent by the next visit", async (t) => {
   await openSurvey();
   await device.leave();
   device.setFault("kill");
   // A page that is loaded again has no token, and shows nothing while it is offline.
-  if (!(await goBack())) return;
+  if (!(await goBack())) return t.skip(NOT_RESTORED);
   await answerRest();
   await assertNextVisitSends();
 });
 
-test("a survey that was finished in a second tab leaves the restored page", async () => {
+test("a survey that was finished in a second tab leaves the restored page", async (t) => {
   await openSurvey();
   await device.leave();
   await device.switchTab();
@@ -56,11 +57,12 @@ test("a survey that was finished in a second tab leaves the restored page", asyn
   await device.page.reload();
   await device.reconnect();
   await device.switchTab();
-  await goBack();
+  const isRestored = await goBack();
   await device.waitFor("has removed the survey", ({ state, question }) => state === "open" && !question);
   await device.switchTab();
   await device.page.evaluate(() => probe.track("sync"));
   assert.equal((await device.status()).offers, 0);
+  if (!isRestored) t.skip(NOT_RESTORED);
 });
 
 test("a second tab takes over the survey and the connection, although a cached page was waiting for it", async () => {

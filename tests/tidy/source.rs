@@ -80,7 +80,7 @@ pub fn rust() -> Vec<Source> {
 }
 
 fn collect(folder: &Path, suffix: &str, paths: &mut Vec<PathBuf>) {
-    let Ok(entries) = fs::read_dir(folder) else { return };
+    let entries = fs::read_dir(folder).unwrap_or_else(|error| panic!("{} can't be listed: {error}", folder.display()));
     for entry in entries {
         let path = entry.expect("the folder can be listed").path();
         if path.is_dir() {

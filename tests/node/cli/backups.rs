@@ -93,7 +93,7 @@ async fn restore_sets_old_data_aside_and_keeps_the_directory_owner() {
     // Simulate a service account that owns the directory. This needs the privilege to change owners.
     if let Err(error) = chown(&data_dir, Some(7_400), Some(7_400)) {
         // Unlike `eprintln!`, a direct write is not captured by the test harness.
-        let _ = writeln!(std::io::stderr(), "skipped: restore into a directory of another owner, because chown failed: {error}");
+        let _ = writeln!(std::io::stderr(), "SKIPPED: restore into a directory of another owner, because chown failed: {error}");
     }
     let environment = [("ENGAGE_CLUSTER__SHARDS", "4"), ("ENGAGE_NODE__DATA_DIR", path_str(&data_dir))];
     let mismatched = run(&["restore", path_str(&file), "--set-aside"], &[("ENGAGE_CLUSTER__SHARDS", "5"), environment[1]]);
