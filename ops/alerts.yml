@@ -4,6 +4,8 @@
 # Critical alerts should page someone. Warnings can wait for working hours. A "default:" comment marks a threshold that
 # depends on a node setting; change both together. A join, a removal or a restart of under a minute triggers no alert
 # while the cluster keeps its quorum. alerts_test.yml tests that, and each rule.
+#
+# Every rule must fire at a scrape interval of one minute, so no range is shorter than two minutes.
 
 groups:
   - name: engage
@@ -81,8 +83,12 @@ groups:
           description: "Run engage status to list the shard's voters, and bring a majority of them back."
 
       # A rolling restart of three nodes, a join and a removal within ten minutes cause up to 7 elections per shard.
+      # The term counts them even between scrapes. A new replica's term jumps, so this follows the cluster's highest one,
+      # and requires that it rose in several steps.
       - alert: EngageElectionsAgainAndAgain
-        expr: max by (job, shard) (changes(engage_shard_term[10m])) > 10
+        expr: |
+          max by (job, shard) (engage_shard_term) - min_over_time((max by (job, shard) (engage_shard_term))[10m:15s]) > 10
+            and max by (job, shard) (changes(engage_shard_term[10m])) > 1
         labels: {severity: warning}
         annotations:
           summary: "Shard {{ $labels.shard }} had at least {{ $value }} elections in ten minutes"
@@ -177,9 +183,9 @@ groups:
           summary: "Outcomes were evicted before outcomes.keep in the last hour"
           description: "Readers and webhooks that fall behind lose outcomes. Responses are not affected. Raise outcomes.max_bytes or shorten outcomes.keep."
 
-      # Only the owner of shard 0 reports the size. Looking back a minute keeps the alerts firing while that shard moves.
+      # Only the owner of shard 0 reports the size. Looking back keeps the alerts firing while that shard moves.
       - alert: EngageResponseStoreNearlyFull
-        expr: max by (job) (max_over_time(engage_responses_bytes[1m]) / engage_responses_max_bytes) >= 0.8 < 1
+        expr: max by (job) (max_over_time(engage_responses_bytes[2m]) / engage_responses_max_bytes) >= 0.8 < 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -187,7 +193,7 @@ groups:
           description: "At the limit, campaigns that collect responses are not offered to more users. Raise responses.max_bytes, or export and delete old campaigns, which frees their space after outcomes.keep."
 
       - alert: EngageResponseStoreFull
-        expr: max by (job) (max_over_time(engage_responses_bytes[1m]) / engage_responses_max_bytes) >= 1
+        expr: max by (job) (max_over_time(engage_responses_bytes[2m]) / engage_responses_max_bytes) >= 1
         labels: {severity: critical}
         annotations:
           summary: "The response store is full, so campaigns that collect responses are not offered to more users"
@@ -202,10 +208,10 @@ groups:
           summary: "{{ $labels.instance }} still has data of a user who was erased {{ $value | humanizeDuration }} ago"
           description: "The node has missed privacy.erase_within. Check its log for failed snapshots, and its free disk space."
 
-      # The state stays `failing` between retries, until a request succeeds. Looking back a minute keeps this alert and the
+      # The state stays `failing` between retries, until a request succeeds. Looking back keeps this alert and the
       # next firing while shard 0, whose owner reports the state, moves.
       - alert: EngageWebhookFails
-        expr: max by (job, webhook) (max_over_time(engage_webhook_state{state="failing"}[1m])) == 1
+        expr: max by (job, webhook) (max_over_time(engage_webhook_state{state="failing"}[2m])) == 1
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -213,7 +219,7 @@ groups:
           description: "GET /v1/webhooks shows the error. Delivery is retried for as long as the outcomes are retained."
 
       - alert: EngageWebhookStopped
-        expr: max by (job, webhook, state) (max_over_time(engage_webhook_state{state=~"ended|throttled"}[1m])) == 1
+        expr: max by (job, webhook, state) (max_over_time(engage_webhook_state{state=~"ended|throttled"}[2m])) == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -72,6 +72,56 @@ tests:
               summary: a:7400 has no link to cut
               description: "Check the network and that the node is running. If it is permanently gone, run: engage remove cut"
 
+  # The other alerts have their own tests at this interval. A gap stands for a late scrape, or a move of shard 0.
+  - name: alerts fire at a scrape interval of one minute
+    interval: 1m
+    input_series:
+      - {series: 'engage_shard_owner{job="engage",instance="a:7400",shard="0"}', values: "0x70"}
+      - {series: 'engage_shard_term{job="engage",instance="a:7400",shard="0"}', values: "1+2x70"}
+      - {series: 'engage_shard_quorum_age_ms{job="engage",instance="a:7400",shard="1"}', values: "0+60000x70"}
+      - {series: 'engage_shard_lag_entries{job="engage",instance="a:7400",shard="1",node="b"}', values: "0+500x70"}
+      - {series: 'engage_log_sync_seconds_bucket{job="engage",instance="a:7400",le="0.05"}', values: "0+90x70"}
+      - {series: 'engage_log_sync_seconds_bucket{job="engage",instance="a:7400",le="0.1"}', values: "0+100x70"}
+      - {series: 'engage_log_sync_seconds_bucket{job="engage",instance="a:7400",le="+Inf"}', values: "0+100x70"}
+      - {series: 'engage_link_refused_total{job="engage",instance="a:7400",reason="wrong_secret"}', values: "0+1x70"}
+      - {series: 'engage_leases_run_out_total{job="engage",instance="a:7400"}', values: "0x67 1x2"}
+      - {series: 'engage_limited_total{job="engage",instance="a:7400",limit="publishes"}', values: "0+1x70"}
+      - {series: 'engage_clock_offset_seconds{job="engage",instance="a:7400"}', values: "2x70"}
+      - {series: 'engage_certificate_expiry_timestamp_seconds{job="engage",instance="a:7400",kind="http"}', values: "700000x70"}
+      - {series: 'engage_webhook_state{job="engage",instance="a:7400",webhook="crm",state="failing"}', values: "1x66 _ 1x2"}
+      - {series: 'engage_webhook_state{job="engage",instance="a:7400",webhook="mail",state="ended"}', values: "1x66 _ 1x2"}
+      - {series: 'engage_responses_bytes{job="engage",instance="a:7400"}', values: "90x66 _ 90x2"}
+      - {series: 'engage_responses_max_bytes{job="engage",instance="a:7400"}', values: "100x70"}
+      - {series: 'engage_responses_bytes{job="full",instance="a:7400"}', values: "100x70"}
+      - {series: 'engage_responses_max_bytes{job="full",instance="a:7400"}', values: "100x70"}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {value: 1, labels: '{alertname="EngageShardWithoutOwner"}'}
+          - {value: 1, labels: '{alertname="EngageElectionsAgainAndAgain"}'}
+          - {value: 1, labels: '{alertname="EngageOwnerWithoutMajority"}'}
+          - {value: 1, labels: '{alertname="EngageReplicaFallsBehind"}'}
+          - {value: 1, labels: '{alertname="EngageDiskSlow"}'}
+          - {value: 1, labels: '{alertname="EngagePeersRefused"}'}
+          - {value: 1, labels: '{alertname="EngageLeasesRunOut"}'}
+          - {value: 1, labels: '{alertname="EngageLimitMet"}'}
+          - {value: 1, labels: '{alertname="EngageClockOff"}'}
+          - {value: 1, labels: '{alertname="EngageCertificateEnds"}'}
+          - {value: 1, labels: '{alertname="EngageWebhookFails"}'}
+          - {value: 1, labels: '{alertname="EngageWebhookStopped"}'}
+          - {value: 1, labels: '{alertname="EngageResponseStoreNearlyFull"}'}
+          - {value: 1, labels: '{alertname="EngageResponseStoreFull"}'}
+
+  - name: a replica that catches up with the term raises no alert
+    interval: 1m
+    input_series:
+      - {series: 'engage_shard_term{job="engage",instance="a:7400",shard="0"}', values: "500x6 501 502x12"}
+      - {series: 'engage_shard_term{job="engage",instance="joins:7400",shard="0"}', values: "_x5 0 500 501 502x12"}
+      - {series: 'engage_shard_term{job="engage",instance="alone:7400",shard="1"}', values: "0 501x19"}
+    promql_expr_test:
+      - {expr: 'last_over_time(ALERTS[1h])', eval_time: 20m, exp_samples: []}
+
   - name: long-term alerts fire
     interval: 1m
     input_series:
