@@ -9,6 +9,7 @@ pub(super) const ENDPOINT_HINT: &str = "check AWS_ENDPOINT_URL, AWS_REGION and t
 pub(super) const MISSING_CREDENTIALS_HINT: &str = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the process an IAM role";
 const DENIED_HINT: &str = "check the credentials in AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, and their permissions";
 const REGION_HINT: &str = "set AWS_REGION to the bucket's region";
+const CHECKSUM_HINT: &str = "if the server does not support SHA-256 checksums, set AWS_REQUEST_CHECKSUM_CALCULATION=when_required";
 
 /// Describes a failed S3 request.
 pub(super) fn request_error(error: &object_store::Error, bucket: &str, endpoint: &str) -> String {
@@ -22,11 +23,15 @@ pub(super) fn request_error(error: &object_store::Error, bucket: &str, endpoint:
     }
     let cause = cause(error);
     let Some(status) = status else { return format!("the request to {endpoint} failed: {cause}; hint: {ENDPOINT_HINT}") };
+    // Object Lock has the opposite complaint: it requires a checksum.
+    let is_about_checksums = cause.to_ascii_lowercase().contains("checksum") && !cause.contains("Object Lock");
     let hint = match (status.split(' ').next().unwrap_or_default(), code) {
         (_, "AuthorizationHeaderMalformed") => REGION_HINT,
         (_, "RequestTimeTooSkewed") => "correct this machine's clock",
         ("401" | "403", _) | (_, "ExpiredToken" | "InvalidToken") => DENIED_HINT,
         ("404", "" | "NoSuchKey") => "check that the bucket and the backup exist",
+        ("501", _) => CHECKSUM_HINT,
+        ("400", "InvalidArgument" | "InvalidRequest") if is_about_checksums => CHECKSUM_HINT,
         _ => return format!("{endpoint} returned {cause}"),
     };
     format!("{endpoint} returned {cause}; hint: {hint}")
@@ -59,6 +64,17 @@ fn element<'a>(text: &'a str, name: &str) -> Option<&'a str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_an_unsupported_checksum_gets_its_hint() {
+        for (message, has_hint) in
+            [("Unsupported header x-amz-checksum-sha256", true), ("Object Lock needs a checksum", false), ("Other", false)]
+        {
+            let response = format!("status code: 400 Bad Request: <Code>InvalidRequest</Code><Message>{message}</Message>");
+            let explained = request_error(&object_store::Error::Generic { store: "S3", source: response.into() }, "b", "https://s3");
+            assert_eq!(explained.ends_with(CHECKSUM_HINT), has_hint, "{explained}");
+        }
+    }
 
     #[test]
     fn signature_error_omits_the_repeated_request() {

@@ -1,13 +1,15 @@
 //! Backups under a `file://` URL: listing and verifying them, which one a restore chooses, and how the schedule
-//! handles restarts and failures.
+//! handles restarts and failures. `tests/s3` covers `s3://` URLs, except for errors that need a mock.
 
 use std::future::ready;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
+use tokio::net::TcpListener;
 
 use crate::support::api::Api;
 use crate::support::node::{ADMIN_KEY, Node, Settings};
+use crate::support::received::Received;
 use crate::support::runner::{CommandOutput, run};
 use crate::support::wait;
 
@@ -146,4 +148,30 @@ async fn schedule_fails_until_its_directory_exists() {
     wait::until("the failure is logged", || ready(node.log().find("scheduled backup failed"))).await;
     std::fs::create_dir(&directory).expect("the node has not created the directory");
     wait::until("a backup exists", || ready(backups(&directory).pop())).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn store_without_checksums_gets_a_hint() {
+    let store = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+    let endpoint = format!("http://{}", store.local_addr().expect("a bound address"));
+    tokio::spawn(async move {
+        while let Ok((socket, _)) = store.accept().await {
+            let mut request = Received::read(socket).await;
+            let (status, body) = match request.head.split(' ').next() {
+                Some("PUT") if request.head.contains("x-amz-checksum-sha256") => (501, "<Error><Code>NotImplemented</Code></Error>"),
+                Some("POST") => (200, "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>"),
+                _ => (200, "<ListBucketResult></ListBucketResult>"),
+            };
+            request.respond_with(status, "", body.as_bytes()).await;
+        }
+    });
+    let node = Node::start(Settings::new());
+    let environment = [
+        ("ENGAGE_API_KEY", ADMIN_KEY),
+        ("AWS_ENDPOINT_URL", endpoint.as_str()),
+        ("AWS_ACCESS_KEY_ID", "id"),
+        ("AWS_SECRET_ACCESS_KEY", "secret"),
+    ];
+    let output = run(&["backup", "s3://bucket/nightly.backup", "--url", &node.url()], &environment);
+    assert!(output.code == 1 && output.stderr.contains("AWS_REQUEST_CHECKSUM_CALCULATION=when_required"), "{}", output.stderr);
 }
