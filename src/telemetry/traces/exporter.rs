@@ -12,7 +12,9 @@ use opentelemetry_otlp::{ExporterBuildError, Protocol, SpanExporter as OtlpExpor
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTracePartialSuccess;
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::error::OTelSdkResult;
+use opentelemetry_sdk::resource::{EnvResourceDetector, ResourceDetector as _};
 use opentelemetry_sdk::trace::{BatchConfigBuilder, BatchSpanProcessor, SpanData, SpanExporter, SpanProcessor as _};
+use percent_encoding::percent_decode_str;
 use tokio::runtime::Handle;
 use tracing::{info, warn};
 
@@ -151,7 +153,10 @@ fn resource(node: &str) -> Resource {
     // The SDK's default service name starts with `unknown_service`.
     let is_nameless = |name: Value| name.as_str().starts_with("unknown_service");
     let found = Resource::builder().build().get(&Key::new("service.name"));
-    let resource = Resource::builder();
+    // The values in `OTEL_RESOURCE_ATTRIBUTES` are percent-encoded, but the SDK does not decode them.
+    let decode =
+        |(key, value): (&Key, &Value)| KeyValue::new(key.clone(), percent_decode_str(&value.as_str()).decode_utf8_lossy().into_owned());
+    let resource = Resource::builder().with_attributes(EnvResourceDetector::new().detect().iter().map(decode));
     let resource = if found.is_none_or(is_nameless) { resource.with_service_name("engage") } else { resource };
     let node = [KeyValue::new("service.instance.id", node.to_owned()), KeyValue::new("service.version", env!("CARGO_PKG_VERSION"))];
     resource.with_attributes(node).build()

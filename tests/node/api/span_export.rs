@@ -2,7 +2,7 @@
 
 use std::io::ErrorKind;
 
-use opentelemetry_proto::tonic::collector::trace::v1::{ExportTracePartialSuccess, ExportTraceServiceResponse};
+use opentelemetry_proto::tonic::collector::trace::v1::{ExportTracePartialSuccess, ExportTraceServiceRequest, ExportTraceServiceResponse};
 use prost::Message as _;
 use tokio::net::TcpListener;
 
@@ -86,6 +86,17 @@ async fn otel_sdk_disabled_turns_tracing_off() {
     stop(&mut member).await;
     assert!(member.log().contains("tracing is off"), "{}", member.log());
     assert_no_connection(collector);
+}
+
+#[tokio::test]
+async fn resource_attributes_are_percent_decoded() {
+    let attributes = "service.name=my%20engage,team=a%2Cb%3D%C3%A4+%2520,share=100%";
+    let (_member, collector) = start("http", Host::on_loopback().with("OTEL_RESOURCE_ATTRIBUTES", attributes)).await;
+    let export = ExportTraceServiceRequest::decode(next_export(&collector).await.body.as_slice()).expect("an OTLP request");
+    let resource = format!("{:?}", export.resource_spans[0].resource);
+    for value in ["my engage", "a,b=ä+%20", "100%"] {
+        assert!(resource.contains(&format!("{value:?}")), "{value}: {resource}");
+    }
 }
 
 fn assert_no_connection(collector: TcpListener) {
