@@ -26,15 +26,15 @@ pub struct Problem {
     /// Extension members, such as `field`.
     members: Map<String, Value>,
     retry_after: Option<Duration>,
-    /// The `Allow` header of a 405.
-    allow: Option<String>,
+    /// A response header, such as the `Allow` of a 405.
+    header: Option<(&'static str, String)>,
 }
 
 impl Problem {
     /// Creates a problem. `detail` describes this occurrence of the error.
     pub fn new(code: Code, detail: impl Into<String>) -> Problem {
         let retry_after = code.meaning().retry.then_some(RETRY_AFTER);
-        Problem { code, detail: detail.into(), members: Map::new(), retry_after, allow: None }
+        Problem { code, detail: detail.into(), members: Map::new(), retry_after, header: None }
     }
 
     /// Sets the offending field.
@@ -49,6 +49,10 @@ impl Problem {
     pub fn with(mut self, name: &str, value: impl Into<Value>) -> Problem {
         self.members.insert(name.to_owned(), value.into());
         self
+    }
+
+    pub(crate) fn with_header(self, name: &'static str, value: &str) -> Problem {
+        Problem { header: Some((name, value.to_owned())), ..self }
     }
 
     /// Sets the time to wait before retrying.
@@ -131,8 +135,8 @@ impl ResponseError for Problem {
         if self.status_code() == StatusCode::UNAUTHORIZED {
             response.insert_header((header::WWW_AUTHENTICATE, "Bearer realm=\"engage\""));
         }
-        if let Some(allow) = &self.allow {
-            response.insert_header((header::ALLOW, allow.as_str()));
+        if let Some((name, value)) = &self.header {
+            response.insert_header((*name, value.as_str()));
         }
         response.body(self.text())
     }
@@ -160,8 +164,7 @@ pub fn other_methods(allow: impl Into<String>) -> Route {
         allow.push_str(", HEAD");
     }
     web::to(move || {
-        let mut problem = Problem::new(Code::MethodNotAllowed, format!("this route only supports {allow}"));
-        problem.allow = Some(allow.clone());
+        let problem = Problem::new(Code::MethodNotAllowed, format!("this route only supports {allow}")).with_header("allow", &allow);
         async move { Err::<HttpResponse, Problem>(problem) }
     })
 }

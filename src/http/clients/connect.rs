@@ -42,7 +42,9 @@ pub fn upgrade<S>(request: &HttpRequest, make: impl FnOnce(Received) -> S + 'sta
 where
     S: Socket + StreamHandler<Result<ws::Message, ws::ProtocolError>>,
 {
-    let no_upgrade = |error| Problem::new(Code::BadRequest, format!("invalid WebSocket handshake: {error}"));
+    // RFC 6455 §4.4 requires the header if the client's version is not supported.
+    let no_upgrade =
+        |error| Problem::new(Code::BadRequest, format!("invalid WebSocket handshake: {error}")).with_header("sec-websocket-version", "13");
     let mut response = ws::handshake_with_protocols(request, &[SUBPROTOCOL]).map_err(no_upgrade)?.finish();
     Takeover::add(&mut response, |received| Box::pin(WebsocketContext::create(make(received), stream::empty())));
     Ok(response)

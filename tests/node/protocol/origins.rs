@@ -115,3 +115,12 @@ async fn subprotocol_is_chosen_from_the_clients_list() {
         device.expect("welcome").await;
     }
 }
+
+#[tokio::test]
+async fn wrong_websocket_version_gets_the_supported_one() {
+    let api = Api::with_key(common(), None);
+    let upgrade = api.request(Method::GET, "/v1/connect").header("connection", "Upgrade").header("upgrade", "websocket");
+    let response = api.send(upgrade.header("sec-websocket-key", "dGhlIHNhbXBsZSBub25jZQ==").header("sec-websocket-version", "25")).await;
+    response.problem(400, "bad_request");
+    assert_eq!(response.header("sec-websocket-version"), "13");
+}
