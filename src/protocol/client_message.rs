@@ -10,8 +10,8 @@ use std::borrow::Cow;
 use super::api::targeting;
 use super::code::Code;
 use super::hello::{self, Hello, HelloAck};
-use super::json;
 use super::rejection::Rejection;
+use super::{integers, json};
 use crate::ledger::model::command::{Ack, Defer, Key, Visibility};
 use crate::ledger::model::engagement::{DATA_MAX_BYTES, Payload};
 use crate::ledger::model::ids::{EngagementId, EventId, EventName, WindowId};
@@ -211,7 +211,7 @@ impl MessageFields<'_> {
     }
 
     fn reference(&self) -> Result<Option<i64>, Rejection> {
-        self.reference.map(|raw| raw.get().parse().map_err(|_| bad("ref must be an integer"))).transpose()
+        self.reference.map(|raw| integers::parse(raw.get()).ok_or_else(|| bad("ref must be an integer"))).transpose()
     }
 
     /// Parses an ack or dismiss inside a hello. An error includes the delivery's key.
@@ -225,8 +225,10 @@ impl MessageFields<'_> {
     /// Parses a message whose type `kind` is `ack` or `dismiss`.
     fn ack(&self, kind: &str) -> Result<Ack, Rejection> {
         let is_dismiss = kind == "dismiss";
-        let step =
-            self.step.map_or(is_dismiss.then_some(0), |raw| raw.get().parse::<i64>().ok()).ok_or_else(|| bad("step must be an integer"))?;
+        let step = self
+            .step
+            .map_or(is_dismiss.then_some(0), |raw| integers::parse::<i64>(raw.get()))
+            .ok_or_else(|| bad("step must be an integer"))?;
         let Key { id, window } = self.key()?;
         let step = u32::try_from(step).map_err(|_| Rejection::new(Code::StepOutOfRange, "step is out of range"))?;
         Ok(Ack { id, window, step, data: self.data()?, revision: self.revision()?, is_dismiss })
@@ -234,11 +236,11 @@ impl MessageFields<'_> {
 
     fn defer(&self) -> Result<Defer, Rejection> {
         let is_deferred = self.deferred.and_then(|raw| raw.get().parse::<bool>().ok());
-        let request = self.request.and_then(|raw| raw.get().parse::<u32>().ok());
+        let request = self.request.and_then(|raw| integers::parse::<u32>(raw.get()));
         let is_deferred = is_deferred.ok_or_else(|| bad("deferred must be true or false"))?;
         let request = request.ok_or_else(|| bad("request must be an integer from 0 to 4294967295"))?;
         // An invalid report must not prevent the deferral, so it is ignored like a report of any step but the current one.
-        let missing_step = self.missing.and_then(|raw| raw.get().parse().ok()).unwrap_or(0);
+        let missing_step = self.missing.and_then(|raw| integers::parse(raw.get())).unwrap_or(0);
         Ok(Defer { is_deferred, missing_step, ..Defer::new(self.key()?, request) })
     }
 
@@ -278,7 +280,7 @@ impl MessageFields<'_> {
     /// Returns the revision, or 0 if absent.
     pub(super) fn revision(&self) -> Result<u64, Rejection> {
         let Some(revision) = self.revision.map(RawValue::get).filter(|revision| *revision != "null") else { return Ok(0) };
-        revision.parse().map_err(|_| bad("revision must be an integer"))
+        integers::parse(revision).ok_or_else(|| bad("revision must be an integer"))
     }
 
     fn engagement_id(&self) -> Result<EngagementId, Rejection> {

@@ -5,6 +5,7 @@ use serde_json::{Map, Value};
 
 use super::client_message::{MessageFields, Token, bad, fields, text};
 use super::code::Code;
+use super::integers;
 use super::rejection::Rejection;
 use crate::ledger::model::command::{Ack, Key, Visibility};
 use crate::ledger::model::ids::DeviceId;
@@ -91,8 +92,8 @@ fn context(fields: &MessageFields<'_>) -> Result<DeviceContext, Rejection> {
 
 fn max_in_flight(fields: &MessageFields<'_>) -> Result<u16, Rejection> {
     let Some(raw) = fields.max_in_flight else { return Ok(MAX_IN_FLIGHT_DEFAULT) };
-    match raw.get().parse::<u16>() {
-        Ok(number) if (1..=MAX_IN_FLIGHT_MAX).contains(&number) => Ok(number),
+    match integers::parse::<u16>(raw.get()) {
+        Some(number) if (1..=MAX_IN_FLIGHT_MAX).contains(&number) => Ok(number),
         _ => Err(Rejection::new(Code::BadMessage, format!("max_in_flight must be an integer from 1 to {MAX_IN_FLIGHT_MAX}"))),
     }
 }

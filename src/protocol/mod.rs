@@ -9,6 +9,7 @@
 
 pub mod code;
 pub mod json;
+mod integers;
 pub mod rejection;
 pub mod client_message;
 pub mod hello;

@@ -214,6 +214,7 @@ impl Query {
     /// [`Code::BadRequest`] if the value is invalid or out of range.
     pub fn number(&self, name: &str, range: RangeInclusive<u64>) -> Result<Option<u64>, Problem> {
         let Some(text) = self.text(name) else { return Ok(None) };
+        let text = text.strip_suffix(".0").unwrap_or(text);
         let is_plain = text.bytes().all(|byte| byte.is_ascii_digit());
         match text.parse::<u64>() {
             Ok(number) if is_plain && range.contains(&number) => Ok(Some(number)),

@@ -39,7 +39,7 @@ fn variant(variant: &RawValue, earlier: &[Variant]) -> Result<Variant, BodyError
     let fields = Fields::read(variant.get().as_bytes(), &["id", "weight", "payload", "control"])?;
     let (id, is_control) = (fields.id("id", VariantId::parse)?, fields.flag("control")?);
     let weight = fields.integer("weight", WEIGHT)?.ok_or_else(|| BodyError::bad("weight", "is required"))?;
-    let payload = fields.value("payload").map(|payload| publish::payload(Some(payload))).transpose()?.map(|(payload, _)| payload);
+    let payload = fields.value("payload").map(|payload| publish::campaign_payload(Some(payload))).transpose()?.map(|(payload, _)| payload);
     if earlier.iter().any(|other| other.id == id) {
         return Err(BodyError::bad("id", "is the ID of an earlier variant"));
     }

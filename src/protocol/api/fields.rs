@@ -12,7 +12,7 @@ use std::ops::RangeInclusive;
 use crate::ledger::model::ids::IdError;
 use crate::ledger::model::time::Millis;
 use crate::protocol::code::Code;
-use crate::protocol::duration;
+use crate::protocol::{duration, integers};
 
 /// Maximum number of characters of an unknown field's name that an error repeats.
 const NAME_SHOWN_MAX: usize = 64;
@@ -138,8 +138,8 @@ impl<'a> Fields<'a> {
     /// [`BodyError::BadField`] for any other value.
     pub fn integer(&self, name: &str, range: RangeInclusive<i64>) -> Result<Option<i64>, BodyError> {
         let Some(value) = self.value(name) else { return Ok(None) };
-        match serde_json::from_str::<i64>(value.get()) {
-            Ok(number) if range.contains(&number) => Ok(Some(number)),
+        match integers::parse::<i64>(value.get()) {
+            Some(number) if range.contains(&number) => Ok(Some(number)),
             _ => Err(BodyError::bad(name, format!("must be an integer from {} to {}", range.start(), range.end()))),
         }
     }

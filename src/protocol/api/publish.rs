@@ -14,6 +14,7 @@ use crate::ledger::targeting::condition::Condition;
 use crate::ledger::targeting::device::SHOW_ON_MAX_BYTES;
 use crate::ledger::user::profile::SPACING_MAX;
 use crate::protocol::duration::{self, DAY};
+use crate::protocol::integers;
 use crate::protocol::json;
 use crate::protocol::kinds::{self, Fault};
 
@@ -183,7 +184,10 @@ pub(super) fn engagement_of(
     purpose: Purpose,
     link_schemes: &[String],
 ) -> Result<(Engagement, Vec<Fault>), BodyError> {
-    let (payload, meaning) = payload(fields.raw("payload"))?;
+    let (payload, meaning) = match purpose {
+        Purpose::Publish { .. } => payload(fields.raw("payload"))?,
+        Purpose::Campaign => campaign_payload(fields.raw("payload"))?,
+    };
     let steps = fields.integer("steps", STEPS)?.map(|steps| u8::try_from(steps).expect("STEPS fits"));
     let settle_on = fields.word("settle_on", &[("shown", SettleOn::Shown), ("completed", SettleOn::Completed)])?;
     let kind = kinds::read_with_schemes(&meaning, link_schemes);
@@ -324,8 +328,21 @@ fn targets(fields: &Fields<'_>) -> Result<Targets, BodyError> {
 
 /// Returns the payload verbatim and parsed. Parsing catches lone surrogates and out-of-range numbers. The depth is
 /// limited like an ack's data, because an offer adds two levels and some parsers stop at 128.
-pub(super) fn payload(raw: Option<&RawValue>) -> Result<(Payload, Value), BodyError> {
-    let text = raw.ok_or_else(|| BodyError::bad("payload", "is required"))?.get();
+fn payload(raw: Option<&RawValue>) -> Result<(Payload, Value), BodyError> {
+    parse_payload(raw.ok_or_else(|| BodyError::bad("payload", "is required"))?.get())
+}
+
+/// Like [`payload`], but writes the numbers of a built-in view as plain integers. The ledger reads a survey's scales and
+/// branches only in that spelling.
+pub(super) fn campaign_payload(raw: Option<&RawValue>) -> Result<(Payload, Value), BodyError> {
+    let (verbatim, meaning) = payload(raw)?;
+    match raw {
+        Some(raw) if kinds::is_built_in(&meaning) => parse_payload(&integers::normalize(raw.get())),
+        _ => Ok((verbatim, meaning)),
+    }
+}
+
+fn parse_payload(text: &str) -> Result<(Payload, Value), BodyError> {
     if text.len() > PAYLOAD_MAX_BYTES {
         let must = format!("has {} bytes of JSON, but the limit is {PAYLOAD_MAX_BYTES}", text.len());
         return Err(BodyError::TooLarge { field: "payload".to_owned(), must });

@@ -107,7 +107,7 @@ fn ranges_are_inclusive_and_enforced() {
 #[test]
 fn invalid_values_name_their_field() {
     for name in ["steps", "priority", "max_offers", "not_before"] {
-        for value in [json!("1"), json!(1.5), json!(1.0), json!(true), json!([1]), json!({}), json!(1e300)] {
+        for value in [json!("1"), json!(1.5), json!(true), json!([1]), json!({}), json!(1e300)] {
             assert_rejected_field(name, &value);
         }
     }

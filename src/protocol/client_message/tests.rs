@@ -56,7 +56,7 @@ fn hello_has_defaults_and_limits() {
     assert_eq!(hello.device, DeviceId::parse("d1").unwrap());
     assert_eq!((hello.visibility, hello.max_in_flight), (Visibility::Visible, 16));
     assert!(hello.acks.is_empty() && hello.open.is_empty());
-    for wrong in ["0", "257", "1.5", "-1", "\"1\"", "true", "1e2"] {
+    for wrong in ["0", "257", "1.5", "-1", "\"1\"", "true", "1e3"] {
         assert_eq!(code(&format!(r#"{{"type":"hello","device":"d","max_in_flight":{wrong}}}"#)), Code::BadMessage, "{wrong}");
     }
     for wrong in [

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::Fault;
 use super::object::{Faults, HREF_RULE, Length, PayloadObject};
-use crate::protocol::links;
+use crate::protocol::{integers, links};
 
 const RADIUS_MAX_PX: u64 = 48;
 const FONT_MAX: usize = 200;
@@ -70,7 +70,7 @@ fn is_hex_color(color: &str) -> bool {
 }
 
 fn pixels(length: &Value) -> Option<u64> {
-    let Some(text) = length.as_str() else { return length.as_u64() };
+    let Some(text) = length.as_str() else { return u64::try_from(integers::from_value(length)?).ok() };
     let digits = text.strip_suffix("px").unwrap_or(text);
     digits.parse().ok().filter(|px: &u64| px.to_string() == digits)
 }

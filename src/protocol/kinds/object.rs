@@ -8,7 +8,7 @@ use crate::ledger::responses::questions::is_language;
 
 use super::Fault;
 use crate::ledger::model::ids::EngagementId;
-use crate::protocol::links;
+use crate::protocol::{integers, links};
 
 /// Maximum number of problems reported per payload.
 const FAULTS_MAX: usize = 10;
@@ -152,7 +152,7 @@ impl<'a> PayloadObject<'a> {
 
     /// Reads an optional integer within `range`.
     pub(super) fn integer(&self, name: &str, range: RangeInclusive<i64>, faults: &mut Faults) -> Option<i64> {
-        let found = self.fields.get(name)?.as_i64().filter(|number| range.contains(number));
+        let found = integers::from_value(self.fields.get(name)?).filter(|number| range.contains(number));
         if found.is_none() {
             self.reject(name, format!("must be an integer from {} to {}", range.start(), range.end()), faults);
         }

@@ -12,6 +12,7 @@ mod edits;
 mod errors;
 mod experiments;
 mod feed;
+mod integers;
 mod limits;
 mod links;
 mod merges;
