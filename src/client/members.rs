@@ -72,6 +72,12 @@ impl Api {
         self.json(self.request(Method::GET, "/v1/cluster")).await
     }
 
+    /// Returns the response of `GET /v1/cluster/formats`.
+    #[cfg(feature = "server")]
+    pub(crate) async fn formats_json(&self) -> Result<serde_json::Value, ApiError> {
+        self.json(self.request(Method::GET, "/v1/cluster/formats")).await
+    }
+
     /// Requests a backup of one shard: `GET /v1/cluster/backup?shard=…`.
     ///
     /// # Errors

@@ -12,7 +12,7 @@ use actix_web::{Error, HttpMessage, Resource, ResponseError as _, Route, web};
 
 use crate::protocol::code::Code;
 
-use super::admin::{backup, cluster, metrics, replicas, shed};
+use super::admin::{backup, cluster, formats, metrics, replicas, shed};
 use super::api::{
     audiences, audit as audit_log, batch, bulk, campaigns, connections, events, key, merge, outcomes, picker, publish, readers,
     sample_token, settings, targeting, user_export, user_search, users, webhooks,
@@ -57,8 +57,6 @@ const DRY_RUN_ROUTES: [(Method, &str); 5] = [
 
 /// The only route that accepts HTTP Basic credentials. Browsers cache those and resend them automatically.
 const WRITE_KEY_ROUTE: &str = "/v1/batch";
-/// The paths of that route. Segment's Ruby and Java SDKs use the last two. Metrics name the first.
-const WRITE_KEY_PATHS: [&str; 3] = [WRITE_KEY_ROUTE, "/v1/import", "/v1/import/"];
 
 /// The route that `auth.editors_create_links` opens to editors.
 const LINKS_ROUTE: &str = "/v1/campaigns/{id}/links";
@@ -319,6 +317,7 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: "/v1/cluster", method: Method::GET, access: ADMINS, handler: || web::get().to(cluster::cluster) },
     ApiRoute { path: "/v1/cluster/backup", method: Method::GET, access: ADMINS, handler: || web::get().to(backup::shard) },
     ApiRoute { path: "/v1/cluster/figures", method: Method::GET, access: ADMINS, handler: || web::get().to(metrics::figures) },
+    ApiRoute { path: "/v1/cluster/formats", method: Method::GET, access: ADMINS, handler: || web::get().to(formats::get) },
     ApiRoute { path: "/v1/cluster/replicas", method: Method::GET, access: ADMINS, handler: || web::get().to(replicas::replicas) },
     ApiRoute { path: "/v1/cluster/nodes/{name}/drain", method: Method::POST, access: ADMINS, handler: || web::post().to(cluster::drain) },
     ApiRoute { path: "/v1/cluster/nodes/{name}/shed", method: Method::POST, access: ADMINS, handler: || web::post().to(shed::shed) },
@@ -354,7 +353,12 @@ pub fn routes(app: &mut web::ServiceConfig) {
 
 fn resource(entries: &'static [ApiRoute]) -> Resource {
     let methods: Vec<&str> = entries.iter().map(|entry| entry.method.as_str()).collect();
-    let resource = if entries[0].path == WRITE_KEY_ROUTE { web::resource(WRITE_KEY_PATHS) } else { web::resource(entries[0].path) };
+    let resource = if entries[0].path == WRITE_KEY_ROUTE {
+        // Metrics name the first path.
+        web::resource([[WRITE_KEY_ROUTE].as_slice(), &batch::BATCH_ALIASES, &batch::MESSAGE_PATHS].concat())
+    } else {
+        web::resource(entries[0].path)
+    };
     let start = resource.default_service(problem::other_methods(methods.join(", ")));
     entries.iter().fold(start, |resource, entry| {
         let mut route = (entry.handler)();

@@ -16,6 +16,8 @@ import { READ_KEY, PUBLISH_KEY, token } from "./lib/tokens.mjs";
 import { until } from "./lib/wait.mjs";
 
 const PREVIEW = "GET /s/api/preview";
+const POST_PREVIEW = "POST /s/api/preview";
+const withToken = (token) => ({ key: null, body: { token } });
 /** Routes with an API key, and a good call of each. */
 const GOOD = {
   "POST /v1/users/{user}/engagements": { body: { id: "x", payload: {} } },
@@ -84,6 +86,7 @@ const GOOD = {
   "GET /v1/cluster/backup": { query: "?shard=0" },
   "GET /v1/cluster/figures": {},
   "GET /v1/cluster/replicas": {},
+  "GET /v1/cluster/formats": {},
   "POST /v1/cluster/nodes/{name}/drain": {},
   "POST /v1/cluster/nodes/{name}/shed": { query: "?count=1" },
   "DELETE /v1/cluster/nodes/{name}": {},
@@ -188,6 +191,7 @@ test("what readers and operators are answered is as described", async () => {
   await ask("GET /v1/cluster", {}, 200);
   await ask("GET /v1/cluster/figures", {}, 200);
   await ask("GET /v1/cluster/replicas", {}, 200);
+  await ask("GET /v1/cluster/formats", {}, 200);
   await ask("GET /v1/cluster/backup", { query: "?shard=0" }, 200);
   await ask("GET /v1/cluster/backup", {}, 400);
   await ask("POST /v1/cluster/nodes/{name}/drain", { name: "nobody" }, 404);
@@ -495,6 +499,10 @@ test("links, visitors and the survey page match their descriptions", async (t) =
   await askOf(own, PREVIEW, { key: null }, 404);
   await askOf(own, PREVIEW, { key: null, query: "?campaign=x&campaign=x" }, 400);
   await askOf(own, PREVIEW, { key: null, query: "?campaign=other" }, 409);
+  await askOf(own, POST_PREVIEW, withToken(link), 200);
+  await askOf(own, POST_PREVIEW, withToken(7), 400);
+  await askOf(own, POST_PREVIEW, withToken(token("ann")), 401);
+  await ask(POST_PREVIEW, withToken("x".repeat(9_000)), 413);
   await askOf(own, links, { body: { users: [""] } }, 400);
   await askOf(own, links, { body: { users: Array(10_001).fill("ann") } }, 413);
   await askOf(own, links, { body: {}, headers: { "content-type": "text/csv" } }, 415);
@@ -504,6 +512,7 @@ test("links, visitors and the survey page match their descriptions", async (t) =
   for (const route of ["GET /s/{id}", "POST /v1/visitors"]) await ask(route, { key: null }, 404);
   await askOf(own, "DELETE /v1/campaigns/{id}", {}, 200);
   await askOf(own, links, GOOD[links], 409);
+  await askOf(own, POST_PREVIEW, withToken(link), 409);
 });
 
 test("without a key, and with one of another role, every route refuses as described", async () => {
@@ -521,6 +530,8 @@ test("a node without a majority says so as described, and members leave as descr
     const [left, ...others] = cluster.nodes;
     const isLeader = async (node) => (await node.api.cluster()).shards[0].leader === node.name;
     await askOf((await isLeader(left)) ? others[0] : left, "GET /v1/cluster/backup", { query: "?shard=0" }, 307);
+    await askOf(left, "PUT /v1/campaigns/{id}", { body: { engagement: { payload: 1 }, audience: "listed" } }, 201);
+    const { links } = (await askOf(others[0], "POST /v1/campaigns/{id}/links", { body: { users: ["ann"] } }, 200)).body;
 
     await Promise.all(others.map((node) => node.kill()));
     await until("the majority is lost", async () => (await call(left, "GET /v1/users/{user}", {})).status === 503);
@@ -528,6 +539,8 @@ test("a node without a majority says so as described, and members leave as descr
     await Promise.all(needy.map(([route, good]) => askOf(left, route, { ...good, name: others[0].name }, 503)));
     await Promise.all(["GET", "POST"].map((method) => askOf(left, `${method} /v1/visitors`, { key: null }, 503)));
     await askOf(left, PREVIEW, { key: null, query: "?campaign=x" }, 503);
+    await askOf(left, POST_PREVIEW, withToken(links[0].token), 503);
+    assert.equal((await askOf(left, "GET /v1/cluster/formats", {}, 200)).body.switched, null);
     await until("it says that it is not ready", async () => (await call(left, "GET /readyz", {})).status === 503);
     await askOf(left, "GET /readyz", { key: null }, 503);
 
@@ -555,8 +568,10 @@ test("a node that is busy says so as described", async () => {
     const campaign = { body: { engagement: { payload: 1 }, audience: "listed" } };
     await until("the campaign is saved", async () => (await call(busy, "PUT /v1/campaigns/{id}", campaign)).status < 300);
     const { body } = await askOf(busy, "POST /v1/campaigns/{id}/links", { body: { users: ["ann"] } }, 200);
-    const previewConcurrently = () => Promise.all(Array.from({ length: 50 }, () => call(busy, PREVIEW, { key: body.links[0].token })));
-    routes.judge(PREVIEW, await until("two previews overlap", async () => (await previewConcurrently()).find(({ status }) => status === 429)));
+    for (const [route, request] of [[PREVIEW, { key: body.links[0].token }], [POST_PREVIEW, withToken(body.links[0].token)]]) {
+      const previewConcurrently = () => Promise.all(Array.from({ length: 50 }, () => call(busy, route, request)));
+      routes.judge(route, await until("two previews overlap", async () => (await previewConcurrently()).find(({ status }) => status === 429)));
+    }
   } finally {
     await busy.remove();
   }

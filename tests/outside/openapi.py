@@ -30,6 +30,8 @@ NEVER = {
     "DELETE /v1/cluster/nodes/{name}",
     "POST /v1/cluster/nodes/{name}/drain",
     "GET /v1/connect",
+    # A link's token cannot be generated. tests/browser/openapi.test.mjs covers each response.
+    "POST /s/api/preview",
     # These need a browser and an identity provider. tests/browser/console-sso.test.mjs covers them.
     "POST /session",
     "POST /sso",

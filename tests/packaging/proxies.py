@@ -54,6 +54,7 @@ MORE_PRIVATE_PATHS = [
     "/%6detrics",
     "/metrics?/s",
     "/v1/import",
+    "/v1/track",
     "/s%73o",
     "/s%23/../metrics",
     "/s/../metrics",

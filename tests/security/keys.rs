@@ -83,6 +83,7 @@ const ROUTE_ROLES: &[(&str, &str, &[&str])] = &[
     ("get", "/v1/cluster", &[]),
     ("get", "/v1/cluster/backup", &[]),
     ("get", "/v1/cluster/figures", &[]),
+    ("get", "/v1/cluster/formats", &[]),
     ("get", "/v1/cluster/replicas", &[]),
     ("post", "/v1/cluster/nodes/{name}/drain", &[]),
     ("post", "/v1/cluster/nodes/{name}/shed", &[]),

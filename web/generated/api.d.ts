@@ -152,7 +152,7 @@ export interface paths {
         };
         get: operations["previewSurvey"];
         put?: never;
-        post?: never;
+        post: operations["previewLink"];
         delete?: never;
         options?: never;
         head?: never;
@@ -599,6 +599,22 @@ export interface paths {
             cookie?: never;
         };
         get: operations["figures"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/cluster/formats": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get: operations["clusterFormats"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1214,6 +1230,7 @@ export interface components {
         };
         AnalyticsBatch: {
             batch: components["schemas"]["AnalyticsMessage"][];
+            context?: Record<string, unknown> | null;
             sentAt?: string | null;
             writeKey?: string | null;
         };
@@ -1475,6 +1492,14 @@ export interface components {
             shards: components["schemas"]["ShardAnswer"][];
             warnings?: string[];
             zones: components["schemas"]["ZoneAnswer"][];
+        };
+        ClusterFormats: {
+            newest_version: number;
+            oldest_release?: string | null;
+            pending_shards: number;
+            switched?: boolean | null;
+            unknown_shards: number;
+            warnings?: string[];
         };
         Code: "bad_request" | "unknown_field" | "bad_message" | "unauthorized" | "token_expired" | "forbidden" | "not_found" | "method_not_allowed" | "unknown_delivery" | "step_out_of_range" | "different_engagement" | "not_drained" | "last_node" | "loses_majority" | "too_many" | "campaign_ended" | "in_use" | "cursor_expired" | "archived" | "precondition_failed" | "too_large" | "unsupported_media_type" | "rate_limited" | "too_many_connections" | "hello_timeout" | "replaced" | "merged" | "slow_consumer" | "draining" | "buffer_full" | "unavailable" | "internal";
         Condition: {
@@ -1959,6 +1984,9 @@ export interface components {
             device: string;
             messages: (components["schemas"]["Ack"] | components["schemas"]["Dismiss"] | components["schemas"]["Defer"] | components["schemas"]["Track"] | components["schemas"]["Request"] | components["schemas"]["Visible"] | components["schemas"]["Seen"] | components["schemas"]["Token"] | components["schemas"]["Ping"])[];
             token?: string | null;
+        };
+        PreviewRequest: {
+            token: string;
         };
         Problem: {
             bound?: string | null;
@@ -2758,6 +2786,85 @@ export interface operations {
                 };
             };
             409: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    previewLink: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["PreviewRequest"];
+            };
+        };
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SurveyPreview"];
+                };
+            };
+            400: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            409: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            413: {
                 headers: {
                     "X-Request-Id": components["headers"]["RequestId"];
                     [name: string]: unknown;
@@ -5104,6 +5211,54 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["FiguresAnswer"];
+                };
+            };
+            401: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            403: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: {
+                headers: {
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    clusterFormats: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            200: {
+                headers: {
+                    "Engage-Warning": components["headers"]["Warning"];
+                    "X-Request-Id": components["headers"]["RequestId"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ClusterFormats"];
                 };
             };
             401: {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use clap::Args;
 use serde::Deserialize;
+use serde_json::{Value, json};
 
 use crate::cli::target::{Permission, Target};
 use crate::cli::{escape, output};
@@ -67,7 +68,10 @@ impl Status {
     async fn show(&self) -> anyhow::Result<Option<HealthState>> {
         let api = self.target.api(Permission::Admin)?;
         if self.json {
-            let json = api.cluster_json().await?;
+            let mut json = api.cluster_json().await?;
+            if let Some(fields) = json.as_object_mut() {
+                fields.insert("formats".to_owned(), read_formats(&api).await);
+            }
             output::ignore_broken_pipe(output::json(&json))?;
             return Ok(HealthState::deserialize(&json["health"]["state"]).ok());
         }
@@ -91,6 +95,7 @@ impl Status {
         for line in zone_verdict(&status.zones, &roles) {
             output::note(format_args!("{line}"));
         }
+        output::note(format_args!("formats: {}", escape::line(&formats_verdict(&read_formats(&api).await))));
         for advice in &status.advice {
             output::note(format_args!("advice: {advice}"));
         }
@@ -113,6 +118,33 @@ async fn read(api: &Api) -> anyhow::Result<(ClusterStatus, Vec<NodeRole>)> {
     let json = api.cluster_json().await?;
     let read = ClusterStatus::deserialize(&json).and_then(|status| Ok((status, Vec::deserialize(&json["nodes"])?)));
     read.with_context(|| format!("{} did not return a cluster status", api.url()))
+}
+
+/// Returns the cluster's formats. A failed request becomes their `error`, because it must not hide the health verdict.
+async fn read_formats(api: &Api) -> Value {
+    api.formats_json().await.unwrap_or_else(|error| {
+        let error = match error.status() {
+            Some(404) => "the node's version does not report them; hint: ask an upgraded node".to_owned(),
+            _ => error.to_string(),
+        };
+        json!({"switched": null, "oldest_release": null, "error": error})
+    })
+}
+
+/// Reports whether the formats have switched, and how far the cluster can be rolled back.
+fn formats_verdict(formats: &Value) -> String {
+    let shards = |field: &str| output::count(formats[field].as_u64().unwrap_or(0), "shard");
+    let Some(release) = formats["oldest_release"].as_str() else {
+        return match formats["error"].as_str() {
+            Some(error) => format!("unknown; {error}"),
+            None => format!("unknown for {}, so a rollback may not be possible", shards("unknown_shards")),
+        };
+    };
+    if formats["switched"] != true {
+        return format!("not switched; a rollback to {release} is possible");
+    }
+    let pending = if formats["pending_shards"] == 0 { String::new() } else { format!(", except for {}", shards("pending_shards")) };
+    format!("switched{pending}; a rollback to a release before {release} is not possible")
 }
 
 /// Reports whether the cluster survives the loss of any one zone. Empty if no node has a zone.
@@ -269,7 +301,6 @@ fn nothing() -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
 
     fn cluster(state: &str, leader: Option<&str>, lag: u64) -> Cluster {
         let node =
@@ -309,6 +340,13 @@ mod tests {
         ] {
             assert!(all.contains(part), "{all}");
         }
+    }
+
+    #[test]
+    fn formats_verdict_counts_pending_and_unknown_shards() {
+        let partial = json!({"switched": true, "oldest_release": "0.5.0", "pending_shards": 3});
+        assert_eq!(formats_verdict(&partial), "switched, except for 3 shards; a rollback to a release before 0.5.0 is not possible");
+        assert_eq!(formats_verdict(&json!({"unknown_shards": 1})), "unknown for 1 shard, so a rollback may not be possible");
     }
 
     #[test]

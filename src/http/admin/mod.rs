@@ -5,6 +5,7 @@
 
 pub mod backup;
 pub mod cluster;
+pub(crate) mod formats;
 pub mod metrics;
 pub mod health;
 pub mod replicas;

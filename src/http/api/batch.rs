@@ -36,6 +36,12 @@ use crate::services::tracking::{EventError, TestedEvent, Triggers};
 use crate::telemetry::names::{ATTRIBUTES_DROPPED_TOTAL, EVENTS_TOTAL};
 use crate::util::clock;
 
+/// Further paths for a batch. Segment's Ruby and Java SDKs use `import`, and its C# and Kotlin SDKs use `b`.
+pub(crate) const BATCH_ALIASES: [&str; 3] = ["/v1/import", "/v1/import/", "/v1/b"];
+/// The paths whose body is a single message. Each ends with the message's type.
+pub(crate) const MESSAGE_PATHS: [&str; 6] = ["/v1/track", "/v1/identify", "/v1/alias", "/v1/page", "/v1/screen", "/v1/group"];
+/// Limit on such a body as it is sent. Segment's is 32 KB.
+const MESSAGE_MAX_BYTES: usize = 128 * 1024;
 /// Limit on the users that one request processes concurrently.
 const USERS_IN_FLIGHT_MAX: usize = 1_024;
 /// Limit on the flattened traits of those users.
@@ -51,6 +57,9 @@ pub struct AnalyticsBatch {
     write_key: Option<String>,
     /// When the batch was sent, by the sender's clock. It corrects each message's `timestamp`.
     sent_at: Option<String>,
+    /// Each `identify` inherits `context.traits`. Its own traits take precedence.
+    #[schema(value_type = Option<Object>)]
+    context: Option<String>,
 }
 
 /// One message of a batch. Unknown fields are ignored.
@@ -117,7 +126,9 @@ pub struct BatchError {
 /// The body may be compressed with gzip. The messages of one user are applied in order. An invalid message does not
 /// fail the batch. After a 503, some messages may have been applied, and it is safe to send the batch again.
 ///
-/// `/v1/import` and `/v1/import/` are the same route. The key may also be the body's `writeKey`.
+/// `/v1/import`, `/v1/import/` and `/v1/b` are the same route. So are `/v1/track`, `/v1/identify`, `/v1/alias`,
+/// `/v1/page`, `/v1/screen` and `/v1/group`, whose body is one message of that type, of up to 128 KiB. The key may also
+/// be the body's `writeKey`.
 #[utoipa::path(
     post, path = "/v1/batch", tag = "users", operation_id = "sendBatch",
     request_body(content = AnalyticsBatch),
@@ -145,10 +156,15 @@ pub(crate) fn with_message(problem: Problem) -> Problem {
 
 async fn process(api: &Api, merges: &Merges, request: &HttpRequest, payload: web::Payload) -> Result<BatchResult, Problem> {
     let received_at = LedgerTime(clock::cluster_ms());
-    let permit = api.limits.event_batches.enter()?;
     let caller = Caller::extract(request).await?;
     let encoding = Encoding::of(request.headers())?;
-    let bound = body::BodyLimits { max_bytes: BODY_MAX_BYTES, timeout: api.limits.bounds.body_timeout };
+    let single_kind =
+        MESSAGE_PATHS.into_iter().find(|path| *path == request.match_info().as_str()).and_then(|path| path.strip_prefix("/v1/"));
+    // Single messages arrive concurrently, and need one of the few batch slots only if decompression can enlarge them.
+    let may_be_large = single_kind.is_none() || matches!(encoding, Encoding::Gzip);
+    let permit = may_be_large.then(|| api.limits.event_batches.enter()).transpose()?;
+    let max_bytes = if single_kind.is_some() { MESSAGE_MAX_BYTES } else { BODY_MAX_BYTES };
+    let bound = body::BodyLimits { max_bytes, timeout: api.limits.bounds.body_timeout };
     let body = body::read_bytes(request, payload, bound).await?;
     let triggers = api.events.triggers().await.map_err(|error| targeting::event_problem(api, error))?;
     let (named, events, merges_anonymous) = (Arc::clone(&triggers), Arc::clone(&api.events), api.merges_anonymous);
@@ -159,8 +175,14 @@ async fn process(api: &Api, merges: &Merges, request: &HttpRequest, payload: web
             named.names(event)
         };
         let filter = EventFilter { is_named: &is_named, matches: &|event| named.matches(event) };
-        let batch = Batch::parse(&encoding.decode(body)?, &BatchContext { filter, received_at, merges_anonymous });
-        batch.map_err(|error| Problem::new(Code::BadRequest, error.to_string()))
+        let context = BatchContext { filter, received_at, merges_anonymous };
+        let json = encoding.decode(body)?;
+        match single_kind {
+            Some(kind) => {
+                Batch::parse_single(&json, kind, &context).ok_or_else(|| Problem::new(Code::BadRequest, "the body must be a JSON object"))
+            }
+            None => Batch::parse(&json, &context).map_err(|error| Problem::new(Code::BadRequest, error.to_string())),
+        }
     };
     // The closure holds the permit, because it keeps running if the caller disconnects.
     let parsing = web::block(move || (parse(), permit));

@@ -31,11 +31,13 @@ pub(super) fn may_have_token(pattern: &str) -> bool {
 
 /// Registers the routes.
 pub fn routes(app: &mut web::ServiceConfig) {
-    let only_get = |path: &str| web::resource(path).wrap(Compress::default()).default_service(problem::other_methods("GET"));
+    let resource =
+        |path: &str, methods: &'static str| web::resource(path).wrap(Compress::default()).default_service(problem::other_methods(methods));
+    let only_get = |path: &str| resource(path, "GET");
     app.service(only_get("/s").route(web::get().to(link_page)))
         .service(only_get("/s/assets/survey.js").route(web::get().to(script)))
         .service(only_get("/s/assets/survey.css").route(web::get().to(styles)))
-        .service(only_get("/s/api/preview").route(web::get().to(preview::get)))
+        .service(resource("/s/api/preview", "GET, POST").route(web::get().to(preview::get)).route(web::post().to(preview::post)))
         .service(only_get(ENCODED_LINK_PATTERN).route(web::get().to(link_page)))
         .service(only_get("/s/{id}").route(web::get().to(public_page)))
         .service(only_get("/s/{id}/").route(web::get().to(public_page)))

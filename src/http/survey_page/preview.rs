@@ -1,13 +1,14 @@
-//! `GET /s/api/preview`: the part of a survey that the page shows before a click. It writes nothing, and is the same
-//! for every user.
+//! `/s/api/preview`: the part of a survey that the page shows before a click. It writes nothing, and is the same for
+//! every user.
 
 use actix_web::http::header::{CACHE_CONTROL, VARY};
 use actix_web::{HttpRequest, HttpResponse, web};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use utoipa::ToSchema;
 
-use crate::http::clients::edge::ClientEdge;
+use crate::edge::admission;
+use crate::http::clients::edge::{ClientEdge, reject};
 use crate::http::problem::Problem;
 use crate::http::request::input::Query;
 use crate::http::state::Api;
@@ -17,6 +18,7 @@ use crate::ledger::model::effect::PersonalValues;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::personalize;
 use crate::protocol::code::Code;
+use crate::protocol::token::Claims;
 use crate::services::campaigns::{Campaigns, LinkError, is_survey};
 
 /// The fields of a survey that its first screen shows, besides the question. `thanks` may have a voucher.
@@ -35,7 +37,14 @@ pub struct SurveyPreview {
     pub survey: Map<String, Value>,
 }
 
-/// Preview a survey
+/// A link to preview. Unknown fields are ignored.
+#[derive(Deserialize, ToSchema)]
+struct PreviewRequest {
+    /// The link's token.
+    token: String,
+}
+
+/// Preview a link's survey, or a public survey without a token
 ///
 /// Returns the first screen of the survey page. Send a link's token as `Authorization: Bearer`, or name a public survey
 /// in `campaign`. Nothing is changed, and nothing about the user is returned.
@@ -58,17 +67,53 @@ pub async fn get(
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
     let query = Query::read_some(&request, &["campaign"])?;
-    let campaign = if let Some(id) = query.text("campaign") {
+    if let Some(id) = query.text("campaign") {
         let id = EngagementId::parse(id).ok().filter(|_| api.visitors.is_some()).ok_or(LinkError::Unavailable)?;
-        campaigns.running_public_survey(&id).await?.ok_or(LinkError::Unavailable)?
-    } else if let Some(claims) = clients.bearer(&request).await? {
-        let campaign_number = claims.access.link_campaign().ok_or_else(|| Problem::new(Code::Unauthorized, "the token is not a link's"))?;
-        let _permit = api.limits.previews.enter()?;
-        campaigns.of_link(LinkQuery { user: claims.user, issued_at: claims.issued_at, campaign_number }).await?
-    } else {
-        return Ok(super::unknown_page(request).await);
-    };
-    let preview = SurveyPreview { campaign: campaign.id().to_string(), survey: first_screen(&campaign).ok_or(LinkError::Unavailable)? };
+        let campaign = campaigns.running_public_survey(&id).await?.ok_or(LinkError::Unavailable)?;
+        return respond(&campaign);
+    }
+    match clients.bearer(&request).await? {
+        Some(claims) => preview_link(&api, &campaigns, claims).await,
+        None => Ok(super::unknown_page(request).await),
+    }
+}
+
+/// Preview a link's survey, with the token in the body
+///
+/// The survey page uses this form, because some CDNs remove `Authorization` from a GET. Nothing is changed.
+#[utoipa::path(
+    post, path = "/s/api/preview", tag = "clients", operation_id = "previewLink",
+    request_body(content = PreviewRequest),
+    responses(
+        (status = 200, description = "The start of the survey.", body = SurveyPreview),
+        (status = 401, description = "`token_expired`: the link has expired. `unauthorized`: it is invalid or revoked."),
+        (status = 409, description = "`campaign_ended`: the campaign is not running, or not a built-in survey."),
+        (status = 429, description = "`rate_limited`: `limits.requests` previews are in flight."),
+        (status = 503, description = "`unavailable`: the campaign cannot be read."),
+    ),
+)]
+pub(crate) async fn post(
+    api: web::Data<Api>,
+    campaigns: web::Data<Campaigns>,
+    clients: web::Data<ClientEdge>,
+    payload: web::Payload,
+) -> Result<HttpResponse, Problem> {
+    // The parser's message could quote the token.
+    let PreviewRequest { token } = serde_json::from_slice(&clients.body(payload).await?)
+        .map_err(|_| Problem::new(Code::BadRequest, "the body must be a JSON object with the link's `token`"))?;
+    let claims = clients.verify(&token).await.map_err(|error| reject(admission::refusal(error)))?;
+    preview_link(&api, &campaigns, claims).await
+}
+
+async fn preview_link(api: &Api, campaigns: &Campaigns, claims: Claims) -> Result<HttpResponse, Problem> {
+    let campaign_number = claims.access.link_campaign().ok_or_else(|| Problem::new(Code::Unauthorized, "the token is not a link's"))?;
+    let _permit = api.limits.previews.enter()?;
+    let campaign = campaigns.of_link(LinkQuery { user: claims.user, issued_at: claims.issued_at, campaign_number }).await?;
+    respond(&campaign)
+}
+
+fn respond(campaign: &Campaign) -> Result<HttpResponse, Problem> {
+    let preview = SurveyPreview { campaign: campaign.id().to_string(), survey: first_screen(campaign).ok_or(LinkError::Unavailable)? };
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).insert_header((VARY, "authorization")).json(preview))
 }
 

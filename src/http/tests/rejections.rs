@@ -159,6 +159,7 @@ async fn role_permissions_match_documentation() {
             "GET /v1/cluster",
             "GET /v1/cluster/backup",
             "GET /v1/cluster/figures",
+            "GET /v1/cluster/formats",
             "GET /v1/cluster/replicas",
             "POST /v1/cluster/nodes/{name}/drain",
             "POST /v1/cluster/nodes/{name}/shed",

@@ -1,4 +1,4 @@
-//! Parses the batches that the server SDKs of Segment and RudderStack send.
+//! Parses the batches and single messages that the server SDKs of Segment and RudderStack send.
 //!
 //! Unlike the other request bodies, a batch is parsed leniently: unknown fields and message types are ignored, and an
 //! invalid message does not affect the others. Most events in an analytics stream trigger nothing, so fields are
@@ -23,11 +23,14 @@ use crate::ledger::model::ids::{EventId, EventName, UserId};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::targeting::attributes::{AttributePatch, Attributes};
 use crate::ledger::targeting::trigger::Event;
+use crate::protocol::integers;
 
 /// Limit on the errors that are reported individually.
 const ERRORS_MAX: usize = 100;
 /// Limit on the memory of one message's flattened traits, which is enough for about 3,000 of them.
 const PATCH_MAX_BYTES: usize = 256 * 1024;
+/// Limit on the batch's own traits, counted once per `identify`, so that a small body cannot cause gigabytes of work.
+const INHERITED_MAX_BYTES: usize = 4 * 1024 * 1024;
 
 /// An error that affects the whole batch.
 #[derive(Debug, thiserror::Error)]
@@ -99,10 +102,13 @@ impl BatchEvent {
     }
 }
 
+/// The fields that have traits, by rising precedence: the batch's context, the message's context, and the message.
+const TRAIT_SOURCES: [&str; 3] = ["context.traits", "context.traits", "traits"];
+
 /// The valid traits of an `identify` message.
 pub struct Traits {
-    context: Option<Box<RawValue>>,
-    own: Option<Box<RawValue>>,
+    /// The JSON of each of the [`TRAIT_SOURCES`].
+    sources: [Option<Box<RawValue>>; 3],
     /// The approximate memory use of the result of [`Traits::parse`].
     pub patch_bytes: usize,
     /// The `anonymousId` to merge into the user first.
@@ -113,7 +119,7 @@ impl Traits {
     /// Returns the changes to the user's attributes.
     #[must_use]
     pub fn parse(&self) -> AttributePatch {
-        read_patch(self.context.as_deref(), self.own.as_deref()).expect("the traits were validated with the batch")
+        read_patch(self.sources.each_ref().map(|source| source.as_deref())).expect("the traits were validated with the batch")
     }
 }
 
@@ -196,6 +202,15 @@ impl Batch {
         }
     }
 
+    /// Parses a body that is one message of the type `kind`. Returns `None` if it is not a JSON object.
+    pub(crate) fn parse_single(body: &[u8], kind: &str, context: &BatchContext<'_>) -> Option<Batch> {
+        let body = replace_non_finite(body);
+        let message = serde_json::from_slice::<&RawValue>(&body).ok().filter(|raw| is_object(raw))?;
+        let mut reader = MessageReader::new(context, None, None);
+        reader.read(message, Some(kind));
+        Some(reader.finish())
+    }
+
     fn parse_json(body: &[u8], context: &BatchContext<'_>) -> Result<Batch, BatchError> {
         #[derive(Deserialize)]
         struct Envelope<'a> {
@@ -203,6 +218,8 @@ impl Batch {
             batch: &'a RawValue,
             #[serde(borrow, rename = "sentAt")]
             sent_at: Option<&'a RawValue>,
+            #[serde(borrow)]
+            context: Option<&'a RawValue>,
         }
         // Data errors quote the offending value, so they are replaced with a fixed message.
         let classify = |error: serde_json::Error| if error.is_data() { BatchError::Shape } else { BatchError::Syntax(error) };
@@ -212,8 +229,9 @@ impl Batch {
         }
         let envelope: Envelope<'_> = serde_json::from_slice(body).map_err(classify)?;
         let mut messages = serde_json::Deserializer::from_str(envelope.batch.get());
-        let clock = SenderClock::new(envelope.sent_at, context.received_at);
-        (&mut messages).deserialize_seq(MessagesVisitor { context, clock }).map_err(classify)
+        // PHP writes an empty object as `[]`, which must not fail the messages.
+        let traits = context_traits(envelope.context).unwrap_or(None).filter(|raw| is_object(raw));
+        (&mut messages).deserialize_seq(MessageReader::new(context, envelope.sent_at, traits)).map_err(classify)
     }
 }
 
@@ -253,36 +271,74 @@ fn replace_non_finite(body: &[u8]) -> Vec<u8> {
 }
 
 /// Reads the messages one at a time, so that those without an effect use no memory.
-struct MessagesVisitor<'a> {
+struct MessageReader<'a> {
     context: &'a BatchContext<'a>,
     clock: SenderClock,
+    /// The batch's `context.traits`, which each `identify` inherits.
+    traits: Option<&'a RawValue>,
+    inherited_bytes: usize,
+    batch: Batch,
+    items: Vec<Item>,
 }
 
-impl<'de> Visitor<'de> for MessagesVisitor<'_> {
+impl<'a> MessageReader<'a> {
+    fn new(context: &'a BatchContext<'a>, sent_at: Option<&RawValue>, traits: Option<&'a RawValue>) -> MessageReader<'a> {
+        let clock = SenderClock::new(sent_at, context.received_at);
+        MessageReader { context, clock, traits, inherited_bytes: 0, batch: Batch::default(), items: Vec::new() }
+    }
+
+    /// Adds a message. `kind` replaces its `type`.
+    fn read(&mut self, raw: &RawValue, kind: Option<&str>) {
+        let index = self.batch.total;
+        self.batch.total += 1;
+        match read_object::<Message<'_>>("batch", raw).and_then(|message| Ok((self.effect(&message, kind)?, message))) {
+            Ok((Effect::Commit { user, is_anonymous, operation }, message)) => {
+                let occurred_at = self.clock.time_of(message.timestamp.or(message.original_timestamp), message.sent_at);
+                self.items.push(Item { index, user, is_anonymous, occurred_at, operation });
+            }
+            Ok((Effect::Unnamed, _)) => self.batch.unnamed += 1,
+            Ok((Effect::Ignored, _)) => self.batch.ignored += 1,
+            Ok((Effect::NoChange, _)) => {}
+            Err(Invalid { field, detail }) => self.batch.rejections.add(ItemError { index, field, detail }),
+        }
+    }
+
+    fn effect(&mut self, message: &Message<'_>, kind: Option<&str>) -> Result<Effect, Invalid> {
+        let kind = kind.map_or_else(|| required_text("type", message.kind), |kind| Ok(kind.to_owned()))?;
+        match kind.as_str() {
+            "track" => message.track(&self.context.filter),
+            "identify" => message.identify(self.context, self.inherit_traits()?),
+            "alias" => message.alias(),
+            _ => Ok(Effect::Ignored),
+        }
+    }
+
+    fn inherit_traits(&mut self) -> Result<Option<&'a RawValue>, Invalid> {
+        self.inherited_bytes = self.inherited_bytes.saturating_add(self.traits.map_or(0, |traits| traits.get().len()));
+        if self.inherited_bytes > INHERITED_MAX_BYTES {
+            let problem = format!("of the batch adds more than {INHERITED_MAX_BYTES} bytes to its messages; hint: send smaller batches");
+            return Err(Invalid::new("context.traits", problem));
+        }
+        Ok(self.traits)
+    }
+
+    fn finish(self) -> Batch {
+        Batch { sequences: group_by_user(self.items), ..self.batch }
+    }
+}
+
+impl<'de> Visitor<'de> for MessageReader<'_> {
     type Value = Batch;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("an array of messages")
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(self, mut messages: A) -> Result<Batch, A::Error> {
-        let (mut batch, mut items) = (Batch::default(), Vec::new());
+    fn visit_seq<A: SeqAccess<'de>>(mut self, mut messages: A) -> Result<Batch, A::Error> {
         while let Some(raw) = messages.next_element::<&'de RawValue>()? {
-            let index = batch.total;
-            batch.total += 1;
-            match read_object::<Message<'_>>("batch", raw).and_then(|message| Ok((message.effect(self.context)?, message))) {
-                Ok((Effect::Commit { user, is_anonymous, operation }, message)) => {
-                    let occurred_at = self.clock.time_of(message.timestamp.or(message.original_timestamp), message.sent_at);
-                    items.push(Item { index, user, is_anonymous, occurred_at, operation });
-                }
-                Ok((Effect::Unnamed, _)) => batch.unnamed += 1,
-                Ok((Effect::Ignored, _)) => batch.ignored += 1,
-                Ok((Effect::NoChange, _)) => {}
-                Err(Invalid { field, detail }) => batch.rejections.add(ItemError { index, field, detail }),
-            }
+            self.read(raw, None);
         }
-        batch.sequences = group_by_user(items);
-        Ok(batch)
+        Ok(self.finish())
     }
 }
 
@@ -351,15 +407,6 @@ impl Invalid {
 }
 
 impl Message<'_> {
-    fn effect(&self, batch: &BatchContext<'_>) -> Result<Effect, Invalid> {
-        match required_text("type", self.kind)?.as_str() {
-            "track" => self.track(&batch.filter),
-            "identify" => self.identify(batch),
-            "alias" => self.alias(),
-            _ => Ok(Effect::Ignored),
-        }
-    }
-
     fn track(&self, filter: &EventFilter<'_>) -> Result<Effect, Invalid> {
         let (user, is_anonymous) = self.user()?;
         let name = required_text("event", self.event)?;
@@ -376,11 +423,10 @@ impl Message<'_> {
         Ok(Effect::Commit { user, is_anonymous, operation: Operation::Track(Box::new(event)) })
     }
 
-    fn identify(&self, batch: &BatchContext<'_>) -> Result<Effect, Invalid> {
+    fn identify(&self, batch: &BatchContext<'_>, inherited: Option<&RawValue>) -> Result<Effect, Invalid> {
         let (user, is_anonymous) = self.user()?;
-        let context = self.context.map(|raw| read_object::<Context<'_>>("context", raw)).transpose()?;
-        let context = context.and_then(|context| context.traits);
-        let patch = read_patch(context, self.traits)?;
+        let sources = [inherited, context_traits(self.context)?, self.traits];
+        let patch = read_patch(sources)?;
         let patch_bytes = patch.bytes() + patch.overhead_bytes();
         if patch_bytes > PATCH_MAX_BYTES {
             return Err(Invalid::new("traits", "has thousands of values; hint: send only the traits that campaigns need"));
@@ -391,7 +437,7 @@ impl Message<'_> {
         if patch.is_empty() && merges.is_none() {
             return Ok(Effect::NoChange);
         }
-        let traits = Traits { context: context.map(RawValue::to_owned), own: self.traits.map(RawValue::to_owned), patch_bytes, merges };
+        let traits = Traits { sources: sources.map(|source| source.map(RawValue::to_owned)), patch_bytes, merges };
         Ok(Effect::Commit { user, is_anonymous, operation: Operation::Identify(Box::new(traits)) })
     }
 
@@ -415,9 +461,15 @@ impl Message<'_> {
     }
 }
 
-fn read_patch(context: Option<&RawValue>, own: Option<&RawValue>) -> Result<AttributePatch, Invalid> {
-    let mut traits = read_map("context.traits", context)?;
-    merge_traits(&mut traits, read_map("traits", own)?);
+fn context_traits(context: Option<&RawValue>) -> Result<Option<&RawValue>, Invalid> {
+    context.map_or(Ok(None), |raw| Ok(read_object::<Context<'_>>("context", raw)?.traits))
+}
+
+fn read_patch(sources: [Option<&RawValue>; 3]) -> Result<AttributePatch, Invalid> {
+    let mut traits = Map::new();
+    for (field, source) in TRAIT_SOURCES.into_iter().zip(sources) {
+        merge_traits(&mut traits, read_map(field, source)?);
+    }
     Ok(AttributePatch::from_traits(&traits))
 }
 
@@ -431,8 +483,12 @@ fn merge_traits(traits: &mut Map<String, Value>, later: Map<String, Value>) {
     }
 }
 
+fn is_object(raw: &RawValue) -> bool {
+    raw.get().starts_with('{')
+}
+
 fn read_object<'a, T: Deserialize<'a>>(field: &'static str, raw: &'a RawValue) -> Result<T, Invalid> {
-    if !raw.get().starts_with('{') {
+    if !is_object(raw) {
         return Err(Invalid::new(field, if field == "batch" { "must contain only objects" } else { "must be an object" }));
     }
     serde_json::from_str(raw.get()).map_err(|error| Invalid::new(field, format_args!("has an invalid object: {error}")))
@@ -459,6 +515,9 @@ fn id_text(field: &'static str, raw: Option<&RawValue>) -> Result<Option<String>
     // Use the digits as sent, so that an integer of any size keeps its value.
     if json.strip_prefix('-').unwrap_or(json).bytes().all(|byte| byte.is_ascii_digit()) {
         return Ok(Some(json.to_owned()));
+    }
+    if let Some(number) = integers::parse::<i64>(json) {
+        return Ok(Some(number.to_string()));
     }
     let text: String = serde_json::from_str(json).map_err(|_| Invalid::new(field, "must be a string or an integer"))?;
     Ok(Some(text).filter(|text| !text.is_empty()))
@@ -542,7 +601,7 @@ mod tests {
 
     #[test]
     fn user_is_user_id_or_anonymous_id() {
-        let ids = [(json!("ann"), "ann"), (json!(42), "42"), (json!(""), "visitor"), (Value::Null, "visitor")];
+        let ids = [(json!("ann"), "ann"), (json!(42), "42"), (json!(42.0), "42"), (json!(""), "visitor"), (Value::Null, "visitor")];
         for (user_id, expected) in ids {
             let batch = parse(&[json!({"type": "track", "event": "checkout", "userId": user_id, "anonymousId": "visitor"})]);
             let item = &batch.sequences[0][0];
@@ -609,6 +668,17 @@ mod tests {
         let mut traits = map(json!({"plan": "free", "seats": 3, "address": {"city": "Oslo", "zip": "0150"}}));
         merge_traits(&mut traits, map(json!({"plan": "pro", "address": {"city": "Bergen"}})));
         assert_eq!(traits, map(json!({"plan": "pro", "seats": 3, "address": {"city": "Bergen", "zip": "0150"}})));
+    }
+
+    #[test]
+    fn inherited_traits_are_limited() {
+        let traits = json!({"text": "x".repeat(30_000)});
+        let fitting = INHERITED_MAX_BYTES / traits.to_string().len();
+        let mut messages = vec![json!({"type": "identify", "userId": "ann"}); fitting + 1];
+        messages.push(checkout("bob"));
+        let batch = parse_text(&json!({"batch": messages, "context": {"traits": traits}}).to_string()).unwrap();
+        let errors: Vec<_> = batch.rejections.first().iter().map(|error| (error.index, error.field)).collect();
+        assert_eq!(errors, [(fitting as u64, "context.traits")]);
     }
 
     #[test]

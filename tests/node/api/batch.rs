@@ -16,6 +16,7 @@ use crate::support::api::{Api, ApiResponse};
 use crate::support::device::Device;
 use crate::support::fresh;
 use crate::support::node::{Node, PUBLISH_KEY, READ_KEY};
+use crate::support::requests::put_campaign;
 use crate::support::wait;
 
 const BODY_MAX_BYTES: usize = 4608 * 1024;
@@ -63,7 +64,7 @@ async fn post_without_header(node: &Node, path: &str, body: &str) -> ApiResponse
 
 #[tokio::test]
 async fn key_may_be_in_the_body_on_every_path() {
-    for path in ["/v1/batch", "/v1/import", "/v1/import/"] {
+    for path in ["/v1/batch", "/v1/import", "/v1/import/", "/v1/b"] {
         let user = fresh("user");
         let messages = json!([identify(&user, &json!({"plan": "pro"}))]);
         let body = |key: &str| format!(r#"{{"batch":{messages},"padding":[NaN,"{}"],"writeKey":"{key}"}}"#, "x".repeat(1 << 20));
@@ -80,6 +81,46 @@ async fn key_may_be_in_the_body_on_every_path() {
     }
     let event = json!({"event": "checkout", "writeKey": PUBLISH_KEY});
     Api::with_key(common(), None).post("/v1/users/ann/events", &event).await.problem(401, "unauthorized");
+}
+
+#[tokio::test]
+async fn single_message_has_the_type_of_its_path() {
+    let node = dedicated(&[]);
+    let api = Api::publisher(&node);
+    let trigger = json!({"event": "checkout", "match": {"total": 80}});
+    put_campaign(&api, "thanks", &json!({"engagement": {"payload": 1}, "audience": "everyone", "trigger": trigger})).await;
+    let mut device = Device::connect_idle(&node, "ann", "d1").await;
+
+    let traits = format!(r#"{{"anonymousId":"guest","traits":{{"plan":"pro","score":NaN}},"writeKey":"{PUBLISH_KEY}"}}"#);
+    assert_eq!(post_without_header(&node, "/v1/identify", &traits).await.ok(200)["accepted"], 1);
+    api.post("/v1/alias", &json!({"userId": "ann", "previousId": "guest"})).await.ok(200);
+    for path in ["/v1/page", "/v1/screen", "/v1/group"] {
+        assert_eq!(api.post(path, &identify("ann", &json!({"plan": "free"}))).await.ok(200)["ignored"], 1);
+    }
+    assert_eq!(attributes(&node, "ann").await, json!({"plan": "pro"}));
+
+    let event = json!({"userId": "ann", "event": "checkout", "properties": {"total": 80}});
+    let anyone = Api::with_key(&node, None);
+    let track = |key: &str| anyone.request(Method::POST, "/v1/track").basic_auth(key, Some("")).json(&event);
+    anyone.post("/v1/track", &event).await.problem(401, "unauthorized");
+    anyone.send(track(READ_KEY)).await.problem(403, "forbidden");
+    anyone.send(track(PUBLISH_KEY)).await.ok(200);
+    assert_eq!(device.expect("offer").await["id"], "thanks");
+
+    assert_eq!(api.post("/v1/track", &json!({"userId": "ann"})).await.ok(200)["errors"][0]["detail"], "`event` is required");
+    api.post("/v1/track", &json!([event])).await.problem(400, "bad_request");
+    api.post("/v1/track", &json!({"padding": "x".repeat(128 * 1024)})).await.problem(413, "too_large");
+}
+
+#[tokio::test]
+async fn identify_inherits_the_traits_of_its_batch() {
+    let api = Api::publisher(common());
+    let user = fresh("user");
+    let message = with(identify(&user, &json!({"a": "own"})), "context", json!({"traits": {"a": "context", "b": "context"}}));
+    for context in [json!([]), json!({"traits": []}), json!({"traits": {"a": "batch", "b": "batch", "c": "batch"}})] {
+        assert_eq!(api.post("/v1/batch", &json!({"batch": [message], "context": context})).await.ok(200)["accepted"], 1);
+    }
+    assert_eq!(attributes(common(), &user).await, json!({"a": "own", "b": "context", "c": "batch"}));
 }
 
 /// Starts a batch without a key, and sends all but the last byte of its body.

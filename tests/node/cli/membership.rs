@@ -42,3 +42,13 @@ fn status_ends_with_a_health_summary() {
         output.stderr
     );
 }
+
+#[test]
+fn status_reports_that_a_new_cluster_has_switched() {
+    let status = |options: &[&str]| run(&[&["status", "--url", &common().url(), "--key", ADMIN_KEY], options].concat(), &[]);
+    let json: serde_json::Value = serde_json::from_str(&status(&["--json"]).stdout).expect("JSON on stdout");
+    assert_eq!(json["formats"]["switched"], true, "{json}");
+    let release = json["formats"]["oldest_release"].as_str().expect("a release");
+    let text = status(&[]).stderr;
+    assert!(text.contains(&format!("formats: switched; a rollback to a release before {release} is not possible")), "{text}");
+}

@@ -6,7 +6,7 @@ use super::start_node;
 use crate::nodes::dedicated;
 use crate::support::api::{Api, ApiResponse};
 use crate::support::node::Node;
-use crate::support::requests::{create_survey, link_token, preview, put_campaign};
+use crate::support::requests::{self, create_survey, link_token, put_campaign};
 use crate::support::token::{seconds_from_now, token};
 use crate::support::wait;
 
@@ -18,6 +18,18 @@ fn personal_survey() -> Value {
     let first = json!({"id": "nps", "type": "rating", "score": "nps", "title": "Hi {{name|there}}", "next": [{"min": 9, "to": "end"}]});
     let questions = json!([first, {"id": "why", "type": "text", "title": "Why?"}]);
     json!({"kind": "survey", "title": "Acme", "theme": theme(), "thanks": "Your code is 123", "questions": questions})
+}
+
+async fn post_preview(node: &Node, token: &Value) -> ApiResponse {
+    Api::with_key(node, None).post("/s/api/preview", &json!({"token": token})).await
+}
+
+/// Requests a link's preview with both methods, which must agree.
+async fn preview(node: &Node, token: &Value) -> ApiResponse {
+    let by_header = requests::preview(&node.address_of(), token).await;
+    let by_body = post_preview(node, token).await;
+    assert_eq!((by_body.status, &by_body.text), (by_header.status, &by_header.text));
+    by_body
 }
 
 async fn public_preview(node: &Node, id: &str) -> ApiResponse {
@@ -33,7 +45,7 @@ async fn preview_has_only_the_first_question_and_changes_nothing() {
     let question = json!({"id": "nps", "type": "rating", "score": "nps", "title": "Hi there"});
     let expected = json!({"campaign": "nps", "survey": {"kind": "survey", "title": "Acme", "theme": theme(), "questions": [question]}});
     for user in ["ann", "unknown"] {
-        let response = preview(&node.address_of(), &link_token(&api, "nps", user).await).await;
+        let response = preview(&node, &link_token(&api, "nps", user).await).await;
         assert_eq!((response.ok(200), response.header("cache-control")), (expected.clone(), "no-store"));
         assert_eq!(api.outcomes_of(user).await, [] as [Value; 0]);
     }
@@ -47,7 +59,7 @@ async fn preview_of_an_experiment_has_no_question() {
     let api = Api::admin(&node);
     let variants = json!([{"id": "a", "weight": 1}, {"id": "b", "weight": 1, "payload": personal_survey()}]);
     put_campaign(&api, "nps", &json!({"engagement": {"payload": personal_survey()}, "audience": "listed", "variants": variants})).await;
-    let body = preview(&node.address_of(), &link_token(&api, "nps", "ann").await).await.ok(200);
+    let body = preview(&node, &link_token(&api, "nps", "ann").await).await.ok(200);
     assert_eq!(body["survey"], json!({"kind": "survey", "theme": theme(), "questions": []}));
     assert_eq!(api.get("/v1/campaigns/nps/assignments").await.lines(), [] as [Value; 0]);
 }
@@ -55,35 +67,36 @@ async fn preview_of_an_experiment_has_no_question() {
 #[tokio::test]
 async fn dead_link_has_no_preview() {
     let node = start_node();
-    let (api, address) = (Api::admin(&node), node.address_of());
+    let api = Api::admin(&node);
     create_survey(&api, "nps", json!({})).await;
     let mut links = Vec::new();
     for user in ["merged", "signed-out", "erased", "ann"] {
         links.push(link_token(&api, "nps", user).await);
     }
     api.post("/v1/users/target/merge", &json!({"from": "merged"})).await.ok(200);
-    preview(&address, &links[0]).await.ok(200);
+    preview(&node, &links[0]).await.ok(200);
     for user in ["target", "signed-out"] {
         api.post(&format!("/v1/users/{user}/sign-out"), &json!({"before": seconds_from_now(5)})).await.ok(200);
     }
     api.delete("/v1/users/erased").await;
     for rejected in links[..3].iter().chain([&json!(token("ann")), &json!("eyJ2IjoyfQ.e30.x")]) {
-        preview(&address, rejected).await.problem(401, "unauthorized");
+        preview(&node, rejected).await.problem(401, "unauthorized");
     }
 
     let expiring =
         api.post("/v1/campaigns/nps/links", &json!({"users": ["ann"], "expires": "1s"})).await.ok(200)["links"][0]["token"].take();
-    let expired = wait::until("the link expires", || async { Some(preview(&address, &expiring).await).filter(|got| got.status != 200) });
-    expired.await.problem(401, "token_expired");
+    let expired = wait::until("the link expires", || async { Some(post_preview(&node, &expiring).await).filter(|got| got.status != 200) });
+    expired.await;
+    preview(&node, &expiring).await.problem(401, "token_expired");
 
-    preview(&address, &links[3]).await.ok(200);
+    preview(&node, &links[3]).await.ok(200);
     api.delete("/v1/campaigns/nps").await.ok(200);
     create_survey(&api, "nps", json!({})).await;
-    preview(&address, &links[3]).await.problem(409, "campaign_ended");
+    preview(&node, &links[3]).await.problem(409, "campaign_ended");
     put_campaign(&api, "banner", &json!({"engagement": {"payload": {"kind": "banner", "title": "Sale"}}, "audience": "listed"})).await;
     create_survey(&api, "draft", json!({"draft": true})).await;
     for id in ["banner", "draft"] {
-        preview(&address, &link_token(&api, id, "ann").await).await.problem(409, "campaign_ended");
+        preview(&node, &link_token(&api, id, "ann").await).await.problem(409, "campaign_ended");
     }
 }
 
@@ -125,7 +138,7 @@ async fn every_address_gets_the_page_and_no_token_is_logged() {
         let page = anyone.get(path).await;
         assert!(page.status == *status && page.text.contains(&format!("\"{assets}/survey.js\"")), "{path}: {page:?}");
     }
-    preview(&node.address_of(), &link).await.ok(200);
+    preview(&node, &link).await.ok(200);
     anyone.get("/last").await;
     let log = wait::until("the last request is logged", || async { Some(node.log()).filter(|log| log.contains("/last")) }).await;
     let metrics = api.get("/metrics").await.text;

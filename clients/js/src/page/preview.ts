@@ -1,5 +1,5 @@
 /**
- * Loads the survey's first screen. This is the only request before the click, and it changes nothing.
+ * Loads the survey's first screen. The page requests nothing else before the click, and this changes nothing.
  */
 import type { Survey } from "../ui/payload.ts";
 import type { Address } from "./address.ts";
@@ -19,14 +19,36 @@ const RETRY_MAX_MS = 15_000;
 /** The error codes that no retry changes. Any other error may come from a proxy, or from a node of an older version. */
 const DEAD_LINKS: Readonly<Record<string, Phrase>> = { token_expired: "expired", unauthorized: "invalid", campaign_ended: "unavailable" };
 
+interface Attempt {
+  readonly response: Response | undefined;
+  /** Undefined if a retry may succeed. */
+  readonly result: Preview | Phrase | undefined;
+}
+
+async function send(url: string, init?: RequestInit): Promise<Attempt> {
+  const response = await fetch(url, { ...init, signal: AbortSignal.timeout?.(TIMEOUT_MS) }).catch(() => undefined);
+  const body = (await response?.json().catch(() => undefined)) as (Preview & { code?: string }) | undefined;
+  return { response, result: response?.ok && body?.survey ? body : DEAD_LINKS[body?.code ?? ""] };
+}
+
 /** Returns the preview, or the reason why the link is dead. It retries until then, and calls `onWait` after each failure. */
 export async function loadPreview(url: string, address: Address, onWait: (status: "offline" | "busy") => void): Promise<Preview | Phrase> {
-  const query = "campaign" in address ? `?campaign=${encodeURIComponent(address.campaign)}` : "";
-  const headers: HeadersInit = "token" in address ? { authorization: `Bearer ${address.token}` } : {};
+  const endpoint = `${url}/s/api/preview`;
+  let mayUseHeader = true;
+
+  const previewLink = async (token: string): Promise<Attempt> => {
+    // Some CDNs remove `Authorization` from a GET.
+    const posted = await send(endpoint, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ token }) });
+    if (posted.result || !posted.response || isBusyResponse(posted.response) || !mayUseHeader) return posted;
+    // A node of 0.5.0 accepts only GET, and so may a proxy.
+    const fallback = await send(endpoint, { headers: { authorization: `Bearer ${token}` } });
+    // After a 404, the header is useless. More GETs could make a round-robin proxy send every POST to the older node.
+    mayUseHeader = fallback.response?.status !== 404;
+    return fallback;
+  };
+
   for (let waitMs = RETRY_FIRST_MS; ; waitMs = Math.min(2 * waitMs, RETRY_MAX_MS)) {
-    const response = await fetch(`${url}/s/api/preview${query}`, { headers, signal: AbortSignal.timeout?.(TIMEOUT_MS) }).catch(() => undefined);
-    const body = (await response?.json().catch(() => undefined)) as (Preview & { code?: string }) | undefined;
-    const result = response?.ok && body?.survey ? body : DEAD_LINKS[body?.code ?? ""];
+    const { response, result } = await ("token" in address ? previewLink(address.token) : send(`${endpoint}?campaign=${encodeURIComponent(address.campaign)}`));
     if (result) return result;
     onWait(response && isBusyResponse(response) ? "busy" : "offline");
     await new Promise((resolve) => setTimeout(resolve, waitMs * (1 + Math.random())));

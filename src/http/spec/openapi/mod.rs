@@ -58,12 +58,14 @@ const OPTIONAL_BODY_OPERATION: &str = "signOut";
 
 /// Common error statuses that an operation never returns, because it has no input, needs no quorum, allows every role,
 /// or reports errors per item.
-const NEVER: [(&str, &[&str]); 24] = [
+const NEVER: [(&str, &[&str]); 26] = [
+    ("previewLink", &["403"]),
     ("previewSurvey", &["403"]),
     ("createSampleToken", &["503"]),
     ("listEvents", &["400", "503"]),
     ("getSettings", &["400"]),
     ("cluster", &["400", "503"]),
+    ("clusterFormats", &["400", "503"]),
     ("figures", &["400", "503"]),
     ("replicas", &["400", "503"]),
     ("listReaders", &["400"]),
@@ -240,7 +242,7 @@ mod tests {
     use crate::protocol::api::publish::{FIELDS, ITEM_FIELDS};
 
     /// Routes outside `ROUTES`: the client protocol, health checks and static files.
-    const OTHERS: [(&str, &str); 20] = [
+    const OTHERS: [(&str, &str); 21] = [
         ("/session", "post"),
         ("/v1/connect", "get"),
         ("/v1/stream", "post"),
@@ -250,6 +252,7 @@ mod tests {
         ("/s", "get"),
         ("/s/{id}", "get"),
         ("/s/api/preview", "get"),
+        ("/s/api/preview", "post"),
         ("/healthz", "get"),
         ("/readyz", "get"),
         ("/metrics", "get"),

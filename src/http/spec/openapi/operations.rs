@@ -3,7 +3,7 @@
 use utoipa::OpenApi;
 
 use super::extra_routes;
-use crate::http::admin::{backup, cluster, metrics, replicas, shed};
+use crate::http::admin::{backup, cluster, formats, metrics, replicas, shed};
 use crate::http::api::{
     audiences, audit, batch, bulk, campaigns, connections, events, key, merge, outcomes, picker, publish, readers, sample_token, settings,
     targeting, user_export, user_search, users, webhooks,
@@ -99,6 +99,7 @@ pub(super) static ALL: &[fn() -> utoipa::openapi::OpenApi] = documents![
     backup::shard,
     metrics::figures,
     replicas::replicas,
+    formats::get,
     extra_routes::connect,
     extra_routes::stream,
     extra_routes::messages,
@@ -107,6 +108,7 @@ pub(super) static ALL: &[fn() -> utoipa::openapi::OpenApi] = documents![
     survey_page::link_page,
     survey_page::public_page,
     survey_page::preview::get,
+    survey_page::preview::post,
     extra_routes::healthz,
     extra_routes::readyz,
     extra_routes::metrics,
