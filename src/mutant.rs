@@ -183,6 +183,8 @@ mutants! {
     RequestWaitsForSlot,
     /// A request stays in force however long its device is away.
     RequestNeverLapses,
+    /// An edge does not replace an attach that lists deliveries which it has since withdrawn.
+    AttachOutlivesLease,
 }
 
 /// Environment variable that holds the name of the active mutant, or [`NONE`].

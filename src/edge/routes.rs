@@ -43,7 +43,6 @@ pub struct Routes {
 
 struct PendingDetach {
     shard: ShardId,
-    owner: Owner,
     gone: ToOwner,
 }
 
@@ -107,35 +106,20 @@ impl Routes {
         if responses.is_empty() { Ok(()) } else { Err(responses) }
     }
 
-    /// Sends `Gone` to the owner that got the last attach, now or as soon as it is reachable. A newer owner does not
-    /// need the message, because its takeover started the connection's lease.
-    pub fn send_detach(&self, shard: ShardId, owner: Owner, gone: ToOwner) {
-        let detach = PendingDetach { shard, owner, gone };
-        if let Some(detach) = self.try_detach(detach) {
-            self.queue_detach(detach);
+    /// Sends `Gone` to the shard's current owner, now or as soon as one is reachable. A new owner needs it too, because
+    /// it may have accepted a delayed attach after its takeover.
+    pub(super) fn detach(&self, shard: ShardId, gone: ToOwner) {
+        let send_to = |owner: Owner| self.send(owner.node, &|| unreachable!("a detach needs no sender"), gone.clone());
+        if self.owners.owner_of(shard).is_none_or(|owner| send_to(owner).is_err()) {
+            self.queue_detach(PendingDetach { shard, gone });
         }
     }
 
     /// Retries the pending `Gone` messages.
     pub fn send_queued_detaches(&self) {
         let waiting = std::mem::take(&mut *self.pending_detaches.lock().unwrap_or_else(PoisonError::into_inner));
-        for detach in waiting {
-            if let Some(detach) = self.try_detach(detach) {
-                self.queue_detach(detach);
-            }
-        }
-    }
-
-    /// Returns the message if it must be retried.
-    fn try_detach(&self, detach: PendingDetach) -> Option<PendingDetach> {
-        let PendingDetach { shard, owner, gone } = detach;
-        match self.owners.owner_of(shard) {
-            Some(now) if now != owner => None,
-            Some(_) => {
-                let sent = self.send(owner.node, &|| unreachable!("a detach needs no sender"), gone.clone());
-                sent.err().map(|_| PendingDetach { shard, owner, gone })
-            }
-            None => Some(PendingDetach { shard, owner, gone }),
+        for PendingDetach { shard, gone } in waiting {
+            self.detach(shard, gone);
         }
     }
 
@@ -169,6 +153,10 @@ impl Routes {
 // Names of released versions.
 #[doc(hidden)]
 impl Routes {
+    pub fn send_detach(&self, shard: ShardId, _: Owner, gone: ToOwner) {
+        self.detach(shard, gone)
+    }
+
     pub fn say_goodbye(&self, shard: ShardId, owner: Owner, gone: ToOwner) {
         self.send_detach(shard, owner, gone)
     }

@@ -307,8 +307,8 @@ impl Session {
         }
     }
 
-    /// Closes the session. Returns the `Gone` message for the owner that got the last attach, whose ledger may still
-    /// have the connection.
+    /// Closes the session. If an attach was sent, the ledger may have the connection, so this returns the last attach's
+    /// owner and a `Gone` message.
     pub fn close(&mut self, departure: Departure) -> Option<(Owner, ToOwner)> {
         if self.is_closed() {
             return None;

@@ -214,8 +214,8 @@ impl SessionHandle {
     }
 
     fn send_detach(&self, detach: Option<(Owner, ToOwner)>) {
-        if let Some((owner, gone)) = detach {
-            self.routes.send_detach(self.shard(), owner, gone);
+        if let Some((_, gone)) = detach {
+            self.routes.detach(self.shard(), gone);
         }
     }
 

@@ -156,6 +156,10 @@ impl Session {
         for key in self.held.take_held() {
             output.send(&ServerMessage::Withdraw { id: &key.id, window: key.window, reason: WithdrawReason::Moved, at });
         }
+        // The attach in flight lists these deliveries as open, so the ledger would never offer them again.
+        if self.is_attaching() && !mutant!(AttachOutlivesLease) {
+            self.drift(observed.now);
+        }
     }
 }
 

@@ -70,6 +70,8 @@ impl Session {
                 self.mark_attached();
                 self.is_resuming = true;
             }
+            // The ledger may have accepted an earlier attempt. Ending the session here would never detach it.
+            Item::Refused { why: AttachRefused::Overloaded, .. } if self.attempt > 1 => self.back_off(context.now),
             Item::Refused { why, acks } => self.handle_rejected_attach(why, acks, output),
             Item::NotNow => self.back_off(context.now),
             Item::Answer { number, reply } => self.handle_response(number, reply, context, output),
@@ -190,6 +192,10 @@ impl Session {
             // A dismiss that does not settle the delivery snoozes it, so no device holds it.
             let hold = if request.as_ref().is_some_and(|request| request.is_dismiss()) { Hold::Over } else { Hold::Kept };
             self.held.confirmed(confirm, hold);
+            // The attach in flight lists the delivery as open, and restores the holder if the snooze ends first.
+            if self.is_attaching() && hold == Hold::Over && !confirm.state.is_settled() {
+                self.drift(context.now);
+            }
         }
         // The request has timed out. The client got `unavailable` and will resend it.
         let Some(request) = request else { return };

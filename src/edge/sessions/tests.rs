@@ -1,5 +1,7 @@
 //! Tests of sessions and user actors together, with local and remote owners.
 
+mod holders;
+
 use super::*;
 use crate::edge::schedule::REATTACHES_MAX;
 use crate::edge::session::ClientRequest;
@@ -284,7 +286,7 @@ async fn attach_is_retried_until_owner_is_reachable() {
 }
 
 #[actix_web::test]
-async fn detach_is_retried_only_for_same_owner() {
+async fn detach_is_retried_until_an_owner_is_reachable() {
     tokio::time::pause();
     let node = TestNode::new(offering());
     let (_, handle) = node.welcomed().await;
@@ -300,7 +302,8 @@ async fn detach_is_retried_only_for_same_owner() {
     node.sessions.close(&handle, Departure::Lost);
     node.owners.set(Some(owner(OTHER, 2)));
     node.sessions.maintain_once().await;
-    assert!(node.peers.take().is_empty() && node.detaches().len() == 1);
+    assert!(matches!(&node.peers.take()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Gone { .. }))]));
+    assert_eq!(node.detaches().len(), 1);
     assert_eq!(node.sessions.count(), 0);
 }
 
