@@ -12,8 +12,10 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 use serde_json::Value;
 
+use crate::checks::holders::Screen;
 use crate::network::client_net::ClientNet;
 use crate::plan::Plan;
+use crate::plan::fault::Kind;
 use crate::population::Population;
 use crate::workloads::archives::Archives;
 use crate::workloads::requests::Requests;
@@ -41,9 +43,11 @@ struct Inner {
     history: Recorder,
     population: Population,
     not_before_lead_ms: i64,
+    slow_attach_at_ms: Option<u64>,
     archives: Archives,
     requests: Requests,
     unfreed: Cell<Option<Vec<String>>>,
+    screens: RefCell<BTreeMap<String, Screen>>,
     phase: Cell<Phase>,
     /// The latest ledger time that was observed for each user. Each shard has its own ledger time, and they may be
     /// hours apart.
@@ -60,9 +64,11 @@ impl Context {
             history,
             population: plan.population.clone(),
             not_before_lead_ms: plan.not_before_lead_ms(),
+            slow_attach_at_ms: plan.faults.iter().find(|timed| timed.fault.kind() == Kind::SlowAttach).map(|timed| timed.at_ms),
             archives: Archives::new(plan),
             requests: Requests::new(plan),
             unfreed: Cell::new(None),
+            screens: RefCell::default(),
             phase: Cell::new(Phase::Active),
             ledger_ms: RefCell::default(),
             deadline_us: Cell::new(u64::MAX),
@@ -96,6 +102,11 @@ impl Context {
         &self.0.unfreed
     }
 
+    /// The screens of the connected devices, by the connection ID in their welcome.
+    pub fn screens(&self) -> &RefCell<BTreeMap<String, Screen>> {
+        &self.0.screens
+    }
+
     pub fn now_us(&self) -> u64 {
         self.0.client_net.now_us()
     }
@@ -111,6 +122,11 @@ impl Context {
 
     pub fn is_active(&self) -> bool {
         self.phase() == Phase::Active
+    }
+
+    /// Returns whether devices disconnect at random. They stay for slow attaches, which few connections would outlast.
+    pub fn devices_may_leave(&self) -> bool {
+        self.is_active() && self.0.slow_attach_at_ms.is_none_or(|at_ms| self.now_us() < at_ms * 1_000)
     }
 
     pub fn enter(&self, phase: Phase) {

@@ -31,6 +31,8 @@ const EXPERIMENT_REMAINDERS: [u64; 7] = [5, 6, 13, 20, 27, 28, 29];
 const CAP_REMAINDERS: [u64; 10] = [0, 3, 4, 5, 9, 16, 19, 20, 29, 33];
 /// Likewise for the seeds with requests.
 const REQUEST_REMAINDERS: [u64; 13] = [4, 7, 9, 10, 15, 19, 22, 25, 27, 30, 35, 39, 44];
+/// Likewise for the seeds with slow attaches.
+const SLOW_ATTACH_REMAINDERS: [u64; 11] = [6, 10, 12, 17, 19, 22, 23, 29, 33, 34, 39];
 
 /// The inputs of a run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -70,6 +72,11 @@ impl Plan {
             faults
         } else {
             schedule::add_disk_faults(&mut stream(seed, "disks"), &cluster, (safety_ms, faults))
+        };
+        let faults = if SLOW_ATTACH_REMAINDERS.contains(&(seed % 41)) {
+            schedule::add_slow_attach(&mut stream(seed, "attaches"), &cluster, safety_ms, faults)
+        } else {
+            faults
         };
         let population = draw_population(seed, &cluster);
         let responses = responses::draw(&mut stream(seed, "responses"), seed);

@@ -20,6 +20,7 @@ use engage::util::rng;
 use serde::{Deserialize, Serialize};
 
 use crate::checks::final_checks::{self, Checks, Findings};
+use crate::checks::holders::HolderCheck;
 use crate::checks::planted::{self, PlantedViolation};
 use crate::clients::users;
 use crate::cluster::fault_injector::FaultInjector;
@@ -52,6 +53,8 @@ const TICK_US: u64 = 2_000;
 const LINK_MAINTENANCE_US: u64 = 10_000;
 /// Virtual time between two progress reports to the parent process.
 const PROGRESS_US: u64 = 100_000;
+/// Virtual time between two comparisons of the holders with the screens.
+const HOLDER_CHECK_US: u64 = 250_000;
 /// A run fails if it has not finished this long after the safety phase.
 const FINISH_TIMEOUT_US: u64 = 400_000_000;
 /// The longest wait for replicas to catch up before they are compared.
@@ -159,6 +162,7 @@ impl World {
     /// Runs the main loop until the final checks are done. Returns `None` after a timeout or a panic.
     fn run_until_finished(&mut self) -> Option<Findings> {
         let mut healed_at_us = None;
+        let mut holders = HolderCheck::default();
         loop {
             if self.now_us >= self.safety_us && healed_at_us.is_none() {
                 self.injector.heal_all(&mut self.machines, self.now_us, &self.client_host);
@@ -167,6 +171,9 @@ impl World {
             }
             self.injector.run_due(&mut self.machines, self.now_us, &self.client_host);
             self.tick();
+            if self.context.phase() == Phase::Settling && self.now_us.is_multiple_of(HOLDER_CHECK_US) {
+                holders.run(&self.context, &self.machines, self.now_us);
+            }
             if self.context.phase() == Phase::Finished && self.now_us.is_multiple_of(PROGRESS_US) {
                 self.context.unfreed().set(Some(self.machines.unfreed()));
             }

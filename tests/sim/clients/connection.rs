@@ -7,6 +7,7 @@ use rand::RngExt;
 use serde_json::{Value, json};
 use std::time::Duration;
 
+use crate::checks::holders::Screen;
 use crate::clients::device::Device;
 use crate::clients::device_state::{NEVER, Pending, Shown};
 use crate::clients::record::{self, ConfirmMessage, ErrorMessage, number};
@@ -66,6 +67,8 @@ pub struct Connection<'a> {
     next_check_us: u64,
     response_timeout_us: u64,
     was_welcomed: bool,
+    /// The connection ID in the welcome, or empty before it.
+    id: String,
     after_ms: u64,
 }
 
@@ -86,6 +89,7 @@ impl<'a> Connection<'a> {
             next_check_us,
             response_timeout_us,
             was_welcomed: false,
+            id: String::new(),
             after_ms: 0,
         }
     }
@@ -96,20 +100,32 @@ impl<'a> Connection<'a> {
             let now_us = self.device.context.now_us();
             let due_us = self.device.state.next_due().unwrap_or(NEVER).min(self.next_check_us);
             let pause = Duration::from_micros(due_us.saturating_sub(now_us).max(1_000));
-            let received = tokio::time::timeout(pause, self.socket.receive()).await;
+            let received = self.receive(pause).await;
             if self.device.context.phase() == Phase::Finished {
                 return self.depart(Departure::Leave(Leave::Closed));
             }
             match received {
-                Ok(SocketEvent::Text(text)) => record::parse_frame(&text).iter().for_each(|message| self.on_message(message)),
-                Ok(SocketEvent::Closed(code)) => return self.on_disconnect(Some(code)),
-                Ok(SocketEvent::Lost) => return self.on_disconnect(None),
-                Err(_) => {}
+                Some(SocketEvent::Text(text)) => record::parse_frame(&text).iter().for_each(|message| self.on_message(message)),
+                Some(SocketEvent::Closed(code)) => return self.on_disconnect(Some(code)),
+                Some(SocketEvent::Lost) => return self.on_disconnect(None),
+                None => {}
             }
             if let Some(departure) = self.poll() {
                 return self.depart(departure);
             }
         }
+    }
+
+    /// Waits for the next event, and lets the holder check see the screen meanwhile.
+    async fn receive(&mut self, timeout: Duration) -> Option<SocketEvent> {
+        let screens = self.device.context.screens();
+        if self.was_welcomed {
+            let screen = Screen { user: self.device.user.clone(), keys: self.device.state.screen.keys().cloned().collect() };
+            screens.borrow_mut().insert(self.id.clone(), screen);
+        }
+        let received = tokio::time::timeout(timeout, self.socket.receive()).await;
+        screens.borrow_mut().remove(&self.id);
+        received.ok()
     }
 
     fn on_disconnect(self, code: Option<u16>) -> Disconnect {
@@ -148,6 +164,7 @@ impl<'a> Connection<'a> {
         match message["type"].as_str() {
             Some("welcome") => {
                 self.was_welcomed = true;
+                record::text(message, "connection").clone_into(&mut self.id);
                 for response in record::welcome(&context, device_id, session, message) {
                     match response {
                         Ok(confirm) => self.on_confirm(&confirm),
@@ -276,7 +293,7 @@ impl<'a> Connection<'a> {
         }
         let behavior = &self.device.context.population().behavior;
         let (drops_connection, overlaps) = (behavior.drops_connection, behavior.overlaps);
-        if now_us < self.leave_at_us || !self.device.context.is_active() {
+        if now_us < self.leave_at_us || !self.device.context.devices_may_leave() {
             return None;
         }
         // A merge would close a visitor's leftover connection, which the checker does not expect.

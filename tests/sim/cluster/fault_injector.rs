@@ -33,6 +33,8 @@ enum Action {
     EndDelay(usize),
     EndLoss(usize),
     EndSlowDisk(usize),
+    /// Has the names of the affected nodes.
+    EndSlowAttach(Vec<String>),
     SaveDisk(usize),
     EndTwin(usize),
     Stop {
@@ -104,6 +106,10 @@ impl FaultInjector {
                 machines.slow_disk(node, None);
                 machines.record_fault(now_us, &machines.name(node), HistoryFault::Heal);
             }
+            Action::EndSlowAttach(names) => {
+                self.net.end_slow_attaches();
+                names.iter().for_each(|name| machines.record_fault(now_us, name, HistoryFault::Heal));
+            }
             Action::SaveDisk(node) if node < machines.count() => machines.save_disk(node),
             Action::SaveDisk(_) => {}
             Action::EndTwin(node) => machines.end_twin(node),
@@ -167,6 +173,7 @@ impl FaultInjector {
                 self.add(end_us, Action::EndLoss(node));
             }
             Fault::BreakLink { a, b } => self.break_link(machines, now_us, [a, b]),
+            Fault::SlowAttach { .. } => self.begin_slow_attach(machines, now_us, end_us),
             Fault::DropClients { node } => {
                 machines.record_fault(now_us, &machines.name(node), HistoryFault::DropClients);
                 machines.drop_clients(node, now_us);
@@ -208,6 +215,14 @@ impl FaultInjector {
             }
             _ => unreachable!("not a disk copy fault"),
         }
+    }
+
+    fn begin_slow_attach(&mut self, machines: &Machines, now_us: u64, end_us: u64) {
+        self.net.begin_slow_attaches();
+        // To a holder, this is a partition between its node and the owner.
+        let names: Vec<String> = (0..machines.count()).map(|node| machines.name(node)).collect();
+        names.iter().for_each(|name| machines.record_fault(now_us, name, HistoryFault::CutOneWay));
+        self.add(end_us, Action::EndSlowAttach(names));
     }
 
     fn break_link(&self, machines: &Machines, now_us: u64, [a, b]: [usize; 2]) {

@@ -512,6 +512,19 @@ impl Machines {
         found
     }
 
+    /// Reads the ledger of each shard on its owner.
+    pub fn read_owned_ledgers(&self, mut read: impl FnMut(&Ledger)) {
+        for machine in &self.machines {
+            let (Some(host), Some(inner)) = (&machine.host, machine.status.borrow().inner.clone()) else { continue };
+            host.block_on(async {
+                // An owner without a recent quorum may have been deposed.
+                for owned in inner.shards.ownership().iter().filter(|owned| owned.quorum_age_ms < self.cluster.lease_ms) {
+                    inner.shards.read_replica(owned.shard, &mut read);
+                }
+            });
+        }
+    }
+
     pub fn violations(&self) -> Vec<String> {
         self.violations.iter().cloned().chain(self.spread.violations()).collect()
     }

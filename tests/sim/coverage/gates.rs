@@ -21,6 +21,8 @@ pub const PATHS: &[(&str, u64)] = &[
     // Clients during faults.
     ("session_attaches_again", 20),
     ("leases_run_out", 1),
+    ("attach_delayed", 1),
+    ("holder_checked", 20),
     ("withdraw_moved", 20),
     ("withdraw_done_elsewhere", 20),
     ("withdraw_expired", 5),

@@ -5,6 +5,7 @@
 //! [`SimPeers`](crate::network::peers::SimPeers).
 
 mod faults;
+mod slow_attaches;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -19,6 +20,7 @@ use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
 
 use faults::NetFaults;
+use slow_attaches::SlowAttaches;
 
 use crate::determinism::time::now_us;
 use crate::network::message::{Address, CLIENT_HOST, Message, MessageQueue, PeerMessage, SocketId};
@@ -66,6 +68,7 @@ pub struct State {
     /// Links to a process whose machine lost power, and the time until which the survivor considers them open.
     half_open_links: BTreeMap<(Process, Process), u64>,
     pub faults: NetFaults,
+    slow_attaches: SlowAttaches,
     /// For each client socket, the node and the arrival time of the last message in each direction.
     sockets: BTreeMap<SocketId, (Address, [u64; 2])>,
 }
@@ -126,6 +129,7 @@ impl Net {
             link_counts: BTreeMap::new(),
             half_open_links: BTreeMap::new(),
             faults: NetFaults::default(),
+            slow_attaches: SlowAttaches::default(),
             sockets: BTreeMap::new(),
         })))
     }
@@ -354,6 +358,9 @@ impl State {
 
     /// Schedules a message's arrival, after all earlier messages on its lane.
     fn schedule(&mut self, (me, to): (Process, Process), lane: Lane, message: Message) {
+        if self.slow_attaches.delays(me, &message) {
+            return self.slow_attaches.delayed.push(((me, to), message));
+        }
         let Some(address) = self.peers.get(&to).map(|peer| peer.address) else { return };
         let delay_us = self.delay_us(me.1, to.1);
         let Some(link) = self.links.get_mut(&pair_of(me, to)) else { return };

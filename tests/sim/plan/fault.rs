@@ -88,6 +88,8 @@ pub enum Fault {
     Rolling { down_ms: u64, each_ms: u64, nodes: usize },
     /// All nodes of a zone lose their power, or are cut off from the other zones.
     ZoneLoss { nodes: Vec<MachineIndex>, ms: u64, is_partition: bool },
+    /// Breaks all links once. The re-attaches of holders then reach their owners only when the fault ends.
+    SlowAttach { ms: u64 },
 }
 
 /// The kind of a fault, for coverage counters and for `--only` and `--without`.
@@ -117,10 +119,11 @@ pub enum Kind {
     RollBack,
     Twin,
     ZoneLoss,
+    SlowAttach,
 }
 
 impl Kind {
-    pub const ALL: [Kind; 22] = [
+    pub const ALL: [Kind; 23] = [
         Kind::Crash,
         Kind::CrashAll,
         Kind::Pause,
@@ -143,6 +146,7 @@ impl Kind {
         Kind::RollBack,
         Kind::Twin,
         Kind::ZoneLoss,
+        Kind::SlowAttach,
     ];
 
     /// Returns the name of the coverage counter.
@@ -171,6 +175,7 @@ impl Kind {
             Kind::RollBack => "fault_roll_back",
             Kind::Twin => "fault_twin",
             Kind::ZoneLoss => "fault_zone_loss",
+            Kind::SlowAttach => "fault_slow_attach",
         }
     }
 }
@@ -207,6 +212,7 @@ impl Fault {
             Fault::RollBack { .. } => Kind::RollBack,
             Fault::Twin { .. } => Kind::Twin,
             Fault::ZoneLoss { .. } => Kind::ZoneLoss,
+            Fault::SlowAttach { .. } => Kind::SlowAttach,
         }
     }
 
@@ -229,6 +235,7 @@ impl Fault {
             | Fault::SlowDisk { ms, .. }
             | Fault::Drain { ms, .. }
             | Fault::ZoneLoss { ms, .. }
+            | Fault::SlowAttach { ms }
             | Fault::Twin { ms, .. } => *ms,
             Fault::Rolling { each_ms, nodes, .. } => each_ms * *nodes as u64,
             Fault::BreakLink { .. } | Fault::DropClients { .. } | Fault::ClockJump { .. } | Fault::Join | Fault::Remove { .. } => 0,
@@ -256,7 +263,7 @@ impl Fault {
             Fault::CutBoth { a, b, .. } | Fault::BreakLink { a, b } => vec![*a, *b],
             Fault::Split { side: nodes, .. } | Fault::ZoneLoss { nodes, .. } => nodes.clone(),
             Fault::Partial { bridge, .. } => vec![*bridge],
-            Fault::CrashAll { .. } | Fault::Join | Fault::Rolling { .. } => Vec::new(),
+            Fault::CrashAll { .. } | Fault::Join | Fault::Rolling { .. } | Fault::SlowAttach { .. } => Vec::new(),
         }
     }
 }

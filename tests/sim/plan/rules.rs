@@ -108,7 +108,7 @@ fn check_machines(cluster: &ClusterPlan, faults: &[TimedFault], timed: &TimedFau
         return Err(format!("the fault names machines {named:?}, but the available ones are {available:?}"));
     }
     let required = match timed.fault.kind() {
-        Kind::Cut | Kind::CutBoth | Kind::BreakLink | Kind::Isolate => 2,
+        Kind::Cut | Kind::CutBoth | Kind::BreakLink | Kind::Isolate | Kind::SlowAttach => 2,
         Kind::Split | Kind::Partial => 3,
         _ => 1,
     };

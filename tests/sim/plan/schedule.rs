@@ -121,6 +121,25 @@ pub fn add_disk_faults(rng: &mut StdRng, cluster: &ClusterPlan, (safety_ms, faul
     draft.faults
 }
 
+/// Adds attaches that are slower than the lease. They end with the safety phase, because a later reconnect would repair
+/// a wrong holder before it is checked.
+pub fn add_slow_attach(rng: &mut StdRng, cluster: &ClusterPlan, safety_ms: u64, faults: Vec<TimedFault>) -> Vec<TimedFault> {
+    let ms = cluster.lease_ms + rng.random_range(100..=500);
+    let at_ms = safety_ms - ms;
+    // The members need their links to detect a copied disk.
+    if faults.iter().any(|timed| matches!(timed.fault.kind(), Kind::RollBack | Kind::Twin) && timed.ends_ms() >= at_ms) {
+        return faults;
+    }
+    with_fault(cluster, safety_ms, &faults, TimedFault { at_ms, fault: Fault::SlowAttach { ms } }).unwrap_or(faults)
+}
+
+/// Returns the schedule with one more fault, if the rules allow that.
+fn with_fault(cluster: &ClusterPlan, safety_ms: u64, faults: &[TimedFault], added: TimedFault) -> Option<Vec<TimedFault>> {
+    let mut faults = faults.to_vec();
+    faults.insert(faults.partition_point(|timed| timed.at_ms <= added.at_ms), added);
+    rules::check_schedule(cluster, safety_ms, &faults).is_ok().then_some(faults)
+}
+
 fn changes_members(kind: Kind) -> bool {
     matches!(kind, Kind::Join | Kind::Remove | Kind::Wipe)
 }
@@ -151,10 +170,7 @@ impl Draft<'_> {
         for _ in 0..ATTEMPTS_MAX {
             let at_ms = self.draw_start_ms();
             let Some(fault) = self.draw_fault(kind, at_ms) else { continue };
-            let mut faults = self.faults.clone();
-            let index = faults.partition_point(|timed| timed.at_ms <= at_ms);
-            faults.insert(index, TimedFault { at_ms, fault });
-            if rules::check_schedule(self.cluster, self.safety_ms, &faults).is_ok() {
+            if let Some(faults) = with_fault(self.cluster, self.safety_ms, &self.faults, TimedFault { at_ms, fault }) {
                 self.faults = faults;
                 return;
             }
@@ -199,6 +215,7 @@ impl Draft<'_> {
             Kind::DropClients => Fault::DropClients { node },
             Kind::SlowDisk => Fault::SlowDisk { node, ms, sync_ms: self.rng.random_range(10..=1_000) },
             Kind::ClockJump => Fault::ClockJump { node, by_ms: self.draw_jump() },
+            Kind::SlowAttach => Fault::SlowAttach { ms },
             Kind::Join => Fault::Join,
             Kind::Drain => Fault::Drain { node, ms: ms.max(2_000) },
             Kind::Remove => Fault::Remove { node },
