@@ -504,6 +504,93 @@ def requests(node: Node) -> Publisher:
     return to
 
 
+def deletions(node: Node) -> Publisher:
+    """Rule version 10: deleted and duplicate responses, retention, an added question, kept ticks and a closed replay."""
+    node.settings["visitors.enabled"] = "true"
+    node.start()
+    to = Publisher(node)
+
+    def write(method: str, path: str, body: Any = None) -> Any:
+        response = node.call(method, path, body)
+        assert response.status < 300, response.text
+        return response.text and response.json()
+
+    def survey(*ids: str) -> dict[str, Any]:
+        questions = [{"id": id, "type": "rating", "score": "nps", "title": id} for id in ids]
+        return {"payload": {"kind": "survey", "questions": questions}}
+
+    def connect(user: str) -> Screen:
+        to.published[user] = {}
+        return Screen(node, user, "phone")
+
+    def request(phone: Screen, id: str) -> None:
+        phone.device.say({"type": "request", "id": id})
+        phone.offers[id] = phone.device.hear_until("offer")[-1]
+
+    def delete_response(user: str, step: int) -> None:
+        phone = connect(user)
+        phone.ack("nps", step, data={"nps": 0})
+        phone.close()
+        write("DELETE", f"/v1/campaigns/nps/responses/{user}")
+
+    def merge_duplicate(user: str, answers: dict[str, int]) -> None:
+        guest = f"guest-of-{user}"
+        for id, step, tick in ((guest, 1, "profile"), (user, 2, "invite")):
+            phone = connect(id)
+            phone.ack("nps", step, data=answers)
+            phone.ack("start", 0, data={tick: True})
+            phone.close()
+        write("POST", f"/v1/users/{user}/merge", {"from": guest})
+        del to.published[guest]
+
+    def sign_in_visitor(user: str) -> None:
+        token = write("POST", "/v1/visitors")["token"]
+        page = Device.hello(node, "", "phone", token=token)
+        window = page.hear_until("offer")[-1]["window"]
+        assert page.ask({"type": "ack", "id": "site", "window": window, "step": 1, "data": {"nps": 7}})["stored"]
+        page.close()
+        Device.hello(node, user, "phone", visitor_token=token).close()
+        to.published[user] = {}
+
+    def close_replay_and_checklist(user: str) -> None:
+        phone = connect(user)
+        request(phone, "tour")
+        phone.ack("tour", 2)
+        request(phone, "tour")
+        phone.dismiss("tour")
+        to.superseded[user] = [phone.offers["tour"]["window"]]
+        phone.ack("start", 0, data={"profile": True})
+        phone.dismiss("start")
+        phone.close()
+
+    def respond(suffix: str, answers: dict[str, int]) -> None:
+        delete_response(f"finished-{suffix}", 2)
+        delete_response(f"unfinished-{suffix}", 1)
+        merge_duplicate(f"member-{suffix}", answers)
+        sign_in_visitor(f"customer-{suffix}")
+        close_replay_and_checklist(f"replayer-{suffix}")
+
+    items = [{"id": "tour", "text": "Tour", "request": "tour"}, *({"id": id, "text": id} for id in ("profile", "invite"))]
+    checklist = {"payload": {"kind": "engage.checklist", "title": "Get started", "items": items}, "steps": 1}
+    write("PUT", "/v1/settings", {"keep_responses": LONGEST})
+    put_campaign(node, "nps", engagement=survey("nps", "speed"), remember=["nps"])
+    put_campaign(node, "site", engagement=survey("nps", "speed"), visitors=True)
+    put_campaign(node, "tour", on_request="repeat", automatic=False)
+    put_campaign(node, "start", engagement=checklist, on_request="once")
+    respond("in-snapshot", {"nps": 3})
+    take_snapshots(node)
+    put_campaign(node, "nps", engagement=survey("nps", "speed", "ease"), remember=["nps"])
+    respond("in-log", {"nps": 9, "ease": 8})
+    # A deleted answer that was still remembered would cause an offer of this follow-up.
+    critics = {"match": {"$campaign": {"id": "nps", "match": {"answer.nps": {"$lte": 6}}}}}
+    put_campaign(node, "sorry", audience=critics)
+    # The one real critic gets it now, because a later offer would have another window in every run.
+    connect("member-in-snapshot").close()
+    results = (f"/v1/campaigns/{id}/{part}" for id in ("nps", "site", "start") for part in ("responses?limit=100", "summary"))
+    to.reads = ["/v1/settings", "/v1/campaigns/nps/definition", *results]
+    return to
+
+
 class Sample:
     """What is made of one sample: its folder here, and one for the nodes that make it."""
 
@@ -620,6 +707,7 @@ LATER: dict[str, tuple[str, Callable[[Sample], None]]] = {
     "targeting": ("3bbb3be", lambda sample: one_node(sample, sample.node(FEW_SHARDS), targeting)),
     "experiments": ("db8544f", lambda sample: one_node(sample, sample.node(FEW_SHARDS), experiments)),
     "requests": ("7caf48e", lambda sample: one_node(sample, sample.node(FEW_SHARDS), requests)),
+    "deletions": ("5274d2f", lambda sample: one_node(sample, sample.node(FEW_SHARDS), deletions)),
 }
 
 SAMPLES: dict[str, Callable[[Sample], None]] = {

@@ -1,7 +1,6 @@
 //! Finds or builds the binaries of released commits, and selects the binary that each node runs.
 
 use std::future::ready;
-use std::io::Write;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -9,6 +8,7 @@ use std::sync::{Mutex, PoisonError};
 
 use tempfile::TempDir;
 
+use super::report_skip;
 use crate::support::cluster::Cluster;
 use crate::support::host::Host;
 use crate::support::member::Member;
@@ -42,10 +42,7 @@ pub fn released(commit: &str) -> Option<PathBuf> {
         }
         Err(_) if archive.exists() => Some(unpack(&archive, &name)),
         Err(_) => {
-            let thread = std::thread::current();
-            let test = thread.name().unwrap_or("an upgrade test");
-            // Bypasses the test runner's output capture, so that a skipped test does not look like a pass.
-            let _ = writeln!(std::io::stderr(), "SKIPPED {test}: {ARCHIVES}/{name}.xz does not exist; hint: set {VARIABLE}=build");
+            report_skip(&format!("{ARCHIVES}/{name}.xz does not exist; hint: set {VARIABLE}=build"));
             None
         }
     }

@@ -31,6 +31,11 @@ async fn cursors_of_7caf48e_survive_an_upgrade() {
     cursors_survive_an_upgrade("7caf48e").await;
 }
 
+#[tokio::test]
+async fn cursors_of_5274d2f_survive_an_upgrade() {
+    cursors_survive_an_upgrade("5274d2f").await;
+}
+
 async fn cursors_survive_an_upgrade(commit: &str) {
     let Some(released) = binary::released(commit) else { return };
     let mut node = UpgradableNode::start(&released).await;

@@ -52,6 +52,11 @@ async fn requests_recorded_from_7caf48e_get_the_same_responses() {
 }
 
 #[tokio::test]
+async fn requests_recorded_from_5274d2f_get_the_same_responses() {
+    replay("5274d2f/recording/program.jsonl").await;
+}
+
+#[tokio::test]
 async fn rollover_recorded_from_3bbb3be_gets_the_same_messages() {
     replay("3bbb3be/recording/rollover.jsonl").await;
 }
@@ -64,6 +69,11 @@ async fn rollover_recorded_from_db8544f_gets_the_same_messages() {
 #[tokio::test]
 async fn rollover_recorded_from_7caf48e_gets_the_same_messages() {
     replay("7caf48e/recording/rollover.jsonl").await;
+}
+
+#[tokio::test]
+async fn rollover_recorded_from_5274d2f_gets_the_same_messages() {
+    replay("5274d2f/recording/rollover.jsonl").await;
 }
 
 async fn replay(name: &str) {

@@ -10,8 +10,8 @@ use jsonwebtoken::Algorithm;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::fixture_path;
 use super::matching::Placeholders;
+use super::{fixture_path, report_skip};
 use crate::support::api::{Api, engagements};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::hello::Hello;
@@ -95,6 +95,13 @@ async fn data_directories_of_7caf48e_open() {
     }
 }
 
+#[tokio::test]
+async fn data_directories_of_5274d2f_open() {
+    for name in ["log-only", "log-and-snapshot", "states", "campaigns", "targeting", "experiments", "requests", "deletions"] {
+        Sample::of(&format!("5274d2f/{name}")).assert_opens().await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cluster_of_1f145af_resumes() {
     resume_cluster(Sample::of("three-nodes")).await;
@@ -118,6 +125,11 @@ async fn cluster_of_db8544f_resumes() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cluster_of_7caf48e_resumes() {
     resume_cluster(Sample::of("7caf48e/three-nodes")).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn cluster_of_5274d2f_resumes() {
+    resume_cluster(Sample::of("5274d2f/three-nodes")).await;
 }
 
 async fn resume_cluster(sample: Sample) {
@@ -162,6 +174,11 @@ async fn backup_of_db8544f_is_restored() {
 #[tokio::test]
 async fn backup_of_7caf48e_is_restored() {
     restore_backup(Sample::of("7caf48e/backup")).await;
+}
+
+#[tokio::test]
+async fn backup_of_5274d2f_is_restored() {
+    restore_backup(Sample::of("5274d2f/backup")).await;
 }
 
 async fn restore_backup(sample: Sample) {
@@ -215,6 +232,9 @@ impl Sample {
     async fn assert_content_at(&self, address: &Address) {
         let api = Api::at(address, Some(text(&self.expected, "admin_key")));
         let is_current = self.expected["stands_until"].as_u64().is_some_and(|until| clock::wall_ms() < until);
+        if !is_current {
+            report_skip(&format!("{} is outdated, so only its expiry is checked; hint: regenerate it", self.folder.display()));
+        }
         for user in list(&self.expected, "users") {
             until_leases_end(&api, text(user, "user")).await;
         }

@@ -32,6 +32,11 @@ async fn upgrade_from_7caf48e_and_rollback_keep_all_guarantees() {
     upgrade_and_roll_back("7caf48e").await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn upgrade_from_5274d2f_and_rollback_keep_all_guarantees() {
+    upgrade_and_roll_back("5274d2f").await;
+}
+
 async fn upgrade_and_roll_back(commit: &str) {
     let Some(released) = binary::released(commit) else { return };
     let current = binary::current();

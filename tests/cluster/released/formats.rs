@@ -1,0 +1,40 @@
+//! `engage status` reports the rollback window at each stage of an upgrade.
+
+use std::future::ready;
+
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use super::binary::{self, Installation};
+use super::targeting::send;
+use crate::support::cluster::{Cluster, Plan};
+use crate::support::node::ADMIN_KEY;
+use crate::support::{runner, wait};
+
+/// Waits until the first node's status has `text`, and until its JSON has this value of `switched`.
+async fn until_status(cluster: &Cluster, text: &str, switched: Value) {
+    let url = format!("http://{}", cluster.member(0).address().0);
+    let status = |option: &str| runner::run(&["status", "--url", &url, "--key", ADMIN_KEY, option], &[]);
+    let is_reported = || {
+        let checked = status("--check");
+        let json: Value = serde_json::from_str(&status("--json").stdout).expect("JSON on stdout");
+        checked.code == 0 && checked.stderr.contains(text) && json["formats"].get("switched") == Some(&switched)
+    };
+    wait::until(text, || ready(is_reported().then_some(()))).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn status_reports_the_rollback_window() {
+    let Some(released) = binary::released("7caf48e") else { return };
+    let installations = [(); 3].map(|()| Installation::of(&released));
+    let mut cluster = Cluster::start(Plan::of(3).on_hosts(installations.iter().map(Installation::host).collect())).await;
+    until_status(&cluster, "formats: unknown; the node's version does not report them", Value::Null).await;
+    for (index, installation) in installations.iter().enumerate() {
+        installation.upgrade(&mut cluster, index).await;
+        until_status(&cluster, "formats: not switched; a rollback to 0.4.0 is possible", json!(false)).await;
+    }
+    // Saving a campaign switches the formats.
+    let campaign = json!({"engagement": {"payload": 1}, "audience": "listed"});
+    send(&cluster.member(0).admin(), Method::PUT, "/v1/campaigns/nps", &campaign).await;
+    until_status(&cluster, "formats: switched", json!(true)).await;
+}

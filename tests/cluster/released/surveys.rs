@@ -1,0 +1,64 @@
+//! Short links, added questions and response deletions, which 0.5.0 introduced, work at every stage of an upgrade.
+
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use super::binary::{self, Installation};
+use super::targeting::send;
+use crate::support::api::Api;
+use crate::support::cluster::{Cluster, Plan};
+use crate::support::requests::{page_hello, requested_offer};
+
+const NODES: usize = 3;
+const SHORT_TOKEN_MAX_BYTES: usize = 160;
+const SURVEY: &str = "/v1/campaigns/nps";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn survey_features_of_5274d2f_work_throughout_an_upgrade() {
+    let Some(released) = binary::released("5274d2f") else { return };
+    let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
+    let mut cluster = Cluster::start(Plan::of(NODES).on_hosts(installations.iter().map(Installation::host).collect())).await;
+    let mut questions = Vec::new();
+    add_question(&cluster.member(0).admin(), &mut questions).await;
+    let released_link = short_link(&cluster.member(0).admin(), "ann").await;
+
+    for (stage, installation) in installations.iter().enumerate() {
+        installation.upgrade(&mut cluster, stage).await;
+        cluster.until_balanced().await;
+        for index in 0..NODES {
+            let api = cluster.member(index).admin();
+            let user = format!("spammer-{stage}-{index}");
+            add_question(&api, &mut questions).await;
+            complete(&cluster, (index + 1) % NODES, &short_link(&api, &user).await).await;
+            let deletion = send(&api, Method::DELETE, &format!("{SURVEY}/responses/{user}"), &Value::Null).await;
+            assert!(deletion.status < 300, "{user}: {}", deletion.text);
+        }
+    }
+
+    complete(&cluster, 0, &released_link).await;
+    let responses = send(&cluster.member(0).admin(), Method::GET, &format!("{SURVEY}/responses"), &Value::Null).await.lines();
+    assert_eq!(responses.iter().map(|response| &response["user"]).collect::<Vec<_>>(), ["ann"]);
+}
+
+async fn add_question(api: &Api, questions: &mut Vec<Value>) {
+    questions.push(json!({"id": format!("q{}", questions.len()), "type": "text", "title": "Why?"}));
+    let campaign = json!({"engagement": {"payload": {"kind": "survey", "questions": questions}}, "audience": "listed"});
+    let saved = send(api, Method::PUT, SURVEY, &campaign).await;
+    assert!(saved.status < 300, "{}", saved.text);
+}
+
+async fn short_link(api: &Api, user: &str) -> Value {
+    let token = send(api, Method::POST, &format!("{SURVEY}/links"), &json!({"users": [user]})).await.ok(200)["links"][0]["token"].take();
+    assert!(token.as_str().is_some_and(|token| token.len() <= SHORT_TOKEN_MAX_BYTES), "{token}");
+    token
+}
+
+/// Opens a link on the member at `index`, and completes the survey.
+async fn complete(cluster: &Cluster, index: usize, token: &Value) {
+    let mut page = page_hello(token).connect_to(&cluster.member(index).address()).await;
+    page.expect("caught_up").await;
+    let offer = requested_offer(&mut page, "nps").await;
+    let ack = json!({"type": "ack", "id": "nps", "window": offer["window"], "step": offer["steps"], "data": {"q0": "Speed"}});
+    let confirm = page.request(ack, "confirm").await;
+    assert!(confirm["state"] == "completed" && confirm["stored"] == true, "{confirm}");
+}
