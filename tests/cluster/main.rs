@@ -14,6 +14,7 @@ mod disks;
 mod probe;
 mod outages;
 
+mod machine_stalls;
 mod network_proxy;
 mod single_node;
 mod features;

@@ -4,6 +4,7 @@
 use std::time::{Duration, Instant};
 
 use engage::util::clock;
+use futures_util::future::join_all;
 use serde_json::{Value, json};
 
 use crate::load::{Load, Size, assert_enough_samples};
@@ -124,6 +125,16 @@ async fn isolated_old_leader_offers_nothing() {
     assert_eq!(new.publish(&user, &json!({"id": "at the new", "payload": 1})).await.ok(200)["status"], "duplicate");
 }
 
+/// Waits until a node reaches the owner of every user of the load. A stall excuses a late failover, but not a missing one.
+async fn until_all_users_are_served(cluster: &Cluster, index: NodeIndex) {
+    let api = &cluster.member(index).admin();
+    let reads = (0..Size::ERRATIC.users).map(|number| {
+        let read = move || async move { (api.get(&format!("/v1/users/user-{number}")).await.status == 200).then_some(()) };
+        wait::until("the side with the quorum serves every user", read)
+    });
+    join_all(reads).await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn partitions_under_load_keep_all_guarantees() {
     let mut cluster = Cluster::start(Plan::of(3).with_network().with_default_election_timeouts()).await;
@@ -136,6 +147,7 @@ async fn partitions_under_load_keep_all_guarantees() {
         affected.iter().for_each(|index| load.fault(&cluster.name(*index), Fault::Cut));
         links.iter().for_each(|(from, to)| cluster.network().set(*from, *to, LinkState::Cut));
         pass(LEASE * 2).await;
+        until_all_users_are_served(&cluster, (0..3).find(|index| !affected.contains(index)).expect("an unaffected node")).await;
         cluster.network().heal();
         cluster.until_healthy().await;
         affected.iter().for_each(|index| load.fault(&cluster.name(*index), Fault::Heal));

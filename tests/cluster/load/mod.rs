@@ -6,6 +6,7 @@ mod connection;
 mod publisher;
 mod finish;
 pub mod js_clients;
+pub mod stalls;
 
 use std::ops::Range;
 use std::path::PathBuf;
@@ -43,6 +44,8 @@ pub struct Timing {
     pub step_pause_ms: Option<Range<u64>>,
     /// How long the replicas may take to apply the same entries after the load ends.
     pub agree_deadline: Duration,
+    /// Whether the machine's [`stalls`] excuse late responses. Benchmarks must count every response.
+    pub records_stalls: bool,
 }
 
 impl Timing {
@@ -53,6 +56,7 @@ impl Timing {
         back_off_max_ms: 300,
         step_pause_ms: None,
         agree_deadline: CHANGE_DEADLINE,
+        records_stalls: cfg!(debug_assertions),
     };
 }
 
@@ -117,6 +121,7 @@ pub struct Load {
     publishers: JoinSet<()>,
     clients: JoinSet<()>,
     js_clients: Option<JsClients>,
+    _stall_watcher: JoinSet<()>,
 }
 
 impl Load {
@@ -142,7 +147,11 @@ impl Load {
                 clients.spawn(client::Client::new(name, shared.clone(), rng.random()).run());
             }
         }
-        Load { name: name.to_owned(), seed, shared, publishers, clients, js_clients: None }
+        let mut stall_watcher = JoinSet::new();
+        if shared.timing.records_stalls {
+            stall_watcher.spawn(stalls::watch_machine(shared.history.clone()));
+        }
+        Load { name: name.to_owned(), seed, shared, publishers, clients, js_clients: None, _stall_watcher: stall_watcher }
     }
 
     /// Adds a device that connects to `node` first, without a delay, and never reloads.
@@ -280,7 +289,7 @@ impl LoadResult {
     fn print_summary(&self, verdict: &Verdict) {
         let count = |kind| verdict.count(kind);
         println!(
-            "{}: {} published, {} tries unanswered, {} hellos, {} offers, {} confirms, {} errors, {} moves; longest publish {} ms, longest ack {} ms",
+            "{}: {} published, {} tries unanswered, {} hellos, {} offers, {} confirms, {} errors, {} moves, {} stalls; longest publish {} ms, longest ack {} ms",
             self.name,
             count("published"),
             count("unanswered"),
@@ -289,6 +298,10 @@ impl LoadResult {
             count("confirm"),
             count("error"),
             verdict.moves,
+            self.entries
+                .iter()
+                .filter(|entry| matches!(&entry.what, Event::Fault { node, kind: Fault::SlowDisk } if node == "all"))
+                .count(),
             verdict.longest_publish_ms,
             verdict.longest_ack_ms,
         );

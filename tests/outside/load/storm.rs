@@ -42,6 +42,7 @@ const TIMING: Timing = Timing {
     back_off_max_ms: 30_000,
     step_pause_ms: Some(3_000..6_000),
     agree_deadline: Duration::from_secs(20),
+    records_stalls: false,
 };
 
 fn plan() -> Plan {
