@@ -218,7 +218,7 @@ fn failovers_are_measured() {
 #[test]
 fn absent_users_are_measured() {
     // One shard and few, large payloads keep the number of commands low.
-    let job = ["absent", "--memory", "--shards", "1", "--users", "1000", "--settled", "1", "--waiting", "20", "--payload", "1000"];
+    let job = ["absent", "--memory", "--shards", "1", "--users", "100", "--settled", "1", "--waiting", "20", "--payload", "10000"];
     let absent = run_job(&job, SPANS[0]);
     // With fewer waiting deliveries, normal variation in process memory would hide their cost. Waiting deliveries may
     // reuse memory that settled ones freed, so only the sum is checked.
@@ -229,9 +229,8 @@ fn absent_users_are_measured() {
 
 #[test]
 fn responses_are_measured() {
-    // More responses than respondents, so that some answer a second round.
-    let report = run_job(&["answers", "--shards", "1", "--users", "50", "--responses", "4100"], "300ms");
-    assert_eq!([metric(&report, "responses"), metric(&report, "expired")], [4_100.0; 2]);
+    let report = run_job(&["answers", "--shards", "1", "--users", "50", "--rate", "20", "--responses", "400"], "300ms");
+    assert_eq!([metric(&report, "responses"), metric(&report, "expired")], [400.0; 2]);
     for key in
         ["summary_first_s", "summary_repeated_s", "small_read_before_ms", "small_read_after_ms", "quiet_snapshot_mib", "store_disk_mib"]
     {

@@ -27,19 +27,25 @@ use crate::tools::bench::resources;
 use crate::tools::bench::run::{Show, Stage};
 
 /// Frequent snapshots, so that logs are purged quickly.
-const CONFIGURATION: &str = "snapshot_interval = \"5s\"\n[limits]\noutcomes_per_shard = 50000\nledger_bytes_per_shard = \"64GiB\"\n";
-const OUTCOMES_PER_SHARD: usize = 50_000;
+const CONFIGURATION: &str = "snapshot_interval = \"5s\"\n[limits]\nledger_bytes_per_shard = \"64GiB\"\n";
+/// The range of a feed's capacity. A small run gets a small feed, because filling it would take most of the time.
+const OUTCOMES_PER_SHARD_MIN: usize = 1_024;
+const OUTCOMES_PER_SHARD_MAX: usize = 50_000;
 /// Concurrent commands. This is below the capacity of a shard's queue.
 pub(crate) const CONCURRENCY: usize = 8_000;
+/// The payload bytes of concurrent commands. This too is below the capacity of a shard's queue.
+const CONCURRENT_BYTES: usize = 8 * 1024 * 1024;
 /// Time for freed memory to be returned to the system.
 const PAUSE: Duration = Duration::from_secs(2);
 
 pub(crate) async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
     show(Stage::step(format!("starting {} nodes in this process", own.node_count)));
-    let in_process = InProcessCluster::start(own, CONFIGURATION).await?;
+    let delivery_count = options.user_count.saturating_mul(options.settled_count.saturating_add(options.waiting_count));
+    let outcomes_per_shard = delivery_count.clamp(OUTCOMES_PER_SHARD_MIN, OUTCOMES_PER_SHARD_MAX);
+    let in_process = InProcessCluster::start(own, &format!("{CONFIGURATION}outcomes_per_shard = {outcomes_per_shard}\n")).await?;
     let cluster = AbsentCluster { in_process: &in_process, options, show };
-    let feed = OUTCOMES_PER_SHARD * usize::from(own.shard_count) * 11 / 10;
+    let feed = outcomes_per_shard * usize::from(own.shard_count) * 11 / 10;
     cluster.fill_feeds(feed).await?;
     let storage = if own.is_durable { "synced to disk" } else { "in memory" };
     let title = format!("absent, {} users, {} nodes, {} shards, {storage}", options.user_count, own.node_count, own.shard_count);
@@ -99,6 +105,11 @@ impl AbsentCluster<'_> {
         after.saturating_sub(before) as f64 / self.options.user_count as f64 / 1_024.0
     }
 
+    fn users_per_batch(&self, deliveries_each: usize) -> usize {
+        let command_count = CONCURRENCY.min(CONCURRENT_BYTES / self.options.payload_bytes.max(1));
+        (command_count / deliveries_each).max(1)
+    }
+
     async fn resident(&self) -> Result<u64, BenchError> {
         resident(self.in_process, self.show).await
     }
@@ -128,7 +139,7 @@ impl AbsentCluster<'_> {
 
     async fn settle_for_all(&self) -> Result<(), BenchError> {
         let (all, each) = (self.options.user_count, self.options.settled_count);
-        let step = (CONCURRENCY / each).max(1);
+        let step = self.users_per_batch(each);
         for first in (0..all).step_by(step) {
             let chunk = first..all.min(first + step);
             let windows = self.publish(UserGroup::Settled, chunk.clone(), each).await?;
@@ -149,7 +160,7 @@ impl AbsentCluster<'_> {
 
     async fn publish_to_all(&self) -> Result<(), BenchError> {
         let (all, each) = (self.options.user_count, self.options.waiting_count);
-        let step = (CONCURRENCY / each).max(1);
+        let step = self.users_per_batch(each);
         for first in (0..all).step_by(step) {
             self.publish(UserGroup::Waiting, first..all.min(first + step), each).await?;
             (self.show)(Stage::Count { done: first as u64, all: all as u64, what: "users with waiting deliveries" });
