@@ -46,7 +46,7 @@ pub enum ClientMessage {
 }
 
 /// An unverified token. Its `Debug` output is redacted.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, Deserialize)]
 pub struct Token(pub String);
 
 impl std::fmt::Debug for Token {

@@ -17,6 +17,7 @@ use crate::ledger::campaign::link::LinkQuery;
 use crate::ledger::model::effect::PersonalValues;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::personalize;
+use crate::protocol::client_message::Token;
 use crate::protocol::code::Code;
 use crate::protocol::token::Claims;
 use crate::services::campaigns::{Campaigns, LinkError, is_survey};
@@ -41,7 +42,8 @@ pub struct SurveyPreview {
 #[derive(Deserialize, ToSchema)]
 struct PreviewRequest {
     /// The link's token.
-    token: String,
+    #[schema(value_type = String)]
+    token: Token,
 }
 
 /// Preview a link's survey, or a public survey without a token
@@ -101,7 +103,7 @@ pub(crate) async fn post(
     // The parser's message could quote the token.
     let PreviewRequest { token } = serde_json::from_slice(&clients.body(payload).await?)
         .map_err(|_| Problem::new(Code::BadRequest, "the body must be a JSON object with the link's `token`"))?;
-    let claims = clients.verify(&token).await.map_err(|error| reject(admission::refusal(error)))?;
+    let claims = clients.verify(&token.0).await.map_err(|error| reject(admission::refusal(error)))?;
     preview_link(&api, &campaigns, claims).await
 }
 
