@@ -18,9 +18,6 @@ use crate::tools::history::record::{Clocks, Entry, Event, Fault, Key, Leave, Ses
 /// Tolerance for wall clocks that are read with millisecond precision.
 const ROUNDING_US: u64 = 2_000;
 
-/// How far ledger time can be behind clocks that agree. Nodes compare their clocks with an error of half a round trip.
-const LEDGER_LAG_US: u64 = 250_000;
-
 /// Maximum time in flight for a message or Close frame. It may be lost if the connection fails in that time.
 const IN_FLIGHT_US: u64 = 500_000;
 
@@ -149,7 +146,7 @@ impl Move<'_, '_> {
     }
 
     fn before_new(&self, t: u64) -> bool {
-        t <= self.decided_us().saturating_add(LEDGER_LAG_US).min(self.sent_us()).saturating_add(ROUNDING_US)
+        t <= self.decided_us().saturating_add(ROUNDING_US)
     }
 
     fn lease_over(&self, t: u64) -> bool {

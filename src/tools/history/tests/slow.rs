@@ -24,15 +24,6 @@ fn withdraw_is_in_flight_after_its_commit() {
 }
 
 #[test]
-fn ledger_time_may_lag_a_little() {
-    let lost = || Sample::held().with(|run| run.lease_ms = 1_000).hello(2).end(1, Leave::Lost);
-    assert_eq!(offer_after(lost().wait(100), 7).broken(), NONE);
-
-    assert_eq!(offer_after(lost().wait(98), 7).broken(), ["G5"], "received during the lease");
-    assert_eq!(offer_after(lost().wait(100), 30).broken(), ["G5"], "decided during the lease");
-}
-
-#[test]
 fn fault_excuses_the_timeout_of_a_message_sent_during_it() {
     let hello: fn(Sample) -> Sample = |sample| {
         let mut sample = sample.end(1, Leave::Closed).hello(3);
