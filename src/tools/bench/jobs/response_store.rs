@@ -37,7 +37,7 @@ pub(crate) async fn measure(
     let interval = snapshot_interval(options.span);
     show(Stage::step(format!("starting {} nodes in this process for the response store", own.node_count)));
     let cluster = InProcessCluster::start(own, &format!("snapshot_interval = \"{}ms\"\n{LIMITS}", interval.as_millis())).await?;
-    let respondent_count = response_count.min(RESPONDENTS_MAX);
+    let respondent_count = response_count.div_ceil(2).min(RESPONDENTS_MAX);
     let survey = Survey::start(&cluster, respondent_count, options.payload_bytes).await?;
     let mut run = StoreRun { cluster: &cluster, survey, respondent_count, response_count, pause: interval / 5, peak_bytes: 0, show };
     run.measure_load(report).await?;
