@@ -15,7 +15,12 @@ use engage::ledger::{Applied, Command, Ledger, Reply};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::formats::recordings::record::Capture;
+
 pub const EDGE: EdgeId = EdgeId(7);
+
+/// The rule versions of the releases. Each must have a recording.
+pub const RELEASED_VERSIONS: &[Version] = &[Version(1), Version(6), Version(7), Version(8), Version(9), Version(10)];
 
 /// Returns an engagement with default settings.
 pub fn engagement(id: &str) -> Engagement {
@@ -36,6 +41,7 @@ pub struct Harness {
     pub now: u64,
     /// All changes that the ledger has emitted for the response store.
     pub response_changes: Vec<ResponseChange>,
+    capture: Capture,
     connections: u64,
     command_count: u64,
     /// The invariants are checked once per this many commands.
@@ -63,6 +69,7 @@ impl Harness {
             user: UserId::parse("u1").unwrap(),
             now: 1_000_000,
             response_changes: Vec::new(),
+            capture: Capture::default(),
             connections: 0,
             command_count: 0,
             check_interval: 1,
@@ -92,6 +99,7 @@ impl Harness {
 
     /// Applies a command at the current time, then checks the ledger's invariants.
     pub fn apply(&mut self, command: Command) -> Applied {
+        self.capture.push(LedgerTime(self.now), &command);
         let applied = self.ledger.apply(command, LedgerTime(self.now));
         self.response_changes.extend(self.ledger.take_storage_effects().responses);
         self.command_count += 1;

@@ -2,6 +2,8 @@
 //! what clients and publishers see checks the guarantees.
 
 use crate::connections::show_on::{context, mobile_only};
+use crate::formats::recordings::record::Capture;
+use crate::harness::RELEASED_VERSIONS;
 use crate::seeded::seeded;
 use bytes::Bytes;
 use engage::ledger::campaign::registry::CampaignFilter;
@@ -51,6 +53,18 @@ pub enum Step {
 }
 
 impl Step {
+    /// Returns the first rule version that has the step's command.
+    fn version(&self) -> Version {
+        match self {
+            Step::Archive { .. } => Version::NINTH,
+            Step::End { .. } | Step::ResponseStore { .. } | Step::Defer { .. } => Version::SEVENTH,
+            Step::Campaign { .. } | Step::TakeBack { .. } | Step::Pause { .. } | Step::List { .. } | Step::SignOut { .. } => {
+                Version::SECOND
+            }
+            _ => Version::RELEASED,
+        }
+    }
+
     /// Returns this step with the first user as its subject.
     pub fn for_first_user(&self) -> Step {
         let mut step = self.clone();
@@ -107,6 +121,11 @@ pub fn steps() -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec(step, 1..120)
 }
 
+/// Chooses the newest rules or those of a release, which a cluster uses while it is being upgraded.
+fn versions() -> impl Strategy<Value = Version> {
+    prop_oneof![Just(Version::NEWEST), prop::sample::select(RELEASED_VERSIONS)]
+}
+
 /// Returns small limits, so that random runs reach all of them.
 pub fn settings() -> Settings {
     Settings {
@@ -127,6 +146,8 @@ pub fn settings() -> Settings {
     }
 }
 
+/// The bits of an engagement's `kind` that select fields of rule version 1.
+const ORIGINAL_FIELD_BITS: u16 = 0xff;
 /// The campaign with a long window.
 const LASTING_ID: u8 = 7;
 /// Long enough for a cleanup scan to start and finish.
@@ -137,6 +158,7 @@ type OracleKey = (u8, Option<u8>, String, WindowId);
 /// A ledger, its clients, and the oracle's record of what they observed.
 pub struct World {
     pub ledger: Ledger,
+    capture: Capture,
     now: u64,
     edge: u64,
     connections: u64,
@@ -233,6 +255,7 @@ impl World {
     fn new(settings: Settings) -> World {
         let mut world = World {
             ledger: Ledger::default(),
+            capture: Capture::default(),
             now: 1_000_000,
             edge: 0,
             connections: 0,
@@ -262,6 +285,8 @@ impl World {
 
     pub fn run_step(&mut self, step: &Step) -> Vec<Applied> {
         match *step {
+            // A leader never proposes a command that the shard's rules cannot decode.
+            _ if self.ledger.settings().version < step.version() => Vec::new(),
             Step::Publish { user, id, kind } => self.publish(user, id, kind),
             Step::Attach { user, device, kind } => self.attach(user, device, kind),
             Step::Detach { user, device, lost } => {
@@ -340,23 +365,17 @@ impl World {
                 vec![self.change(id, Change::Put(Box::new(spec)))]
             }
             Step::TakeBack { id } => vec![self.change(id, Change::TakeBack)],
-            Step::Archive { .. } if self.ledger.settings().version < Version::NINTH => Vec::new(),
             Step::Archive { id } => {
                 let applied = self.change(id, Change::Archive { if_unchanged: None });
                 self.archived.extend(self.archived_totals(id).map(|totals| (id, totals)));
                 vec![applied]
-            }
-            // A leader never proposes a command that the shard's rules cannot decode.
-            Step::End { .. } | Step::ResponseStore { .. } | Step::Defer { .. } if self.ledger.settings().version < Version::SEVENTH => {
-                Vec::new()
             }
             Step::Defer { user, device, pick, is_deferred } => {
                 let Some(connection) = self.live.get(&(user, device)).copied() else { return Vec::new() };
                 let held = self.screens.get(&connection).and_then(|screen| screen.iter().cycle().nth(usize::from(pick)));
                 let Some((id, window)) = held else { return Vec::new() };
                 let key = Key { id: EngagementId::parse(id).unwrap(), window: *window };
-                let missing_step = if self.ledger.settings().version < Version::EIGHTH { 0 } else { pick % 3 };
-                let defer = Defer { is_deferred, missing_step, ..Defer::new(key, u32::from(pick)) };
+                let defer = Defer { is_deferred, missing_step: pick % 3, ..Defer::new(key, u32::from(pick)) };
                 vec![self.apply(Command::Defer { user: user_id(user), device: device_id(device), connection, defer })]
             }
             Step::End { id } => vec![self.change(id, Change::End)],
@@ -454,7 +473,7 @@ impl World {
         self.screens.clear();
         self.apply(Command::take_over(self.settings()));
         for id in 6..8 {
-            self.change(id, Change::TakeBack);
+            self.run_step(&Step::TakeBack { id });
         }
         // Group history, sign-outs and merged IDs are retained for 90 days.
         self.advance(91 * 24 * 3_600_000);
@@ -468,10 +487,6 @@ impl World {
         let all = outcomes.after(0, usize::MAX).unwrap();
         let published_user_scoped = all.iter().filter(|(_, o)| o.what == OutcomeKind::Published && number(o.id.as_str()) >= 2).count();
         assert_eq!(user_scoped + self.settled_by_erasure, published_user_scoped);
-    }
-
-    fn has_device_conditions(&self) -> bool {
-        self.ledger.settings().version >= Version::EIGHTH
     }
 
     fn change(&mut self, id: u8, change: Change) -> Applied {
@@ -508,7 +523,9 @@ impl World {
     }
 
     fn publish(&mut self, user: u8, id: u8, kind: u16) -> Vec<Applied> {
-        let is_mobile = self.has_device_conditions() && kind.is_multiple_of(11);
+        let version = self.ledger.settings().version;
+        let kind = if version == Version::RELEASED { kind & ORIGINAL_FIELD_BITS } else { kind };
+        let is_mobile = version >= Version::EIGHTH && kind.is_multiple_of(11);
         let engagement = Arc::new(if is_mobile { mobile_only(engagement(id, kind)) } else { engagement(id, kind) });
         let tried = self.ledger.try_publish(&user_id(user), &engagement, LedgerTime(self.now));
         self.ledger.check().unwrap();
@@ -541,17 +558,16 @@ impl World {
             tags: if kind.is_multiple_of(5) { Tags::default() } else { Tags::new([("plan", "pro")]).unwrap() },
             issued_at: self.issued_at,
             revisions: if kind.is_multiple_of(7) { vec![9; 3] } else { Vec::new() },
-            context: if self.has_device_conditions() && device % 2 == 1 { context("ios") } else { Default::default() },
+            context: if device % 2 == 1 { context("ios") } else { Default::default() },
             ..Attach::new(device_id(device), connection)
         };
-        let (at, command) = (self.now, Command::Attach { user: user_id(user), attach });
-        let quiet = self.ledger.quiet_window(&command, LedgerTime(at));
-        let applied = self.ledger.apply(command, LedgerTime(at));
+        let command = Command::Attach { user: user_id(user), attach };
+        let quiet = self.ledger.quiet_window(&command, LedgerTime(self.now));
+        let applied = self.commit(command);
         if let Some(window) = quiet {
             assert_eq!(applied.reply, Reply::Attach(AttachReply::Attached { window, acks: Vec::new() }), "a quiet attach is accepted");
             assert!(applied.effects.iter().all(|effect| matches!(effect.action, Action::CaughtUp | Action::Close(_))), "{applied:?}");
         }
-        self.ledger.check().unwrap();
         // Process the confirms before the effects: a delivery that the hello's acks settled must not be offered (G9).
         let Reply::Attach(reply) = &applied.reply else { panic!("{:?}", applied.reply) };
         let (AttachReply::Attached { acks, .. } | AttachReply::TooManyDevices { acks }) = reply else { panic!("the ledger is full") };
@@ -581,20 +597,30 @@ impl World {
         all
     }
 
+    /// Applies a command in the form that a leader would propose, and checks the invariants.
+    fn commit(&mut self, command: Command) -> Applied {
+        let command = match command {
+            Command::Takeover { .. } => command,
+            _ => command.for_version(self.ledger.settings().version).expect("the rule version has this command"),
+        };
+        self.capture.push(LedgerTime(self.now), &command);
+        let applied = self.ledger.apply(command, LedgerTime(self.now));
+        self.ledger.check().unwrap();
+        applied
+    }
+
     fn apply(&mut self, command: Command) -> Applied {
         if let Command::Forget { user } = &command {
             self.forget(number(user.as_str()));
         }
-        let applied = self.ledger.apply(command, LedgerTime(self.now));
-        self.ledger.check().unwrap();
+        let applied = self.commit(command);
         self.check_effects(&applied);
         applied
     }
 
     /// Applies an ack or dismiss. The reply is processed before the effects, as on the wire.
     fn apply_ack(&mut self, user: u8, device: u8, command: Command) -> Applied {
-        let applied = self.ledger.apply(command, LedgerTime(self.now));
-        self.ledger.check().unwrap();
+        let applied = self.commit(command);
         let Reply::Ack(reply) = &applied.reply else { panic!("{:?}", applied.reply) };
         self.record_reply(user, device, reply);
         if let AckReply::Unknown { id, window } = reply {
@@ -720,9 +746,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 2 * seeded().cases, max_shrink_iters: 20_000, ..seeded() })]
 
     #[test]
-    fn invariants_and_guarantees_hold_under_random_commands(steps in steps(), is_newest in any::<bool>()) {
-        // A cluster uses older rules while it is being upgraded.
-        let version = if is_newest { Version::NEWEST } else { Version::SECOND };
+    fn invariants_and_guarantees_hold_under_random_commands(steps in steps(), version in versions()) {
         run_with(Settings { version, ..settings() }, &steps).end_all();
     }
 }

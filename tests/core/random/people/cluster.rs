@@ -17,12 +17,14 @@ use engage::ledger::{Command, Ledger, Reply};
 
 use super::story::START;
 use crate::campaign::responses::{Store, apply_change};
+use crate::formats::recordings::record::Capture;
 use crate::formats::snapshots::{restored, snapshot_chunks};
 
 #[derive(Default)]
 struct Shard {
     ledger: Ledger,
     store: Store,
+    capture: Capture,
     last_read_outcome: u64,
 }
 
@@ -46,6 +48,7 @@ impl Cluster {
 
     fn apply_on(&mut self, index: usize, command: Command) -> Reply {
         let shard = &mut self.shards[index];
+        shard.capture.push(LedgerTime(self.now), &command);
         let applied = shard.ledger.apply(command, LedgerTime(self.now));
         shard.ledger.take_storage_effects().responses.into_iter().for_each(|change| apply_change(&mut shard.store, change));
         self.effects.extend(applied.effects);

@@ -1,0 +1,117 @@
+//! Applies a command, and computes the digests of its results. Recordings depend on every byte that is hashed here.
+
+use engage::ledger::campaign::registry::CampaignFilter;
+use engage::ledger::campaign::revisions::HistoryQuery;
+use engage::ledger::model::ids::UserId;
+use engage::ledger::model::time::LedgerTime;
+use engage::ledger::model::version::Version;
+use engage::ledger::responses::{Cause, ResponseChange, StorageEffects};
+use engage::ledger::targeting::query::TargetingQuery;
+use engage::ledger::{Command, Ledger};
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::formats::snapshots::{restored, snapshot_chunks};
+use crate::harness::RELEASED_VERSIONS;
+
+/// The subjects of a command's digests, in order. Append new ones.
+pub const SUBJECTS: [&str; 10] =
+    ["encoding", "reply", "effects", "storage effects", "snapshot", "due time", "shard reads", "user reads", "export", "explanations"];
+
+/// The extent of the checks after a command. Each level includes the previous one.
+#[derive(Clone, Copy, PartialEq, PartialOrd, Serialize, Deserialize)]
+pub enum Level {
+    Results,
+    Snapshot,
+    /// Runs the reads, and then replaces the ledger with one that is restored from the snapshot.
+    Restore,
+}
+
+impl Level {
+    /// Chooses the level for a command in a new recording. Long sequences have large snapshots, so they get few.
+    pub fn choose(index: usize, command_count: usize) -> Level {
+        let (snapshot_interval, restore_interval) = if command_count <= 150 { (1, 12) } else { (command_count / 4 + 1, command_count / 2) };
+        match command_count - 1 - index {
+            remaining if remaining.is_multiple_of(restore_interval) => Level::Restore,
+            remaining if remaining.is_multiple_of(snapshot_interval) => Level::Snapshot,
+            _ => Level::Results,
+        }
+    }
+}
+
+/// Returns the digests in the order of [`SUBJECTS`], as far as the level and the command have them.
+pub fn apply(ledger: &mut Ledger, command: Command, at: LedgerTime, level: Level) -> Vec<u32> {
+    let user = command.user().cloned();
+    let encoding = digest_encoding(&command);
+    let applied = ledger.apply(command, at);
+    let storage_effects = digest_storage_effects(&ledger.take_storage_effects());
+    let mut digests = vec![encoding, digest(&(applied.at, applied.reply)), digest(&applied.effects), storage_effects];
+    if level >= Level::Snapshot {
+        let chunks = snapshot_chunks(ledger);
+        digests.extend([xxh3_64(&chunks.concat()) as u32, digest(&ledger.next_due())]);
+        if level == Level::Restore {
+            digests.push(digest_shard_reads(ledger));
+            digests.extend(user.iter().flat_map(|user| digest_user_reads(ledger, user)));
+            *ledger = restored(&chunks).unwrap();
+            assert!(snapshot_chunks(ledger) == chunks, "the restored ledger has another snapshot");
+        }
+    }
+    digests
+}
+
+fn digest(value: &impl Serialize) -> u32 {
+    xxh3_64(&postcard::to_allocvec(value).unwrap()) as u32
+}
+
+/// Covers the command as a leader would write it, also for replicas with the rules of each older release.
+fn digest_encoding(command: &Command) -> u32 {
+    let older = RELEASED_VERSIONS.iter().filter(|version| **version < command.version());
+    digest(&(command, Vec::from_iter(older.map(|version| command.clone().for_version(*version)))))
+}
+
+/// Storage effects have no encoding of their own, so this function numbers their variants.
+fn digest_storage_effects(effects: &StorageEffects) -> u32 {
+    let number_of = |cause: Cause| match cause {
+        Cause::User => 0,
+        Cause::Server => 1,
+        Cause::Closing => 2,
+    };
+    let changes = effects.responses.iter().map(|change| match change {
+        ResponseChange::Put(response, cause) => digest(&(0, response, number_of(*cause))),
+        ResponseChange::Remove(key) => digest(&(1, key)),
+        ResponseChange::EraseUser(user) => digest(&(2, user)),
+        ResponseChange::DropCampaign(number) => digest(&(3, number)),
+        ResponseChange::Import(import) => {
+            digest(&(4, Vec::from_iter(import.responses().map(|(response, cause)| (response, number_of(cause))))))
+        }
+        ResponseChange::MarkDuplicate(key, at) => digest(&(5, key, at)),
+        ResponseChange::Delete(key, cutoff) => digest(&(6, key, cutoff)),
+    });
+    digest(&(Vec::from_iter(changes), effects.has_erased, effects.evicted_outcomes, effects.reduced_outcomes))
+}
+
+/// Returns 0 for a query that the ledger's rule version does not have.
+fn digest_query(ledger: &Ledger, query: &TargetingQuery) -> u32 {
+    if query.version() <= ledger.settings().version { digest(&ledger.query_targeting(query, ledger.now())) } else { 0 }
+}
+
+fn digest_shard_reads(ledger: &Ledger) -> u32 {
+    let campaigns = ledger.campaigns(&CampaignFilter::All);
+    let numbers = campaigns.iter().map(|view| view.campaign.number).take(4);
+    let of_campaigns =
+        numbers.flat_map(|number| [TargetingQuery::Experiment(number), TargetingQuery::History(HistoryQuery::Layouts(number))]);
+    let queries = of_campaigns.chain([TargetingQuery::Triggers { known: 0 }, TargetingQuery::Capacity]);
+    let replies = Vec::from_iter(queries.map(|query| digest_query(ledger, &query)));
+    digest(&(campaigns, replies, ledger.merges(), ledger.pending_duplicates(), ledger.counts().ledger_bytes, ledger.may_evict_answers()))
+}
+
+fn digest_user_reads(ledger: &Ledger, user: &UserId) -> [u32; 3] {
+    let (past, outcomes) = ledger.past(user);
+    let deliveries = ledger.deliveries(user, 0, usize::MAX);
+    let engagement = deliveries.first().and_then(|first| ledger.engagement_parts(user, &first.id)).map(|(views, _)| views);
+    [
+        digest(&(ledger.user(user), deliveries, engagement, past, outcomes.last())),
+        digest(&ledger.user_state(user).filter(|_| ledger.settings().version >= Version::SEVENTH)),
+        digest_query(ledger, &TargetingQuery::Explain(user.clone())),
+    ]
+}
