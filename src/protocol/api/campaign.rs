@@ -152,7 +152,7 @@ fn options(fields: &Fields<'_>) -> Result<CampaignOptions, BodyError> {
     })
 }
 
-/// Keeps the `steps` of a launched survey if an edit omits them, so that it can add questions.
+/// Keeps the `steps` of a survey that has reached a user if an edit omits them, so that it can add questions.
 pub(crate) fn inherit_steps(body: &[u8], spec: &mut CampaignSpec, launched: &CampaignSpec) {
     let engagement = Fields::read(body, FIELDS).ok().and_then(|fields| fields.raw("engagement"));
     let has_steps = engagement.and_then(|raw| Fields::read(raw.get().as_bytes(), ENGAGEMENT_FIELDS).ok()?.value("steps")).is_some();

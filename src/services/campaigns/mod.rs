@@ -127,6 +127,7 @@ fn restriction_of(fixed: Fixed) -> &'static str {
     match fixed {
         Fixed::Variants => "cannot change in IDs, order, weights or control after the campaign's first assignment or offer",
         Fixed::Goal => "cannot change after the campaign's first assignment",
+        Fixed::Steps => "cannot change after the campaign's first offer or assignment, and a survey needs at least that many questions",
         Fixed::Winner => "cannot change once it is set",
         _ => "cannot change after the campaign's first offer or assignment",
     }
@@ -227,7 +228,7 @@ impl Campaigns {
             _ => None,
         };
         if let (Reply::Campaign(CampaignReply::Fixed(fixed)), Some(replacement)) = (&reply, replacement)
-            && self.can_replace(id, *fixed).await?
+            && !self.is_fixed(&self.get(id).await?, *fixed).await?
         {
             reply = self.call_home(command(replacement), &mut mode).await?;
         }
@@ -251,10 +252,10 @@ impl Campaigns {
         })
     }
 
-    /// Returns whether no user depends on a fixed field yet.
-    async fn can_replace(&self, id: &EngagementId, fixed: Fixed) -> Result<bool, CampaignError> {
-        let CampaignView { campaign, totals } = self.get(id).await?;
-        Ok(!self.has_assignments(&campaign).await? && (fixed == Fixed::Goal || totals.offered == 0))
+    /// Returns whether a field can no longer change, because a user or the winner depends on it.
+    pub(crate) async fn is_fixed(&self, CampaignView { campaign, totals }: &CampaignView, field: Fixed) -> Result<bool, ReadError> {
+        let is_fixed_by_offer = totals.offered != 0 && field != Fixed::Goal;
+        Ok(is_fixed_by_offer || campaign.winner.is_some() || self.has_assignments(campaign).await?)
     }
 
     async fn replicate(&self, campaign: &Arc<Campaign>) -> Result<(), CallError> {

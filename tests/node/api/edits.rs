@@ -142,6 +142,34 @@ async fn added_question_asks_nobody_again_and_counts_only_its_revisions() {
 }
 
 #[tokio::test]
+async fn omitted_steps_follow_the_payload_until_the_first_offer() {
+    let survey = start_survey().await;
+    let payload = |ids: &[&str]| json!({"kind": "survey", "questions": ids.iter().map(|id| rating(id, 5)).collect::<Value>()});
+    assert_eq!(survey.put_payload(&payload(&["a", "b", "c"])).await["engagement"]["steps"], 3);
+    let (_device, offer) = survey.offer_to(&survey.user(&fresh("ann"))).await;
+    assert_eq!(offer["steps"], 3);
+    assert_eq!(survey.put_payload(&payload(&["a", "b", "c", "d"])).await["engagement"]["steps"], 3);
+}
+
+#[tokio::test]
+async fn omitted_steps_are_inherited_after_an_assignment_without_an_offer() {
+    // Each attempt assigns its user to the control group with a probability of 100 in 101.
+    for _ in 0..10 {
+        let survey = start_survey().await;
+        let mut spec = survey.spec(1);
+        spec["variants"] = json!([{"id": "none", "weight": 100, "control": true}, {"id": "asked", "weight": 1}]);
+        survey.put(&spec).await.ok(200);
+        let offers = survey.user(&fresh("ann")).hello().connect(common()).await.offers_until_caught_up().await;
+        spec["engagement"]["payload"]["questions"].as_array_mut().unwrap().push(rating("ease", 5));
+        assert_eq!(survey.put(&spec).await.ok(200)["engagement"]["steps"], 2);
+        if offers.iter().all(|offer| offer["id"] != survey.id) {
+            return;
+        }
+    }
+    panic!("no user was assigned to the control group");
+}
+
+#[tokio::test]
 async fn second_question_of_a_single_step_survey_warns() {
     let survey = start_survey().await;
     survey.put_payload(&json!({"kind": "survey", "questions": [rating("ease", 5)]})).await;

@@ -6,7 +6,7 @@ use rand::RngExt as _;
 
 use crate::ledger::campaign::registry::KNOWN_MAX;
 use crate::ledger::campaign::revisions::{Edit, Precondition};
-use crate::ledger::campaign::{Campaign, CampaignState, Change};
+use crate::ledger::campaign::{Campaign, CampaignState, Change, Fixed};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::time::LedgerTime;
 use crate::protocol::api::campaign;
@@ -40,7 +40,8 @@ const VISITORS_USE_QUOTA: &str = "`stop_after` also counts visitors, so anyone c
 /// The response is sent once all shards have applied the change. Repeating the last PUT changes nothing. A PUT to a
 /// deleted campaign creates a new campaign, which is offered to all of its users again. This removes the deleted
 /// campaign's responses and returns a warning. A PUT also warns if it restarts an ended campaign by omitting `ends_at`
-/// or `stop_after`. An edit can add questions to a launched survey, which keeps its `steps`. Nobody is asked again.
+/// or `stop_after`. An edit can add questions to a survey, and nobody is asked again. If it omits `steps`, they follow
+/// from the payload until the first offer or assignment, and stay unchanged afterwards.
 #[utoipa::path(
     put, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "putCampaign",
     params(
@@ -80,8 +81,10 @@ pub async fn put(
         spec = completed;
         warnings::warn_in_header(&request, kept_warning(&kept));
     }
-    if let Some(launched) = before.as_ref().map(|before| &before.campaign).filter(|before| draft.is_none() && !before.is_deleted()) {
-        campaign::inherit_steps(&body, &mut spec, launched.spec());
+    if let Some(before) = before.as_ref().filter(|before| !before.campaign.is_deleted())
+        && campaigns.is_fixed(before, Fixed::Steps).await?
+    {
+        campaign::inherit_steps(&body, &mut spec, before.campaign.spec());
     }
     faults.extend(personalize::warnings(&spec));
     faults.extend(view_warnings(&campaigns, &spec).await?);

@@ -46,7 +46,7 @@ fn requests_of(spec: &CampaignSpec) -> Vec<(String, String)> {
 
 /// The only step is the completion, so the view cannot ack the answers before it.
 fn single_step_warning(spec: &CampaignSpec) -> Option<Fault> {
-    let must = "is 1, so the survey saves its answers only when it is completed or dismissed, and they do not resume on another device; hint: a new campaign without `steps` saves each answer";
+    let must = "is 1, so the survey saves its answers only when it is completed or dismissed, and they do not resume on another device; hint: to save each answer, omit `steps` before the first offer, or in a new campaign";
     (spec.engagement.steps == 1 && Question::all_of(&spec.engagement.payload).len() > 1)
         .then(|| Fault { field: "engagement.steps".to_owned(), must: must.to_owned() })
 }
