@@ -32,9 +32,9 @@ pub struct Tuning {
     pub entry_bytes_max: u64,
     /// Maximum number of proposed but unapplied entries per shard. All but the first are full.
     pub entries_in_flight_max: usize,
-    /// The interval at which publishes and acks are committed, even on a quiet node. 0 leaves them to `ack_delay_ms`.
+    /// The interval at which publishes and acks are committed, even on a quiet node. 0 disables the delay.
     pub commit_delay_ms: u64,
-    /// The interval at which a busy node commits publishes, acks and events. 0 disables the delay.
+    /// The interval at which a busy node commits acks. 0 disables the delay.
     pub ack_delay_ms: u64,
     /// Maximum time that quiet commands wait to be batched. Edges must not time out an attach that waits this long.
     pub quiet_delay_ms: u64,

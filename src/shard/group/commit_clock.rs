@@ -1,13 +1,16 @@
 //! Limits the number of commits per second on a node.
 //!
 //! Most of a commit's cost is per log entry, sync and message, and a shard that proposes whenever it can uses all spare
-//! CPU time for them. On a busy node, frequent commands therefore wait for a tick that all shards share. The clock only
-//! sets deadlines, so it never reorders commands.
+//! CPU time for them. On a busy node, acks and page views therefore wait for a tick that all shards share. Callers of
+//! the HTTP API often send one request after another, so they wait only with a commit delay. The clock only sets
+//! deadlines, so it never reorders commands.
 
+use std::collections::VecDeque;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use crate::ledger::Command;
+use crate::ledger::model::ids::ConnectionId;
 use crate::shard::config::Tuning;
 use crate::util::clock;
 
@@ -22,12 +25,16 @@ const CREDIT_FIRST: u32 = 2;
 const CREDIT_MAX: u32 = 16;
 /// Without credit, commands skip the clock for this many intervals.
 const PAUSE_INTERVALS: u64 = 40;
+/// The capacity of [`CommitClock::recent_senders`].
+const RECENT_SENDERS_MAX: usize = 32;
 /// The interval of page views is the quiet delay divided by this: 100 ms by default.
 const PAGE_VIEW_DIVISOR: u64 = 10;
 
 /// The commit clock of one node. Scheduling counts a command and returns its deadline, or `None` if it need not wait.
 pub struct CommitClock {
-    commands: Ticks,
+    acks: Ticks,
+    /// The connections that sent the latest acks, newest first.
+    recent_senders: Mutex<VecDeque<ConnectionId>>,
     page_views: Ticks,
     commit_delay_ms: u64,
 }
@@ -35,7 +42,8 @@ pub struct CommitClock {
 impl CommitClock {
     pub fn new(tuning: &Tuning) -> CommitClock {
         CommitClock {
-            commands: Ticks::new(tuning.ack_delay_ms),
+            acks: Ticks::new(tuning.ack_delay_ms),
+            recent_senders: Mutex::default(),
             page_views: Ticks::new(tuning.quiet_delay_ms / PAGE_VIEW_DIVISOR),
             commit_delay_ms: tuning.commit_delay_ms,
         }
@@ -47,15 +55,21 @@ impl CommitClock {
         match command {
             Command::Ack { by, .. } | Command::Dismiss { by, .. } | Command::DismissWithData { by, .. } if by.connection.is_none() => None,
             Command::Publish { .. } | Command::Ack { .. } if self.commit_delay_ms > 0 => Some(clock::next_multiple(self.commit_delay_ms)),
-            Command::Publish { .. }
-            | Command::Ack { .. }
-            | Command::Dismiss { .. }
-            | Command::DismissWithData { .. }
-            | Command::Notice { .. }
-            | Command::Identify { .. }
-            | Command::Track { .. } => self.commands.schedule(),
+            Command::Ack { by, .. } if self.record_sender(by.connection?) => None,
+            Command::Ack { .. } | Command::Dismiss { .. } | Command::DismissWithData { .. } | Command::Notice { .. } => {
+                self.acks.schedule()
+            }
             _ => None,
         }
+    }
+
+    /// Returns whether the connection also sent one of the latest acks. Its client may then be waiting for each confirm.
+    fn record_sender(&self, connection: ConnectionId) -> bool {
+        let mut senders = self.recent_senders.lock().expect("lock poisoned");
+        let is_repeated = senders.contains(&connection);
+        senders.truncate(RECENT_SENDERS_MAX - 1);
+        senders.push_front(connection);
+        is_repeated
     }
 
     /// For a hello, detach, visibility change or deferral of a user's only connection.
