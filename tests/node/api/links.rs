@@ -57,6 +57,10 @@ async fn link_errors_and_warnings_name_their_cause() {
     assert_eq!(body["links"][0].get("url"), Some(&Value::Null));
     let warnings = body["warnings"].to_string();
     assert!(warnings.contains("is a draft") && warnings.contains("not a built-in survey"), "{warnings}");
+    put(&node, "nps", &json!({"engagement": {"payload": 1}, "audience": "listed", "starts_at": 4_000_000_000_000_u64})).await;
+    assert!(api.post(LINKS, &ann).await.ok(200)["warnings"].to_string().contains("is scheduled"));
+    api.send(api.request(reqwest::Method::PATCH, "/v1/campaigns/nps").json(&json!({"paused": true}))).await.ok(200);
+    assert!(api.post(LINKS, &ann).await.ok(200)["warnings"].to_string().contains("is paused"));
     for (body, field) in
         [(json!({}), "users"), (json!({"users": ["ann", ""]}), "users[1]"), (json!({"users": [], "expires": "91d"}), "expires")]
     {

@@ -71,12 +71,13 @@ pub async fn create(
     if campaign.is_deleted() {
         return Err(Problem::new(Code::CampaignEnded, "the campaign was deleted; hint: PUT it again, and then create its links"));
     }
-    if campaign.state(LedgerTime(clock::cluster_ms())) == CampaignState::Ended {
+    let state = campaign.state(LedgerTime(clock::cluster_ms()));
+    if state == CampaignState::Ended {
         return Err(to_problem(&api, CampaignError::Ended));
     }
     campaigns.require_request_rules().await.map_err(|error| to_problem(&api, error))?;
     let is_short = campaigns.accepts_short_links().await?;
-    warnings::warn(&request, obstacles(&campaign).into_iter().chain((!is_short).then(|| LONG_LINKS_WARNING.to_owned())).collect());
+    warnings::warn(&request, obstacles(&campaign, state).into_iter().chain((!is_short).then(|| LONG_LINKS_WARNING.to_owned())).collect());
 
     let invitation = Invitation { campaign: id, campaign_number: campaign.number, lifetime, is_short };
     let (keys, public_url, now_ms) = (api.signing_keys()?, api.public_url.clone(), clock::cluster_ms());
@@ -95,8 +96,13 @@ pub async fn create(
 }
 
 /// Returns a warning for each reason why a link would not show the campaign now.
-fn obstacles(campaign: &Campaign) -> Vec<String> {
-    let draft = campaign.spec().options.is_draft.then_some("the campaign is a draft; hint: launch it before you send the links");
+fn obstacles(campaign: &Campaign, state: CampaignState) -> Vec<String> {
+    let not_running = match state {
+        CampaignState::Draft => Some("the campaign is a draft; hint: launch it before you send the links"),
+        CampaignState::Scheduled => Some("the campaign is scheduled; hint: send the links once it has started"),
+        CampaignState::Paused => Some("the campaign is paused; hint: resume it before you send the links"),
+        CampaignState::Running | CampaignState::Ended => None,
+    };
     let other_kind = (!is_survey(campaign)).then_some("the payload is not a built-in survey, so the page at /s cannot show it");
-    draft.into_iter().chain(other_kind).map(str::to_owned).collect()
+    not_running.into_iter().chain(other_kind).map(str::to_owned).collect()
 }
