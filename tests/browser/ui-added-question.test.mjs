@@ -72,8 +72,9 @@ for (const [version, release] of Object.entries(RELEASES)) {
 
     test("a survey with one step starts again after a reload", async () => {
       await ask("a");
-      await ask("ax");
       const page = await live.open({ release });
+      await textbox(page, "a").waitFor();
+      await ask("ax", page);
       await answer(page, "a");
       await sees(page, "x");
       await page.reload();
