@@ -9,7 +9,7 @@
 
 pub mod code;
 pub mod json;
-mod integers;
+pub(crate) mod integers;
 pub mod rejection;
 pub mod client_message;
 pub mod hello;
