@@ -70,7 +70,7 @@ test("items are ticked by events, by done and by a click that leaves the page", 
   await page.screenshot({ path: "shots/checklist.png" });
 
   await page.evaluate(() => window.engageEvents.push(["exported"]));
-  await page.getByText("All set").waitFor();
+  await page.getByText("All set", { exact: true }).waitFor();
   await stored("ann", "completed");
   await button(page, "Close").click();
   await panel(page).waitFor({ state: "detached" });
@@ -122,7 +122,7 @@ test("progress that ticks the last item completes the checklist", async (t) => {
   const { window } = await node.api.delivery("fay", "start");
   const messages = [{ type: "ack", id: "start", window, step: 0, data: { tour: true } }];
   await fetch(`${node.url}/v1/messages`, { method: "POST", body: JSON.stringify({ token: token("fay"), device: "other", messages }) });
-  await page.getByText("All set").waitFor();
+  await page.getByText("All set", { exact: true }).waitFor();
   await stored("fay", "completed", "tour");
 });
 
