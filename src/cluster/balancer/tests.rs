@@ -16,7 +16,7 @@ use crate::cluster::testing::{
 use crate::interfaces::peers::Service;
 use crate::ledger::model::ids::ShardId;
 
-const REPLACE_AFTER: Duration = Duration::from_secs(40);
+const REPLACE_AFTER: Duration = Duration::from_secs(16);
 
 /// Reports the fake groups that one node leads.
 struct Owns {

@@ -64,15 +64,15 @@ impl Population {
                 let users = ids.iter().filter(is_known).map(|id| (id.to_string(), vec![id.clone()])).collect();
                 LookupPage { users, ..LookupPage::default() }
             }
-            LookupQuery::Emails { addresses, after } => self.find_addresses(addresses, after.as_ref()),
+            LookupQuery::Emails { addresses, after } => self.find_addresses(addresses, after.as_ref(), SCANNED_MAX),
         }
     }
 
-    fn find_addresses(&self, addresses: &BTreeSet<String>, after: Option<&UserId>) -> LookupPage {
+    fn find_addresses(&self, addresses: &BTreeSet<String>, after: Option<&UserId>, scanned_max: usize) -> LookupPage {
         let mut page = LookupPage::default();
-        for stored in self.users.iter_after(after).take(SCANNED_MAX) {
+        for stored in self.users.iter_after(after).take(scanned_max) {
             page.scanned_count += 1;
-            page.next = (page.scanned_count == SCANNED_MAX).then(|| stored.id().clone());
+            page.next = (page.scanned_count == scanned_max).then(|| stored.id().clone());
             let user = stored.user(self.carry);
             let email = user.targeting().filter(|_| user.merged_into().is_none()).and_then(|own| own.attributes.get(EMAIL_ATTRIBUTE));
             let texts = email.into_iter().flat_map(|email| email.items()).filter_map(|item| match item {
@@ -101,17 +101,18 @@ mod tests {
 
     #[test]
     fn scan_continues_on_the_next_page() {
-        let (mut ledger, user_count) = (Ledger::default(), SCANNED_MAX + 10);
+        const PAGE: usize = 3_000;
+        let (mut ledger, user_count) = (Ledger::default(), PAGE + 10);
         let address = |number: usize| format!("{number}@example.com");
         for number in 0..user_count {
             let patch = AttributePatch::from_json(json!({"email": address(number)}).as_object().unwrap()).unwrap();
             ledger.apply(Command::SetAttributes { user: UserId::parse(&number.to_string()).unwrap(), patch }, LedgerTime(1));
         }
         let addresses: BTreeSet<String> = (0..user_count).map(address).collect();
-        let look_up = |after| ledger.population(LedgerTime(1)).look_up(&LookupQuery::Emails { addresses: addresses.clone(), after });
+        let look_up = |after: Option<UserId>| ledger.population(LedgerTime(1)).find_addresses(&addresses, after.as_ref(), PAGE);
         let mut first = look_up(None);
         let mut second = look_up(first.next.clone());
-        assert_eq!((first.scanned_count, second.scanned_count, second.next), (SCANNED_MAX, 10, None));
+        assert_eq!((first.scanned_count, second.scanned_count, second.next), (PAGE, 10, None));
         first.users.append(&mut second.users);
         assert_eq!(first.users.len(), user_count);
     }

@@ -28,8 +28,9 @@ async fn wiped_replica_keeps_its_vote_and_can_rejoin() {
     for data_dir in [None, Some(folder.path())] {
         let mut cluster = Cluster::full(2, data_dir).await;
         let name = user_of(&cluster.node(1).shards, SHARD);
-        for number in 0..2_000 {
-            cluster.propose(publish(&name, &format!("e{}", number % 200))).await;
+        // More entries than one log write deletes.
+        for number in 0..1_100 {
+            cluster.propose(publish(&name, &format!("e{}", number % 20))).await;
         }
         cluster.settle(SHARD).await;
         let stays = cluster.owner(SHARD).await.id;
