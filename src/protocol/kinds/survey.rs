@@ -125,7 +125,8 @@ fn read_question<'a>(question: &'a Value, path: &str, later: &[Option<&str>], li
     }
     let answers: Answers<'a> = match *type_ {
         "rating" => read_rating(&question, faults),
-        "one" | "some" => read_choices(&question, faults),
+        "one" => read_choices(&question, &["id", "text"], faults),
+        "some" => read_choices(&question, &["id", "text", "exclusive"], faults),
         "text" => {
             question.integer("max", 1..=1_000, faults);
             question.word("input", &["text", "email", "number", "url", "tel"], faults);
@@ -170,7 +171,7 @@ fn read_rating<'a>(rating: &PayloadObject<'a>, faults: &mut Faults) -> Answers<'
     Answers::Numbers
 }
 
-fn read_choices<'a>(question: &PayloadObject<'a>, faults: &mut Faults) -> Answers<'a> {
+fn read_choices<'a>(question: &PayloadObject<'a>, choice_fields: &[&str], faults: &mut Faults) -> Answers<'a> {
     question.require(&["choices"], faults);
     question.is("shuffle", Flag::Off, faults);
     let mut ids = BTreeSet::new();
@@ -178,9 +179,10 @@ fn read_choices<'a>(question: &PayloadObject<'a>, faults: &mut Faults) -> Answer
         ids.insert(OTHER);
     }
     for (path, choice) in question.list("choices", 2..=20, faults) {
-        let Some(choice) = PayloadObject::read(choice, &path, &["id", "text"], faults) else { continue };
+        let Some(choice) = PayloadObject::read(choice, &path, choice_fields, faults) else { continue };
         choice.require(&["id", "text"], faults);
         choice.texts("text", Length::Title, faults);
+        choice.is("exclusive", Flag::Off, faults);
         if choice.id(faults).is_some_and(|id| !ids.insert(id)) {
             choice.reject("id", "duplicates the ID of another choice", faults);
         }

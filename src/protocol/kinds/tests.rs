@@ -27,7 +27,7 @@ fn unknown_kind_is_left_to_app() {
 fn survey_has_one_step_per_question() {
     let survey = json!({"kind": "survey", "slot": "corner", "thanks": {"en": "Thanks", "pt-BR": "Obrigado"}, "questions": [
         {"id": "nps", "type": "rating", "score": "nps", "title": "Would you recommend us?", "next": [{"min": 9, "to": "end"}, {"max": 6, "to": "why"}]},
-        {"id": "what", "type": "some", "title": "What for?", "other": true, "min": 1, "max": 3, "choices": [{"id": "work", "text": "Work"}, {"id": "fun", "text": "Fun"}], "next": [{"is": ["other"], "to": "end"}]},
+        {"id": "what", "type": "some", "title": "What for?", "other": true, "min": 1, "max": 3, "choices": [{"id": "work", "text": "Work"}, {"id": "fun", "text": "Fun", "exclusive": true}], "next": [{"is": ["other"], "to": "end"}]},
         {"id": "why", "type": "text", "title": "What is missing?", "optional": true, "next": [{"skipped": true, "to": "end"}]},
         {"id": "more", "type": "info", "title": "There is a page on it", "href": "/help?x=1:2"}
     ]});
@@ -131,6 +131,14 @@ fn faults_have_field_paths() {
         (question(json!({"next": [{"is": ["x"], "to": "b"}]})), "next[0].is"),
         (question(json!({"next": [{"min": 5, "max": 3, "to": "b"}]})), "next[0].min"),
         (question(json!({"type": "one", "choices": [{"id": "x", "text": "X"}, {"id": "x", "text": "Y"}]})), "choices[1].id"),
+        (
+            question(json!({"type": "one", "choices": [{"id": "x", "text": "X", "exclusive": true}, {"id": "y", "text": "Y"}]})),
+            "choices[0].exclusive",
+        ),
+        (
+            question(json!({"type": "some", "choices": [{"id": "x", "text": "X", "exclusive": "yes"}, {"id": "y", "text": "Y"}]})),
+            "choices[0].exclusive",
+        ),
         (
             question(json!({"type": "one", "other": true, "choices": [{"id": "other", "text": "X"}, {"id": "x", "text": "Y"}]})),
             "choices[0].id",

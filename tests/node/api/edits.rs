@@ -170,15 +170,6 @@ async fn omitted_steps_are_inherited_after_an_assignment_without_an_offer() {
 }
 
 #[tokio::test]
-async fn second_question_of_a_single_step_survey_warns() {
-    let survey = start_survey().await;
-    survey.put_payload(&json!({"kind": "survey", "questions": [rating("ease", 5)]})).await;
-    survey.respond(&survey.user(&fresh("ann")), 1, &json!({"ease": 4})).await;
-    let edited = survey.put_payload(&json!({"kind": "survey", "questions": [rating("ease", 5), rating("speed", 5)]})).await;
-    assert!(edited["warnings"].to_string().contains("only when it is completed or dismissed"), "{edited}");
-}
-
-#[tokio::test]
 async fn page_column_comes_last_once_a_revision_has_recorded_it() {
     let survey = start_survey().await;
     let payload = |has_page: bool| json!({"kind": "survey", "record_page": has_page, "questions": [rating("ease", 5)]});

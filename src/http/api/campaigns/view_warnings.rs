@@ -1,18 +1,15 @@
-//! Warns about buttons and checklist items that cannot open their campaign, and about options that harm a checklist or
-//! a survey.
+//! Warns about buttons and checklist items that cannot open their campaign, and about options that harm a checklist.
 
 use serde_json::Value;
 
 use crate::interfaces::ReadError;
 use crate::ledger::campaign::CampaignSpec;
 use crate::ledger::campaign::catalog::CatalogScope;
-use crate::ledger::responses::questions::Question;
 use crate::protocol::kinds::{self, Fault};
 use crate::services::campaigns::Campaigns;
 
 pub(super) async fn view_warnings(campaigns: &Campaigns, spec: &CampaignSpec) -> Result<Vec<Fault>, ReadError> {
     let mut faults = checklist_warnings(spec);
-    faults.extend(single_step_warning(spec));
     let requests = requests_of(spec);
     if requests.is_empty() {
         return Ok(faults);
@@ -42,13 +39,6 @@ fn requests_of(spec: &CampaignSpec) -> Vec<(String, String)> {
         requests.extend(kinds::requests(&payload).into_iter().map(|(field, id)| (format!("{path}.{field}"), id.to_owned())));
     }
     requests
-}
-
-/// The only step is the completion, so the view cannot ack the answers before it.
-fn single_step_warning(spec: &CampaignSpec) -> Option<Fault> {
-    let must = "is 1, so the survey saves its answers only when it is completed or dismissed, and they do not resume on another device; hint: to save each answer, omit `steps` before the first offer, or in a new campaign";
-    (spec.engagement.steps == 1 && Question::all_of(&spec.engagement.payload).len() > 1)
-        .then(|| Fault { field: "engagement.steps".to_owned(), must: must.to_owned() })
 }
 
 /// A checklist stays open for many page views, unlike the other built-in views.
