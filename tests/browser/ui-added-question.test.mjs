@@ -70,15 +70,16 @@ for (const [version, release] of Object.entries(RELEASES)) {
       await live.reaches({ state: "completed", data: dataOf("abxy") });
     });
 
-    test("a survey with one step starts again after a reload", async () => {
+    test(`a survey with one step ${release ? "starts again" : "resumes"} after a reload`, async () => {
       await ask("a");
       const page = await live.open({ release });
       await textbox(page, "a").waitFor();
       await ask("ax", page);
       await answer(page, "a");
       await sees(page, "x");
+      if (!release) await live.reaches({ state: "shown", step: 0, data: dataOf("a") });
       await page.reload();
-      await answer(page, "ax");
+      await answer(page, release ? "ax" : "x");
       await live.reaches({ state: "completed", steps: 1, data: dataOf("ax") });
     });
 

@@ -30,8 +30,7 @@ test("a page is validated and sent as a whole, with one step per question", asyn
   assert.equal(await page.locator("[name=skip]").count(), 0);
   await press(page, "next");
   assert.equal(await page.locator(".question", { hasText: "design" }).getByRole("alert").textContent(), "Please answer this question.");
-  await page.keyboard.press("ArrowRight");
-  await page.keyboard.press("Enter");
+  for (const key of ["ArrowRight", "Enter", "Enter"]) await page.keyboard.press(key);
   await live.reaches({ step: 3, steps: 4, data: { speed: 4, design: 2, support: 2, $lang } });
 
   await textbox(page, "why").fill("Kept");
@@ -245,7 +244,7 @@ test("the questions of a page share the size limit, and $page gets only the room
   assert.equal(Buffer.byteLength(JSON.stringify(first)), 4096);
 
   await textbox(page, "b").fill(long);
-  assert.equal(await page.getByRole("alert").textContent(), "Maximum length reached.");
+  assert.equal(await page.getByRole("alert").textContent(), `Maximum length reached. The limit is ${(await textbox(page, "b").inputValue()).length} characters.`);
   await rate(page, { c: 1 });
   await textbox(page, "d").fill("d".repeat(500));
   const [b, d] = await Promise.all(["b", "d"].map((id) => textbox(page, id).inputValue()));

@@ -387,7 +387,7 @@ test("a survey is answered by keyboard alone, and each step says all answers", a
 test("an answer may end a survey early, and what is skipped is null", async () => {
   const page = await open({ payload: SURVEY });
   await page.getByRole("radio", { name: "10, Very likely" }).check();
-  await page.getByRole("button", { name: "Next" }).click();
+  await page.getByRole("button", { name: "Send" }).click();
   assert.deepEqual((await said(page)).at(-1), ["it", "complete", { nps: 10, $lang: "en" }]);
   await page.evaluate((survey) => offer(survey, { id: "again" }), SURVEY);
   assert.equal(await page.getByRole("region", { name: "Thank you!" }).count(), 1, "it holds the next one back");
@@ -680,7 +680,7 @@ test("a full field keeps its text and caret, and rejects only the new input", as
   await page.keyboard.press("Delete");
   await page.keyboard.insertText("新😀しい");
   assert.deepEqual(await state(), [`新${full.slice(1)}`, 1]);
-  assert.equal(await page.getByRole("alert").textContent(), "Maximum length reached.");
+  assert.equal(await page.getByRole("alert").textContent(), "Maximum length reached. The limit is 454 characters.");
 
   const input = await page.context().newCDPSession(page);
   await input.send("Input.imeSetComposition", { text: "にほん", selectionStart: 3, selectionEnd: 3 });
@@ -860,7 +860,7 @@ test("a preview stands where it is put, takes no focus, and tells what is answer
     assert.ok(await page.locator("#there .panel").evaluate((panel) => getComputedStyle(panel).position === "relative" && there.offsetHeight >= panel.offsetHeight));
   }
   await page.getByRole("region", { name: TITLE.de }).getByRole("radio", { name: "9" }).check();
-  await page.getByRole("button", { name: "Weiter" }).click();
+  await page.getByRole("button", { name: "Senden" }).click();
   await page.getByRole("button", { name: "Schließen" }).first().click();
   assert.deepEqual(await page.evaluate(() => answers), [{ nps: 9, $lang: "de" }]);
   await page.getByRole("region", { name: TITLE.de }).waitFor();

@@ -22,6 +22,6 @@ export function fitAnswer(question: Question, speech: Speech, answer: FirstAnswe
   const answers = typeof answer === "string" ? fromEmail(question, answer) : answer;
   // An introduction that the user has just read is not shown again, unless it has a link to follow.
   if (question.type === "info") return typeof answer !== "string" && question.id in answers && !question.href ? answers : undefined;
-  const fitted = read(question, make("form", {}, controls(question, speech, answers)));
+  const fitted = read(question, make("div", {}, controls(question, speech, answers)));
   return hasInput(fitted) ? fitted : undefined;
 }

@@ -1,11 +1,12 @@
 /**
  * The screen before the click. It looks like the survey's first question, but sends nothing.
  */
-import { hasInput } from "../ui/answers.ts";
+import { type DraftStore, hasInput } from "../ui/answers.ts";
 import { make } from "../ui/dom.ts";
-import type { Question, Survey } from "../ui/payload.ts";
-import { controls, read } from "../ui/questions.ts";
-import { button, headline, logo, overline, paragraph, picture } from "../ui/view.ts";
+import type { Survey } from "../ui/payload.ts";
+import { shuffled } from "../ui/questions.ts";
+import { createField } from "../ui/survey-field.ts";
+import { button, logo, overline, paragraph } from "../ui/view.ts";
 import { type FirstAnswer, fitAnswer } from "./first-answer.ts";
 import type { Message, Screen } from "./screen.ts";
 
@@ -19,14 +20,8 @@ export function welcome(answer: string | undefined, start: Start): Message {
   return { title: "chosen", detail: /^(\d|10)$/.test(answer) ? answer : undefined, action: ["confirm", run] };
 }
 
-function shuffled(question: Question): Question {
-  if (!question.shuffle || !question.choices) return question;
-  const keyed = question.choices.map((choice) => ({ choice, key: Math.random() }));
-  return { ...question, choices: keyed.sort((one, other) => one.key - other.key).map(({ choice }) => choice) };
-}
-
 /** `answer` is the address's. */
-export function showFirstScreen(screen: Screen, survey: Survey, answer: string | undefined, start: Start): void {
+export function showFirstScreen(screen: Screen, survey: Survey, answer: string | undefined, drafts: DraftStore, start: Start): void {
   const speech = screen.adopt(survey);
   const [question] = survey.questions;
   if (!question) {
@@ -35,33 +30,36 @@ export function showFirstScreen(screen: Screen, survey: Survey, answer: string |
   }
 
   const { text, lang, dir } = screen.phrases();
-  // The controls are described by the element with this ID.
-  const hint = make("p", { class: "first", id: "fault" });
+  const values = fitAnswer(question, speech, drafts.read()?.input ?? answer) ?? {};
+  const field = createField({ question: shuffled(question), speech, values, suffix: "", isShared: false, hasRoom: () => true });
+  const hint = make("p", { class: "first", id: "hint" });
+  field.element.querySelector(".ask")?.setAttribute("aria-describedby", "help hint fault");
   const action = button("", "", "action", undefined);
   const describeAction = (): void => {
-    const isAnswered = hasInput(read(question, form));
+    const isAnswered = hasInput(field.input());
     hint.textContent = isAnswered && answer ? text("chosen") : "";
     action.textContent = text(isAnswered ? "confirm" : "start");
   };
+  const edited = (): void => {
+    describeAction();
+    drafts.write({ input: field.input() });
+  };
   const submit = (event: Event): void => {
     event.preventDefault();
-    start(read(question, form));
+    start(field.input());
   };
   const form = make(
     "form",
-    { novalidate: true, submit, input: describeAction },
+    { novalidate: true, submit, input: edited },
     make(
       "div",
       { class: "body" },
       logo(survey),
       overline(speech, survey.title),
       paragraph(speech, survey.text, { class: "lead" }),
-      headline(speech, question.title),
-      paragraph(speech, question.text),
-      picture(speech, question.image),
-      controls(shuffled(question), speech, fitAnswer(question, speech, answer) ?? {}),
+      field.element,
     ),
-    make("div", { class: "foot end", lang, dir }, hint, action),
+    make("div", { class: "foot end", lang, dir }, field.error, hint, action),
   );
   describeAction();
   screen.showCard(({ element }) => element.append(form));

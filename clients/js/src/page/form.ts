@@ -2,7 +2,7 @@
  * Shows a delivery in the built-in survey view.
  */
 import type { Confirmed, Delivery } from "../types.ts";
-import type { Answers } from "../ui/answers.ts";
+import type { DraftStore } from "../ui/answers.ts";
 import type { Question, Survey } from "../ui/payload.ts";
 import { createSurvey, type SurveyView } from "../ui/survey.ts";
 import type { Subject } from "../ui/view.ts";
@@ -13,19 +13,26 @@ import type { TabStore } from "./tab-store.ts";
 export interface FormOptions {
   readonly screen: Screen;
   readonly store: TabStore;
+  readonly drafts: DraftStore;
   /** It replaces an earlier answer to the first question. */
   readonly answer: FirstAnswer;
   onComplete(confirmation: Promise<Confirmed>): void;
 }
 
-const DRAFT_KEY = "draft";
+/** Takes over a draft from the page of 0.5.0 or earlier. */
+function migrateDraft({ window }: Delivery, store: TabStore, drafts: DraftStore): void {
+  const key = `draft\n${window}`;
+  const input = JSON.parse(store.getItem(key) || "null");
+  if (!input) return;
+  drafts.write({ input });
+  store.setItem(key, "");
+}
 
-export function showForm(delivery: Delivery, { screen, store, answer, onComplete }: FormOptions): void {
+export function showForm(delivery: Delivery, { screen, store, drafts, answer, onComplete }: FormOptions): void {
   const survey = (): Survey => delivery.payload as Survey;
   let speech = screen.adopt(survey());
   const chosen = fitAnswer(survey().questions[0] as Question, speech, answer);
-  const draftKey = `${DRAFT_KEY}\n${delivery.window}`;
-  const draft: Answers | undefined = JSON.parse(store.getItem(draftKey) || "null") ?? undefined;
+  migrateDraft(delivery, store, drafts);
 
   const subject: Subject = {
     // The page has no close button, so leaving it never dismisses the survey.
@@ -45,7 +52,6 @@ export function showForm(delivery: Delivery, { screen, store, answer, onComplete
     dismiss: delivery.dismiss,
     complete(data) {
       const confirmation = delivery.complete(data);
-      store.setItem(draftKey, "");
       onComplete(confirmation);
       return confirmation;
     },
@@ -53,11 +59,10 @@ export function showForm(delivery: Delivery, { screen, store, answer, onComplete
 
   let answerFirst: SurveyView["answerFirst"] | undefined;
   screen.showCard((panel) => {
-    const stage = { subject, panel, isPreview: false, draft, speech: () => speech, over() {}, look() {}, announce() {} };
+    const stage = { subject, panel, isPreview: false, drafts, speech: () => speech, over() {}, look() {}, announce() {} };
     const view = createSurvey(stage);
     view.draw();
     answerFirst = view.answerFirst;
-    panel.element.addEventListener("input", () => store.setItem(draftKey, JSON.stringify(view.draft?.())));
     delivery.on("progress", () => view.progress?.());
     delivery.on("update", () => {
       speech = screen.adopt(survey());

@@ -2,6 +2,7 @@
  * The survey page at `/s`. Mail scanners open every link, so it connects only after the user clicks.
  */
 import { claimsOf } from "../token.ts";
+import { openDraft } from "../ui/drafts.ts";
 import { type Address, formatAddress, readAddress } from "./address.ts";
 import type { FirstAnswer } from "./first-answer.ts";
 import { showFirstScreen, welcome } from "./first-screen.ts";
@@ -40,8 +41,10 @@ async function openSurvey(url: string, address: Address, screen: Screen): Promis
   screen.setStatus();
   if (typeof preview === "string") return screen.showMessage({ title: preview });
   campaign = preview.campaign;
+  // The user is not known yet, so the draft belongs to the link. It is removed once a user connects.
+  const drafts = openDraft("", `${campaign} ${address.answer} ${"token" in address && address.token.slice(-16)}`);
   if (isClicked) start(firstAnswer);
-  else showFirstScreen(screen, preview.survey, address.answer, start);
+  else showFirstScreen(screen, preview.survey, address.answer, drafts, start);
 }
 
 const root = new URL("../..", (document.currentScript as HTMLScriptElement).src);

@@ -45,6 +45,7 @@ const CARD_RULES = [
   ".center .scale span { height: 48px; font-size: clamp(14px, 3cqi, 16px); }",
   ".center .first { margin-inline-end: auto; }",
   ".panel .button { min-height: 48px; padding-inline: 22px; }",
+  ".panel .optional .button { min-height: 32px; padding-inline: 10px; }",
   "@container (max-width: 480px) { .button[name=action] { width: 100%; } .foot p:empty { display: none; } }",
   // Logos are drawn for a light page, unless the theme has its own colours.
   "@media (prefers-color-scheme: dark) { .adaptive .logo img { padding: 4px 8px; border-radius: 6px; background: #fff; } }",

@@ -1,5 +1,5 @@
 /**
- * The page's only storage, which ends with its tab.
+ * The storage of the page's client, which ends with its tab.
  */
 
 export interface TabStore {

@@ -4,6 +4,7 @@
 import { connect } from "../engage.ts";
 import type { Confirmed, Delivery, EngageError, State, Transport, WithdrawReason } from "../types.ts";
 import { linkSchemes } from "../ui/dom.ts";
+import { draftOf, pruneDrafts } from "../ui/drafts.ts";
 import { canDraw } from "../ui/payload.ts";
 import type { FirstAnswer } from "./first-answer.ts";
 import { showForm } from "./form.ts";
@@ -124,10 +125,11 @@ export function startVisit(invitation: Invitation, screen: Screen, takeAnswer: (
       // The server still confirms an answer that is in flight, and `onState` handles a closed client.
       if (phase === "answering" && reason !== "closed") end(WITHDRAWALS[reason]);
     });
-    showForm(delivery, { screen, store, answer: takeAnswer(), onComplete });
+    showForm(delivery, { screen, store, drafts: draftOf(engage, delivery), answer: takeAnswer(), onComplete });
   };
 
   screen.showMessage({ title: "loading" });
+  pruneDrafts(engage);
   engage.on("state", onState);
   engage.on("offer", onOffer);
   // `engage.request` returns only the result. This event has the whole response, and comes first.

@@ -17,7 +17,7 @@ export function createAnnouncer(): readonly [host: HTMLElement, announce: (panel
     // Nothing outside a modal dialog is announced.
     const place = (element.getRootNode() as ShadowRoot).host.parentNode;
     if (place && place !== host.parentNode) place.append(host);
-    const words = [...element.querySelectorAll("h2, .body p")].map((part) => part.textContent).filter(Boolean);
+    const words = [...element.querySelectorAll("h2, .head p, .body p")].map((part) => part.textContent).filter(Boolean);
     const announcement = make("p", {}, words.join(". "));
     setTimeout(() => status.append(announcement), INSERT_AFTER_MS);
     setTimeout(() => announcement.remove(), REMOVE_AFTER_MS);

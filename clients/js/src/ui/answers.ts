@@ -7,11 +7,35 @@ import type { Question } from "./payload.ts";
 export type Answer = number | string | readonly string[] | null;
 export type Answers = Record<string, Answer>;
 
+/** The state of a survey that is not yet acked. */
+export interface Draft {
+  /** The delivery's data when the draft was saved. An answer that has changed since came from another device. */
+  readonly data?: unknown;
+  /** The answers of the finished pages, also on branches that the user has left. Defaults to `data`. */
+  readonly given?: Answers;
+  /** The input that differs from those answers. */
+  readonly input: Answers;
+  /** The ID of the current page's first question. */
+  readonly page?: string | undefined;
+}
+
+export interface DraftStore {
+  read(): Draft | undefined;
+  /** Without a draft, removes the stored one. */
+  write(draft?: Draft): void;
+}
+
+/** Returns the answers of `after` that differ from those of `before`. A choice and its write-in count as one answer. */
+export function changedAnswers(before: Answers, after: Answers): Answers {
+  const isChanged = (id: string): boolean => [id, `${id}.other`].some((key) => JSON.stringify(before[key]) !== JSON.stringify(after[key]));
+  return Object.fromEntries(Object.entries(after).filter(([key]) => key !== "$lang" && isChanged(key.replace(/\.other$/, ""))));
+}
+
 /** Whether anything is typed or selected. */
 export const hasInput = (answers: Answers): boolean => Object.values(answers).some((answer) => answer !== null);
 
 /** What the server takes with a step. */
-const MAX_BYTES = 4096;
+export const MAX_BYTES = 4096;
 
 const sizeOf = (answers: Answers): number => new TextEncoder().encode(JSON.stringify(answers)).length;
 

@@ -84,7 +84,9 @@ export function redraw(element: HTMLElement, isNew: boolean, ...children: readon
   const before = (element.getRootNode() as ShadowRoot).activeElement as Field | null;
   const hadFocus = before && before !== element && element.contains(before);
   const caret = hadFocus && !isNew ? before.selectionStart : null;
+  const scrollTop = isNew ? 0 : element.querySelector(".body")?.scrollTop;
   element.replaceChildren(...children);
+  if (scrollTop) element.querySelector(".body")?.scrollTo(0, scrollTop);
   // On a low screen all of it scrolls.
   if (isNew) element.scrollTop = 0;
   if (isNew) element.dispatchEvent(new Event(STEP_EVENT, { bubbles: true }));

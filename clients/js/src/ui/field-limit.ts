@@ -9,9 +9,10 @@ const accepted = new WeakMap<Field, string>();
 
 /**
  * Removes as much of the latest edit as is needed for `fits` to return true, and returns whether it removed anything.
+ * `fits` must fail above `maxLength`.
  * Do not call it while an input method is composing, because changing the value ends the composition.
  */
-export function limitEdit(field: Field, fits: () => boolean): boolean {
+export function limitEdit(field: Field, maxLength: number, fits: () => boolean): boolean {
   const before = accepted.get(field) ?? field.defaultValue;
   const { value, selectionEnd: caret } = field;
   if (caret === null) {
@@ -22,7 +23,8 @@ export function limitEdit(field: Field, fits: () => boolean): boolean {
     let start = 0;
     while (start < before.length - (value.length - caret) && before[start] === value[start]) start++;
     for (let end = caret; end > start && !fits(); ) {
-      const from = end - ((value.codePointAt(end - 2) ?? 0) > 0xffff ? 2 : 1);
+      let from = Math.max(start, end - Math.max(1, field.value.length - maxLength));
+      if ((value.codePointAt(from - 1) ?? 0) > 0xffff) from--;
       field.setRangeText("", from, end, "end");
       end = from;
     }

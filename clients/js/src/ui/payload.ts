@@ -64,6 +64,13 @@ export interface Next {
   readonly to: string;
 }
 
+export interface Choice {
+  readonly id: string;
+  readonly text: Texts;
+  /** In a multiple-choice question, the choice cannot be selected together with another. */
+  readonly exclusive?: boolean;
+}
+
 export interface Question {
   readonly id: string;
   readonly type: "rating" | "one" | "some" | "text" | "info";
@@ -82,7 +89,7 @@ export interface Question {
   readonly to?: number;
   readonly low?: Texts;
   readonly high?: Texts;
-  readonly choices?: readonly { readonly id: string; readonly text: Texts }[];
+  readonly choices?: readonly Choice[];
   readonly other?: boolean;
   readonly shuffle?: boolean;
   readonly min?: number;

@@ -1,10 +1,10 @@
 /**
  * One question as controls of a form, and what a person has said with them. Ratings and choices are native radios of one name, so that keys and screen readers work as everywhere.
  */
-import type { Answer, Answers } from "./answers.ts";
+import { type Answer, type Answers, MAX_BYTES } from "./answers.ts";
 import { icon, make } from "./dom.ts";
 import { parseNumber, suggestNumbers } from "./numbers.ts";
-import type { Question } from "./payload.ts";
+import type { Choice, Question } from "./payload.ts";
 import type { Speech } from "./speech.ts";
 
 const STAR = "M12 3.2l2.7 5.6 6.1.8-4.5 4.3 1.1 6.1-5.4-3-5.4 3 1.1-6.1L3.2 9.6l6.1-.8z";
@@ -22,6 +22,26 @@ const [ANSWER, OWN] = ["answer", "own"];
 /** Returns a rating's lowest and highest value. */
 export const rangeOf = ({ score, from, to }: Question): readonly [number, number] => SCORES[score as string] ?? [within(from, 0, 1, 1), within(to, 2, 10, 5)];
 
+/** Returns the limit of a question's text or write-in. A number has none of its own, because it must not lose digits. */
+export const maxLengthOf = (question: Question): number =>
+  asksNumber(question) ? MAX_BYTES : within(question.type === "text" && question.max, 1, 1000, 500);
+
+const isExclusive = ({ type, choices }: Question, id: unknown): boolean =>
+  type === "some" && !!choices?.some((choice) => choice.id === id && choice.exclusive === true);
+
+/** Shuffles the choices, except the exclusive ones. `ranks` keeps the order between calls. */
+export function shuffled(question: Question, ranks = new Map<string, number>()): Question {
+  const { id, shuffle, choices } = question;
+  if (!shuffle || !choices) return question;
+  const rankOf = (choice: Choice): number => {
+    const key = `${id} ${choice.id}`;
+    if (!ranks.has(key)) ranks.set(key, Math.random());
+    return ranks.get(key) as number;
+  };
+  const movable = choices.filter((choice) => !isExclusive(question, choice.id)).sort((one, other) => rankOf(one) - rankOf(other));
+  return { ...question, choices: choices.map((choice) => (isExclusive(question, choice.id) ? choice : (movable.shift() as Choice))) };
+}
+
 function rating(question: Question, speech: Speech, answer: Answer, suffix: string): HTMLElement {
   const { look, low, high } = question;
   const [from, to] = rangeOf(question);
@@ -35,23 +55,39 @@ function rating(question: Question, speech: Speech, answer: Answer, suffix: stri
     marks.push(mark);
     // What the ends mean is read with them.
     const name = [value, value === from ? ends[0] : value === to && ends[1]].filter((part) => part !== "" && part !== false).join(", ");
-    return make("label", {}, make("input", { type: "radio", name: ANSWER + suffix, value, required: !question.optional, checked: answer === value, "aria-label": name, change: () => light(value) }), mark);
+    return make("label", {}, make("input", { type: "radio", name: ANSWER + suffix, value, required: !question.optional, checked: answer === value, "aria-label": name }), mark);
   });
   light(typeof answer === "number" ? answer : -1);
-  const scale = make("div", { class: `scale ${isDrawn ? look : "numbers"}`, part: "scale" }, ...labels);
+  const changed = (): void => light(Number(scale.querySelector<HTMLInputElement>(":checked")?.value));
+  const scale = make("div", { class: `scale ${isDrawn ? look : "numbers"}`, part: "scale", input: changed }, ...labels);
+  scale.classList.toggle("long", labels.length > 10);
   return make("div", {}, scale, ends.some(Boolean) && make("div", { class: "ends", "aria-hidden": "true" }, ...ends.map((end) => make("span", {}, end))));
 }
 
-function choices({ type, choices = [], other, optional }: Question, speech: Speech, answer: Answer, own: Answer | undefined, suffix: string): HTMLElement {
-  const chosen = [answer].flat();
-  const words = make("input", { class: "field own", part: "field", name: OWN + suffix, maxlength: 500, value: (own as string) ?? "", "aria-label": speech.word("other"), hidden: !chosen.includes("other") });
+function choices(question: Question, speech: Speech, answer: Answer, own: Answer | undefined, suffix: string): HTMLElement {
+  const { type, choices = [], other, optional } = question;
+  // A released view, or an edit of the survey, can leave an exclusive choice beside others.
+  const chosen = [answer].flat().filter((id, _, ids) => ids.length === 1 || !isExclusive(question, id));
+  const words = make("input", { class: "field own", part: "field", name: OWN + suffix, value: (own as string) ?? "", "aria-label": speech.word("other"), "aria-describedby": `fault${suffix}` });
   const all = other ? [...choices, { id: "other", text: speech.word("other") }] : choices;
-  const changed = (): void => {
-    words.hidden = !list.querySelector<HTMLInputElement>("[value=other]")?.checked;
+  const showWriteIn = (): void => {
+    words.required = !!list.querySelector("[value=other]:checked");
+    words.hidden = !words.required;
+  };
+  const changed = (event: Event): void => {
+    const control = event.target as HTMLInputElement;
+    for (const box of control.checked ? list.querySelectorAll<HTMLInputElement>(":checked") : []) {
+      box.checked = box === control || !(isExclusive(question, control.value) || isExclusive(question, box.value));
+    }
+    showWriteIn();
+    if (!control.matches("[value=other]:checked")) return;
+    // Arrow keys select each choice that they pass, so they keep the focus.
+    if (!control.matches(":focus-visible")) words.focus({ preventScroll: true });
+    words.scrollIntoView({ block: "nearest" });
   };
   const list = make(
     "div",
-    { change: changed },
+    { input: changed },
     ...all.map(({ id, text }) =>
       make(
         "label",
@@ -62,17 +98,22 @@ function choices({ type, choices = [], other, optional }: Question, speech: Spee
     ),
     !!other && words,
   );
+  showWriteIn();
   return list;
 }
 
-function text({ input = "text", max, optional }: Question, answer: Answer, suffix: string): HTMLElement {
-  const most = within(max, 1, 1000, 500);
-  const common = { class: "field", part: "field", name: ANSWER + suffix, maxlength: most, required: !optional, "aria-labelledby": `title${suffix}` };
-  if (input === "text" && most > 100) return make("textarea", { ...common, rows: 3 }, (answer as string) ?? "");
+/** Returns the attributes that give a control or group its question's title, help text and error. */
+const ariaOf = (suffix: string): Record<string, string> => ({ "aria-labelledby": `title${suffix}`, "aria-describedby": `help${suffix} fault${suffix}` });
+
+/** The field has no `maxlength`, with which a browser would cut pasted text silently. */
+function text(question: Question, answer: Answer, suffix: string): HTMLElement {
+  const { input = "text", optional } = question;
+  const common = { class: "field", part: "field", name: ANSWER + suffix, required: !optional, dir: input !== "text" && "ltr", ...ariaOf(suffix) };
+  if (input === "text" && maxLengthOf(question) > 100) return make("textarea", { ...common, rows: 3 }, (answer as string) ?? "");
   if (input === "number") {
-    // The decimal keypad of an iPhone has no minus key. A length limit would silently cut off digits.
+    // The decimal keypad of an iPhone has no minus key.
     const inputmode = !/iPhone/.test(navigator.userAgent) && "decimal";
-    return make("input", { ...common, type: "text", inputmode, maxlength: false, autocomplete: "off", value: (answer as string) ?? "" });
+    return make("input", { ...common, type: "text", inputmode, autocomplete: "off", value: (answer as string) ?? "" });
   }
   // Nobody types `https://`, and a browser would insist on it.
   const type = /^(email|tel)$/.test(input) ? input : "text";
@@ -85,17 +126,16 @@ export function controls(question: Question, speech: Speech, { [question.id]: an
   if (type === "info") return false;
   const control = type === "rating" ? rating(question, speech, answer, suffix) : type === "text" ? text(question, answer, suffix) : choices(question, speech, answer, own, suffix);
   const role = type === "text" ? undefined : type === "some" ? "group" : "radiogroup";
-  return make("div", { class: "ask", role, "aria-labelledby": role && `title${suffix}`, "aria-describedby": `fault${suffix}` }, control);
+  return make("div", { class: "ask", role, "aria-required": role === "radiogroup" && `${!question.optional}`, ...(role && ariaOf(suffix)) }, control);
 }
 
-/** What the controls say now. */
-export function read({ id, type }: Question, form: HTMLFormElement, suffix = ""): Answers {
-  const data = new FormData(form);
-  const all = data.getAll(ANSWER + suffix) as string[];
+/** Returns the input of a question. `container` has the controls of no other question. */
+export function read({ id, type }: Question, container: Element): Answers {
+  const all = [...container.querySelectorAll<HTMLInputElement>(type === "text" ? ".field" : ":checked")].map(({ value }) => value);
   const [first] = all;
-  const own = all.includes("other") && data.get(OWN + suffix);
+  const own = all.includes("other") && container.querySelector<HTMLInputElement>(".own")?.value;
   const answer = !first ? null : type === "rating" ? Number(first) : type === "some" ? all : first;
-  return { [id]: answer, ...(own ? { [`${id}.other`]: own as string } : {}) };
+  return { [id]: answer, ...(own ? { [`${id}.other`]: own } : {}) };
 }
 
 export const asksNumber = ({ type, input }: Question): boolean => type === "text" && input === "number";
@@ -115,12 +155,12 @@ export function fault(question: Question, speech: Speech, container: Element, an
   const { type, optional, min, max } = question;
   const wrong = container.querySelector<HTMLInputElement>("input:invalid,textarea:invalid");
   if (wrong?.validity.typeMismatch) return `${speech.word("format")} (name@example.com)`;
-  if (wrong) return speech.word(wrong.validity.tooLong ? "full" : "required");
+  if (wrong) return speech.word(wrong.matches(".own") ? "specify" : "required");
   if (asksNumber(question) && typeof answer === "string" && !parseNumber(answer, numberLangs(speech))) {
     return `${speech.word("format")} (${suggestNumbers(answer, speech.lang).join(" / ")})`;
   }
   const count = Array.isArray(answer) ? answer.length : 0;
   const least = Math.max(Number(min) || 0, optional ? 0 : 1);
-  if (type !== "some" || (optional && !count)) return "";
+  if (type !== "some" || (optional && !count) || isExclusive(question, [answer].flat()[0])) return "";
   return count < least ? speech.word("least", least) : count > (Number(max) || Infinity) ? speech.word("most", max) : "";
 }

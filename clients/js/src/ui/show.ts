@@ -5,10 +5,10 @@ import type { Delivery, Engage, Notice } from "../types.ts";
 import { accepting, mayOpen, usesCap } from "../view-gate.ts";
 import { watchActivity } from "./activity.ts";
 import { createAnnouncer } from "./announcer.ts";
-import type { Answers } from "./answers.ts";
 import { createAttempts } from "./attempts.ts";
 import { countDelay, delayLeftMs, delayMs } from "./delay.ts";
 import { heading, linkSchemes } from "./dom.ts";
+import { draftOf, pruneDrafts } from "./drafts.ts";
 import { isolateViews } from "./events.ts";
 import { isPicker, loadPicker } from "./load-picker.ts";
 import { routeLinks } from "./navigation.ts";
@@ -87,8 +87,6 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   const items = new Map<Delivery, Item>();
   const page = document.documentElement;
   const [host, announce] = createAnnouncer();
-  /** Of what was taken away last: it may come again, since the connection was gone for long, or stand elsewhere. */
-  let kept: { readonly key: string; readonly draft: Answers } | undefined;
   let timer: ReturnType<typeof setInterval> | undefined;
   /** When somebody has typed in a field of the page: what is typed in the views is not heard here. */
   let typedAt = 0;
@@ -219,12 +217,8 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     }
   };
 
-  const keyOf = ({ id, window }: Delivery): string => `${window} ${id}`;
-
   const remove = (delivery: Delivery): void => {
     const item = items.get(delivery);
-    const draft = item?.panel.isOpen && item.view.draft?.();
-    if (draft) kept = { key: keyOf(delivery), draft };
     items.delete(delivery);
     if (item?.panel.isOpen) item.panel.close();
     look();
@@ -238,7 +232,9 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
 
   /** Who comes back had left the page, also where the browser has kept it as it was. */
   const returned = ({ persisted }: PageTransitionEvent): void => {
-    if (persisted) [...items.values()].filter(isOver).forEach(end);
+    if (!persisted) return;
+    [...items.values()].filter(isOver).forEach(end);
+    for (const { view } of items.values()) view.reload?.();
   };
 
   const take = (delivery: Delivery): void => {
@@ -269,9 +265,9 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     const speech = (of: Payload) => createSpeech(of, (drawnIn = languages(lang)));
     const isOutdated = (): boolean => `${drawnIn}` !== `${languages(lang)}`;
     const panel = createPanel(payload.kind === "tour" ? "tour" : placeOf(payload), speech(payload), false, () => view.close(), look);
-    const draft = kept?.key === keyOf(delivery) ? kept.draft : undefined;
+    const drafts = draftOf(engage, delivery);
     const view = createView({
-      ...{ subject: delivery, panel, isPreview: false, draft, activity, speech, path, request, openCampaign, look },
+      ...{ subject: delivery, panel, isPreview: false, drafts, activity, speech, path, request, openCampaign, look },
       over: () => remove(delivery),
       announce: () => announce(panel),
       expectReturn: () => opener.expect(delivery.id),
@@ -321,7 +317,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
   const { request, openCampaign } = opener;
   engage.deliveries.forEach(take);
   const onOffer = accepting((payload) => canDraw(payload) || !!options.other, take);
-  const stops = [engage.on("offer", onOffer), engage.on("notice", takeNotice), engage.on("change", refresh)];
+  const stops = [engage.on("offer", onOffer), engage.on("notice", takeNotice), engage.on("change", refresh), ...pruneDrafts(engage)];
   // Frameworks that take over a page that came from the server trip over elements that they don't know.
   const waiting = setTimeout(begin, LOADED_AFTER_MS);
   if (document.readyState === "complete") begin();

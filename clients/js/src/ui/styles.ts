@@ -115,6 +115,11 @@ h2:focus-visible { outline: 0; }
 .top > .line .close, .bottom > .line .close { top: 50%; transform: translateY(-50%); }
 
 /* Questions. */
+.head { flex: none; min-height: 48px; padding: 18px 20px 8px; }
+.center .head { padding: 22px 28px 8px; }
+.panel .head + .body { padding-top: 4px; }
+.head .logo:last-child { margin: 0; }
+.ask :is(input, textarea) { scroll-margin: 16px; }
 .ask { border: 0; margin: 16px 0 0; padding: 0; min-width: 0; }
 .ask label { position: relative; display: block; cursor: pointer; }
 .scale { display: flex; }
@@ -139,6 +144,10 @@ h2:focus-visible { outline: 0; }
 /* Several questions on a page. A grid's rows stack unless there is room for each title beside its scale. */
 :is(.question, .grid) + :is(.question, .grid) { margin-top: 24px; }
 .question :is(.fault, .button) { margin-top: 8px; }
+/* The Clear button keeps its room, so that no control moves under the pointer. */
+.optional { display: flex; align-items: center; margin-top: 2px; font-size: 13px; color: var(--muted); }
+.optional .button { min-height: 32px; margin: 0; margin-inline: auto -10px; padding-block: 0; visibility: hidden; }
+.answered .optional .button { visibility: inherit; }
 .grid { container-type: inline-size; }
 .grid .question h2 { font-size: 15px; font-weight: 550; }
 .grid .question .ask { margin-top: 8px; }
@@ -146,13 +155,10 @@ h2:focus-visible { outline: 0; }
 @container (min-width: 480px) {
   .grid .question { display: grid; grid-template-columns: minmax(0, 2fr) minmax(0, 3fr); column-gap: 16px; }
   .grid .question + .question { margin-top: 8px; padding-top: 8px; border-top: 1px solid var(--line); }
-  /* The close button, which follows the form, must not cover the first scale. */
-  form:not(:last-child) .grid:first-child .question:first-child { margin-top: 28px; }
   .grid .question > :first-child { align-self: start; padding-top: 12px; }
   .grid .question h2 { padding: 0; }
   .grid .question .ask { margin: 0; }
-  .grid .fault { grid-column: 2; }
-  .grid .shares-ends .ends { display: none; }
+  .grid :is(.fault, .optional) { grid-column: 2; }
 }
 
 .choice input { position: absolute; top: 13px; inset-inline-start: 13px; width: 18px; height: 18px; margin: 0; accent-color: var(--accent); cursor: pointer; }
@@ -209,8 +215,11 @@ h2:focus-visible { outline: 0; }
   .top > .line .body, .bottom > .line .body { padding-inline-end: 32px !important; }
   .top > .line .close, .bottom > .line .close { top: 10px; transform: none; }
   .center .body { padding: 24px 20px 4px; }
+  .center .head { padding-inline: 20px; }
   .center .foot { padding: 16px 20px 20px; }
 }
+/* Each of a scale's eleven targets stays 24 px wide. */
+@media (max-width: 350px) { .scale.long { margin-inline: -10px; } }
 /* A preview is as wide as its place, whatever the window is. */
 @container (max-width: 640px) {
   .top > .line, .bottom > .line { flex-direction: column; align-items: flex-start; padding: 14px 20px; gap: 10px; }

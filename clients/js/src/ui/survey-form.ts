@@ -3,21 +3,24 @@
  */
 import type { Answer, Answers } from "./answers.ts";
 import { make } from "./dom.ts";
-import { limitEdit } from "./field-limit.ts";
 import type { Question } from "./payload.ts";
-import { controls, fault, read, stored } from "./questions.ts";
+import { stored } from "./questions.ts";
 import type { Speech } from "./speech.ts";
+import { createField, type Field, isLink, linkButton } from "./survey-field.ts";
 import { shareScale } from "./survey-pages.ts";
-import { button, headline, paragraph, picture } from "./view.ts";
+import { button } from "./view.ts";
 
 export interface FormOptions {
   readonly page: readonly Question[];
   readonly speech: Speech;
   /** The controls' initial values. */
   readonly values: Answers;
-  /** The content above the first question. */
+  /** The logo and the survey's title. */
   readonly header: readonly (Node | false)[];
-  readonly isLast: boolean;
+  readonly intro: Node | false;
+  readonly isClosable: boolean;
+  /** Whether this answer to the page's last question ends the survey. */
+  endsWith(answer: Answer): boolean;
   /** Whether the server accepts the response with this input. `typingIn` also reserves room for the other open questions. */
   hasRoom(input: Answers, typingIn?: Question): boolean;
   onInput(): void;
@@ -31,69 +34,37 @@ export interface SurveyForm {
   readonly element: HTMLFormElement;
   /** Returns what is typed or selected. */
   input(): Answers;
-  /** Returns the valid ratings and choices, without any text. */
+  /** Returns the valid ratings and choices, without any text. An optional one may be null. */
   selections(): Answers;
   /** Returns the answers to the first `count` questions, or shows the first error. */
   validate(count: number): Answers | undefined;
 }
 
-/** One question on the form. */
-interface Field {
-  readonly question: Question;
-  /** Makes the names and IDs of its elements unique. It is empty for the first question. */
-  readonly suffix: string;
-  readonly element: HTMLElement;
-  readonly error: HTMLElement;
-  /** Whether the user has followed the link of an `info` question. */
-  isClicked: boolean;
-}
-
-const isLink = ({ type, href }: Question): boolean => type === "info" && !!href;
-
 /** Puts adjacent ratings of one scale into a grid. Each row stays a radio group, for the keyboard and screen readers. */
-function arrange(fields: readonly Field[], speech: Speech): HTMLElement[] {
-  const endsOf = ({ low, high }: Question): string => `${speech.text(low)}\n${speech.text(high)}`;
+function arrange(fields: readonly Field[]): HTMLElement[] {
   const blocks: HTMLElement[] = [];
   fields.forEach(({ question, element }, index) => {
     const next = fields[index + 1]?.question;
     if (shareScale(fields[index - 1]?.question, question)) blocks[blocks.length - 1]?.append(element);
     else blocks.push(shareScale(question, next) ? make("div", { class: "grid", part: "grid" }, element) : element);
-    if (next && endsOf(question) === endsOf(next) && shareScale(question, next)) element.classList.add("shares-ends");
   });
   return blocks;
 }
 
-export function createForm({ page, speech, values, header, isLast, hasRoom, onInput, onSend, onBack }: FormOptions): SurveyForm {
+export function createForm({ page, speech, values, header, intro, isClosable, endsWith, hasRoom, onInput, onSend, onBack }: FormOptions): SurveyForm {
   const isShared = page.length > 1;
   const last = page[page.length - 1] as Question;
 
-  const linkButton = ({ button: label, href }: Question, click: () => void): HTMLElement =>
-    button(speech.text(label) || speech.word("open"), isShared ? "quiet" : "", "link", click, href, true);
+  const fields = page.map((question, index) =>
+    createField({
+      ...{ question, speech, values, isShared },
+      suffix: index ? `-${question.id.replace(/\s/g, "_")}` : "",
+      hasRoom: (own, isTyping): boolean => hasRoom({ ...input(), ...own }, isTyping ? question : undefined),
+    }),
+  );
+  for (const { element } of fields.slice(0, -1)) element.querySelector("input.field")?.setAttribute("enterkeyhint", "next");
 
-  const fields = page.map((question, index): Field => {
-    const suffix = index ? `-${question.id.replace(/\s/g, "_")}` : "";
-    const title = headline(speech, question.title);
-    title.id += suffix;
-    const error = make("p", { class: "fault", id: `fault${suffix}`, role: "alert" });
-    const followLink = (): void => {
-      field.isClicked = true;
-    };
-    const element = make(
-      "div",
-      { class: "question" },
-      make("div", {}, title, paragraph(speech, question.text), picture(speech, question.image)),
-      controls(question, speech, values, suffix),
-      isShared && isLink(question) && linkButton(question, followLink),
-      isShared && error,
-    );
-    const field = { question, suffix, element, error, isClicked: isShared && isLink(question) && values[question.id] === "clicked" };
-    return field;
-  });
-
-  const inputOf = ({ question, suffix, isClicked }: Field): Answers => (isClicked ? { [question.id]: "clicked" } : read(question, form, suffix));
-  const answerOf = (field: Field): Answer => inputOf(field)[field.question.id] ?? null;
-  const faultOf = (field: Field): string => fault(field.question, speech, field.element, answerOf(field));
-  const input = (): Answers => Object.assign({}, ...fields.map(inputOf));
+  const input = (): Answers => Object.assign({}, ...fields.map((field) => field.input()));
   const fieldAt = (target: Element): Field | undefined => fields.find(({ element }) => element.contains(target));
 
   const validate = (count: number): Answers | undefined => {
@@ -102,20 +73,18 @@ export function createForm({ page, speech, values, header, isLast, hasRoom, onIn
       const text = control.value.trim();
       if (text !== control.value) control.value = text;
     }
-    for (const { error } of fields) error.textContent = "";
+    for (const field of fields) field.setError("");
     const answers: Answers = {};
     for (const field of fields.slice(0, count)) {
-      const { question, element, error } = field;
-      // The text may have been typed before the user went back and made another answer longer.
-      const isTooLong = !!element.querySelector<HTMLInputElement>(".field:not([hidden])")?.value && !hasRoom(input());
-      error.textContent = isTooLong ? speech.word("full") : faultOf(field);
-      if (error.textContent) {
-        (element.querySelector<HTMLElement>("input:invalid,textarea:invalid") ?? element.querySelector<HTMLElement>("input,textarea"))?.focus();
-        error.scrollIntoView({ block: "nearest" });
+      const { question } = field;
+      const fault = field.fault();
+      if (fault) {
+        field.focus();
+        field.setError(fault);
         return undefined;
       }
       const isRead = question.type === "info" && !isLink(question);
-      Object.assign(answers, isRead ? { [question.id]: "clicked" } : stored(question, speech, inputOf(field)));
+      Object.assign(answers, isRead ? { [question.id]: "clicked" } : stored(question, speech, field.input()));
     }
     return answers;
   };
@@ -133,26 +102,45 @@ export function createForm({ page, speech, values, header, isLast, hasRoom, onIn
     if (last.advance !== "click" || !event.detail || !radio?.isConnected || radio.value === "other") return;
     if (fieldAt(radio)?.question !== last) return;
     radio.checked = true;
-    if (fields.every((field) => field.question.type === "info" || answerOf(field) !== null)) submit();
+    // A radio that is already checked fires no event of its own.
+    radio.dispatchEvent(new Event("input", { bubbles: true }));
+    if (fields.every((field) => field.question.type === "info" || field.answer() !== null)) submit();
   };
 
-  /** Rejects input that the server would not accept. */
-  const edited = (event: InputEvent): void => {
-    const control = event.composedPath()[0] as HTMLInputElement;
+  /** Enter moves to the next question, and submits only from the last. An input method's Enter fires no `keypress`. */
+  const moveOnEnter = (event: KeyboardEvent): void => {
+    const control = event.composedPath()[0] as Element;
     const field = fieldAt(control);
+    if (event.key !== "Enter" || !field || !control.matches("input")) return;
+    const needsWriteIn = !control.matches(".own") && !!field.element.querySelector(".own:invalid");
+    const targets = fields.slice(fields.indexOf(field) + (needsWriteIn ? 0 : 1));
+    if (targets.length || event.repeat) event.preventDefault();
+    if (targets.length && !event.repeat && !targets.some((target) => target.focus())) submitButton.focus();
+  };
+
+  const submitLabel = (): string => {
+    const isRead = last.type === "info" && !isLink(last);
+    const answer = isRead ? "clicked" : (input()[last.id] ?? null);
+    // A required question cannot be skipped, and white space is not an answer.
+    const sent = `${answer ?? ""}`.trim() ? answer : last.optional || isLink(last) ? null : "";
+    return (isRead && speech.text(last.button)) || speech.word(endsWith(sent) ? "send" : "next");
+  };
+
+  const edited = (): void => {
+    if (submitButton.textContent !== submitLabel()) submitButton.textContent = submitLabel();
     onInput();
-    if (event.isComposing || !field) return;
-    const isFull = control.matches(".field") && limitEdit(control, () => hasRoom(input(), field.question));
-    field.error.textContent = isFull ? speech.word("full") : "";
   };
 
   const skip = (): void => onSend(Object.fromEntries(page.map(({ id }) => [id, null])));
   const endsWithLink = !isShared && isLink(last);
-  const ownLabel = last.type === "info" && !isLink(last) && speech.text(last.button);
+  const submitButton = button(submitLabel(), endsWithLink ? "quiet" : "", "next", undefined);
+  // The controls of a long page must not scroll under the close button, so that gets a row of its own.
+  const hasHead = isClosable && (isShared || !!last.choices);
   const form = make(
     "form",
-    { novalidate: true, submit, click: advanceOnClick, input: edited, compositionend: edited },
-    make("div", { class: "body" }, ...header, ...arrange(fields, speech)),
+    { novalidate: true, submit, click: advanceOnClick, keypress: moveOnEnter, input: edited, compositionend: edited },
+    hasHead && make("div", { class: "head" }, ...header),
+    make("div", { class: "body" }, ...(hasHead ? [] : header), intro, ...arrange(fields)),
     make(
       "div",
       { class: "foot end" },
@@ -160,8 +148,8 @@ export function createForm({ page, speech, values, header, isLast, hasRoom, onIn
       !isShared && fields[0]?.error,
       onBack && button(speech.word("back"), "bare first", "back", onBack),
       page.every(({ optional }) => optional) && button(speech.word("skip"), "bare", "skip", skip),
-      endsWithLink && linkButton(last, () => onSend({ [last.id]: "clicked" })),
-      button(ownLabel || speech.word(isLast ? "send" : "next"), endsWithLink ? "quiet" : "", "next", undefined),
+      endsWithLink && linkButton(last, speech, "", () => onSend({ [last.id]: "clicked" })),
+      submitButton,
     ),
   );
 
@@ -170,8 +158,8 @@ export function createForm({ page, speech, values, header, isLast, hasRoom, onIn
     input,
     validate,
     selections() {
-      const selected = fields.filter((field) => field.question.type !== "text" && answerOf(field) !== null && !faultOf(field));
-      return Object.fromEntries(selected.map((field) => [field.question.id, answerOf(field)]));
+      const valid = fields.filter((field) => field.question.type !== "text" && !field.fault());
+      return Object.fromEntries(valid.map((field) => [field.question.id, field.answer()]));
     },
   };
 }

@@ -2,11 +2,11 @@
  * A survey's state: the answers, the current page and the way to it. Each question is a step. Every ack has all answers
  * so far, so that another device can continue.
  */
-import { type Answer, type Answers, fits, fitted, following, hasInput, wayFrom } from "./answers.ts";
+import { type Answer, type Answers, changedAnswers, type Draft, fits, fitted, following, hasInput, wayFrom } from "./answers.ts";
 import { make, redraw } from "./dom.ts";
 import { formatNumber } from "./numbers.ts";
 import type { Question, Survey } from "./payload.ts";
-import { asksNumber, numberLangs } from "./questions.ts";
+import { asksNumber, numberLangs, shuffled } from "./questions.ts";
 import type { Speech } from "./speech.ts";
 import { createForm, type SurveyForm } from "./survey-form.ts";
 import { pageAt, pageStart } from "./survey-pages.ts";
@@ -25,7 +25,7 @@ export interface SurveyView extends View {
   answerFirst(answer: Answers): void;
 }
 
-export function createSurvey({ subject, panel, speech: speechOf, isPreview, draft, path, over }: Stage): SurveyView {
+export function createSurvey({ subject, panel, speech: speechOf, isPreview, drafts, path, over }: Stage): SurveyView {
   const { element } = panel;
   /** What was answered or skipped, also in a branch that was left. */
   let given: Answers;
@@ -39,23 +39,44 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   let at: number;
   let form: SurveyForm | undefined;
   /** Steps never go back. */
-  let highest: number;
+  let highest = 0;
+  /** The delivery's data when this view last sent or received it. */
+  let acked: unknown;
   let isDone = false;
-  const orders = new Map<string, Question["choices"]>();
+  const ranks = new Map<string, number>();
 
   const payload = (): Survey => subject.payload as Survey;
   const questions = (): readonly Question[] => payload().questions;
   const page = (): Question[] => pageAt(questions(), at);
 
-  const begin = (): void => {
-    given = copyOf(subject.data);
+  /** Continues from the delivery's data and a draft. Answers that have changed since the draft replace those of the draft. */
+  const resume = (draft?: Draft): void => {
+    const newer = changedAnswers(copyOf(draft?.data), copyOf(subject.data));
+    acked = subject.data;
+    highest = Math.max(highest, Math.min(subject.nextStep, questions().length) - 1);
+    given = copyOf(draft?.given ?? draft?.data);
     known = copyOf(given);
-    highest = Math.min(subject.nextStep, questions().length) - 1;
+    take(draft?.input ?? {}, known);
+    if (draft && hasInput(known)) subject.markStarted?.();
+    const isAhead = Object.keys(newer).some((id) => !(id in given));
+    take(newer, given, known);
     seek();
-    if (draft && hasInput(draft)) subject.markStarted?.();
-    // An empty control must not hide an answer that another device has given to part of the page.
-    const drafted = page().filter(({ id }) => (draft?.[id] ?? null) !== null);
-    for (const { id } of drafted) take({ [id]: draft?.[id] ?? null, [`${id}.other`]: draft?.[`${id}.other`] ?? null }, known);
+    const earlier = trail.find((index) => questions()[index]?.id === draft?.page);
+    if (earlier !== undefined && !isAhead) turnTo(earlier);
+  };
+
+  const toDraft = (): Draft => {
+    const current = copyOf(known);
+    take(typed(), current);
+    const input = Object.entries(changedAnswers(given, current)).filter(([id, answer]) => answer !== null || id in given);
+    return { data: acked, given: { ...given }, input: Object.fromEntries(input), page: questions()[at]?.id };
+  };
+
+  const saveDraft = (): void => {
+    if (isDone) return;
+    const draft = toDraft();
+    const isNeeded = Object.keys(draft.input).length || hasInput(changedAnswers(copyOf(acked), given));
+    drafts?.write(isNeeded ? draft : undefined);
   };
 
   /** Goes to the page that has the question `index`, and drops the rest of the trail. */
@@ -106,7 +127,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   const takeSelections = (): void => {
     for (const [id, selected] of Object.entries(form?.selections() ?? {})) {
       if ([selected].flat().includes("other")) given[id] = selected;
-      else take({ [id]: selected }, given);
+      else if (selected !== null || id in given) take({ [id]: selected }, given);
     }
   };
 
@@ -116,7 +137,11 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     const speech = speechOf(payload());
     takeSelections();
     // There is more in it than the language.
-    void subject.dismiss(Object.keys(answers(speech)).length > 1 ? response(speech) : undefined);
+    const data = Object.keys(answers(speech)).length > 1 ? response(speech) : undefined;
+    // A snoozed survey returns with this data, and with the unsent text.
+    acked = data ?? acked;
+    saveDraft();
+    void subject.dismiss(data);
     over();
   };
 
@@ -128,7 +153,10 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
         clearTimeout(timer);
         finish();
       });
-    } else if (speechOf(payload()).text(payload().thanks)) draw(true);
+      return;
+    }
+    drafts?.write();
+    if (speechOf(payload()).text(payload().thanks)) draw(true);
     else over();
   };
 
@@ -137,7 +165,8 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     highest = Math.max(highest, count);
     const data = response(speech);
     // A survey that settles when it is shown would end with its first ack, so its answers wait for the completion.
-    if (subject.settleOn === "completed" && subject.steps > 1) void subject.step(Math.min(highest, subject.steps - 1), data);
+    if (subject.settleOn === "completed") void subject.step(Math.min(highest, subject.steps - 1), data);
+    acked = subject.data;
   };
 
   const goOn = (speech: Speech, pageAnswers: Answers): void => {
@@ -163,15 +192,6 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     make("div", { class: "foot" }, button(speech.word("close"), "quiet", "close", close)),
   ];
 
-  /** In another order for each person, and in the same as long as it is on the screen. */
-  const shuffled = (question: Question): Question => {
-    const { id, shuffle, choices } = question;
-    if (!shuffle || isPreview || !choices) return question;
-    const order = orders.get(id) ?? [...choices].map((choice) => [Math.random(), choice] as const).sort(([one], [other]) => one - other).map(([, choice]) => choice);
-    orders.set(id, order);
-    return { ...question, choices: [...choices].sort((one, other) => order.findIndex((it) => it.id === one.id) - order.findIndex((it) => it.id === other.id)) };
-  };
-
   /** `$page` does not count, because it is clipped to the room that the answers leave. */
   const hasRoom = (speech: Speech, input: Answers, typingIn?: Question): boolean => {
     const all = answers(speech);
@@ -194,15 +214,19 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
       // A stored number has a decimal point, which may mean thousands in the user's language.
       if (typeof given[id] === "string" && known[id] === given[id]) values[id] = formatNumber(given[id] as string, numberLangs(speech));
     }
-    const intro = trail.length ? [] : [overline(speech, payload().title), paragraph(speech, payload().text, { class: "lead" })];
     form = createForm({
-      page: current.map(shuffled),
+      page: isPreview ? current : current.map((question) => shuffled(question, ranks)),
       speech,
       values,
-      header: [logo(payload()), ...intro],
-      isLast: end === questions().length,
+      header: [logo(payload()), (!trail.length || current.length > 1) && overline(speech, payload().title)],
+      intro: !trail.length && paragraph(speech, payload().text, { class: "lead" }),
+      isClosable: payload().closable !== false,
+      endsWith: (answer) => following(questions(), end - 1, answer) >= questions().length,
       hasRoom: (input, typingIn) => hasRoom(speech, input, typingIn),
-      onInput: () => subject.markStarted?.(),
+      onInput() {
+        subject.markStarted?.();
+        saveDraft();
+      },
       onSend: (pageAnswers) => goOn(speech, pageAnswers),
       onBack: trail.length ? back : undefined,
     });
@@ -231,13 +255,18 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     const canClose = isDone || payload().closable !== false;
     redraw(element, isNew, ...content, ...(canClose ? [cross(speech, close)] : []));
     element.classList.toggle("wide", !!element.querySelector(".grid"));
+    saveDraft();
   };
 
-  begin();
+  resume(drafts?.read());
   return {
     draw,
     close,
-    draft: typed,
+    reload() {
+      if (isDone) return;
+      resume(drafts?.read());
+      draw(true);
+    },
     spot: onPages(subject),
     answerFirst(answer) {
       take(answer, known);
@@ -250,7 +279,8 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
       if (page().length > 1) {
         subject.markStarted?.();
         take(valid, given);
-        return save(speech, 1);
+        save(speech, 1);
+        return saveDraft();
       }
       goOn(speech, valid);
       if (isDone) return;
@@ -258,14 +288,11 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
       draw(true);
     },
     progress() {
-      if (isDone) return;
-      const theirs = copyOf(subject.data);
-      // The step no longer rises if the survey has more questions than steps.
-      const isAhead = subject.nextStep - 1 > highest || page().some(({ id }) => id in theirs && !(id in given));
-      // Otherwise the other device has corrected an earlier answer.
-      if (!isAhead) return take(theirs, given, known);
-      begin();
-      draw(true);
+      const newer = changedAnswers(copyOf(acked), copyOf(subject.data));
+      if (isDone || !Object.keys(newer).length) return;
+      const before = at;
+      resume(toDraft());
+      if (at !== before || page().some(({ id }) => id in newer)) draw(true);
     },
     get isDone() {
       return isDone;

@@ -3,7 +3,7 @@
  */
 import type { Delivery } from "../types.ts";
 import type { Activity } from "./activity.ts";
-import type { Answers } from "./answers.ts";
+import type { DraftStore } from "./answers.ts";
 import type { Report } from "./attempts.ts";
 import { icon, link, make } from "./dom.ts";
 import { markdown } from "./markdown.ts";
@@ -28,8 +28,8 @@ export interface Stage {
   readonly subject: Subject;
   readonly panel: Panel;
   readonly isPreview: boolean;
-  /** What was chosen or typed in it, and not sent, before it was taken away. */
-  readonly draft?: Answers | undefined;
+  /** Keeps a survey's input that is not yet acked. Absent in a preview. */
+  readonly drafts?: DraftStore;
   /** Missing where there is no page to watch, as in a preview. */
   readonly activity?: Activity;
   speech(payload: Payload): Speech;
@@ -66,8 +66,8 @@ export interface View {
   progress?(): void;
   /** Called when the delivery or the page's activity may have changed. */
   refresh?(wasSeen: boolean): void;
-  /** What is chosen or typed, and not sent. */
-  draft?(): Answers;
+  /** Reads the draft again, because another page of the tab may have changed it. */
+  reload?(): void;
   /** The person wants it gone. Does nothing where it may not be closed. */
   close(): void;
   /** The person is done with it, and reads what is said at the end. */

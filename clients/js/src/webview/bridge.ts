@@ -2,7 +2,7 @@
  * The messages between the WebView renderer and the app that hosts it, as described in docs/reference/webview-bridge.md.
  * Both sides ignore unknown types and fields, so the version changes only if a message changes its meaning.
  */
-import type { Answers } from "../ui/answers.ts";
+import type { Draft as SurveyDraft } from "../ui/answers.ts";
 import { canDraw, isChecklist, type Message, type Slot, type Survey } from "../ui/payload.ts";
 import type { Key, OfferMessage, ProgressMessage, Revised, UpdateMessage, WithdrawMessage } from "../wire.ts";
 
@@ -15,12 +15,10 @@ export type RenderablePayload = Message | Survey;
 export const isRenderable = (payload: unknown): payload is RenderablePayload => canDraw(payload) && payload.kind !== "tour" && !isChecklist(payload);
 
 /** A survey's state, including input that the server does not have. The host treats it as opaque. */
-export interface Draft {
+export interface Draft extends SurveyDraft {
   /** The next step to show. */
   readonly step: number;
   readonly data: unknown;
-  /** The unsent input of the current question. */
-  readonly input: Answers;
 }
 
 /** Replaces the settings that it includes. */

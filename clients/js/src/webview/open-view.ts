@@ -1,6 +1,7 @@
 /**
  * Shows one banner, toast, modal or survey, and reports the user's actions and the view's size to the host.
  */
+import type { DraftStore, Draft as SurveyDraft } from "../ui/answers.ts";
 import { heading, listen } from "../ui/dom.ts";
 import { createMessage } from "../ui/message.ts";
 import { createPanel } from "../ui/panel.ts";
@@ -42,9 +43,11 @@ export function openView(
   post: (message: RendererMessage) => void,
   onRemoved: () => void,
 ): OpenView {
-  // A draft is outdated if another device has completed a step since.
-  const saved = initial.draft && initial.draft.step >= initial.step ? initial.draft : undefined;
-  let offer: Offer = saved ? { ...initial, step: saved.step, data: saved.data } : initial;
+  const saved = initial.draft;
+  // The host may not have applied the draft's latest steps to its offer.
+  const isAhead = saved && Math.min(saved.step, initial.steps) > initial.step;
+  let offer: Offer = isAhead ? { ...initial, step: saved.step, data: saved.data } : initial;
+  let unacked: SurveyDraft | undefined = saved;
   const payload = (): RenderablePayload => offer.payload as RenderablePayload;
   const slot = slotOf(payload());
   const isSurvey = payload().kind === "survey";
@@ -61,9 +64,13 @@ export function openView(
   const endTimer = endsAt < Infinity ? setInterval(() => Date.now() >= endsAt && remove(true), CHECK_END_EVERY_MS) : undefined;
 
   const send = (event: ViewEvent): void => post({ ...event, id: offer.id, window: offer.window, revision: offer.revision });
-  const draft = (): Draft => ({ step: offer.step, data: offer.data, input: view.draft?.() ?? {} });
-  const sendDraft = (): void => {
-    if (isSurvey && !view.isDone && !signal.aborted) send({ type: "draft", draft: draft() });
+  const draft = (): Draft => ({ input: {}, data: offer.data, ...unacked, step: offer.step });
+  const drafts: DraftStore = {
+    read: () => unacked,
+    write(next) {
+      unacked = next;
+      if (panel.isOpen && !view.isDone) send({ type: "draft", draft: draft() });
+    },
   };
 
   /** The views ignore the results of their calls, which only the host gets. */
@@ -96,8 +103,7 @@ export function openView(
     settleOn: "completed",
     step(step, data) {
       offer = { ...offer, step: step + 1, data };
-      const canAck = offer.settle_on === "completed" && offer.steps > 1;
-      return action(canAck ? { type: "step", step: Math.min(step, offer.steps - 1), data } : undefined);
+      return action(offer.settle_on === "completed" ? { type: "step", step: Math.min(step, offer.steps - 1), data } : undefined);
     },
     complete: (data) => action({ type: "complete", step: offer.steps, data }),
     dismiss: (data) => action({ type: "dismiss", step: Math.min(offer.step, offer.steps) - 1, data }),
@@ -123,7 +129,7 @@ export function openView(
     return found;
   };
   const openCampaign = (campaign: string): undefined => void send({ type: "request", campaign });
-  const stage = { subject, panel, isPreview: false, draft: saved?.input, speech, openCampaign, over: () => remove(true), look() {}, announce() {} };
+  const stage = { subject, panel, isPreview: false, drafts, speech, openCampaign, over: () => remove(true), look() {}, announce() {} };
   const view = (isSurvey ? createSurvey : createMessage)(stage);
 
   const measure = (): void => {
@@ -148,10 +154,7 @@ export function openView(
     requestAnimationFrame(reportShown);
   };
 
-  const mutations = new MutationObserver(() => {
-    sendDraft();
-    measure();
-  });
+  const mutations = new MutationObserver(measure);
 
   listen<MouseEvent>(element, "click", (event) => {
     const url = (event.composedPath()[0] as Element).closest("a")?.getAttribute("href");
@@ -159,7 +162,6 @@ export function openView(
     event.preventDefault();
     send({ type: "open_url", url });
   });
-  element.addEventListener("input", sendDraft);
   view.draw();
   panel.open(document.body);
   mutations.observe(element, { subtree: true, childList: true, attributeFilter: ["hidden"] });

@@ -33,14 +33,18 @@ const CSS = `
 :is(.bottom, .corner).shielded::after { top: auto; bottom: var(--click-bottom); }
 
 .body, .center .body { padding: 16px 16px 4px; }
+.head, .center .head { padding: 16px 16px 4px; }
 .foot, .center .foot { flex: none; padding: 10px 16px 14px; }
 h2, .lead { padding-inline-end: 36px; }
-.panel .line .button, .button { min-width: 44px; min-height: 44px; }
+.panel .line .button, .optional .button, .button { min-width: 44px; min-height: 44px; }
 .close, .center .close { top: 4px; inset-inline-end: 4px; width: 44px; height: 44px; padding: 12px; background: var(--back); }
 .line { min-height: 52px; }
 .field { resize: none; scroll-margin: 3px; max-height: calc(var(--height, 100vh) - 130px - var(--top) - var(--bottom)); }
 /* The close button would cover the field. */
-@media (max-height: 240px) { .panel:has(.field:focus) .close { visibility: hidden; } }
+@media (max-height: 240px) {
+  .panel:has(.field:focus) .close { visibility: hidden; }
+  .panel:not(.measuring):has(.field:focus) .head { display: none; }
+}
 
 /* A scale with more than six points takes two rows. The label of its low end goes above them. */
 .ask > div:has(.scale > :nth-child(7)) { display: flex; flex-direction: column; }

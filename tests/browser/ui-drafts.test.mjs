@@ -1,0 +1,165 @@
+// Drafts of surveys: what keeps them, and what removes them.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { press, radio, sees, setUpViews, textbox } from "./lib/ui-live.mjs";
+import { until } from "./lib/wait.mjs";
+
+const live = setUpViews();
+
+const text = (id, fields) => ({ id, type: "text", title: id, ...fields });
+const SURVEY = { kind: "survey", questions: [text("name"), { id: "speed", type: "rating", title: "speed" }, text("why", { same_page: true })] };
+const ANSWERS = { name: "Ann", speed: 4, why: "Unsent", $lang: "en" };
+
+const stored = (page) => page.evaluate(() => sessionStorage.getItem("engage:drafts"));
+const call = async (method, path) => assert.ok((await live.node.api.call(method, path)).status < 300);
+
+/** Sends the first page, and fills in the second. */
+async function fill(page) {
+  await textbox(page, "name").fill("Ann");
+  await press(page, "next");
+  await radio(page, "speed", 4).click();
+  await textbox(page, "why").fill("Unsent");
+  return page;
+}
+
+async function complete(page, data = ANSWERS) {
+  await sees(page, "why");
+  await press(page, "next");
+  await live.reaches({ state: "completed", data });
+}
+
+const KEEPS = {
+  "a page load": (page) => page.reload(),
+  async "Back and a page load"(page) {
+    await press(page, "back");
+    await page.reload();
+    await sees(page, "name");
+    await press(page, "next");
+  },
+  async "an edit that moves the view"(page) {
+    await live.put({ ...SURVEY, slot: "center" });
+    await page.getByRole("dialog").waitFor();
+  },
+  async "a snooze"(page) {
+    await press(page, "close");
+    await page.reload();
+  },
+};
+
+for (const [name, interrupt] of Object.entries(KEEPS)) {
+  test(`a draft survives ${name}`, async () => {
+    await live.put(SURVEY, { engagement: { snooze: "1s" } });
+    const page = await fill(await live.open());
+    await interrupt(page);
+    await complete(page);
+  });
+}
+
+test("a draft has the finished pages of a survey that cannot ack them", async () => {
+  await live.publish(SURVEY, { settle_on: "shown", steps: 1 });
+  const page = await fill(await live.open());
+  await page.reload();
+  await complete(page);
+});
+
+test("the survey page keeps the input of its first screen and of its form", async () => {
+  await live.put(SURVEY);
+  const page = await live.openLink();
+  await textbox(page, "name").fill("Ann");
+  await page.reload();
+  await sees(page, "name");
+  await press(page, "action");
+  await radio(page, "speed", 4).click();
+  await textbox(page, "why").fill("Unsent");
+  await page.reload();
+  await press(page, "action");
+  await complete(page);
+  assert.equal(await stored(page), null);
+});
+
+test("the survey page takes over a draft of 0.5.0", async () => {
+  await live.put({ kind: "survey", questions: [text("why")] });
+  const page = await live.openLink();
+  await press(page, "action");
+  const { window } = await live.reaches({ state: "shown" });
+  await page.evaluate((key) => sessionStorage.setItem(key, '{"why":"Earlier"}'), `engage:page\n${live.idOf()}\ndraft\n${window}`);
+  await page.reload();
+  await press(page, "action");
+  await complete(page, { why: "Earlier", $lang: "en" });
+});
+
+for (const isAway of [false, true]) {
+  test(`another device's answer replaces only its part of a draft, with the tab ${isAway ? "away" : "open"}`, async () => {
+    await live.put(SURVEY, { engagement: { targets: "all" } });
+    const page = await fill(await live.open());
+    await live.reaches({ step: 1 });
+    if (isAway) await page.goto("about:blank");
+    // This release shows one question at a time.
+    const other = await live.open({ release: "7caf48e" });
+    await radio(other, "speed", 2).click();
+    await press(other, "next");
+    await live.reaches({ step: 2 });
+    if (isAway) await page.goBack();
+    await radio(page, "speed", 2).and(page.locator(":checked")).waitFor();
+    await complete(page, { ...ANSWERS, speed: 2 });
+  });
+}
+
+const reloadWithToken = async (page, handle) => {
+  await page.route("**/engage-token?*", handle);
+  await page.reload();
+};
+
+const REMOVES = {
+  "the completion": complete,
+  "a dismissal": (page) => press(page, "close"),
+  "the campaign's end": () => call("DELETE", `/v1/campaigns/${live.idOf()}`),
+  async "the deletion of the response"() {
+    const { window } = await live.reaches({ step: 1 });
+    await call("DELETE", `/v1/campaigns/${live.idOf()}/responses/${live.user}?window=${window}`);
+  },
+  "an erasure": () => call("DELETE", `/v1/users/${live.user}`),
+  "a sign-out on the server": () => call("POST", `/v1/users/${live.user}/sign-out`),
+  async "a sign-out in the app"(page) {
+    await reloadWithToken(page, (route) => route.fulfill({ status: 204 }));
+  },
+  async "another user's sign-in"(page) {
+    await reloadWithToken(page, (route) => route.continue({ url: `${route.request().url()}-next` }));
+    assert.equal(await textbox(page, "name").inputValue(), "");
+  },
+  async "24 hours"(page) {
+    await page.clock.setSystemTime(Date.now() + 24 * 3600_000);
+    await page.reload();
+    assert.equal(await textbox(page, "why").inputValue(), "");
+  },
+};
+
+for (const [name, act] of Object.entries(REMOVES)) {
+  test(`a draft is removed after ${name}`, async () => {
+    await live.put(SURVEY);
+    const page = await live.open();
+    await sees(page, "name");
+    assert.equal(await stored(page), null);
+    await fill(page);
+    await live.reaches({ step: 1 });
+    assert.match(await stored(page), /Unsent/);
+    await act(page);
+    await until("the draft is removed", async () => !(await stored(page)));
+  });
+}
+
+test("without storage, a draft lasts as long as the page", async () => {
+  await live.put(SURVEY);
+  const page = await live.open();
+  await page.evaluate(() => {
+    Object.defineProperty(window, "sessionStorage", {
+      get() {
+        throw new DOMException("Access is denied", "SecurityError");
+      },
+    });
+  });
+  await fill(page);
+  await KEEPS["an edit that moves the view"](page);
+  await complete(page);
+});
