@@ -1,9 +1,21 @@
-//! Static files embedded in the binary, served with `ETag` validation.
+//! Static files embedded in the binary, served with `ETag` validation and compression.
 
-use actix_web::HttpResponse;
-use actix_web::http::header::{ETAG, HeaderMap, IF_NONE_MATCH};
+use std::io::{self, Read as _};
+use std::sync::{Arc, LazyLock};
+
+use actix_web::body::BoxBody;
+use actix_web::http::header::{AcceptEncoding, CONTENT_ENCODING, ETAG, Encoding, HeaderMap, HeaderValue, IF_NONE_MATCH, VARY};
+use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
 use bytes::Bytes;
+use dashmap::DashMap;
+use flate2::Compression;
+use flate2::bufread::GzEncoder;
+use tokio::sync::OnceCell;
+use tracing::warn;
 use xxhash_rust::xxh3::xxh3_128;
+
+/// The compressed files by their `ETag`. The files are fixed at startup, which limits its size.
+static GZIPPED: LazyLock<DashMap<String, Arc<OnceCell<Bytes>>>> = LazyLock::new(DashMap::new);
 
 /// A file embedded in the binary.
 pub struct Asset {
@@ -37,6 +49,17 @@ impl Asset {
         Bytes::from_static(self.text.as_bytes())
     }
 
+    /// Returns the gzipped content. Only the first call compresses it.
+    async fn gzipped(&self) -> io::Result<Bytes> {
+        let text = self.text;
+        let compress = move || {
+            let mut bytes = Vec::new();
+            GzEncoder::new(text.as_bytes(), Compression::best()).read_to_end(&mut bytes).map(|_| Bytes::from(bytes))
+        };
+        let cell = GZIPPED.entry(self.tag()).or_default().clone();
+        cell.get_or_try_init(|| async move { web::block(compress).await.map_err(io::Error::other)? }).await.cloned()
+    }
+
     /// Returns the media type.
     pub fn content_type(&self) -> &'static str {
         match self.name.rsplit('.').next() {
@@ -63,6 +86,27 @@ pub fn respond(asset: &Asset, request: &HeaderMap, headers: &[(&'static str, &'s
         return answer.finish();
     }
     answer.content_type(asset.content_type()).body(asset.body())
+}
+
+/// Like [`respond`], but with gzip if the client accepts that.
+pub(crate) async fn respond_compressed(asset: &Asset, request: &HttpRequest, headers: &[(&'static str, &'static str)]) -> HttpResponse {
+    let mut response = respond(asset, request.headers(), headers);
+    response.headers_mut().append(VARY, HeaderValue::from_static("accept-encoding"));
+    let supported = [Encoding::gzip(), Encoding::identity()];
+    let encoding = request.get_header::<AcceptEncoding>().and_then(|accepted| accepted.negotiate(supported.iter()));
+    if !response.status().is_success() || encoding != Some(Encoding::gzip()) {
+        return response;
+    }
+    match asset.gzipped().await {
+        Ok(bytes) => {
+            response.headers_mut().insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
+            response.set_body(BoxBody::new(bytes))
+        }
+        Err(error) => {
+            warn!(file = asset.name, %error, "compression failed, so the file is served uncompressed");
+            response
+        }
+    }
 }
 
 // Names of released versions.

@@ -4,7 +4,6 @@
 //! content security policy, so it must not use inline scripts, inline styles or external resources other than images.
 
 use actix_web::http::header::LOCATION;
-use actix_web::middleware::Compress;
 use actix_web::{HttpRequest, HttpResponse, web};
 
 use super::asset::{self, Asset};
@@ -31,7 +30,7 @@ pub(super) const HEADERS: &[(&str, &str)] = &[
 
 /// Registers the console routes.
 pub fn routes(app: &mut web::ServiceConfig) {
-    let only_get = |path: &str| web::resource(path).wrap(Compress::default()).default_service(problem::other_methods("GET"));
+    let only_get = |path: &str| web::resource(path).default_service(problem::other_methods("GET"));
     app.service(only_get("/console").route(web::get().to(file)))
         .service(only_get("/console/").route(web::get().to(to_page)))
         .service(only_get("/console/{part:.*}").route(web::get().to(file)));
@@ -44,7 +43,7 @@ async fn file(request: HttpRequest) -> Result<HttpResponse, Problem> {
     };
     // A name such as `index-B2x9.js` contains a hash of the content.
     let caching = if name.contains('-') { "public, max-age=31536000, immutable" } else { "no-cache" };
-    Ok(asset::respond(&Asset::new(name, text), request.headers(), &[HEADERS, &[("cache-control", caching)]].concat()))
+    Ok(asset::respond_compressed(&Asset::new(name, text), &request, &[HEADERS, &[("cache-control", caching)]].concat()).await)
 }
 
 /// Redirects `/console/` to `/console`. The page uses relative URLs, so that a proxy can serve the node under a path

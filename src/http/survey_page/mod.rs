@@ -96,11 +96,11 @@ fn page(request: &HttpRequest, status: StatusCode) -> HttpResponse {
 }
 
 async fn script(request: HttpRequest) -> HttpResponse {
-    asset::respond(&Asset::new("survey.js", bundles::get().survey_script), request.headers(), &headers())
+    asset::respond_compressed(&Asset::new("survey.js", bundles::get().survey_script), &request, &headers()).await
 }
 
 async fn styles(request: HttpRequest) -> HttpResponse {
-    asset::respond(&Asset::new("survey.css", bundles::get().survey_styles), request.headers(), &headers())
+    asset::respond_compressed(&Asset::new("survey.css", bundles::get().survey_styles), &request, &headers()).await
 }
 
 fn headers() -> Vec<(&'static str, &'static str)> {
