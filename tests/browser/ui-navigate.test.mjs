@@ -1,9 +1,14 @@
 // The app's router follows the views' links: the option `navigate` and the event `engage-navigate`.
 
 import assert from "node:assert/strict";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { after, afterEach, before, beforeEach, test } from "node:test";
 import { openBrowser } from "./lib/browser.mjs";
+import { startNode } from "./lib/node.mjs";
+import { token } from "./lib/tokens.mjs";
 import { openPage, said, startPages } from "./lib/ui-site.mjs";
+import { until } from "./lib/wait.mjs";
 
 let browser, site, page, home;
 
@@ -107,4 +112,60 @@ test("a listener for engage-navigate works like the option, which ends with its 
   await offer(toast(`${home}/team`));
   await next().press("Enter");
   assert.deepEqual(await routed(), [["router", `${home}/team`]]);
+});
+
+const TWO_PAGES = { kind: "tour", where: "/reports", stops: [{ title: "First" }, { title: "Second", where: "/team" }] };
+
+/** Each runs in the page. It opens `/reports` with a query, and returns the options of the views. */
+const ROUTERS = {
+  "a hash router"() {
+    location.hash = "/reports?tab=2";
+    return { path: () => location.hash.slice(1), navigate: (url) => route(`#${url}`) };
+  },
+  "a hashbang router without navigate"() {
+    location.hash = "!/reports?tab=2";
+    return { path: () => location.hash.slice(2) };
+  },
+  "a base path"() {
+    route("/app/reports?tab=2");
+    return { path: () => location.pathname.slice(4), navigate: route };
+  },
+  "a router that keeps its route in memory"() {
+    const routes = ["/reports?tab=2"];
+    return { path: () => routes.at(-1), navigate: (url) => routes.push(url) };
+  },
+};
+
+for (const [name, start] of Object.entries(ROUTERS)) {
+  test(`Next opens a stop's page with ${name}`, async () => {
+    await page.evaluate(`views.stop(); kit.show(client, Object.values({ ${start} })[0]())`);
+    await offer(TWO_PAGES);
+    await next().click();
+    await page.getByRole("heading", { name: "Second" }).waitFor();
+  });
+}
+
+test("links, tours and $page work on a file:// page", async (t) => {
+  const node = await startNode({ origins: ["file://"] });
+  const folder = await mkdtemp(`${tmpdir()}/engage-page-`);
+  t.after(() => Promise.all([node.remove(), rm(folder, { recursive: true })]));
+  const router = `addEventListener("engage-navigate", (event) => { event.preventDefault(); location.hash = event.detail.url; })`;
+  await writeFile(`${folder}/app.html`, `<!doctype html><script>${router}</script><script src="${node.url}/engage-ui.js" data-token="${token("ann")}"></script>`);
+  await page.goto(`file://${folder}/app.html`);
+
+  const text = "[Next](/reports), [web](//acme.example/help) and [local](file:///notes.txt)";
+  await node.api.publish("ann", { id: "news", payload: { kind: "banner", format: "markdown", text } });
+  await next().click();
+  const links = await page.getByRole("link").evaluateAll((all) => all.map((link) => link.getAttribute("href")));
+  assert.deepEqual(links, ["/reports", "https://acme.example/help"]);
+  await page.getByRole("button", { name: "Close" }).click();
+
+  const stops = [{ title: "First", where: "*#/reports" }, { title: "Second", where: "*#/team", href: "#/team?tab=2" }];
+  await node.api.publish("ann", { id: "tour", steps: 2, payload: { kind: "tour", stops } });
+  for (const name of ["Next", "Done"]) await page.getByRole("button", { name }).click();
+
+  await node.api.publish("ann", { id: "ask", payload: { kind: "survey", record_page: true, questions: [{ id: "a", type: "info", title: "A" }] } });
+  await page.getByRole("button", { name: "Send" }).click();
+  const data = await until("the response", async () => (await node.api.delivery("ann", "ask")).data);
+  assert.equal(data.$page, `${folder}/app.html#/team`);
 });

@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { type Answers, fits, fitted, following, wayFrom } from "../src/ui/answers.ts";
 import { canDraw, type Payload, type Question, type Survey, slotOf } from "../src/ui/payload.ts";
-import { belongs } from "../src/ui/where.ts";
+import { belongs, pageOf } from "../src/ui/where.ts";
 import { createSpeech } from "../src/ui/speech.ts";
 
 const root = process.cwd();
@@ -71,6 +71,16 @@ test("where compares the query and the hash only if the pattern has them", (cont
     assert.equal(belongs(where, location.pathname), expected, `${where} ${address}`);
   }
   assert.ok(belongs("/reports?tab=all", "/reports?sort=name&tab=all"), "the app's own path may have the query");
+  assert.ok(belongs("/reports", "/reports?tab=all#top"));
+  assert.ok(belongs("*/reports", "/?from=mail#/reports?tab=all"));
+  assert.ok(!belongs("*/edit", "/login?next=/edit"));
+});
+
+test("a recorded page keeps a hash route without its parameters", () => {
+  for (const end of ["", "?a", "#a", "&a", ";a", "=a"]) {
+    for (const route of ["#/reports/7", "#!/"]) assert.equal(pageOf(`/app?b=1${route}${end}`), `/app${route}`);
+  }
+  for (const hash of ["#top", "#token=a#/b", "#!a"]) assert.equal(pageOf(`/app${hash}`), "/app");
 });
 
 test("each kind stands where it says, in any of the four slots, and a tour goes around", () => {

@@ -4,6 +4,7 @@
  */
 import type { Delivery } from "../types.ts";
 import { focused } from "../ui/target.ts";
+import { barePath, isHashRoute } from "../ui/where.ts";
 import { ARROW_KEYS, isPickable, parentOf, pointedAt } from "./elements.ts";
 import { describe } from "./selector.ts";
 import { createSheet, PAGE_CSS } from "./styles.ts";
@@ -27,7 +28,7 @@ const isInView = (event: Event): boolean =>
   event.composedPath().some((target) => (target as Element).localName === "engage-view");
 
 /** Adds the route of a hash router. Queries are left out, because they may hold private values. */
-const pageOf = (path: string): string => path.replace(/[?#].*/, "") + (/^#!?\/[^?]*/.exec(location.hash)?.[0] ?? "");
+const pageOf = (path: string): string => barePath(path) + (isHashRoute(path) ? "" : (/^#!?\/[^?]*/.exec(location.hash)?.[0] ?? ""));
 
 /** Runs the picker until the delivery ends or `stopped` aborts. `path` returns the app's current path. */
 export function pick(delivery: Delivery, path: () => string, stopped: AbortSignal): void {

@@ -49,16 +49,20 @@ export const linkSchemes = new Set(["https", "http", "mailto", "tel"]);
 export function safe(href: unknown): string | undefined {
   try {
     const { protocol } = new URL(href as string, document.baseURI);
-    return typeof href === "string" && linkSchemes.has(protocol.slice(0, -1)) ? href : undefined;
+    // A relative link inherits the page's scheme, which may be `file` or an app shell's. `//host` then means HTTPS.
+    const onWeb = new URL(href as string, "https://page.invalid");
+    if (typeof href !== "string" || !linkSchemes.has(onWeb.protocol.slice(0, -1))) return undefined;
+    return onWeb.host === "page.invalid" || linkSchemes.has(protocol.slice(0, -1)) ? href : onWeb.href;
   } catch {
     return undefined;
   }
 }
 
-/** Returns a link, if `href` is safe. A page on another origin opens in a new tab, and with `isApart` any page does. */
-export function link(href: string | undefined, attributes: Readonly<Record<string, Attribute>>, content: Node | string, isApart?: boolean): HTMLElement | undefined {
-  if (!safe(href)) return undefined;
-  const { origin, protocol } = new URL(href as string, document.baseURI);
+/** Returns a link, if its address is safe. A page on another origin opens in a new tab, and with `isApart` any page does. */
+export function link(given: string | undefined, attributes: Readonly<Record<string, Attribute>>, content: Node | string, isApart?: boolean): HTMLElement | undefined {
+  const href = safe(given);
+  if (!href) return undefined;
+  const { origin, protocol } = new URL(href, document.baseURI);
   const isNewTab = (isApart || origin !== location.origin) && /^https?:/.test(protocol);
   const anchor = make("a", { href, ...attributes, target: isNewTab && "_blank", rel: isNewTab && "noopener" }, content);
   // This listener comes after the view's own, so that the view acks before the page changes.

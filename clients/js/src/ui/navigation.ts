@@ -9,17 +9,20 @@ const EVENT = "engage-navigate";
 export const isModified = (click: MouseEvent): boolean =>
   click.ctrlKey || click.metaKey || click.shiftKey || click.altKey;
 
+/** Returns whether the app's router has opened the URL. */
+export const askRouter = (url: string): boolean =>
+  !document.dispatchEvent(new CustomEvent(EVENT, { detail: { url }, bubbles: true, cancelable: true }));
+
 /** Offers a click on a link to the app, if the click would load a page of the app's origin in this tab. */
-export function offerToRouter(click: MouseEvent, { origin, pathname, search, hash, target }: HTMLAnchorElement): void {
-  if (click.defaultPrevented || isModified(click) || target || origin !== location.origin) return;
+export function offerToRouter(click: MouseEvent, { protocol, host, pathname, search, hash, target }: HTMLAnchorElement): void {
+  if (click.defaultPrevented || isModified(click) || target) return;
+  // `origin` can be "null" for a file or an app shell's scheme.
+  if (protocol !== location.protocol || host !== location.host) return;
   // The browser changes the fragment without a page load, and hash routers depend on its `hashchange` event.
   if (hash && pathname + search === location.pathname + location.search) return;
   // A router would read a path that starts with two slashes as another host.
   if (!/^\/(?!\/)/.test(pathname)) return;
-  const detail = { url: pathname + search + hash };
-  if (!document.dispatchEvent(new CustomEvent(EVENT, { detail, bubbles: true, cancelable: true }))) {
-    click.preventDefault();
-  }
+  if (askRouter(pathname + search + hash)) click.preventDefault();
 }
 
 /** Passes the offered links to `navigate` until `signal` aborts. If it throws, the browser follows the link. */

@@ -2,13 +2,14 @@
  * Decides which page a tour's stop belongs to, and opens that page.
  */
 import { followLink } from "./dom.ts";
+import { askRouter } from "./navigation.ts";
 import type { Stop, Tour } from "./payload.ts";
-import { belongs } from "./where.ts";
+import { barePath, belongs, isHashRoute } from "./where.ts";
 
 /** Whether a page is the one that a stop itself names. */
 export const isOwnPage = ({ where, href }: Stop, path: string): boolean => {
   const page = where ?? href;
-  return typeof page === "string" && belongs(page.replace(location.origin, ""), path);
+  return typeof page === "string" && belongs(page.replace(`${location.protocol}//${location.host}`, ""), path);
 };
 
 /** Whether a stop may appear on a page. Without `where`, it may also use the pages of the tour and the previous stop. */
@@ -22,9 +23,12 @@ export const isStopOn = (tour: Tour, index: number, path: string): boolean => {
 export const openPage = (stop: Stop, path: string): void => {
   if (isOwnPage(stop, path)) return;
   const { href, where = "" } = stop;
-  // If the app supplies its own paths, `where` is not an address.
-  const isAddress = /^\/(?!\/)[^*]*$/.test(where) && path.split(/[?#]/)[0] === location.pathname;
-  followLink(href ?? (isAddress ? where : undefined));
+  // `where` is in the terms of the app's `path`, which may be a hash route, omit a base path, or not be in the URL at all.
+  const { pathname, hash } = location;
+  const own = barePath(path);
+  if (href || !/^\/(?!\/)[^*]*$/.test(where)) followLink(href);
+  else if (!isHashRoute(path) && pathname.endsWith(own)) followLink(pathname.slice(0, pathname.length - own.length) + where);
+  else if (!askRouter(where) && isHashRoute(path)) location.hash = (hash.startsWith("#!") ? "!" : "") + where;
 };
 
 /** Returns a stop with the page that it names, or else with the page of the nearest earlier stop or of the tour. */

@@ -33,7 +33,7 @@ export interface Stage {
   /** Missing where there is no page to watch, as in a preview. */
   readonly activity?: Activity;
   speech(payload: Payload): Speech;
-  /** Returns the path of the app's page. Absent in a preview, in a WebView and on the survey page. */
+  /** Returns the app's page, as `$page` records it. Absent in a preview, in a WebView and on the survey page. */
   path?(): string;
   /** Requests a campaign. Absent in a preview. */
   request?(id: string, report: Report): void;

@@ -17,13 +17,23 @@ const split = (text: string, separator: string): [before: string, after?: string
   return at < 0 ? [text] : [text.slice(0, at), text.slice(at + 1)];
 };
 
+export const barePath = (address: string): string => address.replace(/[?#].*/s, "");
+
+/** Returns an address's path and the route of a hash router. Parameters and other fragments may hold private values. */
+export const pageOf = (address: string): string => barePath(address) + (/^[^#]*(#!?\/[^?#&;=]*)/.exec(address)?.[1] ?? "");
+
+/** Whether the app's `path` option returns the route in the fragment, instead of the page's path. */
+export const isHashRoute = (path: string): boolean =>
+  barePath(path) !== location.pathname && barePath(path) === barePath(location.hash.replace(/^#!?/, ""));
+
 /**
  * Whether a view with this `where` belongs on the page. The query and the hash count only if the pattern has them.
  * They come from `location`, unless the app's own `path` includes them.
  */
 export function belongs(where: unknown, path: string): boolean {
-  if (typeof where !== "string" || matchesPath(where, path)) return true;
-  if (!/[?#]/.test(where)) return false;
+  if (typeof where !== "string") return true;
+  if (!/[?#]/.test(where)) return matchesPath(where, barePath(path)) || matchesPath(where, path.replace(/\?[^#]*/g, ""));
+  if (matchesPath(where, path)) return true;
   const address = /[?#]/.test(path) ? path : path + location.search + location.hash;
   const [wantedRoute, wantedHash] = split(where, "#");
   const [route, hash = ""] = split(address, "#");
