@@ -128,6 +128,67 @@ test("questions can be added, branched and reordered", async (t) => {
   assert.deepEqual([next, max], [[{ is: [choices[0].id], to: "why" }], 1]);
 });
 
+test("None of these stays last and exclusive through edits, variants and copies", async (t) => {
+  const survey = (...texts) => {
+    const choices = texts.map((text, index) => ({ id: `c${index}`, text }));
+    return { kind: "survey", questions: [{ id: "q", type: "some", title: { en: "Pick", de: "Wähle" }, min: 2, choices }] };
+  };
+  const variants = [{ id: "a", weight: 50 }, { id: "b", weight: 50, payload: survey("Charts", "Exports") }];
+  await putCampaign(node.api, "none", survey("Reports", "Exports"), { draft: true, variants });
+  const page = await openConsole(t, browser, node, { path: "/campaigns/none/edit", reducedMotion: "reduce" });
+  const exclusive = (number) => field(group(page, `choice ${number}`), "Exclusive");
+  async function expectSaved(flags) {
+    const saved = await definitionOf(node.api, await save(t, page));
+    for (const { payload } of [saved.engagement, saved.variants[1]])
+      assert.deepEqual(payload.questions[0].choices.map((choice) => choice.exclusive), flags);
+    await expectText(page.getByRole("status"), "Draft saved");
+  }
+
+  await button(page, "Add “None of these”").click();
+  await exclusive(1).check();
+  await button(page, "Save draft").click();
+  await expectText(region(page, "Questions"), "Users can select at most 1 choice together.");
+  await exclusive(1).uncheck();
+  await button(page, "Add Choice").click();
+  await expectFocus(field(page, "Choice 3"));
+  await field(page, "Choice 3").fill("Alerts");
+  assert.equal(await field(page, "Choice 4").inputValue(), "None of these");
+  await checkPage(page, "content-exclusive");
+
+  for (const label of ["Single choice", "Multiple choice"]) await field(page, "Type").selectOption({ label });
+  await group(page, "German").getByText("4 missing").click();
+  await field(group(page, "German"), "Question 1: Choice 4").fill("Nichts davon");
+  for (const label of ["Edit as JSON", "Edit as form"]) await button(page, label).click();
+  const flags = [undefined, undefined, undefined, true];
+  await expectSaved(flags);
+
+  await page.goto(`${node.url}/console#/campaigns/none`);
+  await link(page, "History").click();
+  await expectText(page.getByRole("main"), /Question 1 › Choice 4 .*Exclusive: Yes/);
+  await button(page, "More").click();
+  await page.getByRole("menuitem", { name: "Duplicate" }).click();
+  assert.ok(await exclusive(4).isChecked());
+  await field(page, "Type").selectOption({ label: "Single choice" });
+  await expectSaved(flags.map(() => undefined));
+});
+
+test("an info question heads a grid on a later page", async (t) => {
+  const page = await openTemplate(t, "nps");
+  await section(page, "Heading and introduction").click();
+  await field(page, "Heading").fill("Quarterly survey");
+  for (const [index, title] of ["Rate our support", "Speed", "Tone"].entries()) {
+    await button(page, index ? "Add Rating" : "Add Info").click();
+    const question = group(page, `question ${index + 3}`);
+    if (index) await field(question, "Show on the same page as the previous question").check();
+    await field(question, "Title").fill(title);
+    await expectText(region(page, "Preview"), "Starts at step 3");
+    await region(page, "Preview").locator("form").getByText(title, { exact: true }).waitFor();
+  }
+  await expectText(region(page, "Preview").locator("form"), /Quarterly survey Rate our support .*Speed .*Tone/i);
+  await checkPage(page, "content-grid");
+  await save(t, page);
+});
+
 test("an offered survey keeps its steps, and a replaced choice gets a new ID", async (t) => {
   const choices = ["a", "b", "c"].map((id) => ({ id, text: id }));
   const question = { id: "q", type: "one", title: { en: "Pick", de: "Wähle" }, shuffle: false, choices };

@@ -119,6 +119,22 @@ test("an added question counts only those who were asked, and the page is the la
   await expectText(region(page, "Funnel"), `Shown 5 100% ${rows}`);
 });
 
+test("a partial answer without a finished step is a response", async (t) => {
+  const { node, people, open } = await setUp(t);
+  await putCampaign(node.api, "short", survey(NPS));
+  await people.answer("ann", "short", 1, { nps: 9 });
+  await putCampaign(node.api, "short", survey(NPS, WHY));
+  await people.answer("bob", "short", 0);
+  await people.answer("bob", "short", 0, { nps: 3 });
+  const page = await open("/short");
+  await expectText(stat(page, "Response rate"), "100% 2 of 2 shown");
+  await expectText(region(page, "Funnel"), /Recommend us\? 2 100% .* 0 of 1 asked · 1 still open Completed 1 50%/);
+  await link(page, "Responses").click();
+  await expectText(rowOf(page, "bob"), /In progress 3/);
+  await link(page, "bob").click();
+  await expectText(region(page, "Answers"), /In progress .*Recommend us\?:? 3/);
+});
+
 test("respondents have names, which load only on screen and are never exported", async (t) => {
   const { node, people, open } = await setUp(t);
   await people.answer("oldest", "nps", 2, ANSWERS);

@@ -127,5 +127,7 @@ function editedStep(before: Payload, after: Payload): number {
 function fromStep(view: Payload, start: number): Payload {
   if (view.kind === "tour") return { ...view, stops: view.stops.slice(start) };
   if (view.kind !== "survey" || start === 0) return view;
-  return { ...view, title: undefined, text: undefined, questions: view.questions.slice(start) };
+  // A later page has the survey's title only if it has several questions.
+  const title = view.questions[start + 1]?.same_page ? view.title : undefined;
+  return { ...view, title, text: undefined, questions: view.questions.slice(start) };
 }

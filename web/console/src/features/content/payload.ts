@@ -86,7 +86,8 @@ export interface RatingQuestion extends QuestionBase {
 
 export interface ChoiceQuestion extends QuestionBase {
   type: "one" | "some";
-  choices: { id: string; text: Texts }[];
+  /** Only a multiple choice can have `exclusive` choices. */
+  choices: { id: string; text: Texts; exclusive?: boolean }[];
   other?: boolean;
   shuffle?: boolean;
   /** Only for a single choice. */

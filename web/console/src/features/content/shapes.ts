@@ -29,7 +29,7 @@ const radius: Check = (value) => number(value) || string(value);
 const theme = object({}, { accent: string, background: string, text: string, radius, font: string, logo: string });
 const image = object({}, { url: string, alt: texts });
 const branch = object({ to: string }, { is: list(string), min: number, max: number, skipped: oneOf(true) });
-const choices = list(object({ id: string, text: texts }));
+const choices = list(object({ id: string, text: texts }, { exclusive: flag }));
 const scale = { score: oneOf("nps", "csat", "ces"), from: oneOf(0, 1), to: oneOf(2, 3, 4, 5, 6, 7, 8, 9, 10) };
 const questionBase = object(
   { id: string, title: texts },

@@ -29,7 +29,7 @@ export function responseRate({ kind, automatic, responses, totals }: Campaign): 
   const collects = kind === "survey" || (Boolean(responses) && !isMessageKind(kind));
   // Users who ignore a link or a button are never counted.
   if (!collects || automatic === false) return null;
-  // Answers that arrive late, or only with a dismissal, finish no step.
+  // Answers that arrive late, or only with a dismissal, finish no step. Nor do partial answers if `steps` is 1.
   return rateOf(Math.max(totals.steps[0] ?? 0, responses ?? 0), totals.shown);
 }
 

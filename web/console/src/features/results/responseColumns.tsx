@@ -72,11 +72,12 @@ export function responseColumns(
 }
 
 function Respondent({ line: { user, at, state, step, late, duplicate } }: { line: ResponseLine }): ReactNode {
+  const progress = step > 0 ? `${humanize(state)} after step ${step}` : humanize(state);
   return (
     <div>
       <UserLink user={user} />
       <div className="muted small nowrap">{formatDateTime(at)}</div>
-      {state !== "completed" && <Badge>{`${humanize(state)} after step ${step}`}</Badge>} {late && <Badge>Late</Badge>}{" "}
+      {state !== "completed" && <Badge>{progress}</Badge>} {late && <Badge>Late</Badge>}{" "}
       {duplicate && <Badge>Duplicate, not counted</Badge>}
     </div>
   );

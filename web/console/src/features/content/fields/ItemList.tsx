@@ -14,6 +14,8 @@ export interface ItemListProps<T> {
   max?: number;
   /** Functions that create an item, by the label of their button. */
   add: Record<string, () => NoInfer<T>>;
+  /** Selects the items that stay at the end of the list when another is added. */
+  staysLast?: (item: T) => boolean;
   isLocked?: boolean;
   canMove?: boolean;
   layout?: "rows" | "boxes" | "cards";
@@ -39,6 +41,10 @@ export function ItemList<T>(props: ItemListProps<T>): ReactNode {
     const item = root.current?.querySelectorAll(":scope > fieldset")[focusIndex];
     item?.querySelector(":scope > details")?.setAttribute("open", "");
     (item?.querySelector<HTMLElement>(selector) ?? root.current?.querySelector("button"))?.focus();
+  }
+  function insert(item: T): void {
+    const index = items.findLastIndex((other) => !props.staysLast?.(other)) + 1;
+    change(items.toSpliced(index, 0, item), index, FIRST_FIELD);
   }
   function remove(item: T, index: number): void {
     undo.remember(`${noun} ${index + 1}`, { item, index });
@@ -80,7 +86,7 @@ export function ItemList<T>(props: ItemListProps<T>): ReactNode {
       {!isLocked && items.length < max && (
         <div className="row">
           {Object.entries(add).map(([label, create]) => (
-            <Button key={label} onClick={() => change([...items, create()], items.length, FIRST_FIELD)}>
+            <Button key={label} onClick={() => insert(create())}>
               <Plus /> <span className="visually-hidden">Add</span> {label}
             </Button>
           ))}

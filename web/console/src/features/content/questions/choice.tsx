@@ -1,4 +1,6 @@
 import { type ReactNode, useContext } from "react";
+import { plural } from "@/lib/format";
+import { Checkbox } from "@/ui/Field";
 import { at, type Binding, itemsOf } from "../binding";
 import { errorIf, type Inspection } from "../checks";
 import { ContentContext } from "../fields/context";
@@ -11,34 +13,65 @@ import { requiredText, type TextEntry } from "../texts";
 type Choice = ChoiceQuestion["choices"][number];
 
 export const newChoice = (): Choice => ({ id: newId(), text: "" });
+const newNoneChoice = (): Choice => ({ id: newId(), text: "None of these", exclusive: true });
+const isExclusive = ({ exclusive = false }: Choice): boolean => exclusive;
 
 const countChoices = ({ choices, other }: ChoiceQuestion): number => choices.length + (other ? 1 : 0);
+/** Returns how many choices a user can select together. */
+const countSelectable = (question: ChoiceQuestion): number =>
+  Math.max(1, countChoices(question) - question.choices.filter(isExclusive).length);
 const choiceText = (choice: Binding<Choice>, index: number): TextEntry =>
   requiredText(`Choice ${index + 1}`, "title", at(choice, "text"));
 
 export function inspectChoice(question: Binding<ChoiceQuestion>): Inspection {
   const count = countChoices(question.value);
   const { min = 0, max = count } = question.value;
+  const selectable = countSelectable(question.value);
+  const minMessage =
+    max <= selectable
+      ? `The minimum cannot be more than ${max}.`
+      : `Users can select at most ${plural(selectable, "choice")} together.`;
   const problems = [
-    ...errorIf(min > max, `${question.path}.min`, `The minimum cannot be more than ${max}.`),
+    ...errorIf(min > Math.min(max, selectable), `${question.path}.min`, minMessage),
     ...errorIf(max > count, `${question.path}.max`, `The question has only ${count} choices.`),
   ];
   return { texts: itemsOf(at(question, "choices")).map(choiceText), problems };
 }
 
 export function ChoiceFields(question: Binding<ChoiceQuestion>): ReactNode {
-  const { isLocked } = useContext(ContentContext);
-  const count = countChoices(question.value);
+  const { isLocked, isVariant } = useContext(ContentContext);
+  const count = countSelectable(question.value);
+  const isMultiple = question.value.type === "some";
+  const hasExclusive = question.value.choices.some(isExclusive);
+  const add = { Choice: newChoice, ...(isMultiple && !hasExclusive && { "“None of these”": newNoneChoice }) };
   return (
     <>
       <h3>Choices</h3>
       {isLocked && (
         <p className="muted small">A renamed choice keeps its answers. Add a new choice to count from zero.</p>
       )}
-      <ItemList list={at(question, "choices")} noun="choice" layout="rows" min={2} add={{ Choice: newChoice }}>
-        {(choice, index) => <TextInput entry={choiceText(choice, index)} hideLabel />}
+      <ItemList list={at(question, "choices")} noun="choice" layout="rows" min={2} add={add} staysLast={isExclusive}>
+        {(choice, index) => (
+          <div className="content-choice">
+            <TextInput entry={choiceText(choice, index)} hideLabel />
+            {/* JSON can leave the flag on a single choice, where the author must be able to clear it. */}
+            {(isMultiple || choice.value.exclusive) && (
+              <Checkbox
+                label="Exclusive"
+                disabled={isVariant && isMultiple}
+                value={isExclusive(choice.value)}
+                onChange={(isOn) => at(choice, "exclusive").set(isOn || undefined)}
+              />
+            )}
+          </div>
+        )}
       </ItemList>
-      {question.value.type === "some" && (
+      {hasExclusive && (
+        <p className="muted small">
+          An exclusive choice clears the other choices, satisfies the minimum and is not shuffled.
+        </p>
+      )}
+      {isMultiple && (
         <div className="fields">
           <IntegerInput label="Minimum selections" {...at(question, "min")} range={[0, count]} />
           <IntegerInput label="Maximum selections" {...at(question, "max")} range={[1, count]} />

@@ -37,7 +37,11 @@ function convert(question: Question, target: Question): Question {
   const { id, title, text, image, optional, next, same_page } = question;
   const converted = patch(target, { id, title, text, image, optional, next, same_page });
   if (!("choices" in question && "choices" in converted)) return converted;
-  return patch(converted, { choices: question.choices, other: question.other, shuffle: question.shuffle });
+  // `exclusive` is a setting of the type, so it comes from `target`.
+  const choices = question.choices.map((choice) =>
+    patch(choice, { exclusive: converted.choices.find((earlier) => earlier.id === choice.id)?.exclusive }),
+  );
+  return patch(converted, { choices, other: question.other, shuffle: question.shuffle });
 }
 
 const commonTexts = (question: Binding<Question>): [TextEntry, TextEntry] => [
