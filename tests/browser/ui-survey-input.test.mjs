@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { press, radio, sees, setUpViews, textbox } from "./lib/ui-live.mjs";
+import { heading, press, radio, sees, setUpViews, textbox } from "./lib/ui-live.mjs";
 
 const live = setUpViews();
 
@@ -75,6 +75,8 @@ test("Other shows and focuses its field, and needs text", async () => {
   await page.keyboard.type(" ");
   await press(page, "next");
   assert.equal(await alertOf(page), "Please specify.");
+  assert.ok(await isUncovered(textbox(page, "Other")));
+  assert.equal(await page.locator("[aria-invalid=true]").getAttribute("name"), "own");
   await page.keyboard.type("Owner\n");
   await live.reaches({ state: "completed", data: { role: "other", "role.other": "Owner", $lang } });
 });
@@ -90,9 +92,17 @@ test("an exclusive choice stands alone, keeps its position and satisfies min", a
   assert.deepEqual(await select("d", "a"), ["a"]);
   assert.deepEqual(await select("Other", "d", "t"), ["t"]);
   const order = await page.locator(".choice").allTextContents();
-  assert.deepEqual([order[3], order[19]], ["d", "t"]);
+  assert.deepEqual([order[3], ...order.slice(19)], ["d", "Other", "t"]);
   await press(page, "next");
   await live.reaches({ state: "completed", data: { uses: ["t"], $lang } });
+});
+
+test("a long list states its limits, and keeps its question in sight", async () => {
+  await live.put({ kind: "survey", questions: [question("some", "uses", { choices: choices("abcdefghijklmn"), min: 2, max: 3 })] });
+  const page = await live.open(PHONE);
+  await page.getByRole("checkbox").last().tap();
+  assert.ok(await isUncovered(heading(page, "uses")));
+  assert.equal(await page.locator("#help").textContent(), "Choose at least 2.\nChoose at most 3.");
 });
 
 test("the button reads Send on a branch that ends the survey", async () => {

@@ -51,7 +51,7 @@ function rating(question: Question, speech: Speech, answer: Answer, suffix: stri
   const marks: HTMLElement[] = [];
   const labels = Array.from({ length: to - from + 1 }, (_, at) => {
     const value = from + at;
-    const mark = make("span", {}, isDrawn ? icon(look === "stars" ? STAR : face((2 * at) / (to - from) - 1)) : `${value}`);
+    const mark = make("span", { "aria-hidden": "true" }, isDrawn ? icon(look === "stars" ? STAR : face((2 * at) / (to - from) - 1)) : `${value}`);
     marks.push(mark);
     // What the ends mean is read with them.
     const name = [value, value === from ? ends[0] : value === to && ends[1]].filter((part) => part !== "" && part !== false).join(", ");
@@ -60,7 +60,6 @@ function rating(question: Question, speech: Speech, answer: Answer, suffix: stri
   light(typeof answer === "number" ? answer : -1);
   const changed = (): void => light(Number(scale.querySelector<HTMLInputElement>(":checked")?.value));
   const scale = make("div", { class: `scale ${isDrawn ? look : "numbers"}`, part: "scale", input: changed }, ...labels);
-  scale.classList.toggle("long", labels.length > 10);
   return make("div", {}, scale, ends.some(Boolean) && make("div", { class: "ends", "aria-hidden": "true" }, ...ends.map((end) => make("span", {}, end))));
 }
 
@@ -69,7 +68,10 @@ function choices(question: Question, speech: Speech, answer: Answer, own: Answer
   // A released view, or an edit of the survey, can leave an exclusive choice beside others.
   const chosen = [answer].flat().filter((id, _, ids) => ids.length === 1 || !isExclusive(question, id));
   const words = make("input", { class: "field own", part: "field", name: OWN + suffix, value: (own as string) ?? "", "aria-label": speech.word("other"), "aria-describedby": `fault${suffix}` });
-  const all = other ? [...choices, { id: "other", text: speech.word("other") }] : choices;
+  const all = [...choices];
+  // "None of these" also refers to Other, so it stays last.
+  const otherIndex = choices.map(({ id }) => isExclusive(question, id)).lastIndexOf(false) + 1;
+  if (other) all.splice(otherIndex, 0, { id: "other", text: speech.word("other") });
   const showWriteIn = (): void => {
     words.required = !!list.querySelector("[value=other]:checked");
     words.hidden = !words.required;
@@ -96,10 +98,18 @@ function choices(question: Question, speech: Speech, answer: Answer, own: Answer
         make("span", {}, speech.text(text)),
       ),
     ),
-    !!other && words,
   );
+  if (other) list.children[otherIndex]?.after(words);
   showWriteIn();
   return list;
+}
+
+/** Returns a question's help text. Without one, a multiple-choice question states its limits. */
+export function helpOf({ type, text, min = 0, max = 0, choices = [], other }: Question, speech: Speech): string {
+  const help = speech.text(text);
+  if (help || type !== "some") return help;
+  const hasMax = max > 0 && max < choices.length + (other ? 1 : 0);
+  return [min > 1 && speech.word("least", min), hasMax && speech.word("most", max)].filter(Boolean).join("\n");
 }
 
 /** Returns the attributes that give a control or group its question's title, help text and error. */

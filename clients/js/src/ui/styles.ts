@@ -16,6 +16,7 @@ const STYLES = `
   --muted: var(--engage-muted, var(--theme-text, #5a6070));
   --line: var(--engage-border, var(--theme-border, #dfe2e9));
   --field: var(--theme-field, #868c9c);
+  --error: color-mix(in srgb, var(--text) 40%, #f32);
   --soft: rgb(128 134 150 / .12);
   --shade: rgb(16 20 40 / .14);
   --round: var(--engage-radius, var(--theme-radius, 14px));
@@ -93,7 +94,7 @@ img { display: block; width: 100%; height: 100%; object-fit: contain; overflow: 
 }
 .button.quiet { background: none; color: var(--text); border-color: var(--line); }
 .button.bare { background: none; color: var(--muted); padding-inline: 10px; }
-.button:hover { filter: brightness(1.08); }
+.button:hover { filter: brightness(.94); }
 .button.quiet:hover, .button.bare:hover, .close:hover { filter: none; background: var(--soft); }
 .close {
   position: absolute; top: 12px; inset-inline-end: 12px; width: 32px; height: 32px; padding: 6px; border: 0; border-radius: var(--small); background: none; color: var(--muted);
@@ -115,11 +116,12 @@ h2:focus-visible { outline: 0; }
 .top > .line .close, .bottom > .line .close { top: 50%; transform: translateY(-50%); }
 
 /* Questions. */
-.head { flex: none; min-height: 48px; padding: 18px 20px 8px; }
-.center .head { padding: 22px 28px 8px; }
+.head { flex: none; min-height: 48px; padding: 20px 20px 8px; }
+.center .head { padding: 24px 28px 8px; }
 .panel .head + .body { padding-top: 4px; }
 .head .logo:last-child { margin: 0; }
-.ask :is(input, textarea) { scroll-margin: 16px; }
+.ask input, .field, .question, .fault { scroll-margin: 16px; }
+.question > :empty + .ask { margin-top: 4px; }
 .ask { border: 0; margin: 16px 0 0; padding: 0; min-width: 0; }
 .ask label { position: relative; display: block; cursor: pointer; }
 .scale { display: flex; }
@@ -145,8 +147,9 @@ h2:focus-visible { outline: 0; }
 :is(.question, .grid) + :is(.question, .grid) { margin-top: 24px; }
 .question :is(.fault, .button) { margin-top: 8px; }
 /* The Clear button keeps its room, so that no control moves under the pointer. */
-.optional { display: flex; align-items: center; margin-top: 2px; font-size: 13px; color: var(--muted); }
-.optional .button { min-height: 32px; margin: 0; margin-inline: auto -10px; padding-block: 0; visibility: hidden; }
+.optional { display: flex; flex-wrap: wrap; align-items: baseline; margin-top: 2px; font-size: 13px; color: var(--muted); }
+.optional .button { min-height: 32px; margin: 0; margin-inline: auto -10px; padding-block: 0; font-weight: 400; text-decoration: underline; visibility: hidden; }
+.optional span + .button { margin: -6px 4px; }
 .answered .optional .button { visibility: inherit; }
 .grid { container-type: inline-size; }
 .grid .question h2 { font-size: 15px; font-weight: 550; }
@@ -155,14 +158,14 @@ h2:focus-visible { outline: 0; }
 @container (min-width: 480px) {
   .grid .question { display: grid; grid-template-columns: minmax(0, 2fr) minmax(0, 3fr); column-gap: 16px; }
   .grid .question + .question { margin-top: 8px; padding-top: 8px; border-top: 1px solid var(--line); }
-  .grid .question > :first-child { align-self: start; padding-top: 12px; }
+  .grid .question > :first-child { align-self: start; display: grid; align-content: center; min-height: 44px; }
   .grid .question h2 { padding: 0; }
   .grid .question .ask { margin: 0; }
-  .grid :is(.fault, .optional) { grid-column: 2; }
+  .grid .fault { grid-column: 2; }
 }
 
 .choice input { position: absolute; top: 13px; inset-inline-start: 13px; width: 18px; height: 18px; margin: 0; accent-color: var(--accent); cursor: pointer; }
-.choice + .choice { margin-top: 8px; }
+:is(.choice, .own) + .choice { margin-top: 8px; }
 .choice > span { display: block; min-height: 44px; padding: 10px 14px 10px 42px; border: 1px solid var(--line); border-radius: var(--small); overflow-wrap: anywhere; }
 [dir="rtl"] .choice > span { padding: 10px 42px 10px 14px; }
 .choice input:hover + span, .choice > span:hover { border-color: var(--field); }
@@ -173,8 +176,9 @@ h2:focus-visible { outline: 0; }
   font: inherit; font-size: 16px; line-height: 1.4; resize: vertical; appearance: none;
 }
 .field:focus { outline: 2px solid var(--accent); outline-offset: -1px; border-color: transparent; }
+.field[aria-invalid="true"], [aria-invalid="true"] .numbers span { border-color: var(--error); outline-color: var(--error); }
 .own { margin-top: 8px; }
-.fault { flex: 1 0 100%; color: color-mix(in srgb, var(--text) 40%, #f32); font-size: 14px; }
+.fault { flex: 1 0 100%; color: var(--error); font-size: 14px; }
 .fault:empty, [hidden] { display: none !important; }
 .bar { height: 3px; background: var(--line); flex: none; }
 .bar i { display: block; height: 100%; background: var(--accent); }
@@ -219,7 +223,11 @@ h2:focus-visible { outline: 0; }
   .center .foot { padding: 16px 20px 20px; }
 }
 /* Each of a scale's eleven targets stays 24 px wide. */
-@media (max-width: 350px) { .scale.long { margin-inline: -10px; } }
+@media (max-width: 350px) {
+  .center, .wide:where(.corner) { width: calc(100vw - 24px); }
+  .panel form ~ .close { inset-inline-end: 4px; }
+  .panel form > :is(.head, .body, .foot) { padding-inline: 12px; }
+}
 /* A preview is as wide as its place, whatever the window is. */
 @container (max-width: 640px) {
   .top > .line, .bottom > .line { flex-direction: column; align-items: flex-start; padding: 14px 20px; gap: 10px; }
@@ -254,6 +262,7 @@ h2:focus-visible { outline: 0; }
   .numbers input:checked + span, .faces input:checked + span { forced-color-adjust: none; background: Highlight; color: HighlightText; }
   .choice input:checked + span { border-color: Highlight; }
   .stars .on { color: Highlight; }
+  .fault { font-weight: 650; }
   .bar i { background: Highlight; }
   .ring { outline: 3px solid Highlight; }
   .button { border-color: ButtonText; }

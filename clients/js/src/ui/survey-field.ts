@@ -5,7 +5,7 @@ import type { Answer, Answers } from "./answers.ts";
 import { make } from "./dom.ts";
 import { limitEdit } from "./field-limit.ts";
 import type { Question } from "./payload.ts";
-import { controls, fault, maxLengthOf, read } from "./questions.ts";
+import { controls, fault, helpOf, maxLengthOf, read } from "./questions.ts";
 import type { Speech } from "./speech.ts";
 import { button, headline, paragraph, picture } from "./view.ts";
 
@@ -26,6 +26,7 @@ export interface Field {
   readonly question: Question;
   /** Fires `input` after every change. */
   readonly element: HTMLElement;
+  readonly title: HTMLElement;
   readonly error: HTMLElement;
   /** Returns what is typed or selected. */
   input(): Answers;
@@ -69,8 +70,12 @@ export function createField({ question, speech, values, suffix, isShared, hasRoo
     // Setting the same text again would repeat its announcement for every key.
     if (error.textContent !== message) error.textContent = message;
     const isInvalid = !!message && !!findFault();
-    for (const control of element.querySelectorAll("[role=radiogroup],[type=checkbox],.field")) control.setAttribute("aria-invalid", `${isInvalid}`);
-    if (message) error.scrollIntoView({ block: "nearest" });
+    const isAboutText = type === "text" || !!find(".own:invalid") || message.startsWith(speech.word("full"));
+    for (const control of element.querySelectorAll("[role=radiogroup],[type=checkbox],.field")) {
+      control.setAttribute("aria-invalid", `${isInvalid && control.matches(".field") === isAboutText}`);
+    }
+    // An error beside the buttons takes its room from the controls, and could hide the focused one.
+    if (message) for (const shown of [find(":focus"), error]) shown?.scrollIntoView({ block: "nearest" });
   };
 
   const edited = (event: InputEvent): void => {
@@ -108,27 +113,29 @@ export function createField({ question, speech, values, suffix, isShared, hasRoo
   const mark = isShared && !!optional && type !== "info" && make("span", {}, speech.word("optional"));
   const clearButton = canClear && button(speech.word("clear"), "bare", `clear${suffix}`, clear);
   if (clearButton) clearButton.setAttribute("aria-describedby", title.id);
+  const optionalRow = (mark || clearButton) && make("div", { class: "optional" }, mark, clearButton);
+  const help = paragraph(speech, helpOf(question, speech), { id: `help${suffix}` });
   const element = make(
     "div",
     { class: "question", input: edited, compositionend: edited, keydown: canClear && clearOnDelete },
-    make("div", {}, title, paragraph(speech, question.text, { id: `help${suffix}` }), picture(speech, question.image)),
+    make("div", {}, title, help, picture(speech, question.image), isShared && optionalRow),
     controls(question, speech, values, suffix),
     hasLink && linkButton(question, speech, "quiet", followLink),
-    (mark || clearButton) && make("div", { class: "optional" }, mark, clearButton),
-    isShared && error,
+    isShared ? error : optionalRow,
   );
   element.classList.toggle("answered", answer() !== null);
 
   return {
     question,
     element,
+    title,
     error,
     input,
     answer,
     fault: findFault,
     setError,
     focus() {
-      const control = find(".field:invalid") ?? find(":checked") ?? find("input,textarea,.button");
+      const control = find(".field:invalid") ?? find(":checked") ?? find("input,textarea,[name=link]");
       if (control) element.scrollIntoView({ block: "nearest" });
       control?.focus();
       return !!control;

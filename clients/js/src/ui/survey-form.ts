@@ -40,6 +40,9 @@ export interface SurveyForm {
   validate(count: number): Answers | undefined;
 }
 
+/** A longer title scrolls with its choices, because it would leave them too little room on a phone. */
+const MAX_PINNED_TITLE_LENGTH = 80;
+
 /** Puts adjacent ratings of one scale into a grid. Each row stays a radio group, for the keyboard and screen readers. */
 function arrange(fields: readonly Field[]): HTMLElement[] {
   const blocks: HTMLElement[] = [];
@@ -136,10 +139,11 @@ export function createForm({ page, speech, values, header, intro, isClosable, en
   const submitButton = button(submitLabel(), endsWithLink ? "quiet" : "", "next", undefined);
   // The controls of a long page must not scroll under the close button, so that gets a row of its own.
   const hasHead = isClosable && (isShared || !!last.choices);
+  const pinsTitle = !isShared && !intro && !header.some(Boolean) && speech.text(last.title).length <= MAX_PINNED_TITLE_LENGTH;
   const form = make(
     "form",
     { novalidate: true, submit, click: advanceOnClick, keypress: moveOnEnter, input: edited, compositionend: edited },
-    hasHead && make("div", { class: "head" }, ...header),
+    hasHead && make("div", { class: "head" }, ...header, pinsTitle && fields[0]?.title),
     make("div", { class: "body" }, ...(hasHead ? [] : header), intro, ...arrange(fields)),
     make(
       "div",

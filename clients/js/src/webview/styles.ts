@@ -39,7 +39,8 @@ h2, .lead { padding-inline-end: 36px; }
 .panel .line .button, .optional .button, .button { min-width: 44px; min-height: 44px; }
 .close, .center .close { top: 4px; inset-inline-end: 4px; width: 44px; height: 44px; padding: 12px; background: var(--back); }
 .line { min-height: 52px; }
-.field { resize: none; scroll-margin: 3px; max-height: calc(var(--height, 100vh) - 130px - var(--top) - var(--bottom)); }
+.ask .field, .question, .fault { scroll-margin: 3px; }
+.field { resize: none; max-height: calc(var(--height, 100vh) - 130px - var(--top) - var(--bottom)); }
 /* The close button would cover the field. */
 @media (max-height: 240px) {
   .panel:has(.field:focus) .close { visibility: hidden; }
