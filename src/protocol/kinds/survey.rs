@@ -175,6 +175,7 @@ fn read_choices<'a>(question: &PayloadObject<'a>, choice_fields: &[&str], faults
     question.require(&["choices"], faults);
     question.is("shuffle", Flag::Off, faults);
     let mut ids = BTreeSet::new();
+    let mut exclusive_count = 0;
     if question.is("other", Flag::Off, faults) {
         ids.insert(OTHER);
     }
@@ -182,13 +183,14 @@ fn read_choices<'a>(question: &PayloadObject<'a>, choice_fields: &[&str], faults
         let Some(choice) = PayloadObject::read(choice, &path, choice_fields, faults) else { continue };
         choice.require(&["id", "text"], faults);
         choice.texts("text", Length::Title, faults);
-        choice.is("exclusive", Flag::Off, faults);
+        exclusive_count += i64::from(choice.is("exclusive", Flag::Off, faults));
         if choice.id(faults).is_some_and(|id| !ids.insert(id)) {
             choice.reject("id", "duplicates the ID of another choice", faults);
         }
     }
     let count = i64::try_from(ids.len()).unwrap_or(i64::MAX).max(1);
-    let (min, max) = (question.integer("min", 0..=count, faults), question.integer("max", 1..=count, faults));
+    let min = question.integer("min", 0..=(count - exclusive_count).max(1), faults);
+    let max = question.integer("max", 1..=count, faults);
     if min.zip(max).is_some_and(|(min, max)| min > max) {
         question.reject("min", "must not exceed `max`", faults);
     }

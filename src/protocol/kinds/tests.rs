@@ -132,6 +132,10 @@ fn faults_have_field_paths() {
         (question(json!({"next": [{"min": 5, "max": 3, "to": "b"}]})), "next[0].min"),
         (question(json!({"type": "one", "choices": [{"id": "x", "text": "X"}, {"id": "x", "text": "Y"}]})), "choices[1].id"),
         (
+            question(json!({"type": "some", "min": 2, "choices": [{"id": "x", "text": "X", "exclusive": true}, {"id": "y", "text": "Y"}]})),
+            "min",
+        ),
+        (
             question(json!({"type": "one", "choices": [{"id": "x", "text": "X", "exclusive": true}, {"id": "y", "text": "Y"}]})),
             "choices[0].exclusive",
         ),
