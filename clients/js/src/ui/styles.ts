@@ -149,7 +149,7 @@ h2:focus-visible { outline: 0; }
 /* The Clear button keeps its room, so that no control moves under the pointer. */
 .optional { display: flex; flex-wrap: wrap; align-items: baseline; margin-top: 2px; font-size: 13px; color: var(--muted); }
 .optional .button { min-height: 32px; margin: 0; margin-inline: auto -10px; padding-block: 0; font-weight: 400; text-decoration: underline; visibility: hidden; }
-.optional span + .button { margin: -6px 4px; }
+.optional span + .button { margin: -6px 4px; border: 0; outline-offset: -4px; }
 .answered .optional .button { visibility: inherit; }
 .grid { container-type: inline-size; }
 .grid .question h2 { font-size: 15px; font-weight: 550; }
