@@ -35,7 +35,7 @@ async fn campaign_start_survives_a_leader_kill() {
     let mut cluster = Cluster::start(Plan::of(3)).await;
     for iteration in 0..4 {
         // Shard 0 coordinates campaigns. Kill its leader during the request, slightly later in each iteration.
-        let leader = cluster.index_of(cluster.view().await.shards()[0]["leader"].as_str().expect("a leader"));
+        let leader = cluster.index_of(cluster.until_balanced().await.leader(0).expect("a leader"));
         let nodes = (0..3).filter(|index| *index != leader).map(|index| cluster.member(index).publisher()).collect();
         let id = fresh("campaign");
         let creation = tokio::spawn(create_campaign(nodes, id.clone()));

@@ -101,7 +101,7 @@ async fn flipped_bits_in_every_kind_of_file_heal() {
 async fn damage_found_during_a_replacement_heals() {
     let (mut cluster, survey, responses) =
         cluster_with_responses(Plan::of(3).with("cluster.shards", "1").with("node.scrub_every", "0s")).await;
-    let leader = cluster.index_of(cluster.view().await.leader(0).expect("a leader"));
+    let leader = cluster.index_of(cluster.until_balanced().await.leader(0).expect("a leader"));
     let (replaced, follower) = ((leader + 1) % 3, (leader + 2) % 3);
     let folder = cluster.member(leader).data_dir().join("snapshots/0");
     flip_bit(&largest_file(&folder.join("responses/tables")), |_| 100, 0);
@@ -115,7 +115,7 @@ async fn damage_found_during_a_replacement_heals() {
     assert_replicas_are_equal(&cluster, 1).await;
 
     // An erasure reads a follower's damaged block, and must still reach that node's files.
-    let leader = cluster.index_of(cluster.view().await.leader(0).expect("a leader"));
+    let leader = cluster.index_of(cluster.until_balanced().await.leader(0).expect("a leader"));
     let damaged = if leader == replaced { follower } else { replaced };
     let data_dir = cluster.member(damaged).data_dir();
     cluster.stop(damaged).await;
