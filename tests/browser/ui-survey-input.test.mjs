@@ -102,7 +102,7 @@ test("a long list states its limits, and keeps its question in sight", async () 
   const page = await live.open(PHONE);
   await page.getByRole("checkbox").last().tap();
   assert.ok(await isUncovered(heading(page, "uses")));
-  assert.equal(await page.locator("#help").textContent(), "Choose at least 2.\nChoose at most 3.");
+  assert.equal(await page.locator("#help").textContent(), "Choose 2–3.");
 });
 
 test("the button reads Send on a branch that ends the survey", async () => {

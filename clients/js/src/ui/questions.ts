@@ -105,11 +105,12 @@ function choices(question: Question, speech: Speech, answer: Answer, own: Answer
 }
 
 /** Returns a question's help text. Without one, a multiple-choice question states its limits. */
-export function helpOf({ type, text, min = 0, max = 0, choices = [], other }: Question, speech: Speech): string {
+export function helpOf({ type, text, min, max, choices = [], other }: Question, speech: Speech): string {
   const help = speech.text(text);
   if (help || type !== "some") return help;
-  const hasMax = max > 0 && max < choices.length + (other ? 1 : 0);
-  return [min > 1 && speech.word("least", min), hasMax && speech.word("most", max)].filter(Boolean).join("\n");
+  const count = choices.filter(({ exclusive }) => !exclusive).length + (other ? 1 : 0);
+  const [least, most] = [within(min, 1, count, 1), within(max, 1, count, count)];
+  return least > 1 || most < count ? speech.word("choose", least < most ? `${least}–${most}` : least) : "";
 }
 
 /** Returns the attributes that give a control or group its question's title, help text and error. */
