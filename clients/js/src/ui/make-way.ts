@@ -2,13 +2,14 @@
  * Keeps a checklist clear of the other views. It fits between banners, and hides for a tour and for a view that it
  * would overlap.
  */
+import { findOverlays } from "./page-index.ts";
 
 const overlaps = (one: DOMRect, other: DOMRect): boolean =>
   one.left < other.right && other.left < one.right && one.top < other.bottom && other.top < one.bottom;
 
 /** Call it regularly while `element` is open. */
 export function makeWay(element: HTMLElement): void {
-  const hosts = [...document.querySelectorAll("engage-view:not([inline])")];
+  const hosts = findOverlays("engage-view:not([inline])");
   const others = hosts.flatMap((host) => [
     ...(host.shadowRoot?.querySelectorAll<HTMLElement>(":is(.layer,.panel):not(.checklist)") ?? []),
   ]);

@@ -1,6 +1,7 @@
 /**
  * Decides how views relate to the app's own overlays: dialogs, popovers and fullscreen elements.
  */
+import { findOverlays } from "./page-index.ts";
 import { closest, isBarred } from "./target.ts";
 
 /** Older browsers reject the selector. */
@@ -23,7 +24,7 @@ export function containerFor(spot: Element, target: Element | undefined): Elemen
 
 /** The browser closes these on any outside click, and no script can prevent that. */
 const lightDismissForm = (): Element | undefined =>
-  [...document.querySelectorAll("[popover]:not([popover=manual]),dialog[closedby=any]")].find(
+  findOverlays("[popover]:not([popover=manual]),dialog[closedby=any]").find(
     (popup) => isRendered(popup) && popup.querySelector("input,textarea,select"),
   );
 
@@ -34,12 +35,12 @@ export function mustYield(parent: Element, target: Element | undefined, modal: E
   if (document.fullscreenElement && !closest(parent, isFullscreen)) return true;
   if (target) return isBarred(target);
   // Radix bars the page for menus too. Hiding a banner for every menu would make it flicker.
-  return (isBarred() && [...document.querySelectorAll("[role$=dialog]")].some(isRendered)) || !!lightDismissForm();
+  return (isBarred() && findOverlays("[role$=dialog]").some(isRendered)) || !!lightDismissForm();
 }
 
 /** Radix marks neither its dialogs nor its menus as modal. It bars everything except the topmost one. */
 const barringPopup = (): Element | undefined =>
-  [...document.querySelectorAll(":is([role$=dialog],[role=menu]):not([data-state=closed])")]
+  findOverlays(":is([role$=dialog],[role=menu]):not([data-state=closed])")
     .filter((popup) => isRendered(popup) && !isBarred(popup))
     .pop();
 

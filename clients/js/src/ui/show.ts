@@ -24,7 +24,7 @@ import { isStopOn } from "./tour-pages.ts";
 import { displaces, hasEnded, inTurn, isAwaited } from "./turns.ts";
 import type { View } from "./view.ts";
 import { createView } from "./views.ts";
-import { belongs, exceptions } from "./where.ts";
+import { belongs, exceptions, pageOf } from "./where.ts";
 
 /** How to show. */
 export interface ShowOptions {
@@ -80,6 +80,12 @@ const startsOn = (delivery: Delivery, path: string): boolean => {
   const payload = delivery.payload as Payload;
   return !isExcluded(delivery, path) && (payload.kind === "tour" ? isStopOn(payload, 0, path) : belongs(payload.where, path));
 };
+
+/** Returns a function that computes a value on its first call, and reuses it afterwards. */
+function lazy<T>(compute: () => T): () => T {
+  let result: { value: T } | undefined;
+  return () => (result ??= { value: compute() }).value;
+}
 
 /** Draws what `engage` is offered, until it is stopped. */
 export function show(engage: Engage, options: ShowOptions = {}): { stop(): void } {
@@ -153,16 +159,17 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     const all = order.map((delivery) => items.get(delivery) as Item);
     /** The views that have their slot. */
     const placed = new Set<Item>();
-    const modal = openModal();
-    const overlay = topOverlay(modal);
+    // The page is not searched while every view waits for another page.
+    const modal = lazy(openModal);
+    const overlay = lazy(() => topOverlay(modal()));
     for (const item of all) {
       const { id, requested, payload } = item.delivery;
       countDelay(item.delivery, startsOn(item.delivery, here), engage.isVisible());
       const isOpening = requested && (!item.wasSeen || attempts.isWaiting(id));
-      if (isOpening && (payload as Payload).kind !== "tour") item.overlay = overlay;
+      if (isOpening && (payload as Payload).kind !== "tour") item.overlay = overlay();
     }
     const spotOf = (item: Item): Element | undefined =>
-      hasEnded(engage, item.delivery) || isExcluded(item.delivery, here) ? undefined : (item.overlay === overlay && overlay) || item.view.spot(here);
+      hasEnded(engage, item.delivery) || isExcluded(item.delivery, here) ? undefined : (item.overlay && item.overlay === overlay() && item.overlay) || item.view.spot(here);
     for (const { view, delivery } of all) if (view.lead && delivery.requested && opener.takeRequest(delivery.id)) view.lead(here);
     for (const item of all) {
       const { panel } = item;
@@ -172,7 +179,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
       if (!panel.isOpen) continue;
       if (parent) {
         placed.add(item);
-        open(item, parent, modal);
+        open(item, parent, modal());
       } else panel.close();
     }
     const spotFor = (item: Item): Element | undefined =>
@@ -197,9 +204,9 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
       const hasSlot = rivals.every((other) => hides(item, other) || isStale(other));
       if (!item.panel.isOpen && !hasSlot) deferIfCapped(item);
       const parent = !item.panel.isOpen && hasSlot && spotFor(item);
-      if (!parent || (modal && modal !== parent)) continue;
+      if (!parent || (modal() && modal() !== parent)) continue;
       const target = item.view.about?.();
-      const isBlocked = isBarred(target) || mustYield(containerFor(parent, target), target, modal);
+      const isBlocked = isBarred(target) || mustYield(containerFor(parent, target), target, modal());
       if (isBlocked && parent !== item.overlay) continue;
       // It would take the screen from under the person's hands.
       const isBusy = (isAnswering && !isAwaited(item.delivery)) || (!item.wasSeen && !item.delivery.requested && Date.now() - typedAt < PAUSED_MS);
@@ -213,7 +220,7 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
       }
       placed.add(item);
       if (item.isOutdated()) item.view.draw();
-      open(item, parent, modal);
+      open(item, parent, modal());
     }
   };
 
@@ -267,7 +274,8 @@ export function show(engage: Engage, options: ShowOptions = {}): { stop(): void 
     const panel = createPanel(payload.kind === "tour" ? "tour" : placeOf(payload), speech(payload), false, () => view.close(), look);
     const drafts = draftOf(engage, delivery);
     const view = createView({
-      ...{ subject: delivery, panel, isPreview: false, drafts, activity, speech, path, request, openCampaign, look },
+      ...{ subject: delivery, panel, isPreview: false, drafts, activity, speech, request, openCampaign, look },
+      path: () => pageOf(options.path?.() ?? location.pathname + location.hash),
       over: () => remove(delivery),
       announce: () => announce(panel),
       expectReturn: () => opener.expect(delivery.id),

@@ -2,23 +2,16 @@
  * Finds what a stop of a tour is about, wherever in the page it is.
  */
 import { complain } from "./complain.ts";
-
-/** The first that is found in the page, or else inside of its components, where their insides are open. The views are no part of the page. */
-function search(find: (root: ParentNode) => Element | undefined, root: ParentNode = document): Element | undefined {
-  const found = find(root);
-  if (found) return found;
-  for (const { localName, shadowRoot } of root.querySelectorAll("*")) {
-    const inside = shadowRoot && localName !== "engage-view" && search(find, shadowRoot);
-    if (inside) return inside;
-  }
-  return undefined;
-}
+import { overlaysByRoot, pageRoots } from "./page-index.ts";
 
 /**
  * Whether what says that it is modal keeps people from the page: it has the middle of the screen then, or can be seen beside what dims that. A banner in a corner doesn't, nor does
  * what an app keeps in its page while it is closed.
  */
 const isCovering = (dialog: Element): boolean => {
+  // Hit tests are slow on a large page, so a closed dialog is ruled out first.
+  const isHidden = dialog.checkVisibility?.({ checkOpacity: true, checkVisibilityCSS: true }) === false;
+  if (isHidden && getComputedStyle(dialog).display !== "contents") return false;
   // From outside, a component is one element.
   const root = dialog.getRootNode() as Document | ShadowRoot;
   /** What can be seen there and clicked, but for the views. */
@@ -31,9 +24,16 @@ const isCovering = (dialog: Element): boolean => {
   return isIn(middle) || (isDimmed && isIn(hit(left + width / 2, top + height / 2)));
 };
 
-/** What blocks the page: a modal dialog of the app, by the browser or by a library. Everything outside of it can't be used. */
-export const openModal = (): Element | undefined =>
-  search((root) => [...root.querySelectorAll("dialog:modal")].pop() ?? [...root.querySelectorAll('[aria-modal="true"]')].filter(isCovering).pop());
+/** Returns the app's open modal dialog, whether native or drawn by a library. */
+export function openModal(): Element | undefined {
+  for (const overlays of overlaysByRoot().values()) {
+    const modal =
+      overlays.filter((one) => one.matches("dialog:modal")).pop() ??
+      overlays.filter((one) => one.matches("[aria-modal=true]") && isCovering(one)).pop();
+    if (modal) return modal;
+  }
+  return undefined;
+}
 
 /** Whether the app keeps the pointer from something: as long as a dialog or a menu of Radix is open, all else is like that, and nothing says that it is modal. */
 export const isBarred = (element: Element = document.body): boolean => document.body.style.pointerEvents === "none" && getComputedStyle(element).pointerEvents === "none";
@@ -55,10 +55,7 @@ export const isRendered = (element: Element): boolean => {
 export function findAll(selector: string): Element[] {
   const found: Element[] = [];
   try {
-    search((root) => {
-      for (const element of root.querySelectorAll(selector)) found.push(element);
-      return undefined;
-    });
+    for (const root of pageRoots()) for (const element of root.querySelectorAll(selector)) found.push(element);
   } catch {
     complain(`the tour target ${selector} is not a valid CSS selector`);
   }
