@@ -2,7 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { startNode } from "./lib/node.mjs";
+import { createDevice, openEngine } from "./lib/survey-device.mjs";
 import { press, radio, sees, setUpViews, textbox } from "./lib/ui-live.mjs";
+import { startPages } from "./lib/ui-site.mjs";
 import { until } from "./lib/wait.mjs";
 
 const live = setUpViews();
@@ -76,6 +79,90 @@ test("the survey page keeps the input of its first screen and of its form", asyn
   await press(page, "action");
   await complete(page);
   assert.equal(await stored(page), null);
+});
+
+test("the survey page resumes after an introduction that shares its page", async () => {
+  const [name, ...rest] = SURVEY.questions;
+  await live.put({ ...SURVEY, questions: [{ id: "intro", type: "info", title: "intro" }, { ...name, same_page: true }, ...rest] });
+  const page = await live.openLink();
+  await press(page, "action");
+  await fill(page);
+  await page.reload();
+  await sees(page, "intro");
+  await press(page, "action");
+  await complete(page, { ...ANSWERS, intro: "clicked" });
+});
+
+test("the survey page stops at an unsent correction when its first question is answered again", async () => {
+  await live.put({ ...SURVEY, questions: [...SURVEY.questions, text("more")] });
+  const page = await live.openLink();
+  await press(page, "action");
+  await fill(page);
+  await press(page, "next");
+  await press(page, "back");
+  await textbox(page, "why").fill("Corrected");
+  await page.reload();
+  await textbox(page, "name").fill("Ann");
+  await press(page, "action");
+  assert.equal(await textbox(page, "why").inputValue(), "Corrected");
+});
+
+test("a snooze keeps an info question's answer, and a missing write-in is asked for again", async () => {
+  const choices = [..."ab"].map((id) => ({ id, text: id }));
+  const role = { id: "role", type: "one", title: "role", choices, other: true, same_page: true };
+  await live.put({ ...SURVEY, questions: [{ id: "intro", type: "info", title: "intro" }, role, text("why")] }, { engagement: { snooze: "1s" } });
+  const page = await live.open();
+  await radio(page, "role", "a").click();
+  await press(page, "next");
+  await press(page, "back");
+  await radio(page, "role", "other").click();
+  await textbox(page, "Other").fill("Unsent");
+  await press(page, "close");
+  await live.reaches({ data: { intro: "clicked", role: "other", $lang: "en" } });
+  await page.evaluate(() => sessionStorage.clear());
+  await page.reload();
+  await textbox(page, "Other").waitFor();
+});
+
+test("a correction on a later page or in another tab stays when the user returns", async (t) => {
+  const [browser, site, node] = await Promise.all([openEngine(), startPages(), startNode()]);
+  t.after(() => Promise.all([browser.close(), site.close(), node.remove()]));
+  const payload = { kind: "survey", questions: [..."abcd"].map((id) => text(id)) };
+  for (const [steps, leave, comeBack] of [[1, "load", "goBack"], [4, "load", "goBack"], [1, "switchTab", "switchTab"]]) {
+    await t.test(`${comeBack} with steps ${steps}`, async (t) => {
+      const user = `${leave}-${steps}`;
+      await node.api.publish(user, { id: "it", payload, steps, settle_on: "completed" });
+      const device = await createDevice({ browser, site, node, user, name: "laptop" });
+      t.after(() => device.close());
+      const data = { $lang: "en" };
+      const answer = async (id, value) => {
+        await device.waitFor(`asks for ${id}`, ({ heading }) => heading === id);
+        await device.page.evaluate((value) => probe.type(value), value);
+        data[id] = value;
+        await click("next");
+        await device.reconnect();
+        assert.deepEqual((await node.api.delivery(user, "it")).data, data);
+      };
+      const click = (name) =>
+        device.page.evaluate((name) => {
+          for (const view of document.querySelectorAll("engage-view")) view.shadowRoot.querySelector(`[name=${name}]`)?.click();
+        }, name);
+      await device.open();
+      await answer("a", "First");
+      await device[leave]();
+      await answer("b", "First");
+      await click("back");
+      await click("back");
+      await answer("a", "Corrected");
+      await answer("b", "First");
+      await answer("c", "First");
+      assert.notEqual(await device[comeBack](), false, "the page was not cached");
+      await device.waitFor("resumes", ({ heading }) => heading === "d");
+      await click("back");
+      await click("back");
+      await answer("b", "Corrected");
+    });
+  }
 });
 
 test("the survey page takes over a draft of 0.5.0", async () => {

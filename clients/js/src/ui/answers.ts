@@ -7,10 +7,12 @@ import type { Question } from "./payload.ts";
 export type Answer = number | string | readonly string[] | null;
 export type Answers = Record<string, Answer>;
 
-/** The state of a survey that is not yet acked. */
+/** The state of an unfinished survey, including the input that is not yet acked. */
 export interface Draft {
   /** The delivery's data when the draft was saved. An answer that has changed since came from another device. */
   readonly data?: unknown;
+  /** The highest step so far. The server ignores the data of a lower one. */
+  readonly highest?: number;
   /** The answers of the finished pages, also on branches that the user has left. Defaults to `data`. */
   readonly given?: Answers;
   /** The input that differs from those answers. */

@@ -42,6 +42,8 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   let highest = 0;
   /** The delivery's data when this view last sent or received it. */
   let acked: unknown;
+  /** The draft starts with the first input. It outlasts the acks, which a page in the back/forward cache misses. */
+  let hasDraft = false;
   let isDone = false;
   const ranks = new Map<string, number>();
 
@@ -50,10 +52,10 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   const page = (): Question[] => pageAt(questions(), at);
 
   /** Continues from the delivery's data and a draft. Answers that have changed since the draft replace those of the draft. */
-  const resume = (draft?: Draft): void => {
-    const newer = changedAnswers(copyOf(draft?.data), copyOf(subject.data));
-    acked = subject.data;
-    highest = Math.max(highest, Math.min(subject.nextStep, questions().length) - 1);
+  const resume = (draft?: Draft, data = subject.data): void => {
+    const newer = changedAnswers(copyOf(draft?.data), copyOf(data));
+    acked = data;
+    highest = Math.max(highest, draft?.highest ?? 0);
     given = copyOf(draft?.given ?? draft?.data);
     known = copyOf(given);
     take(draft?.input ?? {}, known);
@@ -69,14 +71,16 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     const current = copyOf(known);
     take(typed(), current);
     const input = Object.entries(changedAnswers(given, current)).filter(([id, answer]) => answer !== null || id in given);
-    return { data: acked, given: { ...given }, input: Object.fromEntries(input), page: questions()[at]?.id };
+    return { data: acked, highest, given: { ...given }, input: Object.fromEntries(input), page: questions()[at]?.id };
   };
 
   const saveDraft = (): void => {
-    if (isDone) return;
-    const draft = toDraft();
-    const isNeeded = Object.keys(draft.input).length || hasInput(changedAnswers(copyOf(acked), given));
-    drafts?.write(isNeeded ? draft : undefined);
+    if (!isDone && (hasDraft || drafts?.read())) drafts?.write(toDraft());
+  };
+
+  const markStarted = (): void => {
+    hasDraft = true;
+    subject.markStarted?.();
   };
 
   /** Goes to the page that has the question `index`, and drops the rest of the trail. */
@@ -85,11 +89,15 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     trail = trail.filter((earlier) => earlier < at);
   };
 
-  /** Goes to the first question that has no answer. */
-  const seek = (): void => {
-    trail = wayFrom(0, questions(), given);
+  /** A snooze stores Other without its write-in. */
+  const lacksWriteIn = ({ id, other }: Question): boolean => !!other && [given[id]].flat().includes("other") && !given[`${id}.other`];
+
+  /** Goes to the first question that has no complete answer, or whose ID is in `unsent`. */
+  const seek = (unsent: readonly string[] = []): void => {
+    trail = wayFrom(0, questions(), given).filter((index) => questions()[index]);
+    const isOpen = (question: Question): boolean => lacksWriteIn(question) || unsent.includes(question.id);
     // After an edit, every question may have an answer although the response is not completed.
-    turnTo(trail.filter((index) => questions()[index]).pop() as number);
+    turnTo(trail.find((index) => isOpen(questions()[index] as Question)) ?? Math.max(...trail));
   };
 
   /** Takes over answers; a choice that has no words of their own has none any more. */
@@ -119,15 +127,16 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
   /** Returns the data of an ack. `$page` is the page on which the user first answered, also if that was on another device. */
   const response = (speech: Speech): Answers => {
     if (payload().record_page !== true) return fitted(answers(speech));
-    given.$page ??= path?.().split(/[?#]/)[0] ?? null;
+    given.$page ??= path?.() ?? null;
     return fitted({ ...answers(speech), ...(given.$page && { $page: given.$page }) });
   };
 
   /** Users take a clicked rating or choice for an answer. Text counts only once it is sent. */
   const takeSelections = (): void => {
     for (const [id, selected] of Object.entries(form?.selections() ?? {})) {
+      const wasChosen = id in given && page().some((question) => question.id === id && question.type !== "info");
       if ([selected].flat().includes("other")) given[id] = selected;
-      else if (selected !== null || id in given) take({ [id]: selected }, given);
+      else if (selected !== null || wasChosen) take({ [id]: selected }, given);
     }
   };
 
@@ -162,7 +171,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
 
   /** Acks the first `count` questions. The last step would complete the survey, and there may be more questions than steps. */
   const save = (speech: Speech, count: number): void => {
-    highest = Math.max(highest, count);
+    highest = Math.max(highest, count, subject.nextStep - 1);
     const data = response(speech);
     // A survey that settles when it is shown would end with its first ack, so its answers wait for the completion.
     if (subject.settleOn === "completed") void subject.step(Math.min(highest, subject.steps - 1), data);
@@ -171,7 +180,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
 
   const goOn = (speech: Speech, pageAnswers: Answers): void => {
     if (isDone) return;
-    subject.markStarted?.();
+    markStarted();
     take(pageAnswers, given, known);
     for (const { id } of page()) {
       trail.push(at);
@@ -224,7 +233,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
       endsWith: (answer) => following(questions(), end - 1, answer) >= questions().length,
       hasRoom: (input, typingIn) => hasRoom(speech, input, typingIn),
       onInput() {
-        subject.markStarted?.();
+        markStarted();
         saveDraft();
       },
       onSend: (pageAnswers) => goOn(speech, pageAnswers),
@@ -264,11 +273,18 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
     close,
     reload() {
       if (isDone) return;
-      resume(drafts?.read());
+      // The delivery's data dates from before the page was cached, so the draft's copy is the newer one.
+      const draft = drafts?.read();
+      hasDraft = !!draft;
+      resume(draft, draft?.data);
       draw(true);
     },
     spot: onPages(subject),
     answerFirst(answer) {
+      const first = questions()[0] as Question;
+      // An introduction has no answer to replace, so the survey resumes where it was.
+      if (first.type === "info" && first.id in given) return;
+      markStarted();
       take(answer, known);
       [at, trail] = [0, []];
       draw(true);
@@ -277,14 +293,13 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
       if (!valid) return;
       const speech = speechOf(payload());
       if (page().length > 1) {
-        subject.markStarted?.();
         take(valid, given);
         save(speech, 1);
         return saveDraft();
       }
       goOn(speech, valid);
       if (isDone) return;
-      seek();
+      seek(Object.keys(changedAnswers(given, known)));
       draw(true);
     },
     progress() {
@@ -293,6 +308,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
       const before = at;
       resume(toDraft());
       if (at !== before || page().some(({ id }) => id in newer)) draw(true);
+      else saveDraft();
     },
     get isDone() {
       return isDone;

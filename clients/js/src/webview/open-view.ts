@@ -55,7 +55,7 @@ export function openView(
   const { signal } = lifetime;
   let lastSize = "";
   let isShown = false;
-  let isStarted = offer.step > 1;
+  let isStarted = offer.step > 1 || !!offer.data;
   let isSaved = !offer.reports_saved;
   let onSaved: (() => void) | undefined;
 
@@ -98,12 +98,14 @@ export function openView(
     markStarted() {
       isStarted = true;
     },
-    // The survey then reports every answer, so that the draft has it even if the engagement has no step for it.
+    // The survey then reports every finished question, even if the engagement has no step for it.
     steps: Infinity,
     settleOn: "completed",
     step(step, data) {
-      offer = { ...offer, step: step + 1, data };
-      return action(offer.settle_on === "completed" ? { type: "step", step: Math.min(step, offer.steps - 1), data } : undefined);
+      const canAck = offer.settle_on === "completed";
+      // The draft's data must match the host's, because a difference counts as another device's answer.
+      offer = { ...offer, step: step + 1, data: canAck ? data : offer.data };
+      return action(canAck ? { type: "step", step: Math.min(step, offer.steps - 1), data } : undefined);
     },
     complete: (data) => action({ type: "complete", step: offer.steps, data }),
     dismiss: (data) => action({ type: "dismiss", step: Math.min(offer.step, offer.steps) - 1, data }),
