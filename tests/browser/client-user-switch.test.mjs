@@ -1,4 +1,4 @@
-// The script tag and <Engage> in an app that signs users in and out without a page load.
+// The script tag, `start` and <Engage> in an app that signs users in and out without a page load.
 
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
@@ -14,6 +14,10 @@ import { until } from "./lib/wait.mjs";
 const CLIENT = fileURLToPath(new URL("../../clients/js/", import.meta.url));
 const HTML = '<main></main><button data-engage-request="feedback">Feedback</button>';
 const TAG_APP = 'addEventListener("engage", ({ detail }) => { window.engage = detail; });';
+const startApp = (url) => `import("/engage-ui.js").then(({ fetchToken, start }) => {
+  const onClient = (client) => { window.client = client; };
+  window.engage = start({ url: "${url}", getToken: () => fetchToken("/token"), onClient });
+});`;
 const REACT_APP = `
 import { StrictMode, useEffect } from "react";
 import { createRoot } from "react-dom/client";
@@ -57,6 +61,7 @@ before(async () => {
   apps = {
     tag: site.add({ html: HTML, script: TAG_APP, tag: tag("") }),
     visitors: site.add({ html: HTML, script: TAG_APP, tag: tag("data-visitors") }),
+    start: site.add({ html: HTML, script: startApp(node.url), tag: "" }),
     "<Engage>": site.add({ html: HTML, script: outputFiles[0].text, tag: "" }),
   };
 });
@@ -191,6 +196,49 @@ test("<Engage> logs a value that is not a token once", async () => {
 test("<Engage> keeps a click from before the views have loaded", async () => {
   await context.addInitScript('window.beforeViews = () => document.querySelector("button").click();');
   await field(await open("<Engage>"), "Any feedback?").waitFor();
+});
+
+test("signOut removes the views and drafts without the token route, and the next user connects", async () => {
+  const page = await openWithDraft("start");
+  const drafts = () => page.evaluate(() => sessionStorage.getItem("engage:drafts"));
+  await until("the draft is stored", drafts);
+  respond = () => "<html>Sign in</html>";
+  await page.evaluate(() => engage.signOut());
+  assert.deepEqual([await drafts(), await field(page, "Why?").count()], [null, 0]);
+  await until("the failure is logged", () => takeFaults().length);
+  signIn(bob);
+  await navigateAndTrack(page, "signed_in");
+  await waitForUser(page, bob);
+  assert.equal(await page.evaluate(() => engage.request("feedback")), "offered");
+});
+
+test("signOut closes the other tabs, from the leader or a follower", async () => {
+  for (const index of [0, 1]) {
+    signIn(ann);
+    const tabs = [await open("start"), await open("start")];
+    signIn(null);
+    await tabs[index].evaluate(() => engage.signOut());
+    for (const tab of tabs) await waitForState(tab, "closed");
+    for (const tab of tabs) await tab.close();
+  }
+});
+
+test("signOut is not undone by an earlier check", async () => {
+  const page = await open("start");
+  const finish = await startSlowCheck(page);
+  signIn(null);
+  await page.evaluate(() => engage.signOut());
+  await waitForState(page, "closed");
+  const signedOut = await page.evaluateHandle(() => client);
+  finish(token(ann));
+  assert.equal(await page.evaluate(() => engage.request("feedback").catch(({ code }) => code)), "unauthorized");
+  assert.ok(await signedOut.evaluate((previous) => previous === client));
+});
+
+test("signOut starts no client after stop", async () => {
+  const page = await open("start");
+  await page.evaluate(() => engage.stop().then(engage.signOut));
+  assert.equal(await page.evaluate(() => engage.state.code), "closed");
 });
 
 test("the tag changes between a visitor and a user", async () => {

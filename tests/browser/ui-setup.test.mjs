@@ -60,7 +60,7 @@ test("a tag with other settings replaces the running client", async () => {
 test("importing the module starts nothing and logs nothing", async () => {
   await open();
   const names = await page.evaluate(async () => Object.keys(await import("/engage-ui.js")));
-  assert.deepEqual([names, await page.evaluate(() => clients.length)], [["connect", "preview", "show"], 0]);
+  assert.deepEqual([names, await page.evaluate(() => clients.length)], [["connect", "fetchToken", "preview", "show", "start"], 0]);
 });
 
 test("where follows the query and the hash route", async () => {

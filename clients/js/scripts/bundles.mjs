@@ -71,7 +71,7 @@ async function bundle(source, options = {}) {
  * The second line runs only in a classic script, because `this` is undefined in a module. Choosing a file by request
  * headers instead would fail behind a CDN, on plain HTTP and for self-hosted copies.
  */
-const START = `if(0)await/0/*0;export const{connect,preview,show}=engageUi;engageUi.startScript(engageUi.url=import.meta.url)//*/
+const START = `if(0)await/0/*0;export const{connect,fetchToken,preview,show,start}=engageUi;engageUi.startScript(engageUi.url=import.meta.url)//*/
 ;this&&engageUi.startScript(engageUi.url=document.currentScript?.src,document.currentScript);
 `;
 

@@ -8,7 +8,8 @@ import ts from "typescript";
 const root = fileURLToPath(new URL("..", import.meta.url));
 const TARGET = `${root}docs/api.md`;
 const ENTRIES = [
-  { title: "@engage/client", files: ["types.ts"] },
+  { title: "@engage/client", files: ["types.ts", "fetch-token.ts"] },
+  { title: "@engage/client/ui", files: ["ui/start.ts"] },
   { title: "@engage/client/react", files: ["react.ts", "hooks.ts"] },
   { title: "@engage/client/visitors", files: ["visitors.ts"] },
   { title: "@engage/client/testing", files: ["fake/server.ts", "fake/node.ts", "fake/records.ts", "fake/events.ts"] },

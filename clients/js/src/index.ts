@@ -1,7 +1,7 @@
 /**
- * The main entry: `connect`, and the types of all that it gives.
+ * The main entry: `connect`, `fetchToken` and their types.
  */
 export { connect } from "./engage.ts";
+export { fetchToken, type FetchTokenOptions } from "./fetch-token.ts";
 
 export type * from "./types.ts";
-

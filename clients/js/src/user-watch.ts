@@ -1,5 +1,5 @@
 /**
- * Notices a sign-in or sign-out without a page load, for the script tag and `<Engage>`. It checks the token after
+ * Notices a sign-in or sign-out without a page load, for `start` and `<Engage>`. It checks the token after
  * navigation, when the tab becomes visible, on the event `engage-user-change`, and before a request.
  */
 import { failure, quiet } from "./error.ts";
@@ -28,7 +28,7 @@ export interface UserWatch extends Calls {
 }
 
 /** Returns an empty string if no user is signed in. */
-async function fetchToken(getToken: GetToken): Promise<string> {
+async function callGetToken(getToken: GetToken): Promise<string> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   try {
     const token = await new Promise<Awaited<ReturnType<GetToken>>>((resolve, reject) => {
@@ -104,11 +104,13 @@ export function watchUser(getToken: GetToken, client: () => Engage, replaceClien
     if (!isActive()) return;
     const wasStale = isStale();
     const startedAt = changes;
+    const checked = client();
     try {
-      const token = await fetchToken(getToken);
+      const token = await callGetToken(getToken);
       checkedChanges = startedAt;
       failures = 0;
-      if (isActive() && needsNewClient(token, wasStale)) {
+      // A client that was created meanwhile gets a newer token. This token may predate a sign-out.
+      if (isActive() && client() === checked && needsNewClient(token, wasStale)) {
         firstToken = token;
         replaceClient();
       }

@@ -3,8 +3,10 @@
  */
 import { startTag } from "./tag.ts";
 
+export { fetchToken } from "../fetch-token.ts";
 export { connect } from "../index.ts";
 export { preview, type PreviewOptions } from "./preview.ts";
 export { show, type ShowOptions } from "./show.ts";
+export { type EngageHandle, start, type StartOptions } from "./start.ts";
 
 startTag(import.meta.url);

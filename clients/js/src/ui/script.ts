@@ -2,11 +2,12 @@
  * The entry of `engage-ui.js`, which runs as a module or as a classic script. `scripts/bundles.mjs` declares
  * `engageUi`, and adds the exports and the start call.
  */
-import { connect } from "../index.ts";
+import { connect, fetchToken } from "../index.ts";
 import { preview } from "./preview.ts";
 import { show } from "./show.ts";
+import { start } from "./start.ts";
 import { startScript } from "./tag.ts";
 
 declare const engageUi: object;
 
-Object.assign(engageUi, { connect, preview, show, startScript });
+Object.assign(engageUi, { connect, fetchToken, preview, show, start, startScript });

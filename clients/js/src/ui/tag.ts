@@ -1,19 +1,11 @@
 /**
- * The script tag that needs no other code: it finds itself by the address of its module, connects to where that came from, and shows. Whatever is wrong with it is said in the console, and
- * harms no page.
+ * Finds the script tag by the URL of its module, and starts the views with its settings. Errors are logged, not thrown.
  */
+import { fetchToken } from "../fetch-token.ts";
 import type { Engage } from "../types.ts";
-import { watchUser } from "../user-watch.ts";
-import { connect } from "../visitors.ts";
-import { withCalls } from "../with-calls.ts";
 import { complain } from "./complain.ts";
 import { trackPageEvents } from "./page-events.ts";
-import { show } from "./show.ts";
-import { tokenFrom } from "./token-url.ts";
-
-/** The first pause before a new client takes the place of one whose user is another one now. Each is twice as long as the last, until one of them has stood for a while. */
-const PAUSE_MS = 1000;
-const STOOD_MS = 60_000;
+import { start } from "./start.ts";
 
 /** The name by which a node serves the kit. */
 const KIT = "/engage-ui.js";
@@ -47,68 +39,24 @@ function runningClients(): Map<string, Running> {
 /** Whether a setting without a value, such as `data-visitors`, is on. */
 const isOn = (setting: string | undefined): boolean => setting !== undefined && setting !== "false";
 
-function start(settings: DOMStringMap, tag: HTMLElement | undefined, running: Running): void {
+function startWithSettings(settings: DOMStringMap, tag: HTMLElement | undefined, running: Running): void {
   const { tokenUrl, token, url, device, lang } = settings;
-  const visitors = isOn(settings.visitors);
-  /** Whether a new client could get another token. */
-  const canRestart = tokenUrl || (visitors && !token);
-  let client: Engage;
-  let stopClient: (() => void) | undefined;
-
-  const restart = (pauseMs = PAUSE_MS): void => {
-    stopClient?.();
-    const identity = watch ? { getToken: watch.getToken } : { token };
-    const mergeVisitor = isOn(settings.mergeVisitor);
-    client = connect({ url: url as string, device, maxInFlight: 256, visitors, mergeVisitor, ...identity });
-    const engage = watch ? withCalls(client, watch) : client;
-    const showing = show(engage, { lang });
-    let openedAt = 0;
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    setClosed(running, false);
-    stopClient = () => {
-      stop();
-      clearTimeout(timer);
-      showing.stop();
-      void engage.close();
-    };
-
-    const stop = engage.on("state", (state) => {
-      if (state.name === "open") openedAt ||= Date.now();
-      // A page of an origin that the node doesn't know hears no more than this.
-      if (state.name === "waiting" && state.code === "lost" && !openedAt) {
-        complain(`cannot connect to ${url}; hint: check data-url, that the node's http.allowed_origins includes ${location.origin}, and this page's Content Security Policy`);
-      }
-      if (state.name === "waiting" && state.code === "no_token" && !tokenUrl) complain(state.reason.replace(/^Error: /, ""));
-      if (state.name !== "closed") return;
-      stop();
-      setClosed(running, true);
-      // The page has closed it itself.
-      if (state.code === "closed") return;
-      // Nobody is signed in. The watch notices the next sign-in.
-      if (canRestart && state.reason === "there is no token") return;
-      if (canRestart && /^(merged|other_user)$/.test(state.code)) {
-        const waitMs = openedAt && Date.now() - openedAt > STOOD_MS ? PAUSE_MS : pauseMs;
-        timer = setTimeout(() => restart(waitMs * 2), waitMs);
-      } else complain(`${url} rejected the connection: ${state.code}, ${state.reason}`);
-    });
-    (tag?.isConnected ? tag : document).dispatchEvent(new CustomEvent<Engage>("engage", { detail: engage, bubbles: true }));
-    trackPageEvents(engage);
-  };
-
-  const getToken = async (): Promise<string> => {
-    try {
-      return tokenUrl ? await tokenFrom(tokenUrl) : "";
-    } catch (error) {
-      if (navigator.onLine) complain(error);
-      throw error;
-    }
-  };
-  const watch = canRestart ? watchUser(getToken, () => client, restart) : undefined;
-  running.stop = () => {
-    watch?.stop();
-    stopClient?.();
-  };
-  restart();
+  const { stop } = start({
+    url: url as string,
+    token,
+    getToken: tokenUrl ? () => fetchToken(tokenUrl) : undefined,
+    device,
+    visitors: isOn(settings.visitors),
+    mergeVisitor: isOn(settings.mergeVisitor),
+    views: { lang },
+    onClient(engage) {
+      setClosed(running, false);
+      engage.on("state", ({ name }) => name === "closed" && setClosed(running, true));
+      (tag?.isConnected ? tag : document).dispatchEvent(new CustomEvent<Engage>("engage", { detail: engage, bubbles: true }));
+      trackPageEvents(engage);
+    },
+  });
+  running.stop = stop;
 }
 
 /** Reads the settings from the query of the script's URL and from the tag's attributes, which take precedence. */
@@ -139,7 +87,7 @@ function startOnce(address: string, tag: HTMLScriptElement | undefined, given: D
   if (previous?.settings === running.settings && !previous.isClosed && !previous.P) return;
   previous?.stop?.();
   // An app changes its address without a new page: what is relative means the one where it began.
-  start({ ...given, url, tokenUrl: tokenUrl && new URL(tokenUrl, document.baseURI).href }, tag, running);
+  startWithSettings({ ...given, url, tokenUrl: tokenUrl && new URL(tokenUrl, document.baseURI).href }, tag, running);
   runningClients().set(url, running);
 }
 
