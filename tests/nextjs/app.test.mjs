@@ -10,6 +10,7 @@ import { freePort } from "../browser/lib/ports.mjs";
 import { binary } from "../browser/lib/process.mjs";
 import { ADMIN_KEY, SECRET } from "../browser/lib/tokens.mjs";
 import { until } from "../browser/lib/wait.mjs";
+import { runJourney } from "../recipes/journey.mjs";
 
 const FOLDER = process.env.NEXTJS_APP;
 assert.ok(FOLDER, "NEXTJS_APP is not set; hint: run tests/nextjs/run");
@@ -106,6 +107,8 @@ async function sendFeedback(page, text) {
     return users.length > 0 && users;
   });
 }
+
+test("the app passes the journey of all recipes", () => withApp((page) => runJourney(page, node.api)));
 
 test("typed text survives a render of the layout and a navigation", () =>
   withApp(async (page) => {

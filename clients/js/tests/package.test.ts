@@ -142,7 +142,9 @@ test("its types are right for both kinds of modules, with and without a DOM, and
 const examples = [...(read("README.md") + read("docs/recipes.md")).matchAll(/```(tsx?)\n([\s\S]*?)```/g)]
   .map(([, kind, text]) => ({ kind: String(kind), text: String(text) }))
   // These are files of examples/nextjs, which `next build` checks.
-  .filter(({ text }) => !text.startsWith("// app/"));
+  .filter(({ text }) => !text.startsWith("// app/"))
+  // `.ci/full recipes` installs Angular and checks these.
+  .filter(({ text }) => !text.includes("@angular/"));
 
 /** What the strictest projects ask for. */
 const STRICTEST = {
