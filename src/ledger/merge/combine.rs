@@ -100,7 +100,7 @@ impl User {
         if let Some(index) = duplicate {
             let own = self.replay.get(index).window;
             let counts_once = context.settings.version.counts_person_once();
-            let progress = |copy: &Delivery| (copy.step, counts_once && copy.data().is_some(), copy.state);
+            let progress = |copy: &Delivery| copy.progress(counts_once);
             if progress(self.replay.get(index)) >= progress(&delivery) {
                 self.replay.get_mut(index).inherit_request(&delivery);
                 if keeps_progress {

@@ -59,7 +59,8 @@ impl User {
         let Some(index) = own(self) else { return };
         let own = self.replay.get_mut(index);
         own.inherit_wait(from);
-        if own.content.steps() == from.content.steps() && own.progress() < from.progress() {
+        let progress = |copy: &Delivery| copy.progress(context.settings.version.data_counts_as_progress());
+        if own.content.steps() == from.content.steps() && progress(own) < progress(from) {
             own.resume_from(from);
         }
     }

@@ -37,8 +37,10 @@ impl Version {
     pub const NINTH: Version = Version(9);
     /// Rule version 10: a campaign reaches and counts a person once, and requests lapse.
     pub const TENTH: Version = Version(10);
+    /// Rule version 11: answers that finish no step survive a reconnect and a merge.
+    pub(crate) const ELEVENTH: Version = Version(11);
     /// The newest rule version that this build supports.
-    pub const NEWEST: Version = Version::TENTH;
+    pub const NEWEST: Version = Version::ELEVENTH;
 }
 
 // Rule version 1 only. Later versions replace these behaviours.
@@ -708,6 +710,14 @@ impl Version {
     /// Every node accepts the short form of a link's token.
     pub(crate) fn has_short_links(self) -> bool {
         self >= Version::TENTH
+    }
+}
+
+// Rule version 11 and later.
+impl Version {
+    /// Data that did not advance the step counts as progress for a device that reconnects, and in a merge per device.
+    pub(crate) fn data_counts_as_progress(self) -> bool {
+        self >= Version::ELEVENTH
     }
 }
 

@@ -309,8 +309,8 @@ impl Delivery {
     }
 
     /// Returns a value that orders deliveries by progress.
-    pub fn progress(&self) -> (u8, State) {
-        (self.step, self.state)
+    pub fn progress(&self, counts_data: bool) -> (u8, bool, State) {
+        (self.step, counts_data && self.data().is_some(), self.state)
     }
 
     /// Inherits the wait of the other copy in a merge, which is snoozed or may still be on screen. Has no effect if

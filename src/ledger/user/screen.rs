@@ -178,10 +178,13 @@ fn send_progress_if_behind(
         ShownStep::Unknown if delivery.is_single_holder() => delivery.is_advanced_by_another(device),
         ShownStep::Unknown => step > 0 && delivery.device().is_none(),
     };
+    // The last step completes a survey, so the answers to any further questions share the step before it.
+    let shares_step = context.settings.version.data_counts_as_progress() && step + 1 == u32::from(delivery.content.steps());
+    let may_lack_answers = shares_step && delivery.has_data_from_another(device);
     // A checklist's ticks never advance the step. Those that the ledger added have no source.
     let has_added_ticks = context.settings.version.keeps_ticks() && delivery.source.is_none() && delivery.data().is_some();
     let may_lack_ticks = has_added_ticks || delivery.has_data_from_another(device);
-    if is_behind || may_lack_ticks && context.campaigns.is_checklist(&delivery.content, context.settings.version) {
+    if is_behind || may_lack_answers || may_lack_ticks && context.campaigns.is_checklist(&delivery.content, context.settings.version) {
         let (id, data) = (delivery.id(), delivery.data().cloned());
         context.send(*connection, Action::Progress { id, window: delivery.window, step, data });
     }

@@ -97,6 +97,24 @@ fn phone_confirm_after_merge(version: Version) -> String {
 }
 
 #[test]
+fn visitors_answers_of_step_0_replace_a_copy_that_was_only_shown() {
+    for (version, is_kept) in [(Version::TENTH, false), (Version::NEWEST, true)] {
+        let mut harness = Harness::with_version(version, Settings::default());
+        for (name, data) in [("anon", Some("[9]")), ("ann", None)] {
+            harness.user = user(name);
+            harness.attach("laptop");
+            harness.publish(sound());
+            let ack = harness.build_ack("sound", 0, data);
+            harness.ack_with("laptop", ack);
+            harness.close("laptop");
+        }
+        merge(&mut harness);
+        let lines = harness.attach("laptop");
+        assert_eq!(lines[0].ends_with("step 1/2 [9]"), is_kept, "{lines:?}");
+    }
+}
+
+#[test]
 fn ack_counts_after_another_devices_copy_is_withdrawn() {
     assert_eq!(phone_confirm_after_merge(Version::NEWEST), "Completed 2/2 yours");
 }

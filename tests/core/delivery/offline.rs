@@ -3,7 +3,7 @@
 use engage::ledger::campaign::registry::CampaignFilter;
 use engage::ledger::campaign::{CampaignSpec, Change};
 use engage::ledger::model::command::{Ack, Attach};
-use engage::ledger::model::engagement::Engagement;
+use engage::ledger::model::engagement::{Engagement, SettleOn, Targets};
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::{AckReply, AttachReply};
 use engage::ledger::model::time::LedgerTime;
@@ -55,6 +55,21 @@ fn revisions(harness: &Harness) -> Vec<u64> {
 
 fn edit(harness: &mut Harness, fingerprint: u64) {
     put(harness, CampaignSpec { engagement: Engagement { fingerprint, ..nps().engagement }, ..nps() });
+}
+
+#[test]
+fn reconnecting_device_gets_answers_that_finished_no_step() {
+    for (version, is_sent) in [(Version::TENTH, false), (Version::NEWEST, true)] {
+        let mut harness = Harness::with_version(version, Settings::default());
+        harness.attach("phone");
+        harness.attach("laptop");
+        harness.publish(Engagement { targets: Targets::All, settle_on: SettleOn::Completed, ..engagement("nps") });
+        harness.lose("phone");
+        assert_eq!(answer(&mut harness, "laptop", 0, "[9]"), "Shown 0/1 Some(true)");
+        let hello = Attach { open: vec![harness.key("nps")], ..harness.hello("phone") };
+        let lines = harness.attach_with(hello).1;
+        assert_eq!(lines.contains(&"phone: progress nps 0 [9]".to_owned()), is_sent, "{lines:?}");
+    }
 }
 
 #[test]
