@@ -310,3 +310,25 @@ for (const [screen, width, available] of [["portrait", 320, 260], ["landscape", 
     }
   });
 }
+
+test("a draft keeps a correction that the survey cannot ack", async () => {
+  const options = { steps: 1, settle_on: "shown", data: { score: 3 } };
+  const host = await load();
+  await host.offer(SURVEY, options);
+  await host.tap("Back");
+  await host.fit();
+  await host.rate(7);
+  await host.page.getByRole("textbox").fill("Typed");
+  const { draft } = await until("the typed text", () => host.messages.find((message) => message.draft?.input.reason));
+  await host.offer(SURVEY, { ...options, draft });
+  await host.tap("Send");
+  assert.equal((await host.last("complete")).data.score, 7);
+});
+
+test("a survey with data of step 0 may finish after its quota is filled", async () => {
+  const host = await load();
+  await host.offer(SURVEY, { steps: 1, data: { score: 3 } });
+  await host.send({ type: "withdraw", ...KEY, reason: "withdrawn", may_finish: true });
+  await host.tap("Skip");
+  await host.last("complete");
+});

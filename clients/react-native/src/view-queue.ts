@@ -124,8 +124,9 @@ export function createViewQueue(engage: Engage, onChange: (view: OpenView | unde
         else if (event.type === "closed") end("close");
         else if (event.type === "complete" || event.type === "dismiss") {
           state.isFinished = true;
-          drafts.delete(keyOf(subject));
-          subject[event.type](event.data);
+          const removeDraft = (): boolean => drafts.delete(keyOf(subject));
+          // A snoozed survey returns with its draft. The client reports a rejection itself.
+          void subject[event.type](event.data).then(({ settled }) => settled && removeDraft(), removeDraft);
         }
       },
     });

@@ -6,7 +6,7 @@ import { heading, listen } from "../ui/dom.ts";
 import { createMessage } from "../ui/message.ts";
 import { createPanel } from "../ui/panel.ts";
 import { type Payload, slotOf } from "../ui/payload.ts";
-import { createSpeech, languages, type Speech } from "../ui/speech.ts";
+import { createSpeech, type Speech } from "../ui/speech.ts";
 import { createSurvey } from "../ui/survey.ts";
 import type { Subject } from "../ui/view.ts";
 import type { ProgressMessage, UpdateMessage } from "../wire.ts";
@@ -122,11 +122,13 @@ export function openView(
     if (sendsClosed) setTimeout(() => send({ type: "closed" }));
   };
 
-  const panel = createPanel(slot, createSpeech(payload(), languages(language())), false, () => view.close());
+  const preferred = (): string[] => [language() || navigator.languages].flat();
+  const panel = createPanel(slot, createSpeech(payload(), preferred()), false, () => view.close());
   const { element } = panel;
   const speech = (of: Payload): Speech => {
-    const found = createSpeech(of, languages(language()));
+    const found = createSpeech(of, preferred());
     Object.assign(element, { lang: found.lang, dir: found.dir });
+    document.documentElement.lang = found.lang;
     panel.setTheme(of.theme);
     return found;
   };
