@@ -65,6 +65,8 @@ const userOf = ({ user }: Engage): string => user ?? UNKNOWN_USER;
 
 export const draftOf = (engage: Engage, delivery: Key): DraftStore => openDraft(userOf(engage), keyOf(delivery));
 
+export const clearDrafts = (): void => void update(() => false);
+
 /** Whether the user has signed out or was erased. An expired token or a client that the app has closed proves neither. */
 const hasLeft = (state: State): boolean =>
   state.name === "closed" ? /^(unauthorized|forbidden|other_user)$/.test(state.code) : state.name === "waiting" && /signed out|forgotten/.test(state.reason);

@@ -6,15 +6,13 @@ import { type GetToken, watchUser } from "../user-watch.ts";
 import { connect, type VisitorOptions } from "../visitors.ts";
 import { withCalls } from "../with-calls.ts";
 import { complain } from "./complain.ts";
-import { pruneDrafts } from "./drafts.ts";
+import { clearDrafts } from "./drafts.ts";
 import { show, type ShowOptions } from "./show.ts";
 
 /** The pause before replacing a client that closed as `merged` or `other_user`. It doubles each time. */
 const PAUSE_MS = 1000;
 /** A client that has run for this long resets the pause. */
 const STABLE_MS = 60_000;
-
-const SIGNED_OUT = { name: "closed", code: "unauthorized", reason: "there is no token" } as const;
 
 /** Options for {@link start}. `maxInFlight` defaults to 256, so that offers for other pages do not block the rest. */
 export interface StartOptions extends VisitorOptions {
@@ -84,7 +82,7 @@ export function start(options: StartOptions): EngageHandle {
       // The app has closed the client.
       if (state.code === "closed") return;
       // The watch notices the next sign-in.
-      if (watch && state.reason === SIGNED_OUT.reason) return;
+      if (watch && state.reason === "there is no token") return;
       if (watch && /^(merged|other_user)$/.test(state.code)) {
         const waitMs = openedAt && Date.now() - openedAt > STABLE_MS ? PAUSE_MS : pauseMs;
         timer = setTimeout(() => restart(waitMs * 2), waitMs);
@@ -115,7 +113,7 @@ export function start(options: StartOptions): EngageHandle {
       const isRunning = !!stopClient;
       const closed = closeClient();
       // The next client would remove the drafts too, but the token route may fail, or the page may unload first.
-      for (const stop of pruneDrafts({ ...client, state: SIGNED_OUT })) stop();
+      clearDrafts();
       if (watch && isRunning) restart();
       return closed;
     },
