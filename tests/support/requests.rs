@@ -59,10 +59,13 @@ pub async fn result_of_request(device: &mut Device, campaign: &str) -> Value {
     response["result"].clone()
 }
 
-/// Requests a campaign and returns its offer, which must follow the response.
+/// Requests a campaign and returns its offer, which may come before or after the response.
 pub async fn requested_offer(device: &mut Device, campaign: &str) -> Value {
-    assert_eq!(result_of_request(device, campaign).await, "offered");
-    let offer = device.expect("offer").await;
+    device.send(&request(campaign)).await;
+    let first = device.expect_any_of(&["requested", "offer"]).await;
+    let (response, offer) =
+        if first["type"] == "offer" { (device.expect("requested").await, first) } else { (first, device.expect("offer").await) };
+    assert_eq!((&response["id"], &response["result"]), (&json!(campaign), &json!("offered")));
     assert_eq!((&offer["id"], &offer["requested"]), (&json!(campaign), &json!(true)));
     offer
 }
