@@ -34,7 +34,7 @@ def released_binary() -> Path:
     with tempfile.TemporaryDirectory(dir=CACHE) as scratch:
         if source == "build":
             export_released(Path(scratch))
-            subprocess.run("cargo build --release --locked --bin engage --target-dir target".split(), cwd=scratch, check=True)
+            subprocess.run(["cargo", "build", "--release", "--locked", "--bin", "engage", "--target-dir", "target"], cwd=scratch, check=True)
             built = Path(scratch, "target/release/engage")
         else:
             built = Path(scratch, name)

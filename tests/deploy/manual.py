@@ -12,7 +12,7 @@ def section(page: str, heading: str) -> str:
     """Returns the text between a heading of docs/operating/<page>.md and the next heading of any level."""
     text = (ROOT / "docs/operating" / f"{page}.md").read_text()
     # Matching the code blocks too skips their comments, which look like headings.
-    headings = [match for match in re.finditer(rf"{FENCED}|^#+ (?P<title>[^\n]+)", text, re.M | re.S) if match["title"]]
+    headings = [match for match in re.finditer(rf"{FENCED}|^#+ (?P<title>[^\n]+)", text, re.MULTILINE | re.DOTALL) if match["title"]]
     ends = [match.start() for match in headings[1:]] + [len(text)]
     found = [text[match.end() : end] for match, end in zip(headings, ends) if match["title"] == heading]
     assert len(found) == 1, f"{page}.md has {len(found)} sections named {heading!r}"
@@ -21,13 +21,13 @@ def section(page: str, heading: str) -> str:
 
 def blocks(page: str, heading: str, language: str = "sh") -> list[str]:
     """Returns the section's code blocks in the language."""
-    matches = re.finditer(FENCED, section(page, heading), re.M | re.S)
+    matches = re.finditer(FENCED, section(page, heading), re.MULTILINE | re.DOTALL)
     return [textwrap.dedent(match["code"]) for match in matches if match["language"] == language]
 
 
 def command(page: str, heading: str, containing: str) -> str:
     """Returns the section's only shell block or inline code that contains the text."""
-    prose = re.sub(FENCED, "", section(page, heading), flags=re.M | re.S)
+    prose = re.sub(FENCED, "", section(page, heading), flags=re.MULTILINE | re.DOTALL)
     inline = [" ".join(code.split()) for code in re.findall(r"`([^`]+)`", prose)]
     found = {code for code in blocks(page, heading) + inline if containing in code}
     assert len(found) == 1, f"{heading!r} in {page}.md has {len(found)} commands with {containing!r}"

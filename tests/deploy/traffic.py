@@ -17,7 +17,7 @@ import urllib.request
 import uuid
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, TypeVar
+from typing import Any, Self, TypeVar
 
 T = TypeVar("T")
 REQUEST_ERRORS = (OSError, http.client.HTTPException)
@@ -65,7 +65,7 @@ class Traffic:
         self._stop = threading.Event()
         self._executor = ThreadPoolExecutor(1)
 
-    def __enter__(self) -> "Traffic":
+    def __enter__(self) -> Self:
         self.failed_publishes = []
         self.slowest_publish_s = 0.0
         self._stop.clear()
