@@ -145,6 +145,23 @@ for (const [name, start] of Object.entries(ROUTERS)) {
   });
 }
 
+test("a link to a hash route keeps the page's query", async () => {
+  await page.evaluate(() => history.replaceState(null, "", "?from=mail#/reports"));
+  await offer(toast(`${home}#/team`));
+  await next().click();
+  await page.waitForURL(`${site.origin}${home}?from=mail#/team`);
+  assert.deepEqual(await routed(), []);
+});
+
+for (const href of ["team.html", "../team.html", "#/team"]) {
+  test(`a stop appears on the page of its relative link ${href}`, async () => {
+    await page.evaluate(() => history.replaceState(null, "", "/app/reports.html#/reports"));
+    await offer({ kind: "tour", where: "*#/reports", stops: [{ title: "First" }, { title: "Second", href }] });
+    await next().click();
+    await page.getByRole("heading", { name: "Second" }).waitFor();
+  });
+}
+
 test("links, tours and $page work on a file:// page", async (t) => {
   const node = await startNode({ origins: ["file://"] });
   const folder = await mkdtemp(`${tmpdir()}/engage-page-`);

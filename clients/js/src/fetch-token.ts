@@ -31,7 +31,10 @@ function parseToken(text: string): unknown {
  */
 export async function fetchToken(url: string, options: FetchTokenOptions = {}): Promise<string | null> {
   const { credentials, headers } = options;
-  const response = await fetch(url, { credentials: credentials ?? "same-origin", headers, cache: "no-store" });
+  const response = await fetch(url, { credentials: credentials ?? "same-origin", headers, cache: "no-store" }).catch((cause) => {
+    // A browser reports a redirect to another origin's sign-in page as a network error.
+    throw new Error(`cannot fetch ${url} (${cause}); hint: check its CORS headers, and that it does not redirect to a sign-in page`);
+  });
   const text = (await response.text()).trim();
   const token = isSignOut(response, text) ? null : response.ok && parseToken(text);
   if (typeof token === "string" && isToken(token)) return token;

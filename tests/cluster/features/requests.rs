@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::hello::Hello;
-use crate::support::requests::{create_survey, link_token, page_hello, request, requested_offer};
+use crate::support::requests::{create_survey, link_token, page_hello, requested_offer};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn request_survives_a_failover_and_a_merged_link_resumes_it() {
@@ -21,9 +21,7 @@ async fn request_survives_a_failover_and_a_merged_link_resumes_it() {
     app.expect("caught_up").await;
 
     cluster.member_mut(owner).kill();
-    app.send(&request("nps")).await;
-    assert_eq!(app.expect("requested").await["result"], "offered");
-    let offer = app.expect("offer").await;
+    let offer = requested_offer(&mut app, "nps").await;
     app.ack_with_data(&offer, 1, &json!({"nps": 9})).await;
 
     let mut page = page_hello(&link).connect_to(&cluster.member((owner + 2) % 3).address()).await;

@@ -20,6 +20,12 @@ export function offerToRouter(click: MouseEvent, { protocol, host, pathname, sea
   if (protocol !== location.protocol || host !== location.host) return;
   // The browser changes the fragment without a page load, and hash routers depend on its `hashchange` event.
   if (hash && pathname + search === location.pathname + location.search) return;
+  if (/^#!?\//.test(hash) && pathname + search === location.pathname) {
+    // A hash route keeps the page's query. Dropping that would load the page.
+    click.preventDefault();
+    location.hash = hash;
+    return;
+  }
   // A router would read a path that starts with two slashes as another host.
   if (!/^\/(?!\/)/.test(pathname)) return;
   if (askRouter(pathname + search + hash)) click.preventDefault();

@@ -6,9 +6,12 @@ import { askRouter } from "./navigation.ts";
 import type { Stop, Tour } from "./payload.ts";
 import { barePath, belongs, isHashRoute } from "./where.ts";
 
+/** A relative link such as `team.html` or `#/team` names only the end of its page's address. */
+const patternOf = (href: string): string => (/^(\/|$|[a-z][\w+.-]*:)/i.test(href) ? href : href.replace(/^(\.\.?\/)*/, "*/"));
+
 /** Whether a page is the one that a stop itself names. */
 export const isOwnPage = ({ where, href }: Stop, path: string): boolean => {
-  const page = where ?? href;
+  const page = where ?? (typeof href === "string" && patternOf(href));
   return typeof page === "string" && belongs(page.replace(`${location.protocol}//${location.host}`, ""), path);
 };
 
@@ -21,8 +24,9 @@ export const isStopOn = (tour: Tour, index: number, path: string): boolean => {
 
 /** Goes from `path` to a stop's page. */
 export const openPage = (stop: Stop, path: string): void => {
-  if (isOwnPage(stop, path)) return;
   const { href, where = "" } = stop;
+  // The pattern of `../index.html` can also match the page that has the link.
+  if (isOwnPage(stop, path) && (where || !/^\./.test(`${href}`))) return;
   // `where` is in the terms of the app's `path`, which may be a hash route, omit a base path, or not be in the URL at all.
   const { pathname, hash } = location;
   const own = barePath(path);
