@@ -1,4 +1,7 @@
-# Tests a tag such as v0.4.0, builds its artefacts, and attaches them to a draft release.
+# Tests a tag such as v0.4.0, builds its artefacts, attaches them to a draft release, and pushes the image.
+#
+# Set the repository variable IMAGE to the image's name, as <registry>/<owner>/engage. For a registry other than
+# GitHub's, also set the variable REGISTRY_USER and the secret REGISTRY_PASSWORD.
 name: Release
 
 on:
@@ -70,6 +73,60 @@ jobs:
           name: package-clients
           path: artefacts
 
+  image:
+    needs: server
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 20
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          name: package-server-${{ matrix.runner }}
+          path: artefacts/package
+      # The folder replaces the Dockerfile's build stage, so the image has the same binary as the Debian package.
+      - run: docker build --build-context build=artefacts --tag "engage:$(dpkg --print-architecture)" .
+      - run: docker run --rm "engage:$(dpkg --print-architecture)" --version
+      - run: docker save --output "$(dpkg --print-architecture).tar" engage
+      - uses: actions/upload-artifact@v4
+        with:
+          name: image-${{ matrix.runner }}
+          path: "*.tar"
+
+  push-image:
+    needs: [image, draft]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      packages: write
+    env:
+      IMAGE: ${{ vars.IMAGE }}
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: image-*
+          merge-multiple: true
+      - name: Log in
+        run: |
+          : "${IMAGE:?set this repository variable to <registry>/<owner>/engage, and run the job again}"
+          docker login "${IMAGE%%/*}" --username "$REGISTRY_USER" --password-stdin <<<"$REGISTRY_PASSWORD"
+        env:
+          REGISTRY_USER: ${{ vars.REGISTRY_USER || github.actor }}
+          REGISTRY_PASSWORD: ${{ !vars.REGISTRY_USER && github.token || secrets.REGISTRY_PASSWORD }}
+      - name: Push
+        run: |
+          tag="$IMAGE:${GITHUB_REF_NAME#v}"
+          for architecture in amd64 arm64; do
+            docker load --input "$architecture.tar"
+            docker tag "engage:$architecture" "$tag-$architecture"
+            docker push "$tag-$architecture"
+          done
+          docker buildx imagetools create --tag "$tag" "$tag-amd64" "$tag-arm64"
+
   draft:
     needs: [server, clients]
     runs-on: ubuntu-24.04
@@ -82,7 +139,8 @@ jobs:
           pattern: package-*
           merge-multiple: true
       - run: sha256sum -- * >../SHA256SUMS && mv ../SHA256SUMS .
-      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See docs/changelog.md." -- *
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See docs/changelog.md.${IMAGE:+ The image is $IMAGE:${GITHUB_REF_NAME#v}.}" -- *
         env:
+          IMAGE: ${{ vars.IMAGE }}
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
