@@ -14,6 +14,7 @@ use tracing::{error, warn};
 use super::handshake::{self, HandshakeError, Peer, Proven, RejectedDialer};
 use super::hello::{Hello, HistoryCheck, Role};
 use super::joiner_service::JoinerCall;
+use super::members::Knock;
 use super::rejection::LinkRejection;
 use super::shared::LinkState;
 use super::socket::{Duplex, secure_accepted, tune};
@@ -136,7 +137,7 @@ async fn serve_admitted(shared: &Arc<LinkState>, admitted: Admitted, address: So
         Role::Member => {
             shared.install(peer, stream).await;
         }
-        Role::Knock => wake_dialer(shared, &peer),
+        Role::Knock => wake_dialer(shared, &peer, address),
         Role::Joiner => {
             // Use a separate task, so that the handshake slot is freed.
             let call = JoinerCall { shared: Arc::clone(shared), stream, address, _permit: joiner_permit };
@@ -146,8 +147,9 @@ async fn serve_admitted(shared: &Arc<LinkState>, admitted: Admitted, address: So
 }
 
 /// Wakes the dialer for a node with a lower ID that asked to be dialed.
-fn wake_dialer(shared: &LinkState, peer: &Peer) {
+fn wake_dialer(shared: &LinkState, peer: &Peer, source: SocketAddr) {
     if let Some(member) = shared.members().member(peer.node) {
+        member.knocks.send_replace(Knock::new(&peer.address, source));
         member.wake.notify_one();
     }
 }

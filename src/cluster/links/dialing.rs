@@ -1,22 +1,29 @@
 //! Keeps a link to one member, retrying with backoff. The node with the higher ID dials; the other one knocks.
 
+use std::future::poll_fn;
 use std::io;
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 use tokio::net::TcpStream;
 use tokio::sync::Notify;
-use tracing::{error, warn};
+use tracing::{debug, error, info, warn};
 
 use super::handshake::{self, DialRequest, HandshakeError, Peer, Proven};
 use super::hello::Role;
 use super::link::Link;
+use super::members::Knock;
 use super::rejection::LinkRejection;
 use super::shared::LinkState;
 use super::socket::{Duplex, connect, secure_dialed, tune};
 use crate::interfaces::peers::NodeId;
 use crate::util::backoff::Backoff;
 use crate::util::clock;
+
+/// How long a member's name has to produce a link after its knock.
+const CALL_BACK_AFTER: Duration = Duration::from_millis(100);
 
 /// Why a dial failed.
 #[derive(Debug, thiserror::Error)]
@@ -63,12 +70,43 @@ pub struct Dialer {
 impl Dialer {
     /// Runs until aborted. An established link outlives its dialer.
     pub async fn run(self) {
+        tokio::join!(self.call_back(), self.keep_linked());
+    }
+
+    /// Dials a member once where it knocked from. After a restart, DNS caches can return its previous IP address. The
+    /// source may also be a gateway's, so a failure there says nothing about the member.
+    async fn call_back(&self) {
+        let Some(mut knocks) = self.shared.members().member(self.node).map(|member| member.knocks.subscribe()) else { return };
+        while knocks.changed().await.is_ok() {
+            tokio::time::sleep(CALL_BACK_AFTER).await;
+            let Some(Knock { advertised, source }) = knocks.borrow_and_update().clone() else { continue };
+            let result = self.unless_linked(self.attempt_at(&source.to_string(), &advertised)).await;
+            match result {
+                Ok(Ok(_)) => info!(node = %self.node, %source, advertised, "linked to the address that the node called from"),
+                Ok(Err(error)) => debug!(node = %self.node, %source, %error, "failed to call a node back"),
+                Err(_) => {}
+            }
+        }
+    }
+
+    /// Runs a dial until the member has a link, which is then the error. Both ways of dialing run in one task, so neither
+    /// replaces the other's link or reports a failure after it.
+    async fn unless_linked<T>(&self, dial: impl Future<Output = T>) -> Result<T, Arc<Link>> {
+        let mut dial = pin!(dial);
+        poll_fn(|task| match self.shared.link_to(self.node).filter(|_| self.is_dialing()) {
+            Some(link) => Poll::Ready(Err(link)),
+            None => dial.as_mut().poll(task).map(Ok),
+        })
+        .await
+    }
+
+    async fn keep_linked(&self) {
         let tuning = &self.shared.config.tuning;
         let mut backoff = Backoff::new(Duration::from_millis(tuning.backoff_first_ms), Duration::from_millis(tuning.backoff_max_ms));
         loop {
             let link = match self.shared.last_link_to(self.node) {
                 Some(link) => Ok(Some(link)),
-                None => self.attempt().await,
+                None => self.unless_linked(self.attempt()).await.unwrap_or_else(|link| Ok(Some(link))),
             };
             let accepts_another_process = matches!(
                 &link,
@@ -115,7 +153,7 @@ impl Dialer {
         let mut failed = (own.clone(), DialError::NoAddress);
         let addresses = self.shared.members().addresses(self.node);
         for address in addresses.into_iter().filter(|address| address != own) {
-            match self.attempt_at(&address).await {
+            match self.attempt_at(&address, &address).await {
                 Err(error) if error.weight() >= failed.1.weight() => failed = (address, error),
                 Err(_) => {}
                 Ok(link) => return Ok(link),
@@ -124,9 +162,10 @@ impl Dialer {
         Err(failed)
     }
 
-    async fn attempt_at(&self, address: &str) -> Result<Option<Arc<Link>>, DialError> {
+    /// Connects to `target`. With TLS, the certificate must be valid for `address`.
+    async fn attempt_at(&self, target: &str, address: &str) -> Result<Option<Arc<Link>>, DialError> {
         let tuning = &self.shared.config.tuning;
-        let stream = connect(address, tuning.connect_timeout_ms).await.map_err(DialError::Connect)?;
+        let stream = connect(target, tuning.connect_timeout_ms).await.map_err(DialError::Connect)?;
         tune(&stream, tuning);
         let in_time = tokio::time::timeout(Duration::from_millis(tuning.handshake_timeout_ms), self.run_handshake(stream, address));
         let (stream, peer) = in_time.await.map_err(|_| DialError::Timeout)??;

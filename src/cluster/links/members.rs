@@ -3,9 +3,10 @@
 //! Node IDs are never reused. Each removed node keeps a small entry, so the map is limited by the number of IDs issued.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 use tokio::task::AbortHandle;
 
 use super::hello::{Hello, Identity, OLDEST_VERSION, Role, VERSION};
@@ -38,6 +39,23 @@ pub struct PeerMember {
     pub dialer: Option<AbortHandle>,
     /// Makes the dialer retry immediately.
     pub wake: Arc<Notify>,
+    pub knocks: watch::Sender<Option<Knock>>,
+}
+
+/// An authenticated request to be dialed.
+#[derive(Clone, Debug)]
+pub struct Knock {
+    pub advertised: String,
+    /// The IP address that the member called from, with its advertised port.
+    pub source: SocketAddr,
+}
+
+impl Knock {
+    /// Returns `None` unless the member advertises a name, because only a name can resolve to an outdated address.
+    pub fn new(advertised: &str, mut source: SocketAddr) -> Option<Knock> {
+        source.set_port(advertised.rsplit_once(':')?.1.parse().ok()?);
+        advertised.parse::<SocketAddr>().is_err().then(|| Knock { advertised: advertised.to_owned(), source })
+    }
 }
 
 /// All known nodes.

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose};
 
 use super::super::*;
-use super::support::{Node, SECRET, SOON, config, joiner, linked};
+use super::support::{Node, SECRET, SOON, config, joiner, linked, reserve_port};
 
 fn authority() -> CertifiedIssuer<'static, KeyPair> {
     let mut params = CertificateParams::new([]).unwrap();
@@ -47,6 +47,27 @@ async fn nodes_with_the_same_ca_link() {
     assert!(send_join_request(&address, &joiner, Bytes::new()).await.is_err(), "a joining node without a certificate");
     joiner.tls = make("127.0.0.1");
     assert_eq!(send_join_request(&address, &joiner, Bytes::from_static(b"hi")).await.unwrap(), "hi");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn member_with_an_outdated_name_is_called_back_under_that_name() {
+    let folder = tempfile::tempdir().unwrap();
+    let ca = authority();
+    let make = |host: &str| Some(tls(folder.path(), &ca, &ca, host));
+    for (certified, is_accepted) in [("n1.invalid", true), ("127.0.0.1", false)] {
+        let listening = reserve_port();
+        let address = format!("n1.invalid:{}", listening.port());
+        let one = Node::start_at(LinkConfig { address: address.clone(), ..with(1, make(certified)) }, listening);
+        let two = Node::start(with(2, make("127.0.0.1")));
+        two.links.know(NodeId(1), address);
+        one.links.know(NodeId(2), two.address.to_string());
+        if is_accepted {
+            two.until_seen(&[(NodeId(1), 1, true)]).await;
+        } else {
+            two.until_rejected(LinkRejection::Tls).await;
+        }
+        assert_eq!(two.is_linked_to(1), is_accepted);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
