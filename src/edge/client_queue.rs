@@ -153,6 +153,10 @@ impl ClientQueue {
         self.has_hello.store(true, Relaxed);
     }
 
+    pub(super) fn has_hello(&self) -> bool {
+        self.has_hello.load(Relaxed)
+    }
+
     #[must_use]
     pub fn is_closing(&self) -> bool {
         !matches!(self.queue().end, End::Open)
@@ -195,7 +199,7 @@ impl ClientQueue {
             }
             End::Open => {}
         }
-        if !self.has_hello.load(Relaxed) {
+        if !self.has_hello() {
             let is_late = now_ms.saturating_sub(self.opened_at_ms) >= self.limits.hello_timeout_ms;
             return is_late.then_some(Due::HelloTimeout);
         }

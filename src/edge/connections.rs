@@ -4,6 +4,7 @@
 use dashmap::DashMap;
 use metrics::{counter, gauge};
 use rand::RngExt as _;
+use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::{Context, Poll};
@@ -74,6 +75,8 @@ pub struct Connections {
     edge: EdgeId,
     limits: Arc<Limits>,
     queues: DashMap<ConnectionId, Arc<ClientQueue>>,
+    /// The WebSockets in the order of their arrival, from the oldest that may still lack its hello.
+    arrivals: Mutex<VecDeque<ConnectionId>>,
     next_number: AtomicU64,
     open_count: AtomicUsize,
     is_draining: AtomicBool,
@@ -159,13 +162,14 @@ impl Connections {
             rate: ConnectRate::new(limits.connects_per_second, clock::monotonic_ms()).map(Mutex::new),
             limits,
             queues: DashMap::new(),
+            arrivals: Mutex::default(),
             next_number: AtomicU64::new(1),
             open_count: AtomicUsize::new(0),
             is_draining: AtomicBool::new(false),
         })
     }
 
-    /// Registers a new connection.
+    /// Registers a new connection. At the limit, it replaces the oldest WebSocket that has sent no hello.
     ///
     /// # Errors
     /// [`AdmissionError`].
@@ -173,7 +177,7 @@ impl Connections {
         if self.is_draining.load(Relaxed) {
             return Err(AdmissionError::Draining);
         }
-        if self.open_count.fetch_add(1, Relaxed) >= self.limits.connections_max {
+        if self.open_count.fetch_add(1, Relaxed) >= self.limits.connections_max && !self.cut_oldest_without_hello() {
             self.open_count.fetch_sub(1, Relaxed);
             counter!(names::LIMITED_TOTAL, "limit" => "connections").increment(1);
             return Err(AdmissionError::Full);
@@ -181,8 +185,31 @@ impl Connections {
         let id = ConnectionId { edge: self.edge, number: self.next_number.fetch_add(1, Relaxed) };
         let queue = Arc::new(ClientQueue::new(id, kind, handle, Arc::clone(&self.limits)));
         self.queues.insert(id, Arc::clone(&queue));
+        if kind == Kind::WebSocket {
+            self.arrivals().push_back(id);
+        }
         gauge!(names::CONNECTIONS, "kind" => kind.word()).increment(1.0);
         Ok(OpenConnection { queue, connections: Arc::clone(self), ended: "lost" })
+    }
+
+    /// Locks the arrivals, and removes those at the front that have sent their hello or are gone.
+    fn arrivals(&self) -> MutexGuard<'_, VecDeque<ConnectionId>> {
+        let mut arrivals = self.arrivals.lock().unwrap_or_else(PoisonError::into_inner);
+        while arrivals.front().is_some_and(|id| self.queues.get(id).is_none_or(|queue| queue.has_hello())) {
+            arrivals.pop_front();
+        }
+        arrivals
+    }
+
+    /// Returns whether a slot becomes free. There is no closing handshake, which a silent client would only prolong.
+    fn cut_oldest_without_hello(&self) -> bool {
+        let Some(id) = self.arrivals().pop_front() else { return false };
+        let queue = self.queues.get(&id).map(|queue| Arc::clone(&queue));
+        if let Some(queue) = queue {
+            queue.cut();
+            counter!(names::LIMITED_TOTAL, "limit" => "connections_without_hello").increment(1);
+        }
+        true
     }
 
     /// Returns the `bye` for a client that must come back later. This needs the hello, because only its token tells
@@ -299,6 +326,22 @@ pub use self::AdmissionError as NoRoom;
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn oldest_socket_without_a_hello_makes_room() {
+        let connections = Connections::new(EdgeId(1), Arc::new(Limits { connections_max: 4, ..Limits::default() }));
+        let open = |kind| connections.open(kind, None).unwrap();
+        let is_cut = |open: &OpenConnection| {
+            matches!(open.queue.poll_next(&mut Context::from_waker(std::task::Waker::noop())), Poll::Ready(Outgoing::Cut))
+        };
+        let earlier = [Kind::Stream, Kind::WebSocket, Kind::WebSocket, Kind::WebSocket].map(open);
+        earlier[1].queue.greeted();
+        let newest = open(Kind::WebSocket);
+        assert_eq!(earlier.each_ref().map(is_cut), [false, false, true, false]);
+        earlier[3].queue.greeted();
+        newest.queue.greeted();
+        assert_eq!(connections.open(Kind::WebSocket, None).err(), Some(AdmissionError::Full));
+    }
 
     #[test]
     fn drain_adds_reconnect_delay_only_for_many_connections() {

@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import { complaints, openBrowser } from "./lib/browser.mjs";
 import { button, checkPage, expectText, putCampaign } from "./lib/console.mjs";
 import { startNode } from "./lib/node.mjs";
+import { token as signToken } from "./lib/tokens.mjs";
 import { DEADLINE_MS, until } from "./lib/wait.mjs";
 
 const SURVEY = {
@@ -311,9 +312,11 @@ test("at the address limit, the page reports a busy service and waits for Retry-
 });
 
 test("at the connection limit, the page reports a busy service until a connection is free", async (t) => {
-  const limited = await startLimitedNode(t, { "limits.connections": 1, "limits.hello_timeout": "60s" });
+  const limited = await startLimitedNode(t, { "limits.connections": 1 });
   const holder = new WebSocket(`ws://${limited.address}/v1/connect`, "engage.v1.json");
   await once(holder, "open");
+  holder.send(JSON.stringify({ type: "hello", token: signToken("holder"), device: "d1" }));
+  await once(holder, "message");
   const page = await start(t, `${limited.url}/s/public`, { prepare: recordStatuses });
   await expectText(page.getByRole("status"), BUSY);
   holder.close();

@@ -31,7 +31,9 @@ async fn connection_over_the_user_limit_is_rejected() {
 async fn connection_over_the_node_limit_is_rejected() {
     let expected = expected_result("503 unavailable");
     let node = dedicated(&[("limits.connections", "2"), ("limits.hello_timeout", "5m")]);
-    let (first, _second) = (Device::open(&node).await, Device::open(&node).await);
+    let _silent = Device::open(&node).await;
+    let first = Hello::new(&fresh("user"), "d1").connect(&node).await;
+    let _second = Hello::new(&fresh("user"), "d1").connect(&node).await;
     expected.assert_upgrade_rejected(Device::open_with(&node, &[]).await);
     let hello = Hello::new(&fresh("user"), "d1");
     expected.assert_problem(&Api::with_key(&node, None).post("/v1/stream", hello.message()).await);

@@ -6,6 +6,7 @@
 pub mod socket;
 pub mod tls;
 pub(super) mod connection_slot;
+mod idle_connections;
 pub(super) mod takeover;
 pub(super) mod upgrade;
 
@@ -32,6 +33,7 @@ use socket2::{Domain, Protocol, SockRef, Socket, Type};
 use tokio::sync::{oneshot, watch};
 
 use self::connection_slot::SlotService;
+use self::idle_connections::{IdleConnections, mark_busy};
 use self::tls::Certificate;
 use self::upgrade::{Shared, Upgrades};
 use super::middleware::deadline::bound_body;
@@ -55,7 +57,7 @@ pub struct Settings {
     pub tls: Option<Arc<Certificate>>,
     /// Number of worker threads, or 0 for one per core.
     pub workers: usize,
-    /// Maximum connections of all kinds. Further connections wait in the accept queue.
+    /// Maximum connections of all kinds. Idle ones are closed near it, and further ones wait in the accept queue.
     pub sockets_max: usize,
     /// Deadline for receiving the request headers.
     pub header_timeout: Duration,
@@ -224,16 +226,17 @@ where
         });
         let bound_body = from_fn(move |request, next| bound_body(body_timeout, request, next));
         // The last middleware added runs first.
-        let app = App::new().wrap(exchange).wrap(bound_body).wrap(from_fn(measure));
+        let app = App::new().wrap(exchange).wrap(bound_body).wrap(from_fn(mark_busy)).wrap(from_fn(measure));
         let app = app.configure(routes.clone()).default_service(web::to(problem::no_route));
         Shared::new(map_config(app.into_factory(), |()| AppConfig::default()))
     };
+    // Connections are distributed round-robin.
+    let sockets_per_worker = (settings.sockets_max / workers).max(1);
     let builder = actix_server::Server::build()
         .disable_signals()
         .shutdown_timeout(STOP_TIMEOUT_SECS)
         .workers(workers)
-        // The limit is per worker, and connections are distributed round-robin.
-        .max_concurrent_connections((settings.sockets_max / workers).max(1));
+        .max_concurrent_connections(sockets_per_worker);
     let builder = match settings.tls {
         Some(certificate) => {
             let mut tls = certificate.server_config();
@@ -241,7 +244,10 @@ where
             let service = move || {
                 let (app, on_connect) = (app(), Arc::clone(&on_connect));
                 let http = http(header_timeout, keep_alive).on_connect_ext(move |io: &TlsStream<TcpStream>, data| on_connect(io, data));
-                SlotService(http.upgrade(Upgrades::new(app.clone())).h1(app).rustls_0_23(tls.clone()))
+                SlotService(
+                    http.upgrade(Upgrades::new(app.clone())).h1(app).rustls_0_23(tls.clone()),
+                    IdleConnections::new(sockets_per_worker),
+                )
             };
             builder.listen("https", listener, service)?
         }
@@ -249,7 +255,7 @@ where
             let service = move || {
                 let (app, on_connect) = (app(), Arc::clone(&on_connect));
                 let http = http(header_timeout, keep_alive).on_connect_ext(move |io: &TcpStream, data| on_connect(io, data));
-                SlotService(http.upgrade(Upgrades::new(app.clone())).h1(app).tcp())
+                SlotService(http.upgrade(Upgrades::new(app.clone())).h1(app).tcp(), IdleConnections::new(sockets_per_worker))
             };
             builder.listen("http", listener, service)?
         }

@@ -71,6 +71,37 @@ fn bind_reserves_address_without_listening() {
 }
 
 #[actix_web::test]
+async fn longest_idle_connection_is_closed_before_the_limit() {
+    let long = Duration::from_secs(600);
+    let settings = Settings { sockets_max: 6, keep_alive: long, body_timeout: long, header_timeout: long, ..settings() };
+    let routes = |app: &mut web::ServiceConfig| {
+        app.route("/echo", web::post().to(async |body: web::Payload| HttpResponse::Ok().streaming(body)));
+        app.route("/whole", web::post().to(async |body: web::Bytes| HttpResponse::Ok().body(body)));
+    };
+    let server = Server::start(bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap(), settings, Site::new(routes, |_, _| {})).await.unwrap();
+    let begin = |path: &str| {
+        let mut connection = TcpStream::connect(server.address()).unwrap();
+        connection.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
+        let request = format!("POST {path} HTTP/1.1\r\nHost: engage\r\nContent-Length: 2\r\n\r\n<");
+        connection.write_all(request.as_bytes()).unwrap();
+        connection
+    };
+    let finish = |mut connection: TcpStream| {
+        connection.write_all(b">").unwrap();
+        let mut byte = [0];
+        while byte != *b">" {
+            connection.read_exact(&mut byte).unwrap();
+        }
+        connection
+    };
+    let in_progress = [begin("/echo"), begin("/whole")];
+    let mut idle = Vec::from_iter((0..8).map(|_| finish(begin("/whole"))));
+    assert_eq!(idle[0].read(&mut [0]).unwrap(), 0);
+    drop(in_progress.map(finish));
+    server.stop().await;
+}
+
+#[actix_web::test]
 async fn metrics_use_route_pattern_not_path() {
     crate::telemetry::install_metrics().unwrap();
     let server = start(settings()).await;

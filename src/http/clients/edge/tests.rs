@@ -324,7 +324,7 @@ async fn upgrade_is_validated() {
     let (mut socket, _) = connect_async(request).await.unwrap();
     send(&mut socket, &json!({"type": "hello", "device": "d1"})).await;
     assert_eq!(receive(&mut socket).await["user"], "u1");
-    let _others = (node.open().await, node.open().await);
+    let _others = (node.hello("d2").await, node.hello("d3").await);
     assert_eq!(node.rejection_status("X-Any", "x").await, 503);
     assert_eq!(reqwest::get(format!("http://{}/v1/connect", node.address)).await.unwrap().status(), 503);
 }
