@@ -131,7 +131,7 @@ pub fn run() -> ExitCode {
         // A closed stdout, as in `engage … | head`, is not a failure.
         Err(error) if output::is_closed(&error) => ExitCode::SUCCESS,
         Err(error) => {
-            output::note(format_args!("engage: {error:#}"));
+            output::note_at(tracing::Level::ERROR, format_args!("engage: {error:#}"));
             match error.downcast_ref::<status::CheckFailed>() {
                 Some(failed) => failed.exit_code(),
                 // An unreadable history exits with 2, because 1 would mean that a guarantee was violated.

@@ -2,11 +2,21 @@
 
 use std::fmt::{Arguments, Display};
 use std::io::{self, ErrorKind, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, UNIX_EPOCH};
 
 use serde::Serialize;
+use tracing::Level;
 
 use super::escape;
+use crate::util::clock;
+
+static IS_JSON_LOG: AtomicBool = AtomicBool::new(false);
+
+/// Prints all later messages as JSON log lines, because they share stderr with a node's log.
+pub(super) fn use_json_log() {
+    IS_JSON_LOG.store(true, Ordering::Relaxed);
+}
 
 /// Prints a line of data.
 pub(super) fn data(line: impl Display) -> anyhow::Result<()> {
@@ -26,6 +36,16 @@ pub(super) fn json(value: &impl Serialize) -> anyhow::Result<()> {
 
 /// Prints a message to stderr.
 pub(super) fn note(text: Arguments<'_>) {
+    note_at(Level::INFO, text);
+}
+
+/// Like [`note`]. Only a JSON log shows the level, and no log filter applies.
+pub(super) fn note_at(level: Level, text: Arguments<'_>) {
+    let mut text = text.to_string();
+    if IS_JSON_LOG.load(Ordering::Relaxed) {
+        let timestamp = humantime::format_rfc3339_micros(UNIX_EPOCH + Duration::from_millis(clock::wall_ms())).to_string();
+        text = serde_json::json!({"timestamp": timestamp, "level": level.as_str(), "message": text, "target": "engage::cli"}).to_string();
+    }
     // If stderr is closed, there is nowhere to report the failure.
     let _ = crate::telemetry::Stderr.write_all(format!("{text}\n").as_bytes());
 }

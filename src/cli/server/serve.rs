@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::bail;
 use clap::Args;
+use tracing::Level;
 
 use super::parent_watch::ParentWatch;
 use super::slow_disk::SlowDisk;
@@ -53,11 +54,14 @@ impl Serve {
 
 /// Loads the configuration of a starting node and prints any warnings.
 pub(in crate::cli) fn load(file: Option<&Path>) -> anyhow::Result<Config> {
+    let config = Config::load(file)?;
+    if matches!(config.log.format, telemetry::LogFormat::Json) {
+        output::use_json_log();
+    }
     if let Some(warning) = mutant::warning()? {
-        output::note(format_args!("WARNING: {warning}"));
+        output::note_at(Level::WARN, format_args!("WARNING: {warning}"));
     }
     load_bundles()?;
-    let config = Config::load(file)?;
     if let Some(notice) = not_optimised() {
         output::note(format_args!("{notice}"));
     }
@@ -65,7 +69,7 @@ pub(in crate::cli) fn load(file: Option<&Path>) -> anyhow::Result<Config> {
         output::note(format_args!("advice: {advice}"));
     }
     for problem in node::check::expired(&config) {
-        output::note(format_args!("WARNING: {problem}"));
+        output::note_at(Level::WARN, format_args!("WARNING: {problem}"));
     }
     Ok(config)
 }

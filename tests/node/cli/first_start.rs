@@ -72,3 +72,16 @@ async fn secrets_and_payloads_never_reach_the_log() {
         assert!(!log.contains(secret), "{secret} is in the log");
     }
 }
+
+#[tokio::test]
+async fn json_log_has_only_json_lines() {
+    let mut node = Node::start(Settings::new().without("auth.jwt_secret").without("auth.api_keys").with("log.format", "json"));
+    node.request_stop();
+    node.wait_for_exit();
+    let log = node.log();
+    assert!(log.contains("engage serves") && log.contains("engage has stopped"), "{log}");
+    for line in log.lines() {
+        let entry: serde_json::Value = serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"));
+        assert!(["timestamp", "level", "message"].iter().all(|field| entry[field].is_string()), "{line}");
+    }
+}
