@@ -216,6 +216,17 @@ test("a survey resumes with its typed text after the WebView's process ends, and
   expect((await app.waitForDelivery("completed")).data).toMatchObject({ score: 9, reason: "Half a sent" });
 });
 
+test("a snoozed survey returns with its typed text", async () => {
+  await app.putCampaign({ payload: SURVEY, snooze: "1s" });
+  app.render();
+  const first = await answerScore();
+  await first.getByRole("textbox").fill("Half a sent");
+  await tap(first, "Close");
+  await until("the old WebView is gone", () => first.isClosed());
+  await tap(await app.showing("Why?"), "Send");
+  expect((await app.waitForDelivery("completed")).data).toMatchObject({ score: 9, reason: "Half a sent" });
+});
+
 test("a test displaces a survey, which returns with its input and outlasts a filled quota", async () => {
   const other = `${app.user}-other`;
   await app.putCampaign({ payload: { kind: "survey", questions: [SURVEY.questions[1]] } }, { stop_after: { completed: 1 } });
