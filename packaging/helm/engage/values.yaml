@@ -69,6 +69,7 @@ podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
 tolerations: []
+# Pods prefer separate machines, unless you set podAntiAffinity here.
 affinity: {}
 priorityClassName: ""
 # An existing service account, for example one with a cloud role for backups.

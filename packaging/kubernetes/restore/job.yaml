@@ -24,7 +24,7 @@ spec:
         - name: restore
           # Use the nodes' image.
           image: engage:0.5.0
-          # Name one backup from the output of `engage backup --list`.
+          # Name one backup from the output of `engage backup --list`, or a file in /var/lib/engage.
           args: ["restore", "s3://example-backups/engage/NAME.backup", "--set-aside"]
           envFrom:
             - secretRef: {name: engage-s3, optional: true}
@@ -47,6 +47,6 @@ spec:
         - name: data
           persistentVolumeClaim: {claimName: data-engage-0}
         - name: config
-          configMap: {name: engage}
+          configMap: {name: engage-restore}
         - name: secrets
           secret: {secretName: engage, defaultMode: 0440}

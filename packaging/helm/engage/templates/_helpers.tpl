@@ -29,7 +29,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- range $key, $value := $keys }}
 {{- if not (kindIs "invalid" $value) }}
 {{- if has (printf "%s.%s" $section $key) (list "cluster.secret" "auth.jwt_secret" "auth.api_keys" "auth.oidc.client_secret") }}
-{{- fail (printf "settings.%s.%s would be exposed in a ConfigMap; hint: put it in the Secret %s" $section $key (include "engage.secretName" $)) }}
+{{- fail (printf "settings.%s.%s would be exposed in a pod annotation; hint: put it in the Secret %s" $section $key (include "engage.secretName" $)) }}
 {{- end }}
 {{ $key }} = {{ toJson $value }}
 {{- end }}

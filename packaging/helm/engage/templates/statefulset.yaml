@@ -34,8 +34,10 @@ spec:
     metadata:
       labels: {{- merge (include "engage.selector" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
       annotations:
-        # Restarts the pods when the settings change, because they are read only at startup.
-        checksum/settings: {{ include "engage.settings" . | sha256sum | quote }}
+        # Each pod has its own copy of the settings. With a shared ConfigMap, an old pod that restarts during a rollout
+        # would read settings that it may reject.
+        engage.toml: |
+          {{- include "engage.settings" . | trim | nindent 10 }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -43,7 +45,7 @@ spec:
       terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
       automountServiceAccountToken: false
       enableServiceLinks: false
-      {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" "priorityClassName" "serviceAccountName" }}
+      {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" "serviceAccountName" }}
       {{- with get $.Values $key }}
       {{ $key }}: {{ toJson . }}
       {{- end }}
@@ -55,6 +57,21 @@ spec:
         fsGroup: 7400
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      affinity:
+        {{- $affinity := .Values.affinity | default dict }}
+        {{- with $affinity }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        {{- if not (hasKey $affinity "podAntiAffinity") }}
+        # The scheduler ignores both spread constraints on machines that have no zone label.
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {{- include "engage.selector" . | nindent 20 }}
+        {{- end }}
       topologySpreadConstraints:
         {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
         - maxSkew: 1
@@ -128,7 +145,9 @@ spec:
             {{- end }}
       volumes:
         - name: config
-          configMap: {name: {{ $name }}}
+          downwardAPI:
+            items:
+              - {path: engage.toml, fieldRef: {fieldPath: "metadata.annotations['engage.toml']"}}
         - name: secrets
           secret: {secretName: {{ include "engage.secretName" . | quote }}, defaultMode: 0440}
         {{- with .Values.extraVolumes }}
