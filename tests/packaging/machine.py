@@ -56,6 +56,8 @@ class Machine:
             assert "installed, not started. Next:" in said, said
         else:
             run("dpkg-deb", "-x", package, str(root))
+            # Unpacking does not run postinst, which creates the configuration.
+            shutil.copy(root / "usr/share/engage/engage.toml", root / "etc/engage")
 
     def command(self, command: list[str], user: str = "") -> list[str]:
         """The same where it is only unpacked: with the paths that lead there."""

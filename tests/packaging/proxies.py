@@ -84,7 +84,8 @@ class Proxy(nodes.Program):
         if name == "nginx":
             settings = settings.replace("listen 80;", f"listen 127.0.0.1:{self.public_port};")
             paths = "".join(f"{kind}_temp_path {folder}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-            file.write_text(f"daemon off; pid {folder}/nginx.pid; error_log stderr; events {{}} http {{ access_log off; {paths}\n{settings}}}\n")
+            settings = settings.replace("http {", f"http {{ access_log off; {paths}")
+            file.write_text(f"daemon off; pid {folder}/nginx.pid; error_log stderr;\n{settings}")
             command = ["nginx", "-e", "stderr", "-p", str(folder), "-c", str(file)]
         else:
             file.write_text(settings.replace("bind :80", f"bind 127.0.0.1:{self.public_port}"))
