@@ -1,31 +1,8 @@
 # Three nodes that form a cluster automatically; see docs/operating/kubernetes.md. Adjust the image, the storage and
-# the settings in the ConfigMap.
+# the settings in the annotation `engage.toml`.
 #
 # Requires a Secret named `engage` with the keys `cluster`, `tokens` and `api-keys` (one `name:key:role` per line).
 # Nodes reload them when they change.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: engage
-  labels: {app.kubernetes.io/name: engage}
-data:
-  # config/engage.toml lists every key. Per-pod settings are in the environment below. To apply a change, run `kubectl
-  # rollout restart statefulset/engage`.
-  engage.toml: |
-    [node]
-    data_dir = "/var/lib/engage/data"
-    [http]
-    listen = "0.0.0.0:7400"
-    [cluster]
-    listen = "0.0.0.0:7401"
-    secret_file = "/etc/engage/secrets/cluster"
-    # A deleted pod keeps running for up to this long while a quorum depends on it.
-    quorum_wait = "24h"
-    [auth]
-    jwt_secret_file = "/etc/engage/secrets/tokens"
-    api_keys_file = "/etc/engage/secrets/api-keys"
-    [log]
-    format = "json"
 ---
 # Routes publishers and clients to ready pods. It also serves /metrics and the console, so a public Ingress must forward
 # only the public routes. See Ingress in docs/operating/kubernetes.md.
@@ -84,6 +61,24 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: engage}
+      annotations:
+        # config/engage.toml lists every key. Per-pod settings are in the environment below. With a shared ConfigMap, an
+        # old pod that restarts during a rollout would read settings that it may reject.
+        engage.toml: |
+          [node]
+          data_dir = "/var/lib/engage/data"
+          [http]
+          listen = "0.0.0.0:7400"
+          [cluster]
+          listen = "0.0.0.0:7401"
+          secret_file = "/etc/engage/secrets/cluster"
+          # A deleted pod keeps running for up to this long while a quorum depends on it.
+          quorum_wait = "24h"
+          [auth]
+          jwt_secret_file = "/etc/engage/secrets/tokens"
+          api_keys_file = "/etc/engage/secrets/api-keys"
+          [log]
+          format = "json"
     spec:
       # Must cover cluster.quorum_wait, plus 40 s for the shutdown itself. A pod normally stops within 10 s. No preStop
       # hook is needed, because the node keeps serving after SIGTERM while it is removed from the Service.
@@ -97,6 +92,15 @@ spec:
         fsGroup: 7400
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      affinity:
+        # The scheduler ignores both spread constraints on machines that have no zone label.
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app.kubernetes.io/name: engage}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -158,7 +162,9 @@ spec:
             - {name: secrets, mountPath: /etc/engage/secrets, readOnly: true}
       volumes:
         - name: config
-          configMap: {name: engage}
+          downwardAPI:
+            items:
+              - {path: engage.toml, fieldRef: {fieldPath: "metadata.annotations['engage.toml']"}}
         - name: secrets
           secret: {secretName: engage, defaultMode: 0440}
   volumeClaimTemplates:
