@@ -21,7 +21,7 @@ import yaml
 CHART = nodes.ROOT / "packaging/helm/engage"
 HELM = os.environ.get("HELM", "helm")
 # What a release has beyond the plain manifest.
-OF_HELM = ("app.kubernetes.io/instance", "app.kubernetes.io/managed-by", "annotations")
+OF_HELM = ("app.kubernetes.io/instance", "app.kubernetes.io/managed-by")
 
 Parts = dict[tuple[str, str], Any]
 
@@ -74,7 +74,7 @@ def restore_job_matches_the_pods() -> None:
     pod = pod_of(parts_of(pods.MANIFEST.read_text()))["spec"]
     for key in ("image", "volumeMounts", "securityContext"):
         assert job["containers"][0][key] == pod["containers"][0][key], key
-    assert job["securityContext"] == pod["securityContext"] and job["volumes"][1:] == pod["volumes"]
+    assert job["securityContext"] == pod["securityContext"] and job["volumes"][2:] == pod["volumes"][1:]
 
 
 def settings_reach_the_node_as_they_were_meant() -> None:
@@ -88,7 +88,7 @@ def settings_reach_the_node_as_they_were_meant() -> None:
             "auth": {"jwt_secret_file": None, "jwks_url": "https://id.example/keys?a=1&b=2", "issuer": 'Zoë "<\\>', "api_keys_file": str(keys)},
             "limits": {"connections": 1_000_000},
         }
-        text = rendered({"settings": settings})["ConfigMap", "engage"]["data"]["engage.toml"]
+        text = pod_of(rendered({"settings": settings}))["metadata"]["annotations"]["engage.toml"]
         read = tomllib.loads(text)
         for section, wanted in settings.items():
             for key, value in wanted.items():
@@ -147,9 +147,16 @@ def zone_comes_from_the_chosen_field() -> None:
 def backups_get_their_settings_and_credentials() -> None:
     backup, sources = {"url": "s3://backups/engage", "every": "6h"}, [{"secretRef": {"name": "s3"}}]
     parts = rendered({"settings": {"backup": backup}, "extraEnvFrom": sources, "serviceAccountName": "backups"})
-    assert tomllib.loads(parts["ConfigMap", "engage"]["data"]["engage.toml"])["backup"] == backup
+    assert tomllib.loads(pod_of(parts)["metadata"]["annotations"]["engage.toml"])["backup"] == backup
     pod = pod_of(parts)["spec"]
     assert (pod["serviceAccountName"], pod["containers"][0]["envFrom"]) == ("backups", sources)
+
+
+def affinity_keeps_the_default_unless_it_replaces_it() -> None:
+    default = pod_of(rendered({}))["spec"]["affinity"]
+    own = {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": "rack"}]}
+    for affinity in ({"podAffinity": own}, {"podAntiAffinity": own}, {"podAntiAffinity": {}}):
+        assert pod_of(rendered({"affinity": affinity}))["spec"]["affinity"] == {**default, **affinity}
 
 
 def edge_release_joins_another_release() -> None:
@@ -162,7 +169,7 @@ def what_would_do_harm_is_refused_by_its_name() -> None:
     refused: list[tuple[dict[str, Any], str, str]] = [
         ({"replicaCount": 5}, "engage", "replicaCount"),
         ({"replicas": 0}, "engage", "replicas"),
-        ({"settings": {"cluster": {"secret": "x" * 32}}}, "engage", "settings.cluster.secret would be exposed in a ConfigMap"),
+        ({"settings": {"cluster": {"secret": "x" * 32}}}, "engage", "settings.cluster.secret would be exposed in a pod annotation"),
         ({"settings": {"http": {"listen": "0.0.0.0:80"}}}, "engage", "7400"),
         ({"settings": {"http": {"listen": "127.0.0.1:7400"}}}, "engage", "listen"),
         ({"settings": {"node": {"data_dir": "/data"}}}, "engage", "data_dir"),
@@ -184,6 +191,7 @@ if __name__ == "__main__":
     a_release_has_names_of_its_own_and_what_a_pod_may_be_given()
     zone_comes_from_the_chosen_field()
     backups_get_their_settings_and_credentials()
+    affinity_keeps_the_default_unless_it_replaces_it()
     edge_release_joins_another_release()
     what_would_do_harm_is_refused_by_its_name()
     print("the chart is the manifest by default, and takes what people set")

@@ -38,7 +38,7 @@ def judge(machine: Machine, folder: pathlib.Path) -> None:
     names = [f"engage-{index}" for index in range(parts["StatefulSet", "engage"]["spec"]["replicas"])]
     nobodys = f"127.{random.randint(1, 254)}.{random.randint(1, 254)}"
     addresses = {name: f"{nobodys}.{index + 1}" for index, name in enumerate(names)}
-    lay_files(machine, parts["ConfigMap", "engage"]["data"], addresses)
+    lay_files(machine, parts["StatefulSet", "engage"]["spec"]["template"]["metadata"]["annotations"], addresses)
 
     programs = {name: program(machine, folder, pod["containers"][0], name) for name in names}
     try:
@@ -87,7 +87,7 @@ def program(machine: Machine, folder: pathlib.Path, container: dict[str, Any], n
     env = nodes.image_environment()
     env |= {each["name"]: each["value"] if "value" in each else fields[each["valueFrom"]["fieldRef"]["fieldPath"]] for each in container["env"]}
     env = {key: value.replace("$(ENGAGE_NODE__NAME)", name) for key, value in env.items()}
-    assert env["ENGAGE_CONFIG"] in [each["mountPath"] for each in container["volumeMounts"]], "the pods read the file of the ConfigMap"
+    assert env["ENGAGE_CONFIG"] in [each["mountPath"] for each in container["volumeMounts"]], "the pods read the mounted settings"
     own = {"ENGAGE_CONFIG": f"/etc/engage/{name}.toml"}
     return nodes.Program(machine.command(["/usr/bin/engage", *container["args"]], user="engage"), folder / f"{name}.log", {**env, **own, **PATIENCE})
 

@@ -116,7 +116,7 @@ def assert_exit(replicas: list[Pod]) -> None:
 def manifest_quorum_wait() -> str:
     """Returns the manifest's `cluster.quorum_wait`, after checking that Kubernetes would let a pod wait that long."""
     parts = {part["kind"]: part for part in yaml.safe_load_all(pods.MANIFEST.read_text())}
-    wait: str = tomllib.loads(parts["ConfigMap"]["data"]["engage.toml"])["cluster"]["quorum_wait"]
+    wait: str = tomllib.loads(parts["StatefulSet"]["spec"]["template"]["metadata"]["annotations"]["engage.toml"])["cluster"]["quorum_wait"]
     pod = parts["StatefulSet"]["spec"]["template"]["spec"]
     assert pod["terminationGracePeriodSeconds"] > int(wait.removesuffix("h")) * 3600
     for probe in ("startupProbe", "livenessProbe"):
