@@ -3,6 +3,7 @@
 use crate::nodes::settings;
 use crate::support::api::Api;
 use crate::support::device::Device;
+use crate::support::hello::Hello;
 use crate::support::node::Node;
 use crate::support::wait;
 
@@ -17,9 +18,14 @@ async fn connections_leave_file_descriptors_for_the_log() {
     let api = Api::publisher(&node);
     let mut open = Vec::new();
     let mut rejected = 0;
-    for _ in 0..OPEN_FILES / 2 {
+    for number in 0..OPEN_FILES / 2 {
         match Device::try_open(&node.address_of(), &[]).await {
-            Some(device) => open.push(device),
+            Some(mut device) => {
+                // A socket without a hello would make room for the next one.
+                device.send(Hello::new(&format!("holder-{number}"), "d1").message()).await;
+                device.expect("welcome").await;
+                open.push(device);
+            }
             None => rejected += 1,
         }
     }
