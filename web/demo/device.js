@@ -91,6 +91,8 @@ async function start() {
     notice.seen();
   });
   engage.on("error", (error) => tell({ kind: "error", code: error.code, message: error.message }));
+  // Both frames are in one tab, so they would share their drafts. Without storage, each keeps its own in memory.
+  Object.defineProperty(window, "sessionStorage", { value: undefined });
   show(engage, { other });
 
   const orders = {
