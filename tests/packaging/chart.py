@@ -155,7 +155,8 @@ def backups_get_their_settings_and_credentials() -> None:
 def affinity_keeps_the_default_unless_it_replaces_it() -> None:
     default = pod_of(rendered({}))["spec"]["affinity"]
     own = {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": "rack"}]}
-    for affinity in ({"podAffinity": own}, {"podAntiAffinity": own}, {"podAntiAffinity": {}}):
+    affinities: list[dict[str, object]] = [{"podAffinity": own}, {"podAntiAffinity": own}, {"podAntiAffinity": {}}]
+    for affinity in affinities:
         assert pod_of(rendered({"affinity": affinity}))["spec"]["affinity"] == {**default, **affinity}
 
 
