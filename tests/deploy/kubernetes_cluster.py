@@ -9,7 +9,7 @@ from typing import Any
 from containers import IMAGE, RELEASED_IMAGE, build_images, output, shell, start, start_docker, wait_for_success
 
 NODE_IP = "10.88.0.1"
-KUBECONFIG = "/root/.kube/config"
+KUBECONFIG = Path.home() / ".kube/config"
 PAUSE_IMAGE = "pause:local"
 
 CONTAINERD = f"""
