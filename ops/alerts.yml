@@ -199,6 +199,15 @@ groups:
           summary: "The response store is full, so campaigns that collect responses are not offered to more users"
           description: "No response is lost. Raise responses.max_bytes on every node, and responses.max_bytes_in_memory with in-memory storage."
 
+      # Looking back keeps the alert firing while shard 0, whose owner reports the lag, moves.
+      - alert: EngageRetentionBehind
+        expr: max by (job) (max_over_time(engage_retention_lag_seconds[2m])) > 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Retention is {{ $value | humanizeDuration }} behind, so expired responses are kept"
+          description: "Check the clocks, and the log of shard 0's owner. If the clocks are correct, turn retention off and set it again to catch up immediately."
+
       # A node that returns after a long outage needs a few minutes to catch up with its erasures.
       - alert: EngageErasureOverdue
         expr: engage_erasure_pending_seconds > engage_erase_within_seconds

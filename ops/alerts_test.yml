@@ -242,6 +242,19 @@ tests:
         exp_samples: [{value: 1, labels: '{alertname="EngageResponseStoreFull", alertstate="firing", severity="critical"}'}]
       - {expr: ALERTS, eval_time: 62m, exp_samples: []}
 
+  # Shard 0 moves from a to b after 20 minutes, and one scrape sees no owner.
+  - name: a retention lag of more than a day raises a warning
+    interval: 1m
+    input_series:
+      - {series: 'engage_retention_lag_seconds{job="engage",instance="a:7400"}', values: "86400x9 90000x9 0x20"}
+      - {series: 'engage_retention_lag_seconds{job="engage",instance="b:7400"}', values: "0x20 90000x9 20x9"}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 9m, exp_samples: []}
+      - expr: count by (alertname, alertstate, severity) (ALERTS)
+        eval_time: 22m
+        exp_samples: [{value: 1, labels: '{alertname="EngageRetentionBehind", alertstate="firing", severity="warning"}'}]
+      - {expr: ALERTS, eval_time: 35m, exp_samples: []}
+
   - name: empty or stale keys and ledger time that stays ahead raise alerts
     interval: 1m
     input_series:

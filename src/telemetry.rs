@@ -103,6 +103,9 @@ pub mod names {
     pub const RESPONSES_BYTES: &str = "engage_responses_bytes";
     /// Size limit of the response store for all shards together, in bytes.
     pub const RESPONSES_MAX_BYTES: &str = "engage_responses_max_bytes";
+    /// How far the deletion of expired responses is behind, in seconds. The owner of shard 0 reports it while retention
+    /// is on. Otherwise it is 0.
+    pub const RETENTION_LAG_SECONDS: &str = "engage_retention_lag_seconds";
     /// Age of the oldest erasure whose data this node has not yet removed from its files, in seconds. 0 if there is
     /// none.
     pub const ERASURE_PENDING_SECONDS: &str = "engage_erasure_pending_seconds";

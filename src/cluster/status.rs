@@ -12,7 +12,7 @@ use super::membership::Membership;
 use super::meta::{Member, MemberStatus, MetaState};
 use super::wall_clocks::WallClocks;
 use super::zone_risk;
-use crate::interfaces::health::ClusterHealth;
+use crate::interfaces::health::{ClusterHealth, HealthProblem};
 use crate::interfaces::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView};
 use crate::interfaces::peers::NodeId;
 use crate::interfaces::{Read, ShardStatus};
@@ -50,7 +50,8 @@ impl ClusterStatus {
         let reachable = || nodes.iter().filter(|node| directory.is_reachable(node.id));
         let working = reachable().map(|node| node.id).filter(|node| !directory.is_stalled(*node)).collect();
         let reported = reachable().flat_map(|node| directory.problems_of(node.id).into_iter().map(|problem| (node.name.as_str(), problem)));
-        Observed { state, nodes, shards, ownerless: directory.ownerless(), working, reported: reported.collect() }.verdict()
+        let reported = reported.filter(|(_, problem)| !problem.is_warning()).collect();
+        Observed { state, nodes, shards, ownerless: directory.ownerless(), working, reported }.verdict()
     }
 
     fn node(&self, state: &MetaState, id: NodeId, member: &Member, shards: &[ShardView]) -> NodeView {
@@ -150,7 +151,9 @@ impl Members for ClusterStatus {
 
     fn warnings(&self) -> Vec<String> {
         let ahead_ms = self.local.status().iter().map(|status| status.ledger_ahead_ms).max();
-        ahead_ms.and_then(clock::ledger_ahead_warning).into_iter().collect()
+        let state = self.directory.meta().state();
+        let reported = state.members().flat_map(|(node, _)| self.directory.problems_of(node)).filter(HealthProblem::is_warning);
+        ahead_ms.and_then(clock::ledger_ahead_warning).into_iter().chain(reported.map(|warning| warning.detail)).collect()
     }
 
     fn warnings_without(&self, name: &str) -> Vec<String> {

@@ -26,6 +26,9 @@ pub mod codes {
     pub const LEDGER_FULL: &str = "ledger_full";
     pub const LEDGER_NEARLY_FULL: &str = "ledger_nearly_full";
     pub const RESPONSE_STORE_NEARLY_FULL: &str = "response_store_nearly_full";
+
+    // Reported by a node as a warning.
+    pub(crate) const RETENTION_BEHIND: &str = "retention_behind";
 }
 
 /// Keeps the reports between nodes small, whatever error text they quote.
@@ -43,6 +46,11 @@ impl HealthProblem {
     #[must_use]
     pub fn new(code: &str, detail: impl AsRef<str>) -> HealthProblem {
         HealthProblem { code: code.to_owned(), detail: detail.as_ref().chars().take(DETAIL_MAX_CHARS).collect() }
+    }
+
+    /// Whether the status lists this problem as advice, and leaves it out of the verdict.
+    pub(crate) fn is_warning(&self) -> bool {
+        self.code == codes::RETENTION_BEHIND
     }
 
     /// Whether the node that reports this problem gives up its leaderships and gets no new ones.

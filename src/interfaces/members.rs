@@ -138,7 +138,7 @@ pub trait Members: Send + Sync {
     /// Like [`Members::not_ready`], but tolerates unknown owners as long as most shards have a known owner.
     fn cut_off(&self) -> Vec<String>;
 
-    /// Returns human-readable warnings about this node's replicas that do not affect its readiness.
+    /// Returns human-readable warnings that affect neither this node's readiness nor the health verdict.
     fn warnings(&self) -> Vec<String> {
         Vec::new()
     }

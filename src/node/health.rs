@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use metrics::gauge;
 use tokio::sync::watch;
 use tracing::{error, info, warn};
 
@@ -16,11 +17,13 @@ use crate::interfaces::health::{HealthProblem, codes};
 use crate::interfaces::peers::NodeId;
 use crate::services::campaigns::Campaigns;
 use crate::shard::Shards;
+use crate::telemetry::names;
 use crate::util::clock;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// When a node starts or dies, its links come up or time out within this time of each other.
 const LINK_BROKEN_AFTER: Duration = Duration::from_secs(5);
+const RETENTION_LAG_MAX: Duration = Duration::from_secs(86_400);
 
 /// Checks this node periodically. No check waits for a lock that a stalled disk could keep held.
 pub(super) struct HealthMonitor {
@@ -54,7 +57,7 @@ impl HealthMonitor {
             let problems = [self.check_disk(), self.check_damage(), self.check_links(), self.check_backups(), self.check_response_store()];
             let ledger_problems = self.ledgers.check(&self.shards);
             let directory = &self.directory;
-            directory.report_problems(problems.into_iter().flatten().chain(ledger_problems).collect());
+            directory.report_problems(problems.into_iter().flatten().chain(ledger_problems).chain(self.check_retention()).collect());
             let has_bad_disk = |node| directory.problems_of(node).iter().any(HealthProblem::is_about_the_disk);
             if has_bad_disk(directory.node()) {
                 // A leader with a broken link still serves most nodes.
@@ -119,5 +122,14 @@ impl HealthMonitor {
     fn check_response_store(&self) -> Option<HealthProblem> {
         let detail = "the response store is full or nearly full; hint: export and delete old campaigns, or raise responses.max_bytes";
         self.campaigns.is_store_nearly_full().then(|| HealthProblem::new(codes::RESPONSE_STORE_NEARLY_FULL, detail))
+    }
+
+    /// Also updates the metric, so that it grows during a long round.
+    fn check_retention(&self) -> Option<HealthProblem> {
+        let lag = self.campaigns.retention_lag();
+        gauge!(names::RETENTION_LAG_SECONDS).set(lag.as_secs_f64());
+        let hint = "check the clocks and the log of shard 0's leader; if the clocks are correct, turn retention off and set it again";
+        let detail = || format!("retention is {} hours behind, so expired responses are kept; hint: {hint}", lag.as_secs() / 3_600);
+        (lag > RETENTION_LAG_MAX).then(|| HealthProblem::new(codes::RETENTION_BEHIND, detail()))
     }
 }

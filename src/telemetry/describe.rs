@@ -58,6 +58,10 @@ pub(super) const HELP: &[(&str, &str)] = &[
     ),
     (names::RESPONSES_MAX_BYTES, "Size limit of the response store for all shards together, in bytes."),
     (
+        names::RETENTION_LAG_SECONDS,
+        "How far the deletion of expired responses is behind, in seconds. The owner of shard 0 reports it while retention is on. Otherwise it is 0.",
+    ),
+    (
         names::ERASURE_PENDING_SECONDS,
         "Age of the oldest erasure whose data this node has not yet removed from its files, in seconds. 0 if there is none.",
     ),

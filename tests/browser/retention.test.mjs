@@ -1,11 +1,13 @@
 // Retention on a real node, which is restarted under libfaketime to get old responses and a wrong clock.
 
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { putCampaign } from "./lib/console.mjs";
 import { People } from "./lib/console-people.mjs";
 import { newNode } from "./lib/node.mjs";
 import { clockAt } from "./lib/nps-quarter.mjs";
+import { binary } from "./lib/process.mjs";
 import { ADMIN_KEY } from "./lib/tokens.mjs";
 import { until } from "./lib/wait.mjs";
 
@@ -65,4 +67,71 @@ test("retention deletes old responses, and a wrong clock deletes no others", asy
   assert.deepEqual(await respondents("checklist"), []);
   assert.deepEqual(await respondents("survey"), ["dan"]);
   assert.deepEqual(await get("/v1/settings/expiring"), { responses: 1 });
+});
+
+test("retention survives a slow clock, and every node warns about the lag under a fast one", async (t) => {
+  const settings = {
+    "outcomes.keep": "365d",
+    "cluster.secret": "the-secret-of-the-retention-test-0123456789",
+    "log.level": "warn,engage::services::campaigns::retention=debug",
+  };
+  const node = await newNode({ settings });
+  const edge = await newNode({ settings: { ...settings, "node.name": "edge" } });
+  t.after(() => Promise.all([node.remove(), edge.remove()]));
+  const read = async ({ url }, path) => (await fetch(`${url}${path}`, { headers: { authorization: `Bearer ${ADMIN_KEY}` } })).text();
+  const lagMs = async (at) => 1000 * (await read(at, "/metrics")).match(/^engage_retention_lag_seconds (.+)$/m)[1];
+  const responses = (id) => read(node, `/v1/campaigns/${id}/responses`);
+  const check = ({ url }, ...flags) =>
+    spawnSync(binary(), ["status", "--check", "--url", url, "--key", ADMIN_KEY, ...flags], { encoding: "utf8" });
+  const keep = async (period) => assert.equal((await node.api.call("PUT", "/v1/settings", { body: { keep_responses: period } })).status, 200);
+  const roundCount = () => node.logTail(Number.POSITIVE_INFINITY).split("retention round completed").length;
+  let roundsBefore;
+  const round = () => until("a round ends", () => roundCount() > roundsBefore, 120_000);
+  async function restart(offsetDays) {
+    if (node.isRunning) await node.stop();
+    roundsBefore = roundCount();
+    node.variables = clockAt(Date.now() + offsetDays * DAY_MS);
+    await node.start();
+  }
+  async function respond(id, payload, step, data) {
+    await putCampaign(node.api, id, payload);
+    const people = new People(node);
+    await people.answer(`user-of-${id}`, id, step, data).finally(() => people.close());
+  }
+
+  await restart(-40);
+  await respond("checklist", CHECKLIST, 0, { a: true });
+  await restart(0);
+  await respond("survey", SURVEY, 2, { a: "recent" });
+  await keep("30d");
+  await round();
+  assert.ok((await lagMs(node)) < DAY_MS);
+  assert.doesNotMatch(check(node).stderr, /retention/);
+
+  await restart(-365);
+  await round();
+  // The response to a deleted checklist is no longer exempt, but has not expired by this clock.
+  assert.ok((await node.api.call("DELETE", "/v1/campaigns/checklist")).status < 300);
+  assert.match(await responses("checklist"), /user-of-checklist/);
+
+  await restart(50);
+  await round();
+  assert.equal(await responses("checklist"), "");
+  assert.match(await responses("survey"), /recent/);
+  await until("the lag is 50 days", async () => Math.round((await lagMs(node)) / DAY_MS) === 50);
+  async function expectWarning(at) {
+    await until(`${at.name} is healthy and warns`, () => {
+      const { status, stderr } = check(at);
+      return status === 0 && /^advice: retention is \d+ hours behind/m.test(stderr);
+    });
+    assert.match(JSON.parse(check(at, "--json").stdout).advice.join(), /retention is/);
+  }
+  await expectWarning(node);
+  edge.variables = node.variables;
+  await edge.start(["join", "--edge", node.clusterAddress]);
+  await expectWarning(edge);
+  assert.equal(await lagMs(edge), 0);
+
+  await keep(null);
+  await until("the lag and its warning end", async () => (await lagMs(node)) === 0 && !check(edge).stderr.includes("retention"));
 });

@@ -14,10 +14,13 @@ use super::Directory;
 use crate::cluster::format;
 use crate::interfaces::health::{HealthProblem, codes};
 use crate::interfaces::peers::{Lane, NodeId, PeerResponder, Peers, Serve, Service};
+use crate::ledger::model::version::Version;
 use crate::util::clock;
 
 const REPEAT_INTERVAL: Duration = Duration::from_secs(1);
 const EXPIRES_AFTER_MS: u64 = 5_000;
+/// Older nodes would count a warning towards their verdict.
+const WARNINGS_SINCE: Version = Version::ELEVENTH;
 
 /// A node's latest list, which is never empty.
 pub(super) struct Reported {
@@ -85,10 +88,10 @@ impl ProblemExchange {
             news.mark_unchanged();
             let problems = self.directory.problems_of(self.directory.node());
             if had_problems || !problems.is_empty() {
-                let body = format::encode(&problems);
                 for node in self.directory.linked() {
+                    let body = format::encode(&for_version(&problems, self.peers.version_of(node)));
                     // If sending fails, the next report or the expiry corrects the peer's list.
-                    let _ = self.peers.tell(node, Lane::Raft, Service::Problems, body.clone());
+                    let _ = self.peers.tell(node, Lane::Raft, Service::Problems, body);
                 }
             }
             had_problems = !problems.is_empty();
@@ -99,6 +102,10 @@ impl ProblemExchange {
             }
         }
     }
+}
+
+fn for_version(problems: &[HealthProblem], version: Version) -> Vec<&HealthProblem> {
+    problems.iter().filter(|problem| version >= WARNINGS_SINCE || !problem.is_warning()).collect()
 }
 
 impl Serve for ProblemExchange {
@@ -127,5 +134,12 @@ mod tests {
         directory.record_problems(NodeId(2), stalled.clone(), now_ms);
         directory.record_problems(NodeId(3), stalled, now_ms + 2 * EXPIRES_AFTER_MS);
         assert_eq!([1, 2, 3].map(|node| directory.should_not_lead(NodeId(node))), [true, false, true]);
+    }
+
+    #[test]
+    fn older_peer_gets_no_warnings() {
+        let problems = [codes::DISK_STALLED, codes::RETENTION_BEHIND].map(|code| HealthProblem::new(code, ""));
+        assert_eq!(for_version(&problems, Version(10)), [&problems[0]]);
+        assert_eq!(for_version(&problems, Version::NEWEST), problems.each_ref());
     }
 }

@@ -28,7 +28,7 @@ mod team;
 mod visitors;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use futures_util::future::try_join_all;
 use metrics::gauge;
@@ -165,6 +165,8 @@ pub struct Campaigns {
     tallies: TallyCache,
     visitors: VisitorCache,
     is_store_nearly_full: AtomicBool,
+    /// The highest cutoff of a completed round, plus the period. 0 unless this node runs retention.
+    retention_done_until_ms: AtomicU64,
 }
 
 impl Campaigns {
@@ -173,11 +175,13 @@ impl Campaigns {
     pub fn new(parts: CampaignsParts) -> Arc<Campaigns> {
         gauge!(names::RESPONSES_MAX_BYTES).set(parts.responses_max_bytes as f64);
         gauge!(names::RESPONSES_BYTES).set(0.0);
+        gauge!(names::RETENTION_LAG_SECONDS).set(0.0);
         Arc::new(Campaigns {
             parts,
             tallies: TallyCache::default(),
             visitors: VisitorCache::default(),
             is_store_nearly_full: AtomicBool::new(false),
+            retention_done_until_ms: AtomicU64::new(0),
         })
     }
 

@@ -1,14 +1,15 @@
 //! Deletes the responses that are older than `keep_responses`, while this node owns shard 0.
 //!
-//! The store has no index by time, so each round scans it. A wrong clock must not destroy responses: the cutoff is
-//! stored, and advances at most twice as fast as the monotonic clock.
+//! The store has no index by time, so each round scans it. A wrong clock must not destroy responses: the highest
+//! cutoff is stored, and advances at most twice as fast as the monotonic clock.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use futures_util::stream::{self, Stream, TryStreamExt as _};
-use tracing::{info, warn};
+use tracing::{debug, info, warn};
 
 use super::checklists::is_checklist;
 use super::maintenance::CHECK_INTERVAL;
@@ -49,10 +50,14 @@ impl Campaigns {
             let settings = if self.owns_home() { self.team_settings().await.ok() } else { None };
             let Some(retention) = settings.and_then(|settings| settings.retention) else {
                 schedule = None;
+                self.retention_done_until_ms.store(0, Ordering::Relaxed);
                 continue;
             };
             let (began, previous) = (clock::monotonic(), schedule.as_ref().filter(|previous| previous.set_at == retention.set_at));
             if previous.is_some_and(|previous| began < previous.next) {
+                continue;
+            }
+            if previous.is_none() && self.load_retention_progress(retention).await.is_err() {
                 continue;
             }
             let elapsed = previous.map_or(Duration::ZERO, |previous| began.saturating_duration_since(previous.began));
@@ -62,6 +67,31 @@ impl Campaigns {
             });
             let next = clock::monotonic() + (scanned_for * ROUND_WAIT_FACTOR).clamp(ROUND_WAIT_MIN, ROUND_WAIT_MAX);
             schedule = Some(Schedule { set_at: retention.set_at, began, next });
+        }
+    }
+
+    /// Returns how far retention is behind the cluster's clock. Zero unless this node runs retention.
+    pub(crate) fn retention_lag(&self) -> Duration {
+        match self.retention_done_until_ms.load(Ordering::Relaxed) {
+            0 => Duration::ZERO,
+            done_until_ms => Duration::from_millis(clock::cluster_ms().saturating_sub(done_until_ms)),
+        }
+    }
+
+    /// Reads how far the rounds of earlier owners got. A round reaches the last shard only after it has finished the others.
+    async fn load_retention_progress(&self, retention: Retention) -> Result<(), ReadError> {
+        let stored = match self.stored_expiry(self.shards().last().unwrap_or(HOME)).await {
+            Ok(stored) => stored,
+            Err(ReadError) => self.stored_expiry(HOME).await?,
+        };
+        self.retention_done_until_ms.store(highest_cutoff(retention, stored).plus(retention.period).0, Ordering::Relaxed);
+        Ok(())
+    }
+
+    async fn stored_expiry(&self, shard: ShardId) -> Result<Expiry, ReadError> {
+        match self.parts.read.targeting(shard, &TargetingQuery::Expiry).await? {
+            TargetingReply::Expiry(stored) => Ok(stored),
+            _ => Err(ReadError),
         }
     }
 
@@ -78,9 +108,7 @@ impl Campaigns {
 
     /// Returns the time that the scans took.
     async fn run_round(&self, retention: Retention, elapsed: Duration) -> Result<Duration, CampaignError> {
-        let TargetingReply::Expiry(stored) = self.parts.read.targeting(HOME, &TargetingQuery::Expiry).await? else {
-            return Err(ReadError.into());
-        };
+        let stored = self.stored_expiry(HOME).await?;
         let expiry = next_expiry(retention, stored, wall_time(), elapsed);
         let (mut scanned_for, mut count) = (Duration::ZERO, 0);
         // Shard 0 stores the cutoff before any response is deleted.
@@ -106,6 +134,8 @@ impl Campaigns {
                 tokio::time::sleep(COMMAND_WAIT).await;
             }
         }
+        self.retention_done_until_ms.fetch_max(expiry.cutoff.plus(retention.period).0, Ordering::Relaxed);
+        debug!(cutoff_ms = expiry.cutoff.0, "retention round completed");
         if count > 0 {
             info!(count, cutoff_ms = expiry.cutoff.0, "expired responses deleted");
         }
@@ -140,10 +170,15 @@ fn wall_time() -> LedgerTime {
     LedgerTime(clock::wall_ms().min(clock::cluster_ms()))
 }
 
+/// Returns the setting's highest cutoff so far. A slow clock can have stored one below the setting's own.
+fn highest_cutoff(retention: Retention, stored: Expiry) -> LedgerTime {
+    let first = retention.cutoff(retention.set_at);
+    if stored.set_at == retention.set_at { stored.cutoff.max(first) } else { first }
+}
+
 /// `elapsed` is the monotonic time since `stored` was chosen, or less.
 fn next_expiry(retention: Retention, stored: Expiry, now: LedgerTime, elapsed: Duration) -> Expiry {
-    let is_new = stored.set_at != retention.set_at;
-    let limit = if is_new { retention.cutoff(retention.set_at) } else { stored.cutoff.plus((2 * elapsed).into()) };
+    let limit = if mutant!(RetentionTrustsClock) { now } else { highest_cutoff(retention, stored).plus((2 * elapsed).into()) };
     Expiry { set_at: retention.set_at, cutoff: limit.min(retention.cutoff(now)) }
 }
 
@@ -161,8 +196,18 @@ mod tests {
     fn cutoff_follows_the_clock_at_most_at_double_speed() {
         let retention = Retention { period: Millis(1_000), set_at: LedgerTime(5_000) };
         let cutoff = |stored, now| next_expiry(retention, stored, LedgerTime(now), Duration::from_millis(100)).cutoff.0;
-        let stored = Expiry { set_at: retention.set_at, cutoff: LedgerTime(4_000) };
-        assert_eq!([5_100, 900_000, 3_000, 0].map(|now| cutoff(stored, now)), [4_100, 4_200, 2_000, 0]);
-        assert_eq!([5_100, 900_000, 3_000].map(|now| cutoff(Expiry::default(), now)), [4_000, 4_000, 2_000], "a new setting");
+        let stored = Expiry { set_at: retention.set_at, cutoff: LedgerTime(6_000) };
+        assert_eq!([7_100, 900_000, 3_000, 0].map(|now| cutoff(stored, now)), [6_100, 6_200, 2_000, 0]);
+    }
+
+    #[test]
+    fn cutoff_starts_at_that_of_the_setting() {
+        let retention = Retention { period: Millis(1_000), set_at: LedgerTime(5_000) };
+        let lowered = Expiry { set_at: retention.set_at, cutoff: LedgerTime(10) };
+        let of_earlier_setting = Expiry { set_at: LedgerTime(1), cutoff: LedgerTime(4_900) };
+        for stored in [Expiry::default(), lowered, of_earlier_setting] {
+            let cutoff = |now| next_expiry(retention, stored, LedgerTime(now), Duration::ZERO).cutoff.0;
+            assert_eq!([5_100, 900_000, 3_000].map(cutoff), [4_000, 4_000, 2_000], "{stored:?}");
+        }
     }
 }
