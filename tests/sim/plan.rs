@@ -52,6 +52,8 @@ pub struct Plan {
     pub has_requests: bool,
     /// Whether visitors get a campaign and sign in.
     pub has_visitors: bool,
+    /// Whether the run ends with retention under wrong clocks.
+    pub has_retention: bool,
     /// The length of the safety phase, in which faults are injected. Afterwards all faults are healed, and every
     /// accepted delivery must settle.
     pub safety_ms: u64,
@@ -89,6 +91,8 @@ impl Plan {
         let has_requests = REQUEST_REMAINDERS.contains(&(seed % 47)) || (has_experiment && stream(seed, "requests").random_bool(0.5));
         // A full response store offers visitors nothing.
         let has_visitors = has_requests && responses.store_bytes.is_none();
+        // A full response store takes no new respondents.
+        let has_retention = seed % 8 == 1 && responses.store_bytes.is_none();
         let plan = Plan {
             seed,
             cluster,
@@ -100,6 +104,7 @@ impl Plan {
             has_cap,
             has_requests,
             has_visitors,
+            has_retention,
             safety_ms,
             faults,
         };

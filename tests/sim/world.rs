@@ -3,6 +3,8 @@
 //! A run starts with the safety phase, in which faults are injected. Then all faults are healed, and every accepted
 //! delivery must settle. Finally the replicas are compared and the history is checked.
 
+mod retention;
+
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -13,7 +15,7 @@ use std::time::Duration;
 use engage::ledger::model::ids::ShardId;
 use engage::ledger::model::limits;
 use engage::ledger::model::version::Version;
-use engage::tools::history::record::{Clocks, Event, Overflow, Run};
+use engage::tools::history::record::{Clocks, Entry, Event, Overflow, Run};
 use engage::tools::history::recorder::Recorder;
 use engage::tools::history::{check_history, file};
 use engage::util::rng;
@@ -92,10 +94,19 @@ pub fn run(plan: Plan, options: Options) -> Report {
         PANICS.lock().expect("lock poisoned").push(text);
     }));
     rng::simulate(plan.seed);
-    let mut world = World::new(plan);
-    let findings = world.run_until_finished();
+    let mut world = World::new(plan.clone());
+    let mut findings = world.run_until_finished();
     world.compare_replicas();
-    world.report(findings, &options)
+    let mut entries = world.history.entries();
+    if let Some(findings) = findings.as_mut().filter(|_| plan.has_retention) {
+        findings.violations.extend(world.check_retention().err().map(|violation| format!("retention: {violation}")));
+        world.compare_replicas();
+        // Of this phase, the checker gets only the replicas' states.
+        let end_us = entries.last().map_or(0, |last| last.t);
+        let states = world.history.take().into_iter().skip(entries.len()).filter(|entry| matches!(entry.what, Event::Replica { .. }));
+        entries.extend(states.map(|state| Entry::at(end_us, state.what)));
+    }
+    world.report(findings, entries, &options)
 }
 
 /// State shared between the main loop and the workloads.
@@ -237,8 +248,7 @@ impl World {
         }
     }
 
-    fn report(self, findings: Option<Findings>, options: &Options) -> Report {
-        let mut entries = self.history.entries();
+    fn report(self, findings: Option<Findings>, mut entries: Vec<Entry>, options: &Options) -> Report {
         if let Some(planted) = options.planted {
             planted::plant(planted, &mut entries);
         }

@@ -13,6 +13,7 @@ use engage::interfaces::peers::NodeId;
 use engage::interfaces::replicas::ReplicaState;
 use engage::ledger::Ledger;
 use engage::ledger::model::ids::ShardId;
+use engage::node::core::NodeCore;
 use engage::shard::{Members, RamDisk, Shards};
 use engage::tools::history::fault::Fault as HistoryFault;
 use engage::tools::history::record::Event;
@@ -437,6 +438,26 @@ impl Machines {
         if is_owner {
             coverage::count("clock_jump_of_an_owner");
         }
+    }
+
+    /// Sets every wall clock to the true time plus `offset_ms`.
+    pub fn set_wall_clocks(&mut self, offset_ms: i64) {
+        for machine in &mut self.machines {
+            let by_ms = offset_ms - machine.plan.wall_skew_ms - machine.clock_offset_ms;
+            machine.clock_offset_ms += by_ms;
+            if let Some(host) = &mut machine.host {
+                host.jump_wall_clock(by_ms);
+            }
+        }
+    }
+
+    /// Calls `read` on the host of each ready node, and returns the results by machine.
+    pub fn read_nodes<T>(&self, read: impl Fn(&NodeCore) -> Option<T>) -> BTreeMap<usize, T> {
+        let result = |(index, machine): (usize, &Machine)| {
+            let inner = machine.status.borrow().inner.clone().filter(|_| self.is_ready(index))?;
+            Some((index, machine.host.as_ref()?.block_on(async { read(&inner) })?))
+        };
+        self.machines.iter().enumerate().filter_map(result).collect()
     }
 
     pub fn record_fault(&self, at_us: u64, name: &str, kind: HistoryFault) {

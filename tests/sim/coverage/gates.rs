@@ -120,6 +120,9 @@ pub const PATHS: &[(&str, u64)] = &[
     ("outcomes_evicted", 1),
     ("response_store_full", 1),
     ("snapshot_with_responses", 1),
+    // About one seed in ten has retention with wrong clocks.
+    ("retention_failover", 1),
+    ("retention_expired", 1),
     // Answers that were given offline are kept.
     ("answered_offline", 50),
     ("dismissal_in_hello", 20),
