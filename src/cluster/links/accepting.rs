@@ -135,7 +135,7 @@ async fn serve_admitted(shared: &Arc<LinkState>, admitted: Admitted, address: So
     shared.members().saw(peer.node, &peer.address);
     match role {
         Role::Member => {
-            shared.install(peer, stream).await;
+            shared.install(peer, stream, address).await;
         }
         Role::Knock => wake_dialer(shared, &peer, address),
         Role::Joiner => {

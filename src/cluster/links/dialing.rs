@@ -2,6 +2,7 @@
 
 use std::future::poll_fn;
 use std::io;
+use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
@@ -79,10 +80,11 @@ impl Dialer {
         let Some(mut knocks) = self.shared.members().member(self.node).map(|member| member.knocks.subscribe()) else { return };
         while knocks.changed().await.is_ok() {
             tokio::time::sleep(CALL_BACK_AFTER).await;
-            let Some(Knock { advertised, source }) = knocks.borrow_and_update().clone() else { continue };
+            let knock = knocks.borrow_and_update().clone();
+            let Some(Knock { advertised, source }) = knock.filter(|_| self.shared.link_to(self.node).is_none()) else { continue };
             let result = self.unless_linked(self.attempt_at(&source.to_string(), &advertised)).await;
             match result {
-                Ok(Ok(_)) => info!(node = %self.node, %source, advertised, "linked to the address that the node called from"),
+                Ok(Ok(_)) => info!(node = %self.node, %source, advertised, "reached the node at the address that it called from"),
                 Ok(Err(error)) => debug!(node = %self.node, %source, %error, "failed to call a node back"),
                 Err(_) => {}
             }
@@ -167,16 +169,22 @@ impl Dialer {
         let tuning = &self.shared.config.tuning;
         let stream = connect(target, tuning.connect_timeout_ms).await.map_err(DialError::Connect)?;
         tune(&stream, tuning);
-        let in_time = tokio::time::timeout(Duration::from_millis(tuning.handshake_timeout_ms), self.run_handshake(stream, address));
+        let peer_address = stream.peer_addr().map_err(DialError::Connect)?;
+        let in_time =
+            tokio::time::timeout(Duration::from_millis(tuning.handshake_timeout_ms), self.run_handshake(stream, peer_address, address));
         let (stream, peer) = in_time.await.map_err(|_| DialError::Timeout)??;
         if !self.is_dialing() {
             return Ok(None);
         }
-        self.shared.install(peer, stream).await.map(Some).ok_or(DialError::NotNeeded)
+        self.shared.install(peer, stream, peer_address).await.map(Some).ok_or(DialError::NotNeeded)
     }
 
-    async fn run_handshake(&self, stream: TcpStream, address: &str) -> Result<(Box<dyn Duplex>, Peer), DialError> {
-        let peer_address = stream.peer_addr().map_err(DialError::Connect)?;
+    async fn run_handshake(
+        &self,
+        stream: TcpStream,
+        peer_address: SocketAddr,
+        address: &str,
+    ) -> Result<(Box<dyn Duplex>, Peer), DialError> {
         let tls = self.shared.config.tls.as_ref();
         let mut stream = secure_dialed(stream, address, tls).await.map_err(DialError::Tls).inspect_err(|_| {
             self.shared.rejections.record(peer_address, LinkRejection::Tls);

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use super::close_reason::CloseReason;
 use super::frame::{Header, Kind, index_of, service_of};
 use super::inbox::Incoming;
+use super::introductions;
 use super::lanes::Outgoing;
 use super::link::Link;
 use super::rejection::LinkRejection;
@@ -43,6 +44,7 @@ pub fn dispatch(link: &Arc<Link>, shared: &LinkState, message: Incoming) -> Resu
     // Services added in a later version have no handler.
     let serve = service_of(service).and_then(|service| shared.services.get(service));
     match kind {
+        Kind::Message if service == introductions::SERVICE => introductions::receive(shared, &body),
         Kind::Message => {
             if let Some(serve) = serve {
                 serve.told(link.up.node, body);

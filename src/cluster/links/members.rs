@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
 use tokio::sync::{Notify, watch};
 use tokio::task::AbortHandle;
 
@@ -43,7 +44,7 @@ pub struct PeerMember {
 }
 
 /// An authenticated request to be dialed.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Knock {
     pub advertised: String,
     /// The IP address that the member called from, with its advertised port.

@@ -23,6 +23,7 @@ mod joiner_service;
 mod handshake;
 mod hello;
 mod inbox;
+mod introductions;
 mod lanes;
 mod link;
 mod members;

@@ -3,6 +3,7 @@
 
 use arc_swap::ArcSwap;
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -15,6 +16,7 @@ use super::config::LinkConfig;
 use super::dispatch::Services;
 use super::handshake::{Me, Peer, RejectedDialer, RejectingPeer};
 use super::hello::{HelloExtension, HistoryCheck, Identity};
+use super::introductions;
 use super::link::Link;
 use super::members::Members;
 use super::rejection::{LinkRejection, RejectionLog};
@@ -335,11 +337,12 @@ impl LinkState {
 
     /// Turns an authenticated connection into the link to its node, or returns `None` if no link is needed. An existing
     /// link is replaced, because the peer would not have redialed if it still worked.
-    pub async fn install(self: &Arc<LinkState>, peer: Peer, stream: Box<dyn Duplex>) -> Option<Arc<Link>> {
+    pub async fn install(self: &Arc<LinkState>, peer: Peer, stream: Box<dyn Duplex>, source: SocketAddr) -> Option<Arc<Link>> {
         loop {
             match self.try_register(&peer) {
                 Registration::Link(link) => {
                     self.runtime.spawn(Arc::clone(&link).run(Arc::clone(self), stream));
+                    introductions::send(self, &peer, source);
                     return Some(link);
                 }
                 Registration::Blocked(old) => {

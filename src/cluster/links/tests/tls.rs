@@ -71,6 +71,27 @@ async fn member_with_an_outdated_name_is_called_back_under_that_name() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn third_member_introduces_two_with_outdated_names() {
+    let folder = tempfile::tempdir().unwrap();
+    let ca = authority();
+    for order in [[1, 2], [2, 1]] {
+        let three = Node::start(with(3, Some(tls(folder.path(), &ca, &ca, "127.0.0.1"))));
+        let mut restarted = Vec::new();
+        for id in order {
+            let (listening, host) = (reserve_port(), format!("n{id}.invalid"));
+            let address = format!("{host}:{}", listening.port());
+            three.links.know(NodeId(id), address.clone());
+            let node = Node::start_at(LinkConfig { address, ..with(id, Some(tls(folder.path(), &ca, &ca, &host))) }, listening);
+            node.links.know(NodeId(3 - id), format!("n{}.invalid:1", 3 - id));
+            node.links.know(NodeId(3), three.address.to_string());
+            node.until_linked(3).await;
+            restarted.push(node);
+        }
+        restarted[0].until_linked(order[1]).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn wrong_ca_wrong_host_and_plaintext_are_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let (ca, other) = (authority(), authority());
