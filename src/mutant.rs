@@ -185,6 +185,22 @@ mutants! {
     RequestNeverLapses,
     /// An edge does not replace an attach that lists deliveries which it has since withdrawn.
     AttachOutlivesLease,
+    /// A deletion removes the remembered answers, whichever response they came from.
+    DeletionForgetsOthers,
+    /// A deletion leaves the remembered answers.
+    DeletionKeepsResult,
+    /// A deleted response still makes others duplicates.
+    DeletedResponseCounts,
+    /// A merge does not record the former key of a response that it moves.
+    MoveNotRecorded,
+    /// After the redirect has ended, a deletion does not find the user that an ID was merged into.
+    MergeTargetNotFound,
+    /// Retention leaves the answers in the outcomes of a removed campaign.
+    RetentionSkipsRemoved,
+    /// A clock that is behind lowers the stored cutoff.
+    RetentionCutoffFalls,
+    /// The cutoff follows a clock that jumps ahead.
+    RetentionTrustsClock,
 }
 
 /// Environment variable that holds the name of the active mutant, or [`NONE`].
