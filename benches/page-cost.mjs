@@ -14,7 +14,7 @@ import { startNode } from "../tests/browser/lib/node.mjs";
 import { startPages } from "../tests/browser/lib/ui-site.mjs";
 
 const WARM_UP_MS = 2000;
-const SAMPLES = 3;
+const SAMPLES = 7;
 /** Each sample must include the views' check for new shadow roots, which runs every ten seconds. */
 const SAMPLE_MS = 10_000;
 

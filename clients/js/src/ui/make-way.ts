@@ -7,12 +7,19 @@ import { findOverlays } from "./page-index.ts";
 const overlaps = (one: DOMRect, other: DOMRect): boolean =>
   one.left < other.right && other.left < one.right && one.top < other.bottom && other.top < one.bottom;
 
+/** The checklists that were last placed without any other view on the page. */
+const alone = new WeakSet<HTMLElement>();
+
 /** Call it regularly while `element` is open. */
 export function makeWay(element: HTMLElement): void {
-  const hosts = findOverlays("engage-view:not([inline])");
-  const others = hosts.flatMap((host) => [
-    ...(host.shadowRoot?.querySelectorAll<HTMLElement>(":is(.layer,.panel):not(.checklist)") ?? []),
-  ]);
+  const others: HTMLElement[] = [];
+  for (const host of findOverlays("engage-view:not([inline])")) {
+    const other = host.shadowRoot?.firstElementChild;
+    if (other !== element && other?.matches(":is(.layer,.panel):not(.checklist)")) others.push(other as HTMLElement);
+  }
+  if (others.length) alone.delete(element);
+  else if (alone.has(element)) return;
+  else alone.add(element);
   for (const slot of ["top", "bottom"]) {
     const banner = others.find((other) => other.classList.contains(slot));
     element.style.setProperty(`--${slot}-banner`, `${banner?.offsetHeight ?? 0}px`);
