@@ -60,6 +60,8 @@ def run_steps(traffic: Traffic, *steps: Callable[[Traffic], None]) -> None:
         step(traffic)
         traffic.verify()
         print(f"{'':13}{len(traffic.published)} deliveries verified; {len(traffic.failed_publishes)} publishes failed, and the slowest took {traffic.slowest_publish_s:.2f} s")
+        for failure in traffic.failed_publishes[:5]:
+            print(f"{'':15}{failure}")
 
 
 def start_docker() -> subprocess.Popen[bytes]:

@@ -111,6 +111,15 @@ def rollout_fails_no_publish(traffic: Traffic) -> None:
     assert not traffic.failed_publishes, traffic.failed_publishes
 
 
+def rollout_without_pauses_fails_no_publish(traffic: Traffic) -> None:
+    """Before 1.34, Kubernetes ignores `minReadySeconds`, so several pods restart within one DNS cache period."""
+    shell("""kubectl patch statefulset/engage --patch '{"spec":{"minReadySeconds":0}}'""")
+    with traffic:
+        shell("kubectl rollout restart statefulset/engage && kubectl rollout status statefulset/engage")
+        wait_until_healthy()
+    assert not traffic.failed_publishes, traffic.failed_publishes
+
+
 def replace_a_volume(traffic: Traffic) -> None:
     old_volume = get("pvc/data-engage-2")["spec"]["volumeName"]
     with traffic:
@@ -140,12 +149,12 @@ def scale_up_and_down(traffic: Traffic) -> None:
     with traffic:
         shell(f"{HELM_UPGRADE} --set replicas=4")
         wait_until_healthy(4)
-        shell(f"kubectl exec engage-0 -- {for_last_pod('engage drain')}")
-        shell(f"kubectl exec engage-0 -- {for_last_pod('engage remove')}")
+        shell(for_last_pod("engage drain"))
         shell(HELM_UPGRADE)
         shell(for_last_pod("delete pvc"))
         wait_until_healthy()
     assert before <= pod_ids(), "scaling must restart no pod"
+    assert not traffic.failed_publishes, traffic.failed_publishes
 
 
 def helm_release_keeps_its_deliveries() -> None:
@@ -177,7 +186,7 @@ def tls_cluster_rolls_out() -> None:
         extraVolumes=[{"name": "tls", "secret": {"secretName": "tls", "defaultMode": 0o440}}],
         extraVolumeMounts=[{"name": "tls", "mountPath": "/tls"}],
     )
-    run_steps(install({}), rollout_fails_no_publish)
+    run_steps(install({}), rollout_fails_no_publish, rollout_without_pauses_fails_no_publish)
     uninstall("helm uninstall engage")
 
 
