@@ -26,6 +26,7 @@ impl Ledger {
         self.sweep(effects);
         self.clean_up(effects);
         self.outcomes.pass_time(&self.settings, self.now, self.campaigns.exist_since());
+        self.free_removed_campaigns();
         due.iter().for_each(|id| self.users.mark_packable(id));
         self.pack();
         Reply::Done

@@ -113,7 +113,9 @@ impl Ledger {
                 Reply::Done
             }
             Command::Forget { user } => self.forget(&user, effects),
-            Command::Merge { user, other, step } => Reply::Merge(self.merge(&user, &other, &step, effects)),
+            Command::Merge { user, other, step } => {
+                Reply::Merge(self.reindexing_kept_ids(&user, |ledger| ledger.merge(&user, &other, &step, effects)))
+            }
             // A link that has followed a merge must find its delivery.
             Command::Attach { ref user, .. }
                 if self.settings.version.has_links() && command.is_from_link() && self.waits_for_merge(user) =>

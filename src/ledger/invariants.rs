@@ -42,6 +42,7 @@ impl Ledger {
             let is_hot = matches!(stored, KnownUser::Hot(..));
             ensure(is_hot || user.is_packable(), || format!("user {id} is cold but not idle"))?;
             expected.update_indexes(id, UserTotals::default(), UserTotals::of(&user));
+            expected.index_kept_ids(id, user.kept_ids().cloned());
         }
         expected.expiry = Expiry::default();
         expected.expiry.follow(Some(self.users.dues()));
@@ -54,7 +55,7 @@ impl Ledger {
         }
         ensure(expected.expiry == self.expiry, || "the expiry index does not match the users' due times".to_string())?;
         ensure(expected.connected == self.connected, || "the index of connected users does not match the users".to_string())?;
-        let merges = |ledger: &Ledger| (ledger.merging.clone(), ledger.merged_count);
+        let merges = |ledger: &Ledger| (ledger.merging.clone(), ledger.merged_count, ledger.kept_merges.clone());
         ensure(merges(&expected) == merges(self), || "the merge indexes do not match the users".to_string())?;
         ensure(self.users.len() as u64 == self.counts.users, || "the store's user count does not match the ledger's".to_string())
     }
@@ -68,7 +69,7 @@ impl Ledger {
             let user = stored.user(self.settings.window_carry);
             let open = user.replay.iter().filter_map(|delivery| delivery.content.campaign());
             let records = user.settled.iter().filter_map(|record| Some(record.campaign_delivery?.campaign_number));
-            let participations = user.participations.iter().map(|own| own.campaign_number);
+            let participations = user.participations.iter().filter(|own| own.has_leftovers(&self.campaigns)).map(|own| own.campaign_number);
             let listings = user.profile.iter().flat_map(|profile| &profile.listed).map(|listing| listing.campaign_number);
             let counts = user.targeting().into_iter().flat_map(|targeting| &targeting.progress).map(|progress| progress.campaign_number);
             let mut numbers = open.chain(records).chain(participations).chain(listings).chain(counts);

@@ -55,6 +55,8 @@ pub struct Ledger {
     pub(super) connected: BTreeSet<(u64, UserId)>,
     /// Derived index of the users with a merge in progress.
     pub(super) merging: BTreeSet<UserId>,
+    /// Derived index of each merged ID that has responses, with its user. `None` occurs only as the start of a range.
+    pub(super) kept_merges: BTreeSet<(UserId, Option<UserId>)>,
     /// Derived count of the users that were merged into another ID. Usually 0, which saves a lookup per command.
     pub(super) merged_count: u64,
     /// Derived sums over all users.
@@ -104,9 +106,15 @@ impl Ledger {
             Ok(command) => self.execute(command, &mut effects),
             Err(redirected) => Reply::Merged(redirected),
         });
-        for campaign in self.campaigns.take_removed() {
-            self.change_responses(ResponseChange::DropCampaign(campaign));
-            self.history.remove_campaign(campaign);
+        for (campaign, may_have_answers) in self.campaigns.take_removed() {
+            self.change_responses(ResponseChange::DropCampaign(campaign.number));
+            self.history.remove_campaign(campaign.number);
+            if self.settings.version.deletes_exactly() {
+                self.schedule_cleanup();
+                if may_have_answers {
+                    self.keep_removed_campaign(&campaign);
+                }
+            }
         }
         if self.campaigns.take_has_withdrawn() {
             self.schedule_cleanup();

@@ -122,6 +122,9 @@ impl Ledger {
         if version.keeps_past_outcomes_hidden() && version_before.hides_past_outcomes() {
             self.outcomes.history_since = self.now;
         }
+        if version.deletes_exactly() && !version_before.deletes_exactly() && self.counts.users > 0 {
+            self.campaigns.collection.moves_since = self.now;
+        }
         let frees_more =
             !version_before.limits_targeting_data() || version.frees_campaign_records() && !version_before.frees_campaign_records();
         if frees_more && self.campaigns.changes() > 0 {

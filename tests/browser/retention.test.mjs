@@ -135,3 +135,37 @@ test("retention survives a slow clock, and every node warns about the lag under 
   await keep(null);
   await until("the lag and its warning end", async () => (await lagMs(node)) === 0 && !check(edge).stderr.includes("retention"));
 });
+
+test("deletion and retention find a merged user's answers after the redirect has ended", async (t) => {
+  const node = await newNode({ settings: { "outcomes.keep": "365d" } });
+  t.after(() => node.remove());
+  const read = async (path) => (await fetch(`${node.url}${path}`, { headers: { authorization: `Bearer ${ADMIN_KEY}` } })).text();
+  const call = async (method, path, body) => assert.ok((await node.api.call(method, path, { body })).status < 300, path);
+  const remembered = async (user) => JSON.parse(await read(`/v1/users/${user}/export`)).remembered[0].answers;
+  const questions = [{ id: "nps", type: "rating", score: "nps", title: "Score" }, SURVEY.questions[0]];
+
+  node.variables = clockAt(Date.now() - 100 * DAY_MS);
+  await node.start();
+  await call("PUT", "/v1/campaigns/nps", { engagement: { payload: { kind: "survey", questions } }, audience: "everyone", remember: ["nps"] });
+  for (const [user, step] of Object.entries({ ann: 2, bob: 1, dan: 2 })) {
+    const people = new People(node);
+    await people.answer(`old-${user}`, "nps", step, { nps: 2, a: `text of ${user}` }).finally(() => people.close());
+    await call("POST", `/v1/users/${user}/merge`, { from: `old-${user}` });
+  }
+  await node.stop();
+
+  node.variables = {};
+  await node.start();
+  await until("the redirects end", async () => {
+    const exports = await Promise.all(["old-ann", "old-dan", "bob"].map(async (user) => JSON.parse(await read(`/v1/users/${user}/export`))));
+    return exports.every((user) => !user.merged_into && !user.merged_ids?.length);
+  });
+  await call("DELETE", "/v1/campaigns/nps/responses/old-ann");
+  await call("DELETE", "/v1/campaigns/nps/responses/bob");
+  assert.deepEqual(new Set((await read("/v1/outcomes")).match(/text of \w+/g)), new Set(["text of dan"]));
+  assert.deepEqual([await remembered("ann"), await remembered("dan")], [{}, { nps: 2 }]);
+
+  await call("PUT", "/v1/settings", { keep_responses: "95d" });
+  await until("the last response expires", async () => (await read("/v1/campaigns/nps/responses")) === "");
+  assert.deepEqual(await remembered("dan"), {});
+});

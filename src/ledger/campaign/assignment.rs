@@ -233,6 +233,8 @@ impl User {
             if takes_other {
                 std::mem::swap(&mut own.assignment, &mut other.assignment);
             }
+            own.moves.append(&mut other.moves);
+            other.result.iter_mut().flat_map(|result| &mut result.source).for_each(|source| source.is_moved = true);
             // Remembered answers stay with the surviving record.
             let done_at = survivor.and_then(|survivor| survivor.done_at);
             let results = [other.result.take(), own.result.take()];

@@ -4,12 +4,14 @@
 //! |---|---|
 //! | Ended | Event counts, listings, and records of deliveries that were never offered |
 //! | Archived or deleted | Also all other records, assignments and remembered results |
+//! | Removed | Also the moves of its responses, which could be deleted until then |
 //!
 //! The sweep skips cold users, who own most of this data. A separate, slower scan therefore visits all users after a
 //! campaign is withdrawn.
 
 use serde::{Deserialize, Serialize};
 
+use super::participation::Participation;
 use super::registry::Campaigns;
 use crate::ledger::capacity::Capacity;
 use crate::ledger::ledger::Ledger;
@@ -99,7 +101,7 @@ impl User {
         let mut open = self.replay.iter().filter_map(|delivery| delivery.content.campaign());
         counts.any(|progress| campaigns.is_gone(&progress.campaign, progress.campaign_number))
             || listings.any(|listing| campaigns.is_gone(&listing.id, listing.campaign_number))
-            || self.participations.iter().any(|own| campaigns.frees_user_state(own.campaign_number))
+            || self.participations.iter().any(|own| own.has_leftovers(campaigns))
             || self.settled.iter().any(|record| is_leftover(&record, campaigns, version))
             || version.frees_campaign_records() && open.any(|number| campaigns.frees_user_state(number))
     }
@@ -117,7 +119,7 @@ impl User {
                 targeting.progress.retain(|progress| !context.campaigns.is_gone(&progress.campaign, progress.campaign_number));
             }
         }
-        self.participations = self.participations.iter().filter(|own| !context.campaigns.frees_user_state(own.campaign_number)).collect();
+        self.participations = self.participations.iter().filter_map(|own| own.without_leftovers(context.campaigns)).collect();
         let records: Vec<Settled> = self.settled.iter().filter(|record| is_leftover(record, context.campaigns, version)).collect();
         for record in &records {
             self.remove_record(context, record);
@@ -125,6 +127,20 @@ impl User {
                 self.drop_unused_aliases(&record.id);
             }
         }
+    }
+}
+
+impl Participation {
+    pub(crate) fn has_leftovers(&self, campaigns: &Campaigns) -> bool {
+        campaigns.frees_user_state(self.campaign_number) && self.clone().without_leftovers(campaigns).as_ref() != Some(self)
+    }
+
+    fn without_leftovers(self, campaigns: &Campaigns) -> Option<Participation> {
+        if !campaigns.frees_user_state(self.campaign_number) {
+            return Some(self);
+        }
+        let keeps_moves = !self.moves.is_empty() && !campaigns.is_removed(self.campaign_number);
+        keeps_moves.then(|| Participation { moves: self.moves, ..Participation::new(self.campaign_number) })
     }
 }
 

@@ -1,6 +1,6 @@
 //! Tracks which campaigns collect responses, and blocks them while the response store is full.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
 
@@ -8,9 +8,10 @@ use super::catalog::CatalogScope;
 use super::registry::{Campaigns, StoredCampaign};
 use super::selection::Subject;
 use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::responses::PendingDuplicate;
-use crate::ledger::responses::deletion::ExpiryProgress;
+use crate::ledger::responses::expiry::{ExpiryProgress, RemovedCampaign};
 use crate::ledger::responses::record::Collector;
 use crate::ledger::storage::content::Content;
 use crate::ledger::storage::extensible::impl_extensible;
@@ -30,6 +31,12 @@ pub(crate) struct Collection {
     pub pending_duplicates: BTreeSet<PendingDuplicate>,
     #[serde(default)]
     pub expiry: ExpiryProgress,
+    /// The removed campaigns whose outcomes may still have answers, in the order of their removal.
+    #[serde(default)]
+    pub removed: VecDeque<RemovedCampaign>,
+    /// When an upgrade enabled the recording of moves, or 0 if every merge has recorded them.
+    #[serde(default)]
+    pub moves_since: LedgerTime,
 }
 impl_extensible!(
     Collection,
@@ -37,16 +44,22 @@ impl_extensible!(
     first: u64,
     as_released: |_| false,
     until 2: |collection| !collection.blocks_visitors && collection.fits_3_fields(),
-    until 3: Collection::fits_3_fields
+    until 3: Collection::fits_3_fields,
+    until 5: Collection::fits_5_fields
 );
 
 impl Collection {
     fn fits_3_fields(&self) -> bool {
-        self.pending_duplicates.is_empty() && self.expiry == ExpiryProgress::default()
+        self.pending_duplicates.is_empty() && self.expiry == ExpiryProgress::default() && self.fits_5_fields()
     }
 
-    pub(super) fn forget(&mut self, campaign: u64) {
-        self.answered.remove(&campaign);
+    fn fits_5_fields(&self) -> bool {
+        self.removed.is_empty() && self.moves_since == LedgerTime(0)
+    }
+
+    /// Returns whether the campaign had stored a response.
+    pub(super) fn forget(&mut self, campaign: u64) -> bool {
+        self.answered.remove(&campaign)
     }
 
     /// Removes the entries that name an erased user.

@@ -18,6 +18,7 @@ use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::responses::deletion::AnswerSource;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::question_map::{Origin, QuestionMap};
 use crate::ledger::responses::questions::{Question, valid_answers};
@@ -45,13 +46,17 @@ pub(crate) struct CampaignResult {
     /// Whether the answers were deleted.
     #[serde(default)]
     is_deleted: bool,
+    /// The response that the answers came from. `None` without one, and before rule version 11.
+    #[serde(default)]
+    pub source: Option<AnswerSource>,
 }
 impl_extensible!(
     CampaignResult,
     released: 3,
     first: u32,
-    as_released: |result| result.seen.is_none() && !result.is_deleted,
-    until 4: |result| !result.is_deleted
+    as_released: |result| result.seen.is_none() && !result.is_deleted && result.source.is_none(),
+    until 4: |result| !result.is_deleted && result.source.is_none(),
+    until 5: |result| result.source.is_none()
 );
 
 impl CampaignResult {
@@ -66,6 +71,7 @@ impl CampaignResult {
             answers: Vec::new(),
             seen: None,
             is_deleted: false,
+            source: None,
         })
     }
 
@@ -78,7 +84,7 @@ impl CampaignResult {
     }
 
     pub fn delete_answers(&mut self) {
-        (self.answers, self.seen, self.is_deleted) = (Vec::new(), None, true);
+        *self = CampaignResult { answers: Vec::new(), seen: None, is_deleted: true, source: None, ..*self };
     }
 }
 
@@ -98,6 +104,10 @@ impl Participation {
     pub(super) fn add_result(&mut self, result: Option<CampaignResult>) {
         let both = self.result.take().into_iter().chain(result);
         self.result = both.max_by_key(|result| (result.has_user_input(), result.at, result.had_answers()));
+    }
+
+    pub fn names_responses(&self) -> bool {
+        !self.moves.is_empty() || self.result.as_ref().is_some_and(|result| result.source.is_some())
     }
 
     pub fn has_deleted_answers(&self) -> bool {
@@ -171,13 +181,23 @@ impl User {
             return;
         }
         let seen = revision.filter(|_| !answers.is_empty()).map(|revision| (revision, record.arm));
-        let mut result = CampaignResult::of(record, campaign).map(|result| CampaignResult { answers, seen, ..result });
-        // The answers of an earlier delivery stay while its response is the one that counts.
-        let keeps_answers =
-            context.settings.version.counts_person_once() && !record.has_answers() && self.unfinished(context, campaign).has_responses();
+        let version = context.settings.version;
+        let source = AnswerSource::of(record).filter(|_| revision.is_some() && version.deletes_exactly());
+        let mut result = CampaignResult::of(record, campaign).map(|result| CampaignResult { answers, seen, source, ..result });
+        // The answers of an earlier delivery stay while its response is the one that counts, and so does their deletion.
+        let is_deleted_attempt =
+            |other: Settled| other.is_deleted() && other.state != State::Completed && other.is_of_round(context, campaign);
+        let keeps_deletion = || {
+            version.deletes_exactly()
+                && self.participations.get(campaign.number).has_deleted_answers()
+                && self.records_of(campaign).any(is_deleted_attempt)
+        };
+        let keeps_answers = version.counts_person_once()
+            && !record.has_answers()
+            && (self.unfinished(context, campaign).has_responses() || keeps_deletion());
         self.participations.update(campaign.number, |own| {
             if let Some((result, earlier)) = result.as_mut().zip(own.result.clone()).filter(|_| keeps_answers) {
-                (result.answers, result.seen, result.is_deleted) = (earlier.answers, earlier.seen, earlier.is_deleted);
+                *result = CampaignResult { state: result.state, at: result.at, ..earlier };
             }
             own.add_result(result);
         });
@@ -230,7 +250,14 @@ impl User {
     pub(super) fn history(&self, campaign: &Campaign, subject: &Subject<'_>) -> Inputs {
         let mut own = self.participations.get(campaign.number);
         let records = self.settled.of(campaign.id()).filter(|record| !self.is_abandoned_replay(campaign, record, subject.version));
-        records.for_each(|record| own.add_result(CampaignResult::of(&record, campaign)));
+        let is_ranked = subject.version.history_ignores_outranked_results();
+        let is_completion =
+            |record: Settled| record.state == State::Completed && record.blocks_campaign(subject.campaigns, subject.at, subject.version);
+        own.result.take_if(|result| is_ranked && result.state != State::Completed && self.records_of(campaign).any(is_completion));
+        let skips_superseded = is_ranked && own.result.as_ref().is_some_and(CampaignResult::had_answers);
+        records
+            .filter(|record| !(skips_superseded && record.is_superseded()))
+            .for_each(|record| own.add_result(CampaignResult::of(&record, campaign)));
         let open = self.replay.of(campaign.id()).map(|delivery| delivery.state).find(|state| *state > State::Queued);
         let result = own.result.filter(|result| result.has_user_input() || open.is_none());
         let winner = self.arm_after_winner(campaign).filter(|_| result.is_some() || open.is_some());

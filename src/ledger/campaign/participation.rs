@@ -6,6 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use super::assignment::Assignment;
 use super::follow_up::CampaignResult;
 use super::unfinished::Unfinished;
+use crate::ledger::responses::moves::Move;
 use crate::ledger::storage::extensible::impl_extensible;
 
 /// The size counted for the allocation that points to the packed bytes.
@@ -20,8 +21,26 @@ pub(crate) struct Participation {
     pub result: Option<CampaignResult>,
     #[serde(default)]
     pub unfinished: Option<Unfinished>,
+    #[serde(default)]
+    pub moves: Vec<Move>,
 }
-impl_extensible!(Participation, released: 3, first: u64, as_released: |own| own.unfinished.is_none());
+impl_extensible!(
+    Participation,
+    released: 3,
+    first: u64,
+    as_released: |own| own.unfinished.is_none() && own.moves.is_empty(),
+    until 4: |own| own.moves.is_empty()
+);
+
+impl Participation {
+    pub fn new(campaign_number: u64) -> Participation {
+        Participation { campaign_number, assignment: None, result: None, unfinished: None, moves: Vec::new() }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.assignment.is_none() && self.result.is_none() && self.unfinished.is_none() && self.moves.is_empty()
+    }
+}
 
 /// All participations of a user. An assignment packs into about 13 bytes, or 22 with a conversion, and the outer box
 /// keeps `User` small.
@@ -54,15 +73,14 @@ impl Participations {
     /// Returns the entry for a campaign, or an empty one.
     pub fn get(&self, campaign_number: u64) -> Participation {
         let found = self.iter().find(|own| own.campaign_number == campaign_number);
-        found.unwrap_or(Participation { campaign_number, assignment: None, result: None, unfinished: None })
+        found.unwrap_or(Participation::new(campaign_number))
     }
 
     /// Changes the entry for a campaign. An entry that becomes empty is removed.
     pub fn update(&mut self, campaign_number: u64, change: impl FnOnce(&mut Participation)) {
         let mut changed = self.get(campaign_number);
         change(&mut changed);
-        let changed =
-            Some(changed).filter(|changed| changed.assignment.is_some() || changed.result.is_some() || changed.unfinished.is_some());
+        let changed = Some(changed).filter(|changed| !changed.is_empty());
         *self = changed.into_iter().chain(self.iter().filter(|own| own.campaign_number != campaign_number)).collect();
     }
 }

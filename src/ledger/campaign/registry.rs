@@ -79,8 +79,8 @@ pub(crate) struct Campaigns {
     pub(crate) followed: BTreeSet<EngagementId>,
     /// Derived: the campaigns that a checklist's item requests, unless the checklist is withdrawn.
     pub(super) in_checklists: BTreeSet<EngagementId>,
-    /// The numbers of the campaigns that the current command removed. Empty between commands.
-    removed: Vec<u64>,
+    /// The campaigns that the current command removed. Empty between commands.
+    removed: Vec<(Arc<Campaign>, bool)>,
     /// Whether the current command ended, archived or deleted a campaign. False between commands.
     has_withdrawn: bool,
     /// Derived: the creation time of the oldest campaign that is not archived.
@@ -307,19 +307,20 @@ impl Campaigns {
 
     fn remove(&mut self, id: &EngagementId) {
         if let Some(removed) = self.by_id.remove(id) {
-            self.collection.forget(removed.snapshot.campaign.number);
+            // Imported responses are not recorded in the collection.
+            let may_have_answers = self.collection.forget(removed.snapshot.campaign.number) || removed.snapshot.totals.shown > 0;
             self.layouts.remove(&removed.snapshot.campaign.number);
             self.has_withdrawn |= !removed.snapshot.campaign.is_deleted();
             self.experiments.remove(&removed.snapshot.campaign.number);
             self.crossed.remove(&removed.snapshot.campaign.number);
             Arc::make_mut(&mut self.ids).remove(&removed.snapshot.campaign.number);
-            self.removed.push(removed.snapshot.campaign.number);
+            self.removed.push((removed.snapshot.campaign, may_have_answers));
             self.recompute_derived();
         }
     }
 
-    /// Returns the numbers of the campaigns removed since the last call.
-    pub fn take_removed(&mut self) -> Vec<u64> {
+    /// Returns the campaigns removed since the last call, and whether each may have had answers on this shard.
+    pub fn take_removed(&mut self) -> Vec<(Arc<Campaign>, bool)> {
         std::mem::take(&mut self.removed)
     }
 
@@ -506,6 +507,10 @@ impl Campaigns {
     /// Returns whether the campaign was deleted or archived. A campaign that has yet to reach this shard was not.
     pub fn frees_user_state(&self, number: u64) -> bool {
         self.has_arrived(number) && self.by_number(number).is_none_or(|campaign| !campaign.keeps_user_state())
+    }
+
+    pub(super) fn is_removed(&self, number: u64) -> bool {
+        self.has_arrived(number) && self.by_number(number).is_none()
     }
 
     fn has_arrived(&self, number: u64) -> bool {

@@ -53,6 +53,12 @@ impl Unfinished {
     pub fn has_response(&self, window: WindowId) -> bool {
         self.responses.iter().any(|(own, _)| *own == window)
     }
+
+    /// Removes the response in this window, either the user's own or that of a merged ID. Returns whether it counted.
+    pub fn remove_response(&mut self, window: WindowId, is_merged: bool) -> bool {
+        let found = self.responses.iter().find(|(own, merged_id)| *own == window && merged_id.is_some() == is_merged).cloned();
+        found.is_some_and(|response| self.responses.remove(&response))
+    }
 }
 
 impl Settled {
@@ -81,7 +87,7 @@ impl User {
         let stored = self.participations.get(campaign.number).unfinished.filter(|own| own.is_of_round(campaign, context.at));
         stored.unwrap_or_else(|| {
             let mut derived = Unfinished { round: campaign.round, ..Unfinished::default() };
-            let answered = self.records_of(campaign).filter(|record| record.state != State::Completed && record.has_answers());
+            let answered = self.records_of(campaign).filter(|record| record.state != State::Completed && record.has_response(context));
             for record in answered.filter(|record| record.is_of_round(context, campaign) && !campaign.repeats_on_request()) {
                 derived.since = derived.since.max(record.window_since());
                 derived.responses.insert((record.window, None));
@@ -157,7 +163,7 @@ impl User {
             return false;
         }
         let is_answered_completion =
-            |other: Settled| other.state == State::Completed && other.has_answers() && other.is_of_round(context, campaign);
+            |other: Settled| other.state == State::Completed && other.has_response(context) && other.is_of_round(context, campaign);
         let is_duplicate = unfinished.responses.last().is_some_and(|(window, _)| *window > record.window)
             || self.replay.of(&record.id).any(|open| open.data().is_some())
             || self.records_of(campaign).any(is_answered_completion);
@@ -209,13 +215,14 @@ impl User {
         self.participations.update(campaign_number, |own| own.unfinished = Some(other));
     }
 
-    /// Removes a merged ID that is being erased from the leftovers.
-    pub(crate) fn unlink_unfinished(&mut self, erased: &UserId) {
+    /// Removes a merged ID that is being erased from the leftovers and moves.
+    pub(crate) fn unlink_responses(&mut self, erased: &UserId) {
         let mut all = Vec::from_iter(self.participations.iter());
         for unfinished in all.iter_mut().filter_map(|own| own.unfinished.as_mut()) {
             unfinished.responses.retain(|(_, merged_id)| merged_id.as_ref() != Some(erased));
         }
-        self.participations = all.into_iter().collect();
+        all.iter_mut().for_each(|own| own.moves.retain(|step| !step.names(erased)));
+        self.participations = all.into_iter().filter(|own| !own.is_empty()).collect();
     }
 }
 

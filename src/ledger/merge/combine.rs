@@ -37,8 +37,10 @@ impl User {
             }
             let own_copy = self.replay.remove(index);
             extend_record(context, &mut record, own_copy.closes_at);
+            let was_answered = record.has_response(context);
             record.inherit_data(&own_copy.to_settled(&discarded_by_merge(), context));
-            self.discard(context, &own_copy, record.has_answers());
+            let is_answered = if context.settings.version.merge_separates_records() { was_answered } else { record.has_answers() };
+            self.discard(context, &own_copy, is_answered);
             self.add_key_alias(context, &id, own, window);
             // A copy that a request began may have had a record beside it.
             if own_copy.is_on_demand() {
@@ -129,7 +131,7 @@ impl User {
             if is_final(context, &own) {
                 self.extend_stored_record(context, &own, delivery.closes_at);
                 self.add_key_alias(context, &id, window, own.window);
-                return self.discard(context, &delivery, own.has_answers());
+                return self.discard(context, &delivery, own.has_response(context));
             }
             self.remove_record(context, &own);
             self.add_record_alias(context, &own, window);
@@ -174,7 +176,15 @@ impl User {
         self.settled.of(id).find(|own| own.scope == scope && device_of(own) == device && is_blocking(context, own))
     }
 
-    fn keep_record(&mut self, context: &Context<'_>, record: &Settled) {
+    fn keep_record(&mut self, context: &mut Context<'_>, record: &Settled) {
+        // Two shards can issue the same window. A late answer to the record would then replace the other's response.
+        let is_taken = record.is_of_campaign && self.replay.of(&record.id).any(|own| own.window == record.window);
+        if is_taken && context.settings.version.merge_separates_records() {
+            let window = WindowId(record.window.0 + 1);
+            context.reserve_window_id(window);
+            let separate = Settled { window, sequence: self.sequence_of(&record.id, window), ..record.clone() };
+            return self.keep_record(context, &separate);
+        }
         let is_known = self.settled.of(&record.id).any(|own| (own.window, &own.device) == (record.window, &record.device));
         if !is_known && self.reserve_record(context).is_ok() {
             self.remember(record, context);

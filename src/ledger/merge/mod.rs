@@ -117,6 +117,7 @@ impl Part {
     #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub fn version(&self) -> Version {
         let version_of = |item: &Moved| match item {
+            Moved::Participation { participation, .. } if participation.names_responses() => Version::EXACT_DELETIONS,
             Moved::Unfinished { .. } => Version::ONCE_PER_PERSON,
             Moved::Settled(record) if record.is_deleted() => Version::DELETIONS,
             Moved::Participation { participation, .. } if participation.has_deleted_answers() => Version::DELETIONS,
@@ -186,7 +187,8 @@ impl Moved {
             Moved::Spread(spread) => spread.content.text_bytes(),
             Moved::Targeting(targeting) => targeting.bytes() as usize,
             Moved::Unfinished { unfinished, .. } => unfinished.ticks.iter().map(String::len).sum(),
-            Moved::Settled(_) | Moved::Listing(_) | Moved::Shown(_) | Moved::Key(_) | Moved::Merge(_) | Moved::Participation { .. } => 0,
+            Moved::Participation { participation, .. } => participation.moves.len() * ITEM_BYTES,
+            Moved::Settled(_) | Moved::Listing(_) | Moved::Shown(_) | Moved::Key(_) | Moved::Merge(_) => 0,
         };
         ITEM_BYTES + texts
     }
@@ -226,6 +228,10 @@ pub(crate) struct Merge {
 }
 
 impl Merge {
+    pub fn has_expired(&self, at: LedgerTime) -> bool {
+        self.stage == Stage::Over && self.at.plus(REDIRECT_RETENTION) <= at
+    }
+
     pub fn is_forgotten(&self) -> bool {
         matches!(self.stage, Stage::Forgotten(_))
     }
@@ -406,7 +412,7 @@ impl User {
         if part.taken != taken {
             return MergeReply::Taken(taken);
         }
-        part.items.iter().for_each(|item| self.take(context, item.clone(), responses));
+        part.items.iter().for_each(|item| self.take(context, from, item.clone(), responses));
         self.restrict_to_requests(context);
         // The new items may change which campaigns the user should receive.
         self.evaluated_change.invalidate();
@@ -418,7 +424,7 @@ impl User {
 
     fn end_merge(&mut self, context: &mut Context<'_>, from: &UserId, step: &MergeStep) -> MergeReply {
         if *step == MergeStep::Unlink {
-            self.unlink_unfinished(from);
+            self.unlink_responses(from);
         }
         // Only now is it certain which open deliveries stay.
         let answered = self.replay.iter().filter(|own| own.data().is_some()).map(|own| (own.content.campaign(), own.window));
@@ -438,14 +444,14 @@ impl User {
         MergeReply::Done
     }
 
-    fn take(&mut self, context: &mut Context<'_>, item: Moved, responses: &[Response]) {
+    fn take(&mut self, context: &mut Context<'_>, from: &UserId, item: Moved, responses: &[Response]) {
         match item {
             Moved::Settled(record) => self.receive_record(context, record),
             Moved::Delivery(mut delivery) => {
                 if delivery.has_old_request(context.settings.version) {
                     self.convert_stored_request(context, &mut delivery);
                 }
-                self.receive_response(context, &mut delivery, responses);
+                self.receive_response(context, from, &mut delivery, responses);
                 self.receive_delivery(context, delivery);
             }
             Moved::Participation { participation, window } => self.receive_participation(context, participation, window),

@@ -37,7 +37,7 @@ impl Version {
     pub const NINTH: Version = Version(9);
     /// Rule version 10: a campaign reaches and counts a person once, and requests lapse.
     pub const TENTH: Version = Version(10);
-    /// Rule version 11: answers that finish no step survive a reconnect and a merge.
+    /// Rule version 11: answers that finish no step survive a reconnect and a merge, and deletions are exact.
     pub(crate) const ELEVENTH: Version = Version(11);
     /// The newest rule version that this build supports.
     pub const NEWEST: Version = Version::ELEVENTH;
@@ -715,6 +715,29 @@ impl Version {
 
 // Rule version 11 and later.
 impl Version {
+    /// Results with their source, the moves of responses, and the queries that follow them.
+    pub(crate) const EXACT_DELETIONS: Version = Version::ELEVENTH;
+
+    /// A deletion finds the answers of exactly one response, and retention covers removed campaigns.
+    pub(crate) fn deletes_exactly(self) -> bool {
+        self >= Version::EXACT_DELETIONS
+    }
+
+    /// A merge does not take an open delivery and a record for one response because they have the same window.
+    pub(crate) fn merge_separates_records(self) -> bool {
+        self >= Version::ELEVENTH
+    }
+
+    /// A dismissal that lost in a merge hides neither a completion nor remembered answers from follow-ups.
+    pub(crate) fn history_ignores_outranked_results(self) -> bool {
+        self >= Version::ELEVENTH
+    }
+
+    /// The stored cutoff of a retention setting never falls.
+    pub(crate) fn keeps_highest_cutoff(self) -> bool {
+        self >= Version::ELEVENTH
+    }
+
     /// Data that did not advance the step counts as progress for a device that reconnects, and in a merge per device.
     pub(crate) fn data_counts_as_progress(self) -> bool {
         self >= Version::ELEVENTH

@@ -177,7 +177,7 @@ impl OutcomeLog {
         if read_count >= least { Some(due) } else { self.readers.silent_at(at) }
     }
 
-    fn oldest_at(&self) -> Option<LedgerTime> {
+    pub(crate) fn oldest_at(&self) -> Option<LedgerTime> {
         self.sealed.front().map(|segment| segment.first_at).or_else(|| Some(self.open.first()?.at))
     }
 

@@ -76,7 +76,7 @@ pub struct CampaignExport {
 
 impl CampaignExport {
     fn of(
-        Participation { campaign_number, assignment, result, unfinished }: Participation,
+        Participation { campaign_number, assignment, result, unfinished, .. }: Participation,
         campaigns: &Campaigns,
     ) -> Option<CampaignExport> {
         let id = campaigns.by_number(campaign_number)?.id();

@@ -11,14 +11,16 @@ use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
+use super::moves::take_moves_to;
 use super::{Response, ResponseChange, ResponseKey};
 use crate::ledger::campaign::Campaign;
+use crate::ledger::campaign::follow_up::CampaignResult;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::effect::Effect;
-use crate::ledger::model::ids::UserId;
+use crate::ledger::model::ids::{UserId, WindowId};
 use crate::ledger::model::reply::{Reply, State};
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::outcomes::outcome::{Outcome, Reason};
+use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::answers::{SettledData, hash_of};
 use crate::ledger::user::context::Context;
 use crate::ledger::user::delivery::Ending;
@@ -34,7 +36,7 @@ pub struct Deletion {
     pub key: ResponseKey,
     /// Recognizes the answers that the caller has read. 0 if the record has none.
     hash: u32,
-    /// When the delivery may have settled. A result with such a time has this response's answers.
+    /// When the delivery may have settled. This identifies a result that has no [`AnswerSource`].
     settled: RangeInclusive<LedgerTime>,
     /// The time of the response's last outcome is not after this.
     changed_at: LedgerTime,
@@ -50,6 +52,30 @@ enum Part {
     MovedByMerge,
     /// The stored response and its outcomes, which have stayed under a merged ID.
     LeftByMerge,
+}
+
+/// Identifies the response that a remembered result came from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct AnswerSource {
+    window: WindowId,
+    /// Two merged IDs can each have a response with the same window.
+    hash: u32,
+    /// Whether a merge has moved the result away from the ID that the response is stored under.
+    pub is_moved: bool,
+}
+
+impl AnswerSource {
+    pub fn of(record: &Settled) -> Option<AnswerSource> {
+        Some(AnswerSource { window: record.window, hash: record.data?.hash, is_moved: false })
+    }
+
+    fn is_deleted_by(self, deletion: &Deletion, answers: UserAnswers) -> bool {
+        let is_same = match deletion.part {
+            Part::Whole => self.hash == deletion.hash || !self.is_moved && answers != UserAnswers::Changed,
+            Part::MovedByMerge | Part::LeftByMerge => self.hash == deletion.hash && self.is_moved,
+        };
+        is_same && self.window == deletion.key.window && !mutant!(DeletionKeepsResult) || mutant!(DeletionForgetsOthers)
+    }
 }
 
 /// The result of deleting the answers that a user's state holds.
@@ -98,14 +124,6 @@ pub struct Expiry {
     pub set_at: LedgerTime,
     /// Responses expire if their last answer is before this time.
     pub cutoff: LedgerTime,
-}
-
-/// The progress of retention on one shard.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct ExpiryProgress {
-    pub latest: Expiry,
-    /// The campaigns' outcomes before this time have no data.
-    cleared_until: LedgerTime,
 }
 
 /// The result of deleting responses.
@@ -173,22 +191,21 @@ impl Ledger {
         self.load(id);
         let answers = self.with_user(id, effects, |user, context| {
             let is_changed = user.hash_of_answers(campaign, deletion).is_some_and(|hash| hash != deletion.hash);
-            if needs_same_answers && is_changed { UserAnswers::Changed } else { user.delete_answers(context, campaign, deletion) }
+            let answers = if needs_same_answers && is_changed {
+                UserAnswers::Changed
+            } else {
+                user.delete_delivery_data(context, campaign, deletion)
+            };
+            if context.settings.version.deletes_exactly() {
+                user.delete_result(context, campaign, deletion, answers);
+                user.delete_leftovers(context, campaign, deletion, answers);
+            } else if answers != UserAnswers::Changed {
+                user.delete_participation_by_time(context, campaign, deletion, answers);
+            }
+            answers
         });
         self.users.mark_packable(id);
         answers.unwrap_or(UserAnswers::NoOpenDelivery)
-    }
-
-    /// Clears the data of about one segment of the campaigns' expired outcomes. Returns whether more remain.
-    fn clear_expired_outcomes(&mut self, latest: Expiry) -> bool {
-        let from = self.campaigns.collection.expiry.cleared_until;
-        let cleared_until = self.outcomes.end_of_segment_after(from).map_or(latest.cutoff, |end| end.min(latest.cutoff));
-        let is_response = |outcome: &Outcome| self.campaigns.get(&outcome.id).is_some_and(|campaign| campaign.created_at <= outcome.at);
-        if from < cleared_until {
-            self.storage_effects.has_erased |= self.outcomes.clear_data(from..=LedgerTime(cleared_until.0 - 1), None, is_response);
-        }
-        self.campaigns.collection.expiry = ExpiryProgress { latest, cleared_until };
-        cleared_until < latest.cutoff
     }
 }
 
@@ -204,7 +221,7 @@ impl User {
         }
     }
 
-    fn delete_answers(&mut self, context: &mut Context<'_>, campaign: &Campaign, deletion: &Deletion) -> UserAnswers {
+    fn delete_delivery_data(&mut self, context: &mut Context<'_>, campaign: &Campaign, deletion: &Deletion) -> UserAnswers {
         let window = deletion.key.window;
         let open = self.replay.position(|delivery| delivery.is_of(campaign.id()) && delivery.window == window);
         if let Some(index) = open {
@@ -216,17 +233,68 @@ impl User {
             self.remember(&Settled { data: Some(SettledData::deleted(record.data)), ..record }, context);
         }
         self.remove_key_alias(campaign.id(), window);
-        let counts = self.participations.get(campaign.number).unfinished.is_some_and(|own| own.has_response(window));
+        if open.is_some() { UserAnswers::DeletedFromOpenDelivery } else { UserAnswers::NoOpenDelivery }
+    }
+
+    /// Guesses whether a result without a source has the response's answers.
+    fn may_be_result_of(&self, context: &Context<'_>, deletion: &Deletion, answers: UserAnswers, result: &CampaignResult) -> bool {
+        let unfinished = self.participations.get(deletion.key.campaign).unfinished;
+        unfinished.is_some_and(|own| own.has_response(deletion.key.window))
+            || deletion.settled.contains(&result.at)
+            || answers == UserAnswers::DeletedFromOpenDelivery && result.at == context.at
+    }
+
+    fn delete_result(&mut self, context: &Context<'_>, campaign: &Campaign, deletion: &Deletion, answers: UserAnswers) {
+        let Some(result) = self.participations.get(campaign.number).result else { return };
+        let is_other_source = |record: Settled| record.times.settled_at == result.at && record.has_response(context);
+        let is_own = match result.source {
+            Some(source) => source.is_deleted_by(deletion, answers),
+            None => self.may_be_result_of(context, deletion, answers, &result) && !self.settled.of(campaign.id()).any(is_other_source),
+        };
+        if is_own {
+            self.participations.update(campaign.number, |own| own.result.iter_mut().for_each(CampaignResult::delete_answers));
+            self.reevaluate_follow_ups(context.campaigns, campaign.id());
+        }
+    }
+
+    /// Removes the response from those that count, with its moves, and with the ticks unless a later one has them.
+    fn delete_leftovers(&mut self, context: &Context<'_>, campaign: &Campaign, deletion: &Deletion, answers: UserAnswers) {
+        // Retention keeps a response that has got new answers.
+        if answers == UserAnswers::Changed && deletion.part == Part::Whole {
+            return;
+        }
+        let window = deletion.key.window;
+        let is_open = answers == UserAnswers::DeletedFromOpenDelivery;
+        let is_merged = deletion.part == Part::MovedByMerge && !is_open;
+        let is_successor = |record: Settled| record.window >= window && record.state != State::Completed && record.has_response(context);
+        let has_successor = self.settled.of(campaign.id()).any(is_successor);
         self.participations.update(campaign.number, |own| {
-            let is_own = |at: LedgerTime| counts || deletion.settled.contains(&at) || open.is_some() && at == context.at;
-            if let Some(result) = own.result.as_mut().filter(|result| is_own(result.at)) {
-                result.delete_answers();
+            if let Some(unfinished) = &mut own.unfinished {
+                let has_counted = unfinished.remove_response(window, is_merged);
+                if has_counted || is_open || !unfinished.has_responses() && !has_successor {
+                    unfinished.ticks.clear();
+                }
             }
-            if let Some(unfinished) = own.unfinished.as_mut().filter(|_| counts || open.is_some()) {
+            let is_last = |to: &&(UserId, WindowId)| own.moves.iter().all(|step| step.from != **to);
+            let mut ends = own.moves.iter().map(|step| &step.to).filter(is_last);
+            if let Some(end) = ends.find(|(id, own_window)| *own_window == window && (id != context.user) == is_merged).cloned() {
+                take_moves_to(&mut own.moves, &end);
+            }
+        });
+    }
+
+    /// Deletes the result and the ticks under rule version 10.
+    fn delete_participation_by_time(&mut self, context: &Context<'_>, campaign: &Campaign, deletion: &Deletion, answers: UserAnswers) {
+        let result = self.participations.get(campaign.number).result;
+        let is_own = result.is_some_and(|result| self.may_be_result_of(context, deletion, answers, &result));
+        self.participations.update(campaign.number, |own| {
+            own.result.iter_mut().filter(|_| is_own).for_each(CampaignResult::delete_answers);
+            if let Some(unfinished) = &mut own.unfinished
+                && (unfinished.has_response(deletion.key.window) || answers == UserAnswers::DeletedFromOpenDelivery)
+            {
                 unfinished.ticks.clear();
             }
         });
         self.reevaluate_follow_ups(context.campaigns, campaign.id());
-        if open.is_some() { UserAnswers::DeletedFromOpenDelivery } else { UserAnswers::NoOpenDelivery }
     }
 }

@@ -4,7 +4,8 @@
 //! for each decision, and every replica applies those changes to its own response store. The ledger never reads the
 //! store, so it stays pure.
 //!
-//! - `record` decides when a delivery changes its response, and [`deletion`] removes one.
+//! - `record` decides when a delivery changes its response, and [`deletion`] removes one. `moves` finds its answers
+//!   after a merge, and `expiry` removes old answers from the outcomes.
 //! - [`import`] derives responses from outcomes, for the upgrade to rule version 7.
 //! - [`query`] defines the reads of a shard's store.
 //! - [`questions`] reads a payload's questions, and [`layouts`] keeps them across edits.
@@ -13,6 +14,8 @@
 
 pub(super) mod record;
 pub mod deletion;
+pub(super) mod moves;
+pub(super) mod expiry;
 pub mod import;
 pub mod query;
 pub mod questions;

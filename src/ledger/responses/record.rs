@@ -5,6 +5,7 @@ use super::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
 use crate::ledger::campaign::catalog::CatalogScope;
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::ledger::Ledger;
+use crate::ledger::merge::is_blocking;
 use crate::ledger::model::command::Ack;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
@@ -63,12 +64,15 @@ impl User {
 
     /// Stores the response of a delivery that a merge brings. It keeps the attributes and times of its entry in
     /// `originals`, if there is one.
-    pub(crate) fn receive_response(&self, context: &mut Context<'_>, delivery: &mut Delivery, originals: &[Response]) {
+    pub(crate) fn receive_response(&mut self, context: &mut Context<'_>, from: &UserId, delivery: &mut Delivery, originals: &[Response]) {
         let window = delivery.window;
         self.separate_response(context, delivery);
         let Some(Response { key, mut record }) = self.response_to(context, delivery, State::InProgress) else { return };
         if let Some(original) = originals.iter().find(|original| (original.key.campaign, original.key.window) == (key.campaign, window)) {
             record = record.after(original.record.clone(), Cause::Server);
+        }
+        if record.data.is_some() {
+            self.add_move(context, key.campaign, (from.clone(), window), key.window);
         }
         context.put_response(Response { key, record }, Cause::Server);
     }
@@ -133,7 +137,11 @@ impl User {
     fn separate_response(&self, context: &mut Context<'_>, incoming: &mut Delivery) {
         let (id, window) = (incoming.id(), incoming.window);
         let is_taken = || self.replay.of(&id).any(|own| own.window == window) || self.settled.of(&id).any(|own| own.window == window);
-        if context.settings.version.stores_responses() && incoming.is_of_campaign() && incoming.has_answers() && is_taken() {
+        // A delivery that stays open beside the record can still get answers.
+        let stays_beside = |own: Settled| own.window == window && (incoming.is_exempt() || !is_blocking(context, &own));
+        let may_answer =
+            incoming.has_answers() || context.settings.version.merge_separates_records() && self.settled.of(&id).any(stays_beside);
+        if context.settings.version.stores_responses() && incoming.is_of_campaign() && may_answer && is_taken() {
             incoming.window = context.next_window();
         }
     }

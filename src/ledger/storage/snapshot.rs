@@ -513,6 +513,7 @@ impl Restore {
         }
         let share = UserTotals::of(&user);
         self.ledger.update_indexes(id, UserTotals::default(), share);
+        self.ledger.index_kept_ids(id, user.kept_ids().cloned());
         if user.is_packable() {
             self.idle_users.push(ColdUser::of(id, user));
         } else {

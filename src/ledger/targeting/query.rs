@@ -27,6 +27,7 @@ use crate::ledger::model::command::Command;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
+use crate::ledger::responses::ResponseKey;
 use crate::ledger::responses::deletion::Expiry;
 
 /// A read. Add new variants at the end.
@@ -66,8 +67,15 @@ pub enum TargetingQuery {
     RuleVersion,
     Link(LinkQuery),
     Lookup(LookupQuery),
-    /// The latest cutoff of the responses' retention.
+    /// The highest cutoff of the responses' retention.
     Expiry,
+    /// For each of these IDs with stored responses, the shard's users that it was merged into, at any time.
+    MergeTargets(Vec<UserId>),
+    /// The keys that a response may have had before a merge. `user` is the respondent's current ID.
+    FormerKeys {
+        user: UserId,
+        key: ResponseKey,
+    },
 }
 
 /// The result of a [`TargetingQuery`].
@@ -117,6 +125,8 @@ pub enum TargetingReply {
     Link(LinkState),
     Lookup(LookupPage),
     Expiry(Expiry),
+    MergeTargets(Vec<Vec<UserId>>),
+    FormerKeys(Vec<ResponseKey>),
 }
 
 impl TargetingQuery {
@@ -140,6 +150,8 @@ impl TargetingQuery {
             | TargetingQuery::Link(_)
             | TargetingQuery::Lookup(_)
             | TargetingQuery::Expiry
+            | TargetingQuery::MergeTargets(_)
+            | TargetingQuery::FormerKeys { .. }
             | TargetingQuery::History(_)
             | TargetingQuery::Sample(_) => None,
         }
@@ -165,6 +177,7 @@ impl TargetingQuery {
             TargetingQuery::ForVisitors | TargetingQuery::RuleVersion => Version::REQUESTS,
             TargetingQuery::Link(_) | TargetingQuery::Lookup(_) => Version::LOOKUPS,
             TargetingQuery::Expiry => Version::DELETIONS,
+            TargetingQuery::MergeTargets(_) | TargetingQuery::FormerKeys { .. } => Version::EXACT_DELETIONS,
             TargetingQuery::Triggers { .. } | TargetingQuery::Attributes(_) | TargetingQuery::Explain(_) | TargetingQuery::Audit { .. } => {
                 Version::TARGETING
             }
@@ -211,6 +224,8 @@ impl Ledger {
             TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
             TargetingQuery::History(query) => TargetingReply::History(self.query_history(query, at)),
             TargetingQuery::Expiry => TargetingReply::Expiry(self.campaigns.collection.expiry.latest),
+            TargetingQuery::MergeTargets(ids) => TargetingReply::MergeTargets(ids.iter().map(|id| self.merge_targets(id)).collect()),
+            TargetingQuery::FormerKeys { user, key } => TargetingReply::FormerKeys(self.former_keys(user, key)),
             TargetingQuery::Link(query) => TargetingReply::Link(self.link_state(query, at)),
             TargetingQuery::Lookup(query) => TargetingReply::Lookup(self.population(at).look_up(query)),
             TargetingQuery::Members(query) => TargetingReply::Members(self.population(at).members(query)),

@@ -120,6 +120,11 @@ impl Settled {
         self.data.map_or(self.state != State::Completed && self.step > 0, |data| data.hash != 0)
     }
 
+    /// Returns whether the delivery has a stored response, which can make another a duplicate.
+    pub fn has_response(&self, context: &Context<'_>) -> bool {
+        self.has_answers() && !(self.is_deleted() && context.settings.version.deletes_exactly() && !mutant!(DeletedResponseCounts))
+    }
+
     /// Returns the step of the delivery's data, or `None` if it has none. A record from before rule version 8 is assumed
     /// to have data.
     fn data_step(&self) -> Option<u8> {

@@ -54,6 +54,7 @@ impl User {
             self.evaluated_change.invalidate();
         }
         self.extend_showings(context);
+        self.infer_moves(context);
         if let Some(profile) = &mut self.profile {
             profile.pass_time(at);
         }

@@ -125,7 +125,7 @@ impl Profile {
         self.groups.retain(|known| known.last.1.plus(SPACING_MAX) > at);
         self.signed_out = self.signed_out.filter(|signed_out| signed_out.at.plus(SIGN_OUT_RETENTION) > at);
         self.merged.take_if(|merged| merged.moving.is_none() && merged.at.plus(REDIRECT_RETENTION) <= at);
-        self.merges.retain(|merge| merge.stage != Stage::Over || merge.at.plus(REDIRECT_RETENTION) > at);
+        self.merges.retain(|merge| !merge.has_expired(at));
         self.key_aliases.retain(|key| key.at.plus(REDIRECT_RETENTION) > at);
         self.targeting.iter_mut().for_each(|targeting| targeting.pass_time(at));
     }

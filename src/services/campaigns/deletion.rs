@@ -1,21 +1,30 @@
 //! Deletes responses. The ledger's `responses::deletion` describes the steps.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
+
+use futures_util::future::try_join_all;
 
 use super::Campaigns;
 use crate::interfaces::ReadError;
 use crate::interfaces::calls::CallError;
 use crate::ledger::Command;
 use crate::ledger::campaign::Campaign;
+use crate::ledger::merge::REDIRECT_RETENTION;
 use crate::ledger::model::ids::{ShardId, UserId, WindowId};
 use crate::ledger::model::reply::Reply;
+use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::responses::deletion::{Deletion, DeletionReply, Expiry};
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ledger::responses::{Response, ResponseKey};
+use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use crate::util::clock;
 
 /// Maximum number of commands that follow merges or wait for one, per response.
 const MERGE_STEPS_MAX: usize = 50;
 const MERGE_WAIT: Duration = Duration::from_millis(100);
+/// How far a shard's time may be ahead of this node's.
+const CLOCK_MARGIN: Millis = Millis(24 * 3_600_000);
 
 impl Campaigns {
     /// Returns a user's responses to a campaign, or only that of one window. Stops after the page that has a second one.
@@ -43,26 +52,66 @@ impl Campaigns {
     }
 
     pub(crate) async fn delete_response(&self, campaign: &Campaign, response: &Response) -> Result<(), CallError> {
-        let (ResponseKey { user, window, .. }, deletion) = (&response.key, Deletion::from(response));
+        let deletion = Deletion::from(response);
         // A delivery that was open in a merge has left its first outcomes under the old ID.
-        for old_id in self.merged_ids(user).await.map_err(|ReadError| CallError::Unavailable)? {
-            let stored = self.responses_of(campaign, &old_id, Some(*window)).await.map_err(|ReadError| CallError::Unavailable)?;
+        for key in self.former_keys(&deletion).await.map_err(|ReadError| CallError::Unavailable)? {
+            let stored = self.responses_of(campaign, &key.user, Some(key.window)).await.map_err(|ReadError| CallError::Unavailable)?;
             if stored.is_empty() {
-                self.send_deletions(self.parts.read.shard_of(&old_id), vec![deletion.left_with(old_id)], None).await?;
+                let mut former = deletion.left_with(key.user.clone());
+                former.key.window = key.window;
+                self.send_deletions(self.parts.read.shard_of(&key.user), vec![former], None).await?;
             }
         }
-        self.delete_responses(self.parts.read.shard_of(user), vec![deletion], None).await.map(drop)
+        self.delete_responses(self.parts.read.shard_of(&response.key.user), vec![deletion], None).await.map(drop)
     }
 
-    /// Returns the IDs that were merged into the same user as this one.
-    async fn merged_ids(&self, user: &UserId) -> Result<Vec<UserId>, ReadError> {
-        let mut user = user.clone();
+    /// Returns the keys that a response may have had before a merge.
+    async fn former_keys(&self, deletion: &Deletion) -> Result<BTreeSet<ResponseKey>, ReadError> {
+        let key = &deletion.key;
+        let targets = self.merge_targets(std::slice::from_ref(deletion)).await?.into_iter().map(|(_, target)| target);
+        let mut former = BTreeSet::new();
+        for user in Vec::from_iter(targets.chain([key.user.clone()])) {
+            let (user, merged_ids) = self.follow_redirects(user).await?;
+            let shard = self.parts.read.shard_of(&user);
+            match self.parts.read.targeting(shard, &TargetingQuery::FormerKeys { user, key: key.clone() }).await? {
+                TargetingReply::FormerKeys(keys) => former.extend(keys),
+                TargetingReply::Unsupported => former.extend(merged_ids.into_iter().map(|user| ResponseKey { user, ..key.clone() })),
+                _ => return Err(ReadError),
+            }
+        }
+        Ok(former)
+    }
+
+    /// Returns the user's current ID, and the IDs that were merged into it.
+    async fn follow_redirects(&self, mut user: UserId) -> Result<(UserId, Vec<UserId>), ReadError> {
         for _ in 0..MERGE_STEPS_MAX {
             let state = self.parts.read.export(&user, 0).await?.and_then(|page| page.state).unwrap_or_default();
-            let Some(target) = state.merged_into else { return Ok(state.merged_ids) };
+            let Some(target) = state.merged_into else { return Ok((user, state.merged_ids)) };
             user = target;
         }
         Err(ReadError)
+    }
+
+    /// Asks all shards for the users that the responses' IDs were merged into, if the redirects may have ended.
+    async fn merge_targets<'a>(&self, deletions: &'a [Deletion]) -> Result<Vec<(&'a Deletion, UserId)>, ReadError> {
+        let now = LedgerTime(clock::cluster_ms()).plus(CLOCK_MARGIN);
+        let old = Vec::from_iter(deletions.iter().filter(|deletion| deletion.key.window.opened_at().plus(REDIRECT_RETENTION) <= now));
+        let mut found = Vec::new();
+        if old.is_empty() {
+            return Ok(found);
+        }
+        let query = TargetingQuery::MergeTargets(old.iter().map(|deletion| deletion.key.user.clone()).collect());
+        for reply in try_join_all(self.shards().map(|shard| self.parts.read.targeting(shard, &query))).await? {
+            let targets = match reply {
+                TargetingReply::MergeTargets(targets) => targets,
+                TargetingReply::Unsupported => continue,
+                _ => return Err(ReadError),
+            };
+            for (deletion, targets) in old.iter().zip(targets) {
+                found.extend(targets.into_iter().map(|target| (*deletion, target)));
+            }
+        }
+        Ok(found)
     }
 
     /// Deletes responses of one shard. Returns whether its expired outcomes need another command.
@@ -72,6 +121,8 @@ impl Campaigns {
         deletions: Vec<Deletion>,
         expiry: Option<Expiry>,
     ) -> Result<bool, CallError> {
+        let targets = self.merge_targets(&deletions).await.map_err(|ReadError| CallError::Unavailable)?;
+        try_join_all(targets.into_iter().map(|(deletion, target)| self.delete_moved(deletion, target, expiry))).await?;
         let DeletionReply { merged, has_more } = self.send_deletions(shard, deletions, expiry).await?.ok_or(CallError::Unavailable)?;
         let mut rest = Vec::new();
         for (deletion, target) in merged {

@@ -1,21 +1,31 @@
 //! One or two shards with their response stores, and the services that connect them.
 
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
 use engage::ledger::campaign::registry::CampaignFilter;
-use engage::ledger::campaign::{CampaignReply, Change};
+use engage::ledger::campaign::sample::MemberQuery;
+use engage::ledger::campaign::{Audience, CampaignReply, Change};
 use engage::ledger::merge::MergeStep;
 use engage::ledger::model::effect::Effect;
-use engage::ledger::model::ids::{EngagementId, UserId};
+use engage::ledger::model::engagement::Payload;
+use engage::ledger::model::ids::{EngagementId, UserId, WindowId};
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::MergeReply;
-use engage::ledger::model::time::LedgerTime;
+use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::model::version::Version;
 use engage::ledger::outcomes::outcome::Outcome;
 use engage::ledger::responses::deletion::{Deletion, Expiry};
+use engage::ledger::responses::question_map::QuestionMap;
+use engage::ledger::responses::questions::Question;
 use engage::ledger::responses::summary::{Counter, SummarySpec};
-use engage::ledger::responses::{PendingDuplicate, Response};
+use engage::ledger::responses::{PendingDuplicate, Response, ResponseKey};
+use engage::ledger::targeting::condition::Condition;
+use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use engage::ledger::{Command, Ledger, Reply};
+use serde_json::{Value, json};
 
-use super::story::START;
+use super::story::{DAY, START};
 use crate::campaign::responses::{Store, apply_change};
 use crate::formats::recordings::record::Capture;
 use crate::formats::snapshots::{restored, snapshot_chunks};
@@ -38,7 +48,7 @@ pub struct Cluster {
 impl Cluster {
     pub fn new(shard_count: usize, version: Version) -> Cluster {
         let mut cluster = Cluster { shards: (0..shard_count).map(|_| Shard::default()).collect(), now: START, effects: Vec::new() };
-        cluster.broadcast(&Command::take_over(Settings { version, ..Settings::default() }));
+        cluster.broadcast(&Command::take_over(Settings { version, outcomes_keep: Millis(10_000 * DAY), ..Settings::default() }));
         cluster
     }
 
@@ -56,7 +66,7 @@ impl Cluster {
     }
 
     fn shard_of(&self, user: &UserId) -> usize {
-        usize::from(user.as_str() == "anonymous") % self.shards.len()
+        usize::from(user.as_str() != "ann") % self.shards.len()
     }
 
     /// Applies a command on its user's shard, and follows a merge.
@@ -94,10 +104,12 @@ impl Cluster {
             && let MergeReply::Part(part) = self.step(from, into, MergeStep::Give { taken })
             && !part.is_empty()
         {
-            reply = self.step(into, from, MergeStep::Take(part));
+            let originals = self.responses().into_iter().filter(|response| response.key.user == *from).collect();
+            reply = self.step(into, from, MergeStep::TakeWithResponses(part, originals));
         }
         self.step(from, into, MergeStep::Given);
-        self.step(into, from, MergeStep::EndAndKeep);
+        let has_responses = self.shards[self.shard_of(from)].store.keys().any(|key| key.user == *from);
+        self.step(into, from, if has_responses { MergeStep::EndAndKeep } else { MergeStep::End });
     }
 
     pub fn erase(&mut self, user: &UserId) {
@@ -114,8 +126,52 @@ impl Cluster {
         stored.map(|(key, record)| Response { key: key.clone(), record: record.clone() }).collect()
     }
 
+    pub fn query_all(&self, query: &TargetingQuery) -> impl Iterator<Item = TargetingReply> {
+        self.shards.iter().map(|shard| shard.ledger.query_targeting(query, LedgerTime(self.now)))
+    }
+
+    pub fn delete_response(&mut self, response: &Response, expiry: Option<Expiry>) {
+        let (key, deletion) = (&response.key, Deletion::from(response));
+        let mut targets = Vec::new();
+        for reply in self.query_all(&TargetingQuery::MergeTargets(vec![key.user.clone()])) {
+            let TargetingReply::MergeTargets(found) = reply else { panic!("unexpected reply: {reply:?}") };
+            targets.extend(found.concat());
+        }
+        // Retention clears the earlier outcomes by their age.
+        for former in self.former_keys(targets.first().unwrap_or(&key.user), key).into_iter().filter(|_| expiry.is_none()) {
+            let mut step = deletion.left_with(former.user);
+            step.key.window = former.window;
+            self.delete(step, None);
+        }
+        if key.window <= WindowId::next(WindowId::default(), LedgerTime(self.now - 89 * DAY)) {
+            targets.into_iter().for_each(|target| self.delete(deletion.moved_to(target), expiry));
+        }
+        self.delete(deletion, expiry);
+    }
+
+    /// Returns the keys that a response may have had, unless another response has them now.
+    pub fn former_keys(&self, user: &UserId, key: &ResponseKey) -> Vec<ResponseKey> {
+        let reply = self.query_all(&TargetingQuery::FormerKeys { user: user.clone(), key: key.clone() }).nth(self.shard_of(user));
+        let Some(TargetingReply::FormerKeys(keys)) = reply else { panic!("unexpected reply: {reply:?}") };
+        keys.into_iter().filter(|key| self.responses().iter().all(|stored| stored.key != *key)).collect()
+    }
+
+    /// Returns the answers and ticks of a campaign in the user's export.
+    pub fn remembered(&self, user: &UserId, id: &str) -> Value {
+        let campaigns = self.shards[self.shard_of(user)].ledger.user_state(user).unwrap_or_default().campaigns;
+        let answers = campaigns.into_iter().filter(|campaign| campaign.id.as_str() == id).flat_map(|campaign| campaign.answers);
+        answers.map(|(id, value)| (id, value.to_json())).collect()
+    }
+
+    /// Returns the users whom a follow-up to the campaign would select.
+    pub fn audience(&self, id: &str, test: &Value) -> Vec<UserId> {
+        let condition = Condition::parse_audience(&json!({"$campaign": {"id": id, "match": test}}).to_string()).unwrap();
+        let query = MemberQuery { audience: Audience::Match(condition), after: None, limit: 10 };
+        self.shards.iter().flat_map(|shard| shard.ledger.population(LedgerTime(self.now)).members(&query).users).collect()
+    }
+
     /// Sends one step of a deletion, and follows a merge.
-    pub fn delete(&mut self, deletion: Deletion, expiry: Option<Expiry>) {
+    fn delete(&mut self, deletion: Deletion, expiry: Option<Expiry>) {
         let shard = self.shard_of(&deletion.key.user);
         let Reply::Deleted(reply) = self.apply_on(shard, Command::DeleteResponses { deletions: vec![deletion], expiry }) else {
             panic!("the deletion is postponed");
@@ -180,13 +236,19 @@ impl Cluster {
         (views[0].campaign.number, views[0].campaign.revision, views.iter().map(|view| view.totals.completed).sum())
     }
 
-    /// Returns the number of responses in the campaign's summary.
-    pub fn summary(&self, campaign: u64) -> u64 {
-        let spec = SummarySpec { campaign, ..SummarySpec::default() };
+    /// Returns the number of responses in the campaign's summary, and the count of each rating.
+    pub fn summary(&self, campaign: u64) -> (u64, BTreeMap<u64, u64>) {
+        static MAP: LazyLock<QuestionMap> = LazyLock::new(|| {
+            let payload = r#"{"kind": "survey", "questions": [{"id": "nps", "type": "rating", "score": "nps"}]}"#;
+            QuestionMap::unedited(Question::all_of(&Payload(payload.into())))
+        });
+        let spec = SummarySpec { campaign, map: MAP.clone(), ..SummarySpec::default() };
         let mut counter = Counter::new(&spec);
         for (key, record) in self.shards.iter().flat_map(|shard| &shard.store).filter(|(key, _)| key.campaign == campaign) {
             counter.count(&Response { key: key.clone(), record: record.clone() });
         }
-        counter.tally.groups.values().map(|group| group.responses).sum()
+        let group = counter.tally.groups.into_values().next().unwrap_or_default();
+        let counts = group.questions.into_iter().flat_map(|question| question.counts);
+        (group.responses, (0..).zip(counts).filter(|(_, count)| *count > 0).collect())
     }
 }

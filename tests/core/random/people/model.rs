@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 use std::mem::take;
 use std::ops::RangeInclusive;
 
+use engage::ledger::responses::ResponseRecord;
 use serde_json::Value;
 
+use super::answers::serial_in;
 use super::story::{Kind, Plan};
 
 /// The answers that the person has begun and not finished.
@@ -24,8 +26,8 @@ pub struct Round {
     pub is_completed: bool,
     pub is_dismissed: bool,
     pub is_expired: bool,
-    /// The rating of the latest completion, if it is certain.
-    pub completed_rating: Option<Value>,
+    /// The answer of the latest completion, if it is certain.
+    pub completed_answer: Option<u64>,
     pub ticks: BTreeSet<String>,
     has_answers: bool,
     answered_completions: u64,
@@ -42,8 +44,9 @@ pub struct History {
     /// Whether the campaign has ever been meant to reach the person unasked.
     pub was_due: bool,
     pub has_opened_checklist: bool,
-    /// Whether a response was deleted. The model does not know which, so it then has no lower bound for responses.
     pub has_deletion: bool,
+    /// The deleted responses that were not duplicates.
+    deleted_count: u64,
     /// The least and the most responses that count from earlier rounds.
     earlier_responses: (u64, u64),
 }
@@ -72,10 +75,10 @@ impl History {
     }
 
     pub fn finish(&mut self) {
-        self.round.completed_rating = match take(&mut self.draft) {
+        self.round.completed_answer = match take(&mut self.draft) {
             Draft::Is(data) => {
                 self.round.answered_completions += 1;
-                data.get("nps").cloned()
+                serial_in(&data)
             }
             Draft::None | Draft::Unknown => None,
         };
@@ -96,17 +99,19 @@ impl History {
     }
 
     /// Deleting an open attempt ends it like a dismissal.
-    pub fn delete(&mut self, is_open: bool) {
-        if is_open {
+    pub fn delete(&mut self, answer: Option<u64>, record: &ResponseRecord) {
+        if !record.state.is_settled() {
             self.dismiss();
         }
-        (self.has_deletion, self.round.completed_rating) = (true, None);
+        self.has_deletion = true;
+        self.deleted_count += u64::from(!record.is_superseded);
+        self.round.completed_answer.take_if(|completed| Some(*completed) == answer);
         self.round.ticks.clear();
     }
 
     /// Begins a new round. An open attempt continues in it.
     pub fn begin_round(&mut self, plan: &Plan) {
-        let (least, most) = self.responses(plan).into_inner();
+        let (least, most) = self.responses_before_deletions(plan);
         let round = take(&mut self.round);
         self.earlier_responses = match &self.draft {
             Draft::None => (least, most),
@@ -127,11 +132,7 @@ impl History {
             is_completed,
             is_dismissed: own.is_dismissed || theirs.is_dismissed,
             is_expired: own.is_expired || theirs.is_expired,
-            completed_rating: own
-                .completed_rating
-                .clone()
-                .or(theirs.completed_rating.clone())
-                .filter(|_| own.is_completed != theirs.is_completed),
+            completed_answer: own.completed_answer.or(theirs.completed_answer).filter(|_| own.is_completed != theirs.is_completed),
             ticks: own.ticks.union(&theirs.ticks).filter(|_| !is_completed).cloned().collect(),
             has_answers: own.has_answers || theirs.has_answers,
             answered_completions: own.answered_completions + theirs.answered_completions,
@@ -139,6 +140,8 @@ impl History {
             may_count_twice: may_have_settled(self) && may_have_settled(&other),
         };
         self.draft = match (take(&mut self.draft), other.draft.clone()) {
+            // An open checklist gets the ticks of the other ID.
+            (Draft::None, Draft::None) if self.has_opened_checklist || other.has_opened_checklist => Draft::Unknown,
             (Draft::None, Draft::None) => Draft::None,
             (draft, Draft::None) if !is_settled(&other) => draft,
             (Draft::None, draft) if !is_settled(self) => draft,
@@ -147,20 +150,27 @@ impl History {
         self.round = round;
         self.has_ever_completed |= other.has_ever_completed;
         self.has_deletion |= other.has_deletion;
+        self.deleted_count += other.deleted_count;
         self.was_due |= other.was_due;
         self.has_opened_checklist |= other.has_opened_checklist;
         self.earlier_responses.0 += other.earlier_responses.0;
         self.earlier_responses.1 += other.earlier_responses.1;
     }
 
-    /// Returns how many responses a summary may count for the person.
+    /// Returns how many responses a summary may count for the person. With `repeat`, every attempt may count, so
+    /// `answers` sets the upper limit instead.
     pub fn responses(&self, plan: &Plan) -> RangeInclusive<u64> {
+        let (least, most) = self.responses_before_deletions(plan);
+        least.saturating_sub(self.deleted_count)..=most
+    }
+
+    fn responses_before_deletions(&self, plan: &Plan) -> (u64, u64) {
         let round = &self.round;
         let least = round.answered_completions.max(u64::from(round.has_answers) + u64::from(round.counts_twice));
         // The server ticks items too.
         let may_have_answers = round.has_answers || plan.kind == Kind::Checklist || self.draft == Draft::Unknown;
-        let most = if plan.repeats() { 1_000 } else { u64::from(may_have_answers) + u64::from(round.may_count_twice) };
-        (if self.has_deletion { 0 } else { self.earlier_responses.0 + least })..=self.earlier_responses.1 + most
+        let most = u64::from(may_have_answers) + u64::from(round.may_count_twice);
+        (self.earlier_responses.0 + least, self.earlier_responses.1 + most)
     }
 
     /// Returns why the campaign must not appear unasked, if it must not.

@@ -10,6 +10,7 @@ use engage::ledger::model::ids::{EngagementId, EventName, GroupName, VariantId};
 use engage::ledger::model::time::{LedgerTime, Millis};
 use engage::ledger::targeting::condition::Condition;
 use engage::ledger::targeting::trigger::Trigger;
+use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 use serde_json::json;
@@ -71,6 +72,8 @@ pub struct Plan {
 pub enum Screen {
     Laptop,
     Phone,
+    /// The only screen of a second person.
+    Bobs,
     /// The survey page of this campaign.
     Link(usize),
 }
@@ -93,6 +96,9 @@ pub enum Edit {
     FillQuota,
     End,
     Archive,
+    Delete,
+    /// Deletes the campaign, and removes it as the server does later.
+    Remove,
 }
 
 /// `is_anonymous` selects the person's ID before the sign-in.
@@ -117,7 +123,7 @@ pub enum Event {
     },
     SignIn,
     Wait(u64),
-    StayAway,
+    StayAway(u64),
     Edit(Edit, usize),
     SetCap {
         max: u8,
@@ -145,16 +151,9 @@ pub struct Story {
 
 pub fn story() -> impl Strategy<Value = Story> {
     let flags = (prop::bool::weighted(0.3), any::<bool>(), prop::bool::weighted(0.15), select(&[16, 16, 1][..]));
-    ([plan(), plan()], prop::collection::vec(event(), 0..=EVENTS_MAX), flags).prop_map(
-        |(plans, events, (is_visitor, has_two_shards, begins_with_rules_9, max_in_flight))| Story {
-            plans,
-            events,
-            is_visitor,
-            has_two_shards,
-            begins_with_rules_9,
-            max_in_flight,
-        },
-    )
+    ([plan(), plan()], events(), flags).prop_map(|(plans, events, (is_visitor, has_two_shards, begins_with_rules_9, max_in_flight))| {
+        Story { plans, events, is_visitor, has_two_shards, begins_with_rules_9, max_in_flight }
+    })
 }
 
 fn plan() -> impl Strategy<Value = Plan> {
@@ -179,15 +178,36 @@ fn plan() -> impl Strategy<Value = Plan> {
     ];
     let kind = select(&[Kind::Survey, Kind::Survey, Kind::Tour, Kind::Checklist, Kind::Checklist, Kind::Banner][..]);
     let on_request = select(&[Some(OnRequest::Once), Some(OnRequest::Repeat), Some(OnRequest::Once), Some(OnRequest::Repeat), None][..]);
-    (kind, on_request, common, subsequence(&rare[..], 0..=3)).prop_map(|(kind, on_request, common, rare)| Plan {
-        kind,
-        on_request,
-        traits: [common, rare].concat(),
-    })
+    (kind, on_request, common, subsequence(&[Remember][..], 0..=1), subsequence(&rare[..], 0..=3))
+        .prop_map(|(kind, on_request, common, remember, rare)| Plan { kind, on_request, traits: [common, remember, rare].concat() })
+}
+
+fn deletion() -> impl Strategy<Value = Event> {
+    prop_oneof![3 => (0..4_usize).prop_map(Event::Delete), 1 => select(&[1_000, 7_000, MINUTE][..]).prop_map(Event::Expire)]
+}
+
+/// Generates only the events that give a person many responses to the first campaign, and delete some.
+fn answering_event() -> impl Strategy<Value = Event> {
+    let screen = || select(&[Screen::Laptop, Screen::Phone][..]);
+    let gesture = select(&[Gesture::Answer, Gesture::Answer, Gesture::Answer, Gesture::Dismiss, Gesture::Dismiss, Gesture::Finish][..]);
+    prop_oneof![
+        12 => (gesture, select(&[0, 0, 1, 2][..])).prop_map(|(gesture, view)| Event::Do(gesture, view)),
+        6 => screen().prop_map(|screen| Event::Request { screen, campaign: 0, is_anonymous: screen == Screen::Phone }),
+        2 => screen().prop_map(Event::DisconnectOrReconnect),
+        2 => select(&[Event::SignIn, Event::Edit(Edit::Again, 0)][..]),
+        1 => deletion(),
+    ]
+}
+
+/// Deletions matter most after many answers and a sign-in, so stories often end with them.
+fn events() -> impl Strategy<Value = Vec<Event>> {
+    let pause = subsequence(&[Event::SignIn, Event::StayAway(100 * DAY)][..], 0..=2);
+    let start = prop_oneof![2 => vec(event(), 0..=EVENTS_MAX), 1 => vec(answering_event(), 0..=2 * EVENTS_MAX)];
+    (start, pause, vec(deletion(), 0..=2)).prop_map(|parts| <[_; 3]>::from(parts).concat())
 }
 
 fn event() -> impl Strategy<Value = Event> {
-    let app = || select(&[Screen::Laptop, Screen::Laptop, Screen::Phone][..]);
+    let app = || select(&[Screen::Laptop, Screen::Laptop, Screen::Laptop, Screen::Phone, Screen::Phone, Screen::Bobs][..]);
     let screen = || select(&[Screen::Laptop, Screen::Laptop, Screen::Laptop, Screen::Phone, Screen::Phone, Screen::Link(0)][..]);
     let campaign = || select(&[0, 0, 0, 1][..]);
     let gestures = &[Gesture::Answer, Gesture::Answer, Gesture::Dismiss, Gesture::Dismiss, Gesture::Finish, Gesture::FinishWithoutData];
@@ -202,12 +222,12 @@ fn event() -> impl Strategy<Value = Event> {
         1 => any::<bool>().prop_map(|is_anonymous| Event::Track { is_anonymous }),
         5 => Just(Event::SignIn),
         5 => select(&[MINUTE, 11 * MINUTE, DAY + MINUTE][..]).prop_map(Event::Wait),
-        2 => Just(Event::StayAway),
+        2 => select(&[40 * DAY, 100 * DAY, 100 * DAY][..]).prop_map(Event::StayAway),
         5 => (select(&edits[..]), campaign()).prop_map(|(edit, campaign)| Event::Edit(edit, campaign)),
-        1 => (select(&[Edit::End, Edit::FillQuota, Edit::Archive][..]), 0..2_usize).prop_map(|(edit, campaign)| Event::Edit(edit, campaign)),
+        2 => (select(&[Edit::End, Edit::FillQuota, Edit::Archive, Edit::Delete, Edit::Remove][..]), 0..2_usize).prop_map(|(edit, campaign)| Event::Edit(edit, campaign)),
         2 => (1..=2_u8, select(&[MINUTE, DAY][..])).prop_map(|(max, per)| Event::SetCap { max, per }),
         1 => prop_oneof![campaign().prop_map(Event::Reset), Just(Event::Erase)],
-        4 => prop_oneof![3 => (0..3_usize).prop_map(Event::Delete), 1 => select(&[1_000, MINUTE][..]).prop_map(Event::Expire)],
+        6 => deletion(),
         2 => select(&[Event::RestoreSnapshot, Event::Failover][..]),
     ]
 }
@@ -219,6 +239,10 @@ impl Plan {
 
     pub fn repeats(&self) -> bool {
         self.on_request == Some(OnRequest::Repeat)
+    }
+
+    pub fn remembers(&self) -> bool {
+        self.kind == Kind::Survey && self.has(Trait::Remember)
     }
 
     pub fn trigger(&self) -> Option<Trigger> {
@@ -237,7 +261,8 @@ impl Plan {
     fn payload(&self, campaign: usize, edition: u64) -> Payload {
         let payload = match self.kind {
             Kind::Survey => {
-                let questions = json!([{"id": "nps", "type": "rating", "score": "nps"}, {"id": "why", "type": "text"}]);
+                let questions =
+                    json!([{"id": "nps", "type": "rating", "score": "nps"}, {"id": "elevens", "type": "rating", "score": "nps"}]);
                 json!({"kind": "survey", "title": edition, "questions": questions})
             }
             Kind::Tour => json!({"kind": "tour", "title": edition}),
@@ -287,7 +312,7 @@ impl Plan {
             record: names(Trait::Extras, "plan"),
             variants: if has_variants { vec![variant("a", false), variant("b", self.has(Trait::Control))] } else { Vec::new() },
             goal: span(Trait::Goal, DAY).map(|within| Goal { event: EventName::parse("paid").unwrap(), condition: None, within }),
-            remember: names(Trait::Remember, "nps"),
+            remember: [names(Trait::Remember, "nps"), names(Trait::Remember, "elevens")].concat(),
             personalize: names(Trait::Extras, "plan"),
             ignores_cap: self.has(Trait::IgnoreCap),
             on_request: self.on_request,

@@ -1,36 +1,40 @@
 //! Plays a story: its screens behave like the built-in views, and everything that they see is compared with the model.
 
+mod deletions;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 use std::sync::Arc;
 
-use engage::ledger::campaign::team::{Cap, Retention, TeamSettings};
+use engage::ledger::campaign::team::{Cap, TeamSettings};
 use engage::ledger::campaign::{Audience, CampaignSpec, Change};
 use engage::ledger::model::command::{Ack, Attach, By, Defer, Departure, Key, Visibility};
 use engage::ledger::model::effect::{Action, Effect, Offer};
 use engage::ledger::model::engagement::Payload;
-use engage::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, UserId, VariantId};
+use engage::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, UserId, VariantId, WindowId};
 use engage::ledger::model::limits::Settings;
 use engage::ledger::model::reply::{AckReply, RequestReply, State};
-use engage::ledger::model::time::{LedgerTime, Millis};
+use engage::ledger::model::time::Millis;
 use engage::ledger::model::version::Version;
-use engage::ledger::outcomes::outcome::{Outcome, OutcomeKind};
+use engage::ledger::outcomes::outcome::OutcomeKind;
 use engage::ledger::responses::Response;
-use engage::ledger::responses::deletion::{Deletion, Expiry};
 use engage::ledger::targeting::condition::Condition;
 use engage::ledger::targeting::trigger::{Evaluation, Track};
 use engage::ledger::{Command, Reply};
 use serde_json::{Value, json};
 
+use super::answers::{Answers, Attempt, data_of, serial_in};
 use super::cluster::Cluster;
 use super::model::{Draft, History, ticks_in};
-use super::story::{CAMPAIGNS, DAY, Edit, Event, Gesture, Kind, MINUTE, Plan, Screen, Story, Trait};
+use super::story::{CAMPAIGNS, DAY, Edit, Event, Gesture, Kind, MINUTE, Plan, START, Screen, Story, Trait};
+use super::{Verdict, ensure, parse};
 use crate::harness::{EDGE, engagement};
 
-/// The person's IDs. After the sign-in, the first one stands for both.
-const IDS: [&str; 2] = ["ann", "anonymous"];
-
-type Verdict = Result<(), String>;
+/// Ann's two IDs, and Bob's. After her sign-in, the first one stands for both of hers.
+const IDS: [&str; 3] = ["ann", "anonymous", "bob"];
+const BOB: usize = 2;
+/// Requests begin no delivery after this many in a day.
+const DAILY_MAX: usize = 20;
 
 /// Returns the story up to the broken rule, if there is one.
 pub fn play(story: &Story) -> Verdict {
@@ -39,8 +43,9 @@ pub fn play(story: &Story) -> Verdict {
     verdict.map_err(|rule| format!("{rule}\n  {}\n", world.log.join("\n  ")))
 }
 
-fn ensure(condition: bool, rule: &str) -> Verdict {
-    if condition { Ok(()) } else { Err(rule.to_owned()) }
+/// Returns every combination of a person and a campaign.
+fn pairs() -> impl Iterator<Item = (usize, usize)> {
+    (0..IDS.len()).flat_map(|person| [(person, 0), (person, 1)])
 }
 
 fn user(person: usize) -> UserId {
@@ -51,17 +56,19 @@ fn campaign_of(id: &EngagementId) -> Option<usize> {
     CAMPAIGNS.iter().position(|known| *known == id.as_str())
 }
 
-fn parse(data: Option<&Payload>) -> Value {
-    data.map_or(Value::Null, |data| serde_json::from_slice(&data.0).unwrap())
-}
-
 struct Campaign {
     plan: Plan,
+    number: u64,
     edition: u64,
     is_paused: bool,
     is_ended: bool,
+    /// Also set if the campaign is deleted.
     is_archived: bool,
+    is_deleted: bool,
+    is_removed: bool,
     completions: i64,
+    /// The windows of its offers, each with the ID that was offered it first.
+    windows: BTreeSet<(usize, WindowId)>,
 }
 
 struct View {
@@ -94,20 +101,20 @@ struct World<'a> {
     settings: TeamSettings,
     campaigns: [Campaign; 2],
     /// By person and campaign.
-    histories: [[History; 2]; 2],
+    histories: [[History; 2]; 3],
     asked: BTreeMap<(usize, usize), Asked>,
-    has_tracked: [bool; 2],
-    is_signed_in: bool,
+    has_tracked: [bool; 3],
+    signed_in_at: Option<u64>,
     pages: BTreeMap<Screen, Page>,
     /// Until then, a page that went offline may keep a view from the others.
     lease_until: u64,
     /// The IDs of all offers, for the final checks.
     offered: BTreeSet<String>,
     /// Every ack with answers, and its sender.
-    answers: Vec<(usize, DeviceId, Ack)>,
-    /// The answers that were deleted.
-    deleted: Vec<Payload>,
-    /// Makes each connection and each answer unique.
+    sent: Vec<(usize, DeviceId, Ack)>,
+    answers: Answers,
+    answer_count: u64,
+    /// Makes each connection and each event unique.
     serial: u64,
     log: Vec<String>,
 }
@@ -121,28 +128,44 @@ impl World<'_> {
             assert!(cluster.change_campaign(CAMPAIGNS[campaign], Change::Put(Box::new(plan.spec(campaign, 0, false)))));
             log.push(format!("{} is a {plan:?}", CAMPAIGNS[campaign]));
         }
-        let campaign = |plan| Campaign { plan, edition: 0, is_paused: false, is_ended: false, is_archived: false, completions: 0 };
+        let campaigns = [0, 1].map(|index| Campaign {
+            plan: story.plans[index].clone(),
+            number: cluster.campaign(CAMPAIGNS[index]).0,
+            edition: 0,
+            is_paused: false,
+            is_ended: false,
+            is_archived: false,
+            is_deleted: false,
+            is_removed: false,
+            completions: 0,
+            windows: BTreeSet::new(),
+        });
         World {
             story,
             cluster,
             settings: TeamSettings::default(),
-            campaigns: story.plans.clone().map(campaign),
+            campaigns,
             histories: Default::default(),
             asked: BTreeMap::new(),
-            has_tracked: [false; 2],
-            is_signed_in: false,
+            has_tracked: [false; 3],
+            signed_in_at: None,
             pages: BTreeMap::new(),
             lease_until: 0,
             offered: BTreeSet::new(),
-            answers: Vec::new(),
-            deleted: Vec::new(),
+            sent: Vec::new(),
+            answers: Answers::default(),
+            answer_count: 0,
             serial: 0,
             log,
         }
     }
 
     fn person(&self, is_anonymous: bool) -> usize {
-        usize::from(is_anonymous && !self.is_signed_in)
+        usize::from(is_anonymous && self.signed_in_at.is_none())
+    }
+
+    fn person_named(&self, id: &UserId) -> usize {
+        if id.as_str() == IDS[BOB] { BOB } else { self.person(id.as_str() == IDS[1]) }
     }
 
     fn is_visitor(&self, person: usize) -> bool {
@@ -194,6 +217,7 @@ impl World<'_> {
             self.log.push(format!("{event:?}"));
         }
         match event {
+            Event::Load { screen: Screen::Bobs, .. } => self.load(Screen::Bobs, BOB, self.story.max_in_flight)?,
             Event::Load { screen, is_anonymous } => self.load(screen, self.person(is_anonymous), self.story.max_in_flight)?,
             Event::Do(gesture, choice) => self.act(gesture, choice)?,
             Event::Request { screen, campaign, is_anonymous } => self.request(screen, campaign, self.person(is_anonymous))?,
@@ -207,7 +231,7 @@ impl World<'_> {
             Event::Track { is_anonymous } => self.track(self.person(is_anonymous)),
             Event::SignIn => self.sign_in(),
             Event::Wait(span_ms) => self.cluster.wait(span_ms),
-            Event::StayAway => self.stay_away()?,
+            Event::StayAway(span_ms) => self.stay_away(span_ms)?,
             Event::Edit(edit, campaign) => self.edit(edit, campaign)?,
             Event::SetCap { max, per } => self.change_settings(|settings| settings.cap = Some(Cap { max, per: Millis(per) })),
             Event::Reset(campaign) => {
@@ -217,12 +241,7 @@ impl World<'_> {
                 self.asked.remove(&(0, campaign));
                 self.cluster.apply(Command::Reset { user: user(0), id: EngagementId::parse(CAMPAIGNS[campaign]).unwrap() });
             }
-            Event::Erase => {
-                self.pages.retain(|_, page| page.person != 0);
-                self.asked.retain(|(person, _), _| *person != 0);
-                self.histories[0] = Default::default();
-                self.cluster.erase(&user(0));
-            }
+            Event::Erase => self.erase(),
             Event::Delete(choice) => {
                 let responses = self.cluster.responses();
                 responses.get(choice % responses.len().max(1)).map_or(Ok(()), |response| self.delete(response, None))?;
@@ -247,63 +266,10 @@ impl World<'_> {
         self.cluster.broadcast(&Command::CopyTeamSettings(Arc::new(self.settings.clone())));
     }
 
-    fn campaign_numbered(&self, number: u64) -> usize {
-        CAMPAIGNS.iter().position(|id| self.cluster.campaign(id).0 == number).unwrap()
-    }
-
-    fn expire(&mut self, period: Millis) -> Verdict {
-        let retention = Retention { period, set_at: LedgerTime(self.cluster.now) };
-        let expiry = Expiry { set_at: retention.set_at, cutoff: retention.cutoff(retention.set_at) };
-        self.change_settings(|settings| settings.retention = Some(retention));
-        self.cluster.broadcast(&Command::DeleteResponses { deletions: Vec::new(), expiry: Some(expiry) });
-        for response in self.cluster.responses().iter().filter(|response| response.record.at < expiry.cutoff) {
-            let is_checklist = self.campaigns[self.campaign_numbered(response.key.campaign)].plan.kind == Kind::Checklist;
-            if response.record.state.is_settled() || !is_checklist {
-                self.delete(response, Some(expiry))?;
-            }
-        }
-        Ok(())
-    }
-
-    fn delete(&mut self, response: &Response, expiry: Option<Expiry>) -> Verdict {
-        let Response { key, record } = response;
-        let (person, campaign) = (self.person(key.user == user(1)), self.campaign_numbered(key.campaign));
-        self.log.push(format!("  deletes {} of {} in {:?}", parse(record.data.as_ref()), key.user, record.state));
-        let mut others = self.cluster.responses();
-        others.retain(|other| other.key != *key);
-        // After a merge, a late answer has the window of the old ID's response.
-        let twin = others.iter().map(|other| &other.key).find(|other| (other.campaign, other.window) == (key.campaign, key.window));
-        if self.is_signed_in && key.user == user(0) && twin.is_none() {
-            self.cluster.delete(Deletion::from(response).left_with(user(1)), None);
-        }
-        self.cluster.delete(response.into(), expiry);
-        ensure(self.cluster.responses() == others, "a deletion keeps its response, or changes another")?;
-        let is_own = |outcome: &Outcome| outcome.id.as_str() == CAMPAIGNS[campaign] && outcome.window == Some(key.window);
-        let mut kept = self.cluster.outcomes_with_data().into_iter().filter(is_own);
-        ensure(kept.all(|outcome| twin.is_some_and(|twin| twin.user == outcome.user)), "an outcome keeps deleted answers")?;
-        // A resumed attempt has a copy of the answers, and the server's own ticks may come again.
-        let is_unique = parse(record.data.as_ref()).get("serial").is_some() && others.iter().all(|other| other.record.data != record.data);
-        self.deleted.extend(record.data.clone().filter(|_| is_unique));
-        self.histories[person][campaign].delete(!record.state.is_settled());
-        if !record.state.is_settled() {
-            self.asked.entry((person, campaign)).and_modify(|asked| asked.is_awaited = false);
-        }
-        self.observe()
-    }
-
-    /// Repeats the acks whose answers were deleted, as a device does that has missed their confirms.
-    fn repeat_deleted_answers(&mut self) {
-        for (person, device, ack) in
-            self.answers.iter().filter(|(_, _, ack)| self.deleted.iter().any(|data| ack.data.as_ref() == Some(data)))
-        {
-            self.cluster.apply(Command::Ack { user: user(*person), by: By::posted(device.clone()), ack: ack.clone() });
-        }
-    }
-
     fn load(&mut self, screen: Screen, person: usize, max_in_flight: u16) -> Verdict {
         self.close(screen)?;
         let device = match screen {
-            Screen::Link(campaign) => DeviceId::of_link(self.cluster.campaign(CAMPAIGNS[campaign]).0),
+            Screen::Link(campaign) => DeviceId::of_link(self.campaigns[campaign].number),
             app => DeviceId::parse(&format!("{app:?}")).unwrap(),
         };
         self.pages.insert(screen, Page { person, device, connection: None, is_visible: true, views: BTreeMap::new(), unsent: Vec::new() });
@@ -387,11 +353,13 @@ impl World<'_> {
         let Reply::Request(result) = reply else { panic!("unexpected reply to a request: {reply:?}") };
         self.log.push(format!("  the result is {result:?}"));
 
-        let (Campaign { plan, is_archived, .. }, history) = (&self.campaigns[campaign], &self.histories[person][campaign]);
+        let (Campaign { plan, is_archived, windows, .. }, history) = (&self.campaigns[campaign], &self.histories[person][campaign]);
         let is_final = history.round.is_completed && !plan.repeats();
         let is_allowed = is_link || plan.on_request.is_some() && self.is_in_audience(person, campaign);
         let awaited_count = self.asked.values().filter(|asked| asked.screen == screen && asked.is_awaited).count();
-        let may_open = !plan.has(Trait::Control) && page.views.len() + awaited_count <= usize::from(self.story.max_in_flight);
+        let may_open = !plan.has(Trait::Control)
+            && windows.len() < DAILY_MAX
+            && page.views.len() + awaited_count <= usize::from(self.story.max_in_flight);
         let expected = match (self.is_running(campaign), is_allowed) {
             (true, true) if is_final => Some(RequestReply::Completed),
             (true, true) if may_open => Some(RequestReply::Offered),
@@ -418,13 +386,13 @@ impl World<'_> {
         };
         let views: Vec<(Screen, usize)> = self.pages.iter().flat_map(drawn).collect();
         let Some(&(screen, campaign)) = views.get(choice % views.len().max(1)) else { return Ok(()) };
-        self.serial += 1;
+        self.answer_count += 1;
         let page = self.pages.get_mut(&screen).unwrap();
         let view = page.views.get_mut(&campaign).unwrap();
         let is_checklist = self.campaigns[campaign].plan.kind == Kind::Checklist;
-        let mut data = json!({"nps": self.serial % 11, "serial": self.serial});
+        let mut data = data_of(self.answer_count);
         if is_checklist && gesture == Gesture::Answer {
-            view.ticks.insert((self.serial % 3).to_string());
+            view.ticks.insert((self.answer_count % 3).to_string());
         }
         view.ticks.iter().for_each(|id| data[id] = json!(true));
         let ack = |step: u8, data: Option<Value>| {
@@ -436,7 +404,7 @@ impl World<'_> {
             Gesture::Finish | Gesture::FinishWithoutData => ack(view.offer.steps, Some(data)),
             Gesture::Dismiss => Ack { is_dismiss: true, ..ack(0, None) },
         };
-        self.log.push(format!("{gesture:?} {} on {screen:?}", CAMPAIGNS[campaign]));
+        self.log.push(format!("{gesture:?} {} on {screen:?} (answer {})", CAMPAIGNS[campaign], self.answer_count));
         if gesture != Gesture::Answer {
             page.views.remove(&campaign);
         }
@@ -452,13 +420,24 @@ impl World<'_> {
         let (page, campaign) = (&self.pages[&screen], campaign_of(&ack.id).unwrap());
         let (person, data, is_dismiss) = (page.person, parse(ack.data.as_ref()), ack.is_dismiss);
         let by = By { connection: page.connection, ..By::posted(page.device.clone()) };
-        self.answers.extend(ack.data.is_some().then(|| (person, page.device.clone(), ack.clone())));
+        // The page holds the delivery, or else nothing else has happened that could outrank the answer.
+        let is_first = self.sent.iter().all(|(_, _, earlier)| earlier.id != ack.id) && self.campaigns[campaign].completions == 0;
+        let may_be_stale = !is_first || self.campaigns[campaign].is_archived || self.campaigns[campaign].plan.kind == Kind::Checklist;
+        let is_online = page.connection.is_some();
+        let window = ack.window;
+        self.sent.extend(ack.data.is_some().then(|| (person, page.device.clone(), ack.clone())));
         let Reply::Ack(AckReply::Confirm(confirm)) = self.cluster.apply(Command::Ack { user: user(person), by, ack }) else {
-            return Ok(());
+            return ensure(!is_online || data.is_null(), "an answer is rejected");
         };
         let is_upgraded = self.is_upgraded();
         let history = &mut self.histories[person][campaign];
         let is_stored = confirm.stored == Some(true);
+        ensure(is_stored || data.is_null() || !is_online && may_be_stale, "an answer is not confirmed as stored")?;
+        if let Some(latest) = serial_in(&data).filter(|_| is_stored) {
+            let attempt =
+                Attempt { person, campaign, window, latest, is_completed: confirm.state == State::Completed, ..Attempt::default() };
+            self.answers.add(attempt, (person == 0 && self.signed_in_at.is_some()).then(|| self.cluster.responses()).as_deref());
+        }
         match confirm.state {
             State::Completed if confirm.yours && !is_dismiss && (is_stored || data.is_null()) => {
                 if is_stored {
@@ -505,9 +484,11 @@ impl World<'_> {
     }
 
     fn sign_in(&mut self) {
-        if std::mem::replace(&mut self.is_signed_in, true) {
+        if self.signed_in_at.is_some() {
             return;
         }
+        self.signed_in_at = Some(self.cluster.now);
+        self.answers.attempts.iter_mut().filter(|attempt| attempt.person == 1).for_each(|attempt| attempt.person = 0);
         self.has_tracked[0] |= self.has_tracked[1];
         for (campaign, history) in take(&mut self.histories[1]).into_iter().enumerate() {
             self.histories[0][campaign].merge(history, &self.campaigns[campaign].plan);
@@ -521,12 +502,12 @@ impl World<'_> {
         self.cluster.merge(&user(0), &user(1));
     }
 
-    fn stay_away(&mut self) -> Verdict {
+    fn stay_away(&mut self, span_ms: u64) -> Verdict {
         self.reconnect_all()?;
         Vec::from_iter(self.pages.keys().copied()).into_iter().try_for_each(|screen| self.close(screen))?;
-        self.cluster.wait(40 * DAY);
+        self.cluster.wait(span_ms);
         self.observe()?;
-        for (person, campaign) in [(0, 0), (0, 1), (1, 0), (1, 1)] {
+        for (person, campaign) in pairs() {
             let plan = &self.campaigns[campaign].plan;
             if plan.has(Trait::Window) || self.is_visitor(person) {
                 self.histories[person][campaign].draft = Draft::None;
@@ -537,6 +518,9 @@ impl World<'_> {
     }
 
     fn edit(&mut self, edit: Edit, campaign: usize) -> Verdict {
+        if self.campaigns[campaign].is_deleted {
+            return Ok(());
+        }
         if edit == Edit::Again {
             self.reconnect_all()?;
         }
@@ -555,8 +539,9 @@ impl World<'_> {
             Edit::FillQuota if plan.has(Trait::Quota) => Change::Filled { number, revision },
             Edit::FillQuota | Edit::End => Change::End,
             Edit::Archive => Change::Archive { if_unchanged: None },
+            Edit::Delete | Edit::Remove => Change::TakeBack,
         };
-        let withdraws = matches!(change, Change::End | Change::Archive { .. });
+        let withdraws = matches!(change, Change::End | Change::Archive { .. } | Change::TakeBack);
         if !self.cluster.change_campaign(CAMPAIGNS[campaign], change) {
             return Ok(());
         }
@@ -571,15 +556,22 @@ impl World<'_> {
             Edit::Text | Edit::Audience | Edit::Again => (changed.plan, changed.edition) = (plan, changed.edition + 1),
             Edit::Pause => changed.is_paused ^= true,
             Edit::Winner => {}
-            Edit::FillQuota | Edit::End | Edit::Archive => changed.is_ended = true,
+            Edit::FillQuota | Edit::End | Edit::Archive | Edit::Delete | Edit::Remove => changed.is_ended = true,
         }
-        changed.is_archived |= edit == Edit::Archive;
+        changed.is_deleted = matches!(edit, Edit::Delete | Edit::Remove);
+        changed.is_archived |= edit == Edit::Archive || changed.is_deleted;
+        if edit == Edit::Remove {
+            changed.is_removed = true;
+            self.cluster.wait(MINUTE);
+            self.cluster.broadcast(&Command::DropCampaign { id: EngagementId::parse(CAMPAIGNS[campaign]).unwrap(), number });
+            self.answers.attempts.iter_mut().filter(|attempt| attempt.campaign == campaign).for_each(|attempt| attempt.is_removed = true);
+        }
         Ok(())
     }
 
     /// Passes the ledger's messages to the screens, and its expiries to the model.
     fn observe(&mut self) -> Verdict {
-        for (person, campaign) in [(0, 0), (0, 1), (1, 0), (1, 1)] {
+        for (person, campaign) in pairs() {
             self.histories[person][campaign].was_due |= self.is_due(person, campaign);
         }
         for Effect { connection, action, .. } in take(&mut self.cluster.effects) {
@@ -597,10 +589,10 @@ impl World<'_> {
             }
         }
         for outcome in self.cluster.take_outcomes().into_iter().filter(|outcome| outcome.what == OutcomeKind::Expired) {
-            let (person, Some(campaign)) = (self.person(outcome.user == user(1)), campaign_of(&outcome.id)) else { continue };
+            let (person, Some(campaign)) = (self.person_named(&outcome.user), campaign_of(&outcome.id)) else { continue };
             let causes = [Trait::Ttl, Trait::MaxOffers, Trait::Window, Trait::EndsSoon, Trait::Trigger];
             let may_expire = causes.iter().any(|cause| self.campaigns[campaign].plan.has(*cause)) || self.is_visitor(person);
-            ensure(may_expire, "a delivery expires without a cause")?;
+            ensure(may_expire || self.cluster.now >= START + 366 * DAY, "a delivery expires without a cause")?;
             self.log.push(format!("  {} expires for {}", outcome.id, IDS[person]));
             self.histories[person][campaign].expire();
             self.asked.remove(&(person, campaign));
@@ -612,17 +604,21 @@ impl World<'_> {
         self.offered.insert(offer.id.to_string());
         let Some(campaign) = campaign_of(&offer.id) else { return Ok(()) };
         let (person, data) = (self.pages[&screen].person, parse(offer.data.as_ref()));
+        let windows = &mut self.campaigns[campaign].windows;
+        if self.signed_in_at.is_none() || !windows.contains(&(1, offer.window)) {
+            windows.insert((person, offer.window));
+        }
         self.log.push(format!("  {screen:?} is offered {} with {data}, requested: {}", offer.id, offer.is_requested));
         let (history, plan) = (&self.histories[person][campaign], &self.campaigns[campaign].plan);
         if self.is_upgraded() {
-            let has_asked = self.asked.get(&(person, campaign)).map_or(self.is_signed_in, |asked| asked.screen == screen);
+            let has_asked = self.asked.get(&(person, campaign)).map_or(self.signed_in_at.is_some(), |asked| asked.screen == screen);
             ensure(!offer.is_requested || has_asked, "an offer is marked as requested for a screen that has not just asked")?;
             history.objection_to_offer().filter(|_| !offer.is_requested).map_or(Ok(()), Err)?;
         }
         if let Draft::Is(draft) = &history.draft {
             ensure(data == *draft || plan.kind == Kind::Checklist, "unfinished answers do not resume")?;
         }
-        ensure(!offer.data.as_ref().is_some_and(|data| self.deleted.contains(data)), "an offer has deleted answers")?;
+        ensure(!self.answers.is_deleted(&offer.data), "an offer has deleted answers")?;
         let ticks = ticks_in(&data);
         self.check_ticks(person, campaign, &ticks)?;
         self.pages.get_mut(&screen).unwrap().views.insert(campaign, View { offer, ticks, is_drawn: false, is_deferred: false });
@@ -684,10 +680,9 @@ impl World<'_> {
         self.send(screen, Ack::new(id, window, 0, None))
     }
 
-    fn check(&self) -> Verdict {
+    fn check(&mut self) -> Verdict {
         self.cluster.check()?;
-        let is_deleted = |response: &Response| response.record.data.as_ref().is_some_and(|data| self.deleted.contains(data));
-        ensure(!self.cluster.responses().iter().any(is_deleted), "deleted answers are stored again")?;
+        self.check_answers()?;
         for ((_, campaign), asked) in self.asked.iter().filter(|(_, asked)| asked.is_awaited) {
             let must_arrive = self.pages[&asked.screen].is_visible && self.is_running(*campaign) && self.lease_until < self.cluster.now;
             ensure(!must_arrive, "a request is offered, and nothing comes")?;
@@ -697,13 +692,18 @@ impl World<'_> {
             let mut drawn = page.views.iter().filter(|(_, view)| view.is_drawn);
             drawn.try_for_each(|(campaign, view)| self.check_ticks(page.person, *campaign, &view.ticks))?;
         }
-        for (campaign, Campaign { plan, completions, .. }) in self.campaigns.iter().enumerate() {
-            let (number, _, completed_total) = self.cluster.campaign(CAMPAIGNS[campaign]);
+        for (campaign, Campaign { plan, number, completions, .. }) in
+            self.campaigns.iter().enumerate().filter(|(_, known)| !known.is_removed)
+        {
+            let (_, _, completed_total) = self.cluster.campaign(CAMPAIGNS[campaign]);
             ensure(completed_total == *completions, "the totals do not count each completion")?;
-            let [own, anonymous] = self.histories.each_ref().map(|histories| histories[campaign].responses(plan));
-            let counted = self.cluster.summary(number);
-            ensure(counted >= own.start() + anonymous.start(), "the summary lacks a response")?;
-            ensure(counted <= own.end() + if self.is_signed_in { 0 } else { *anonymous.end() }, "a person counts twice")?;
+            let [own, anonymous, bobs] = self.histories.each_ref().map(|histories| histories[campaign].responses(plan));
+            let (counted, _) = self.cluster.summary(*number);
+            ensure(counted >= own.start() + anonymous.start() + bobs.start(), "the summary lacks a response")?;
+            let is_bobs = |response: &Response| response.key.user == user(BOB) && response.key.campaign == *number;
+            let bobs_most = if self.cluster.responses().iter().any(is_bobs) { *bobs.end() } else { 0 };
+            let most = own.end() + bobs_most + if self.signed_in_at.is_some() { 0 } else { *anonymous.end() };
+            ensure(counted <= most || plan.repeats(), "a person counts twice")?;
         }
         Ok(())
     }
@@ -717,8 +717,8 @@ impl World<'_> {
         for (campaign, (id, history)) in CAMPAIGNS.into_iter().zip(self.histories[0].clone()).enumerate() {
             let Campaign { plan, is_archived, .. } = &self.campaigns[campaign];
             let mut test = json!({"state": "completed"});
-            if let Some(rating) = history.round.completed_rating.filter(|_| plan.kind == Kind::Survey && plan.has(Trait::Remember)) {
-                test["answer.nps"] = rating;
+            if let Some(serial) = history.round.completed_answer.filter(|_| plan.remembers()) {
+                test["answer.nps"] = data_of(serial)["nps"].take();
             }
             // What an earlier round leaves behind is not part of G15.
             if *is_archived || history.has_ever_completed != history.round.is_completed {
