@@ -43,12 +43,14 @@ impl Ledger {
         Reply::Done
     }
 
-    /// Returns whether a command should not wait for the upgrade delay: an erasure, which is complete only under the
-    /// newest rules, or the save of a campaign, which must mean what this release documents.
+    /// Returns whether a command should not wait for the upgrade delay: an erasure or a deletion, which is complete only
+    /// under the newest rules, or the save of a campaign, which must mean what this release documents.
     #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub(crate) fn needs_newest_rules(&self, command: &Command) -> bool {
         match command {
             Command::Forget { .. } | Command::ChangeCampaign { change: Change::Edit(_), .. } => true,
+            // Retention must not end the rollback window without an operator.
+            Command::DeleteResponses { expiry, .. } => expiry.is_none(),
             Command::CopyCampaign(campaign) => {
                 self.campaigns.by_number(campaign.number).is_none_or(|known| known.revision < campaign.revision)
             }
@@ -98,7 +100,6 @@ impl Ledger {
             | Command::SaveTeamSettings { .. }
             | Command::CopyTeamSettings(_)
             | Command::Request { .. }
-            | Command::DeleteResponses { .. }
             | Command::VisitorResponses { .. } => false,
         }
     }

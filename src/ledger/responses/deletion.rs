@@ -267,11 +267,14 @@ impl User {
         let is_open = answers == UserAnswers::DeletedFromOpenDelivery;
         let is_merged = deletion.part == Part::MovedByMerge && !is_open;
         let is_successor = |record: Settled| record.window >= window && record.state != State::Completed && record.has_response(context);
-        let has_successor = self.settled.of(campaign.id()).any(is_successor);
+        // A merge pools the ticks of both IDs and of a discarded copy, which has no record. No response has them all.
+        let has_merged = self.kept_ids().next().is_some() || !self.participations.get(campaign.number).moves.is_empty();
+        let is_discarded = has_merged && self.record_of(campaign, deletion).is_none();
+        let has_successor = !has_merged && self.settled.of(campaign.id()).any(is_successor);
         self.participations.update(campaign.number, |own| {
             if let Some(unfinished) = &mut own.unfinished {
                 let has_counted = unfinished.remove_response(window, is_merged);
-                if has_counted || is_open || !unfinished.has_responses() && !has_successor {
+                if has_counted || is_open || is_discarded || !unfinished.has_responses() && !has_successor {
                     unfinished.ticks.clear();
                 }
             }

@@ -49,3 +49,9 @@ fn follow_up_sees_a_rating_despite_the_dismissals_of_a_merged_id() {
     let dismissal = [ANONYMOUS_ASKS, Do(Dismiss, 0)];
     play(Kind::Survey, OnRequest::Once, &[&[ANN_ASKS, Do(Answer, 0), Do(Dismiss, 0)], &dismissal, &dismissal, &[SignIn]]);
 }
+
+#[test]
+fn deleted_ticks_of_a_merged_id_do_not_return() {
+    let attempt = [Do(Answer, 0), Do(Dismiss, 0)];
+    play(Kind::Checklist, OnRequest::Repeat, &[&[ANONYMOUS_ASKS], &attempt, &[ANN_ASKS], &attempt, &[SignIn, Event::Delete(1)]]);
+}

@@ -71,8 +71,10 @@ impl World<'_> {
         self.cluster.delete_response(response, expiry);
         ensure(self.cluster.responses() == others, "a deletion keeps its response, or changes another")?;
         ensure(self.remembered() == remembered, "a deletion keeps its remembered answer, or removes another")?;
-        let has_ticks = !ticks_in(&self.cluster.remembered(&user(person), CAMPAIGNS[campaign])).is_empty();
-        ensure(!has_ticks || others.iter().any(|other| self.owner_of(other) == (person, campaign)), "ticks outlive the last response")?;
+        let ticks_of = |response: &Response| ticks_in(&parse(response.record.data.as_ref()));
+        let other_ticks = BTreeSet::from_iter(others.iter().filter(|other| self.owner_of(other) == (person, campaign)).flat_map(ticks_of));
+        let kept_ticks = &ticks_in(&self.cluster.remembered(&user(person), CAMPAIGNS[campaign])) & &ticks_of(response);
+        ensure(kept_ticks.is_subset(&other_ticks), "a tick outlives its last response")?;
 
         self.histories[person][campaign].delete(serial_of(&record.data), record);
         if !record.state.is_settled() {
