@@ -28,9 +28,13 @@ test("an event just before a redirect triggers a campaign on the next page, and 
   const address = await open("ann");
   await page.evaluate(async () => {
     await client.ready();
-    engageEvents.push(["checkout", { total: 80 }]);
-    location.href += "/thanks";
+    // A navigation inside `evaluate` could destroy the page before the call returns.
+    addEventListener("click", () => {
+      engageEvents.push(["checkout", { total: 80 }]);
+      location.href += "/thanks";
+    });
   });
+  await page.mouse.click(1, 1);
   await page.waitForURL(`${address}/thanks`);
   await banner("first").waitFor();
 

@@ -40,7 +40,8 @@ test("a login covers new tabs and links, stores no key, and ends in all tabs", a
   await expectText(tab.getByRole("heading", { level: 1 }), "Users");
   // A link on another site, as in a chat message.
   await tab.goto(`${other.url.replace("127.0.0.1", "localhost")}/healthz`);
-  await tab.evaluate((url) => location.assign(url), `${node.url}/console#/outcomes`);
+  await tab.evaluate((url) => addEventListener("click", () => location.assign(url)), `${node.url}/console#/outcomes`);
+  await tab.mouse.click(1, 1);
   await tab.getByRole("heading", { level: 1, name: "Outcomes" }).waitFor();
 
   const [{ value, httpOnly, sameSite, expires }] = await page.context().cookies();
