@@ -81,7 +81,7 @@ test("job: quarterly NPS by month and plan, with the detractors' comments", asyn
   // The quarter may end during the test.
   await page.clock.setFixedTime(now);
   await press(link(page, "Quarterly NPS"));
-  await expectText(region(page, "Funnel"), /improve first\? 47 53% 26 not asked · 5 left here .* Completed 47 /);
+  await expectText(region(page, "Funnel"), /improve first\? 21 40% 26 asked · 5 left here .* Completed 47 /);
 
   await choose(field(page, "Date range"), "Last quarter");
   await choose(field(page, "Interval"), "Month");
@@ -91,7 +91,7 @@ test("job: quarterly NPS by month and plan, with the detractors' comments", asyn
   // The 36 users who left without an answer are not among the responses.
   await expectText(
     region(page, "Funnel"),
-    /Of 51 matching responses Responded 51 .*Acme\? 51 100% 2\. .*\? 46 90% 26 not asked · 5 left here .* Completed 46 /,
+    /Of 51 matching responses 1\. .*Acme\? 51 100% 2\. .*\? 20 39% 25 asked · 5 left here 3\. .*\? 46 90% /,
   );
   await expectText(stat(page, "Responses"), "Not running in the previous period");
   await expectText(region(page, "Trend"), "free pro team");
@@ -349,7 +349,7 @@ test("a tour has named steps, and exports its users", async (t) => {
   await checkPage(page, "results-tour");
 });
 
-test("responses are paged, and a split with too many values is explained", async (t) => {
+test("responses are paged, and a split with over 500 values shows the largest", async (t) => {
   await putCampaign(node.api, "custom", { widget: "poll" }, { engagement: { steps: 1, settle_on: "completed" } });
   await people.answer("ann", "custom", 1, { vote: "first" });
   const answers = Array.from({ length: 50 }, (_, user) => {
@@ -358,7 +358,9 @@ test("responses are paged, and a split with too many values is explained", async
   });
   await Promise.all(answers);
   const page = await open(t, "custom?split=org");
-  await expectText(region(page, "Trend").getByRole("alert"), "500");
+  await expectText(region(page, "Comparison"), "the 500 largest groups. The others have 50 responses.");
+  await region(page, "Trend").getByRole("table").waitFor();
+  await expectText(region(page, "Trend"), "the 8 largest groups");
   await link(page, "Responses").click();
   await expectText(region(page, "Responses"), "1–50 of 51");
   await button(page, "Older").click();

@@ -7,6 +7,13 @@ import { useOnScreen } from "@/lib/useOnScreen";
 import { createLimiter } from "./limiter";
 
 const SCORE_REFRESH_MS = 30_000;
+const SUBJECT_STYLE = {
+  maxWidth: "11em",
+  marginLeft: "auto",
+  overflow: "hidden",
+  textOverflow: "ellipsis",
+  whiteSpace: "nowrap",
+};
 const limit = createLimiter(3);
 
 /** A score reads every response, so it loads only while it is on screen, and reloads only after new activity. */
@@ -23,6 +30,11 @@ export function CampaignScore({ campaign }: { campaign: Campaign }): ReactNode {
   return (
     <div ref={observe}>
       <span className="muted">{data?.score?.label}</span> <strong>{data?.score?.text}</strong>
+      {data?.score?.subject && (
+        <p className="muted small user-text" title={data.score.subject} style={SUBJECT_STYLE}>
+          {data.score.subject}
+        </p>
+      )}
       {data?.score === null && NONE}
       {!data && !error && "…"}
       {error && <p className="small text-danger user-text">Could not load the score: {error.message}</p>}

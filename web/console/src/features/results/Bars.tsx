@@ -7,8 +7,6 @@ import { ResponsesLink } from "./filters/ResponsesLink";
 export interface Bar {
   label: string;
   count: number;
-  /** Replaces the list's total for this bar. */
-  base?: number;
   note?: string;
   tone?: Tone;
   /** Selects the responses that the bar counts. */
@@ -20,16 +18,16 @@ export function Bars({ bars, total }: { bars: Bar[]; total: number | null }): Re
   const longest = Math.max(1, total ?? 0, ...bars.map(({ count }) => count));
   return (
     <ol className="result-bars">
-      {bars.map(({ label, count, base, note, filter, tone = "info" }, index) => (
+      {bars.map(({ label, count, note, filter, tone = "info" }, index) => (
         // biome-ignore lint/suspicious/noArrayIndexKey: labels can repeat, and a bar has no state
         <li key={index} className={`tone-${tone}`}>
           <span className="user-text">
             {filter && count > 0 ? <ResponsesLink filter={filter}>{label}</ResponsesLink> : label}
           </span>
           <strong>{formatNumber(count)}</strong>
-          {total !== null && <span className="muted">{formatPercent(count / (base ?? total))}</span>}
+          {total !== null && <span className="muted">{formatPercent(count / total)}</span>}
           <div className="track">
-            <div style={{ width: `${(100 * count) / (base || longest)}%` }} />
+            <div style={{ width: `${(100 * count) / longest}%` }} />
           </div>
           {note && <p className="muted small">{note}</p>}
         </li>

@@ -1,37 +1,66 @@
 import type { ReactNode } from "react";
 import { useSearchParams } from "react-router";
 import type { Campaign } from "@/api/types";
-import { formatNumber } from "@/lib/format";
+import { formatNumber, plural } from "@/lib/format";
 import { CardTable } from "@/ui/CardTable";
+import { Badge } from "@/ui/Notice";
 import { Card, Loaded } from "@/ui/Page";
 import type { Column } from "@/ui/Table";
 import { buttonsOf } from "./clicks";
 import type { Filter, Selection } from "./filters/filter";
 import { ResponsesLink } from "./filters/ResponsesLink";
-import { findMetric, formatMetric, type Metric, metricsOf, RESPONSES, splitLabel, valueLabel } from "./metrics";
+import {
+  findMetric,
+  formatMetric,
+  type Metric,
+  metricsOf,
+  RESPONSES,
+  splitLabel,
+  splitQuestion,
+  valueLabel,
+} from "./metrics";
 import { useSummary } from "./queries";
 import { LANGUAGE, type ResultQuestion, VARIANT } from "./questions/model";
 import { countsOf, type Group } from "./questions/view";
 
-function GroupLink({ by, value }: { by: string; value: Group["value"] }): ReactNode {
+/** The largest `top` that the node accepts. */
+const GROUPS_MAX = 500;
+
+function GroupLink({
+  by,
+  value,
+  questions,
+}: {
+  by: string;
+  value: Group["value"];
+  questions: ResultQuestion[];
+}): ReactNode {
   const name = by === LANGUAGE ? `answer.${LANGUAGE}` : by;
   const filter: Filter = value == null ? [name, "unset", ""] : [name, "is", value];
   return (
     <ResponsesLink filter={filter}>
-      <bdi>{valueLabel(value, by)}</bdi>
+      <bdi>{valueLabel(value, by, questions)}</bdi>
     </ResponsesLink>
   );
 }
 
-function columnsOf(by: string, question: ResultQuestion | undefined): Column<Group>[] {
-  const metrics: Metric[] = [RESPONSES];
-  if (question?.type === "buttons" || question?.type === "item") metrics.unshift(...metricsOf(question));
-  else if (question) {
-    const read = (group: Group | undefined): number => countsOf(group, question).count;
-    metrics.unshift(...metricsOf(question), { id: "answers", label: "Answers", read, format: formatNumber });
-  }
+/** Returns the metrics of the question or grid that `metric` belongs to. */
+function relatedMetrics(metric: Metric): Metric[] {
+  const { question, rows } = metric;
+  if (rows) return [metric, ...rows.map((row) => ({ ...findMetric(`${row.key}.score`, rows), label: row.title }))];
+  if (!question) return [];
+  if (question.type === "item") return metricsOf(question);
+  const read = (group: Group | undefined): number => countsOf(group, question).count;
+  return [...metricsOf(question), { id: "answers", label: "Answers", read, format: formatNumber }];
+}
+
+function columnsOf(by: string, metrics: Metric[], questions: ResultQuestion[]): Column<Group>[] {
   return [
-    { header: splitLabel(by), cell: ({ value }) => <GroupLink by={by} value={value} />, sortBy: ({ value }) => value },
+    {
+      header: splitLabel(by, questions),
+      cell: ({ value }) => <GroupLink {...{ by, value, questions }} />,
+      sortBy: ({ value }) => value && valueLabel(value, by, questions),
+    },
     ...metrics.map((metric) => ({
       header: metric.label,
       cell: (group: Group) => formatMetric(metric, group),
@@ -51,26 +80,44 @@ export function Comparison(props: {
   const buttons = buttonsOf(props.questions);
   // The variants of a message have their own card.
   const by = params.get("split") || (props.campaign.variants?.length && !buttons ? VARIANT : null);
-  const split = useSummary(props.campaign, by ? { ...props.selection, by } : null);
+  const split = useSummary(props.campaign, by ? { ...props.selection, by, top: GROUPS_MAX } : null);
   if (!by) return null;
-  const question = buttons ?? findMetric(params.get("metric"), props.questions).question;
-  const hasShares = question && metricsOf(question).some(({ basis }) => basis);
+  const metric = findMetric(params.get("metric"), props.questions);
+  const metrics = [...(buttons ? metricsOf(buttons) : relatedMetrics(metric)), RESPONSES];
+  const hasShares = metrics.some(({ basis }) => basis);
   const description = buttons
     ? "Numbers of clicks. There are no rates, because only users who click are recorded with their attributes."
-    : question && `${question.title}${hasShares ? " · Percentages are shares of the group's answers" : ""}`;
+    : metric.subject && `${metric.subject}${hasShares ? " · Percentages are shares of the group's answers" : ""}`;
   return (
-    <Card title="Comparison" description={description}>
+    <Card
+      title="Comparison"
+      description={description}
+      actions={split.data && <Badge>{plural(split.data.groups.length, "group")}</Badge>}
+    >
       <Loaded query={split}>
-        {({ groups }) => (
-          <CardTable
-            label={`Results by ${splitLabel(by)}`}
-            columns={columnsOf(by, question)}
-            rows={groups.toSorted((a, b) => b.responses - a.responses)}
-            rowKey={({ value }) => JSON.stringify(value)}
-            empty="No responses to show."
-          />
+        {({ groups, omitted }) => (
+          <>
+            <div className="result-groups">
+              <CardTable
+                label={`Results by ${splitLabel(by, props.questions)}`}
+                columns={columnsOf(by, metrics, props.questions)}
+                rows={groups.toSorted((a, b) => b.responses - a.responses)}
+                rowKey={({ value }) => JSON.stringify(value)}
+                empty="No responses to show."
+              />
+            </div>
+            {omitted ? (
+              <p className="muted small">
+                These are the {GROUPS_MAX} largest groups. The others have {plural(omitted, "response")}. Add a filter
+                to see them.
+              </p>
+            ) : null}
+          </>
         )}
       </Loaded>
+      {splitQuestion(by, props.questions)?.type === "some" && (
+        <p className="muted small">A response counts once for each of its choices.</p>
+      )}
     </Card>
   );
 }

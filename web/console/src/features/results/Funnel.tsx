@@ -6,26 +6,47 @@ import { formatNumber, plural } from "@/lib/format";
 import { Badge } from "@/ui/Notice";
 import { Card, Facts, Loaded } from "@/ui/Page";
 import { type Bar, Bars } from "./Bars";
-import { addedIds, deliveryFunnel, responseFunnel, tickFunnel } from "./funnelSteps";
+import { itemBars, questionBars, stepBars } from "./funnelSteps";
 import type { Summary } from "./queries";
-import type { History } from "./questions/history";
 import type { ResultQuestion } from "./questions/model";
 
 interface FunnelProps {
   campaign: Campaign;
   questions?: ResultQuestion[];
-  history?: History;
   summary?: UseQueryResult<Summary>;
   isFiltered: boolean;
 }
 
-const renderSteps = (steps: Bar[]): ReactNode => <Bars bars={steps} total={steps[0]?.count ?? 0} />;
+/** The rows that come from the summary. Unlike the totals, they follow filters, edits and deletions. */
+function ResponseRows({ campaign, questions = [], data, isFiltered }: FunnelProps & { data: Summary }): ReactNode {
+  const responses = data.groups[0]?.responses ?? 0;
+  if (campaign.kind === CHECKLIST) {
+    const items = itemBars(questions, data);
+    if (isFiltered) return <Bars bars={[{ label: "Ticked an item", count: responses }, ...items]} total={responses} />;
+    return <Bars bars={items} total={campaign.totals.offered} />;
+  }
+  const bars = <Bars bars={questionBars(questions, data, isFiltered)} total={responses} />;
+  if (isFiltered) return bars;
+  return (
+    <div className="result-funnel questions">
+      <p className="muted small">The questions cover the {plural(responses, "stored response")}.</p>
+      {bars}
+    </div>
+  );
+}
 
-export function Funnel({ campaign, questions = [], history = [], summary, isFiltered }: FunnelProps): ReactNode {
+export function Funnel(props: FunnelProps): ReactNode {
+  const { campaign, questions = [], summary, isFiltered } = props;
   const { kind, totals } = campaign;
-  const usesSummary = isFiltered && (kind === "survey" || kind === CHECKLIST) && summary;
-  const added = addedIds(campaign, questions, history);
-  const filteredFunnel = kind === CHECKLIST ? tickFunnel : responseFunnel;
+  const responseRows = (kind === "survey" || kind === CHECKLIST) && questions.length > 0 && summary && (
+    <Loaded query={summary}>{(data) => <ResponseRows {...props} data={data} />}</Loaded>
+  );
+  const hasOnlyResponses = isFiltered && responseRows;
+  const start: Bar[] = [
+    { label: "Reached", count: totals.offered },
+    { label: "Shown", count: totals.shown },
+    ...(responseRows ? [] : stepBars(campaign)),
+  ];
   const states = {
     "Not reached yet": totals.waiting,
     "Not finished yet": totals.open,
@@ -35,15 +56,19 @@ export function Funnel({ campaign, questions = [], history = [], summary, isFilt
     Withdrawn: totals.withdrawn,
     Dropped: totals.dropped,
   };
-  const basis = usesSummary
+  const basis = hasOnlyResponses
     ? summary.data && `Of ${plural(summary.data.groups[0]?.responses ?? 0, "matching response")}`
     : `Of ${formatNumber(totals.offered)} reached${isFiltered ? " · not filtered" : ""}`;
   return (
     <Card title="Funnel" actions={basis && <Badge>{basis}</Badge>}>
-      {usesSummary ? (
-        <Loaded query={summary}>{(data) => renderSteps(filteredFunnel(questions, data, added))}</Loaded>
+      {hasOnlyResponses ? (
+        responseRows
       ) : (
-        renderSteps(deliveryFunnel(campaign, questions, added, summary?.data))
+        <div className="result-funnel">
+          <Bars bars={start} total={totals.offered} />
+          {responseRows}
+          <Bars bars={[{ label: "Completed", count: totals.completed, tone: "good" }]} total={totals.offered} />
+        </div>
       )}
       <details>
         <summary>Delivery totals{isFiltered && " (not filtered)"}</summary>

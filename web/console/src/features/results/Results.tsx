@@ -8,13 +8,16 @@ import { plural } from "@/lib/format";
 import { Notice } from "@/ui/Notice";
 import { Comparison } from "./Comparison";
 import { buttonsOf, countClicks } from "./clicks";
+import { Comments } from "./comments/Comments";
 import { assignmentsOf, Downloads } from "./Downloads";
 import { EmptyResults } from "./EmptyResults";
 import { Funnel } from "./Funnel";
 import { readFilters } from "./filters/filter";
 import { requestCsv, useResponses, useSummary } from "./queries";
+import { GridCard } from "./questions/GridCard";
 import { questionsOf, stopTitlesOf } from "./questions/model";
 import { QuestionCard } from "./questions/QuestionCard";
+import { gridRows } from "./questions/score";
 import { countRemoved } from "./rates";
 import { hasResponses, type ResponseData, ResponseView } from "./ResponseView";
 import { DeliveryStats, ResponseStats } from "./Stats";
@@ -36,7 +39,8 @@ export function Results({ campaign }: { campaign: Campaign }): ReactNode {
   );
 }
 
-function ResponseResults({ campaign, filters, summary, questions, history, attributes }: ResponseData): ReactNode {
+function ResponseResults(data: ResponseData): ReactNode {
+  const { campaign, filters, summary, questions, attributes } = data;
   const { selection, isActive: isFiltered } = filters;
   const hasTexts = questions.some(({ type }) => type === "text");
   const latest = useResponses(campaign, hasTexts ? selection : null).data?.lines ?? [];
@@ -61,16 +65,21 @@ function ResponseResults({ campaign, filters, summary, questions, history, attri
       )}
       <div className="result-overview">
         <Trend {...shared} attributes={attributes} />
-        <Funnel {...{ campaign, questions, history, summary, isFiltered }} />
+        <Funnel {...{ campaign, questions, summary, isFiltered }} />
       </div>
       <Comparison {...shared} />
+      <Comments {...data} />
       <div className="columns result-questions">
         {summary.data &&
-          questions
-            .filter(({ type }) => type !== "item")
-            .map((question) => (
-              <QuestionCard key={question.key} {...{ question, latest, shown }} summary={summary.data} />
-            ))}
+          questions.map((question) => {
+            if (question.type === "item" || (question.type === "info" && question.isHeading)) return null;
+            const [first, ...others] = gridRows(question, questions);
+            if (!first)
+              return <QuestionCard key={question.key} {...{ question, latest, shown }} summary={summary.data} />;
+            return (
+              first === question && <GridCard key={question.key} rows={[first, ...others]} summary={summary.data} />
+            );
+          })}
         <Preview payload={campaign.engagement?.payload} settings={campaign} />
       </div>
     </>

@@ -7,11 +7,11 @@ import { buttonsOf, countClicks, describeDeclines } from "./clicks";
 import { DAY_MS, dayOf, formatDays } from "./filters/dates";
 import type { Filters } from "./filters/filter";
 import { previousPeriod } from "./filters/previous";
-import { activeTime, formatMetric, type Metric, metricsOf, RESPONSES } from "./metrics";
+import { activeTime, countAnswers, findMetric, formatMetric, type Metric, RESPONSES } from "./metrics";
 import { useSummary } from "./queries";
-import type { Choices, Rating, ResultQuestion } from "./questions/model";
-import { mainRating, scoreFormat } from "./questions/score";
-import { countsOf, type Group } from "./questions/view";
+import type { Choices, ResultQuestion } from "./questions/model";
+import { type Headline, headlineOf } from "./questions/score";
+import type { Group } from "./questions/view";
 import {
   type Clicks,
   clickRate,
@@ -22,6 +22,7 @@ import {
   type Rate,
   responseRate,
 } from "./rates";
+import { useDeletedBefore } from "./retention";
 
 interface ResponseStatsProps {
   campaign: Campaign;
@@ -37,7 +38,7 @@ interface ResponseStatsProps {
 
 export function ResponseStats(props: ResponseStatsProps): ReactNode {
   const { campaign, questions, group, total, clicks, filters } = props;
-  const rating = mainRating(questions);
+  const headline = headlineOf(questions);
   const buttons = buttonsOf(questions);
   const count = buttons ? clickMetric(buttons) : RESPONSES;
   const declines = buttons && <p className="user-text">{describeDeclines(buttons)}</p>;
@@ -46,7 +47,7 @@ export function ResponseStats(props: ResponseStatsProps): ReactNode {
     : { "Response rate": responseRate(campaign), "Completion rate": completionRate(campaign) };
   return (
     <div className="stats">
-      {rating && <ScoreStat {...props} rating={rating} />}
+      {headline && <ScoreStat {...props} headline={headline} />}
       <Stat label={count.label} value={group ? formatMetric(count, group) : NONE}>
         {filters.isActive ? total && `Of ${formatMetric(count, total)} in total` : "All time"}
         {declines}
@@ -69,14 +70,15 @@ function clickMetric(buttons: Choices): Metric {
   return { id: "clicks", label: "Clicks", read: (group) => countClicks(buttons, group).clicks, format: formatNumber };
 }
 
-function ScoreStat({ rating, ...props }: ResponseStatsProps & { rating: Rating }): ReactNode {
-  const { label, hint, format } = scoreFormat(rating);
-  const { score, count } = countsOf(props.group, rating);
-  const [metric] = metricsOf(rating);
+function ScoreStat({ headline, ...props }: ResponseStatsProps & { headline: Headline }): ReactNode {
+  const { label, hint, subject, ratings } = headline;
+  const metric = findMetric(null, props.questions);
+  const answers = plural(countAnswers(metric, props.group), ratings.length > 1 ? "rating" : "answer");
   return (
-    <Stat label={label} value={score == null ? NONE : format(score)}>
-      {props.group && `${plural(count, "answer")}${rating.score === "nps" ? "" : ` · ${hint}`}`}
-      {metric && <Change {...props} metric={metric} />}
+    <Stat label={label} value={formatMetric(metric, props.group)}>
+      {subject && <p className="user-text">{subject}</p>}
+      {props.group && `${answers}${ratings[0]?.score === "nps" ? "" : ` · ${hint}`}`}
+      <Change {...props} metric={metric} />
     </Stat>
   );
 }
@@ -88,20 +90,27 @@ function Change({ campaign, filters, group, metric }: ResponseStatsProps & { met
   const start = Date.parse(dayOf(activeTime(campaign, now).from));
   const from = Math.max(start, period?.from ?? 0);
   const hadStarted = period !== null && start < period.to;
-  const { data, error } = useSummary(campaign, hadStarted ? { ...filters.selection, from, to: period.to } : null);
+  const deletedBefore = useDeletedBefore(campaign);
+  const isKept = deletedBefore !== undefined && from >= deletedBefore;
+  const { data, error } = useSummary(
+    campaign,
+    hadStarted && isKept ? { ...filters.selection, from, to: period.to } : null,
+  );
   const current = group ? metric.read(group) : null;
   if (!period || current === null) return null;
   if (!hadStarted) return <p>Not running in the previous period</p>;
+  if (deletedBefore === undefined) return null;
+  if (!isKept) return <p>No comparison: earlier responses may have been deleted</p>;
   if (!data) return error && <p className="text-danger">Could not load the previous period: {error.message}</p>;
   const days = formatDays(from, period.to - 1);
   const previous = metric.read(data.groups[0]);
   if (previous === null) return <p>No answers in {days}</p>;
-  const difference = formatNumber(Math.abs(current - previous));
+  const difference = Math.abs(current - previous).toLocaleString("en", { maximumFractionDigits: 2 });
   const change = difference === "0" ? "Unchanged" : `${current > previous ? "Up" : "Down"} ${difference}`;
   return (
     <p>
       <b>{change}</b> from {metric.format(previous)} in {days}
-      {from > period.from && !metric.question && ", a shorter period"}
+      {from > period.from && !metric.domain && ", a shorter period"}
     </p>
   );
 }
@@ -110,7 +119,10 @@ function Change({ campaign, filters, group, metric }: ResponseStatsProps & { met
 function CompareLink({ campaign }: { campaign: Campaign }): ReactNode {
   const [params] = useSearchParams();
   const now = Date.now();
-  const days = [30, 7].find((count) => activeTime(campaign, now).from < now - count * DAY_MS);
+  const deletedBefore = useDeletedBefore(campaign) ?? now;
+  const days = [30, 7].find(
+    (count) => activeTime(campaign, now).from < now - count * DAY_MS && deletedBefore <= now - 2 * count * DAY_MS,
+  );
   if (!days || campaign.state === "ended") return null;
   const next = new URLSearchParams(params);
   next.set("range", `${days}d`);

@@ -5,26 +5,31 @@ import { Segmented, Select } from "@/ui/Field";
 import { LineChart, SERIES_MAX } from "@/ui/LineChart";
 import { Card, Loaded } from "@/ui/Page";
 import { Table } from "@/ui/Table";
-import { INTERVALS, type Interval, intervalFor, periodOf } from "./filters/dates";
+import { dayOf, formatPeriod, INTERVALS, type Interval, intervalFor, periodOf } from "./filters/dates";
 import type { Selection } from "./filters/filter";
 import { useUrlState } from "./filters/useUrlState";
 import {
+  allMetrics,
+  countAnswers,
   findMetric,
   formatMetric,
   type Metric,
-  metricsOf,
-  RESPONSES,
   type Span,
   splitLabel,
+  splitName,
   type TrendRow,
   trendRows,
   trendSpan,
   valueLabel,
   valuesBySize,
 } from "./metrics";
-import { useSummary } from "./queries";
+import { type Summary, useSummary } from "./queries";
 import { LANGUAGE, type ResultQuestion } from "./questions/model";
-import { countsOf, type Group } from "./questions/view";
+import type { Group } from "./questions/view";
+import { useDeletedBefore } from "./retention";
+
+/** A split with more groups than this opens as a table. */
+const LINES_MAX = 6;
 
 interface TrendProps {
   campaign: Campaign;
@@ -34,24 +39,29 @@ interface TrendProps {
 }
 
 const isInterval = (text: string | null): text is Interval => Object.hasOwn(INTERVALS, text ?? "");
-const metricOption = ({ id, label, question }: Metric): [string, string] => [
+const metricOption = ({ id, label, subject }: Metric): [string, string] => [
   id,
-  question ? `${label} · ${question.title}` : label,
+  subject ? `${label} · ${subject}` : label,
 ];
 
 export function Trend({ campaign, selection, questions, attributes }: TrendProps): ReactNode {
   const [params, update] = useUrlState();
-  const span = trendSpan(campaign, selection, Date.now());
+  const deletedBefore = useDeletedBefore(campaign) ?? 0;
+  const active = trendSpan(campaign, selection, Date.now());
+  // A deleted period must not look like one without responses.
+  const span = { ...active, from: Math.max(active.from, deletedBefore) };
   const spanMs = Math.min(Date.now(), selection.to ?? Date.now()) - span.from;
   const chosen = params.get("interval");
   const interval = isInterval(chosen) ? chosen : intervalFor(spanMs);
   const by = params.get("split") ?? "";
   const metric = findMetric(params.get("metric"), questions);
-  const view = params.get("view") === "table" ? "table" : "chart";
-  const trend = useSummary(campaign, { ...selection, interval, by: by || undefined });
-  const metrics = [RESPONSES, ...questions.flatMap(metricsOf)].map(metricOption);
-  const splits = [...new Set(["", ...attributes, LANGUAGE, by])].map(
-    (name) => [name, splitLabel(name) || "None"] as const,
+  const trend = useSummary(campaign, { ...selection, interval, ...(by && { by, top: SERIES_MAX }) });
+  const defaultView = valuesBySize(trend.data?.groups ?? []).length > LINES_MAX ? "table" : "chart";
+  const view = (params.get("view") ?? defaultView) === "table" ? "table" : "chart";
+  const metrics = allMetrics(questions).map(metricOption);
+  const answers = questions.filter(({ type }) => ["rating", "one", "some"].includes(type)).map(splitName);
+  const splits = [...new Set(["", ...attributes, LANGUAGE, ...answers, by])].map(
+    (name) => [name, splitLabel(name, questions) || "None"] as const,
   );
   const views = { chart: "Chart", table: "Table" };
   return (
@@ -65,14 +75,20 @@ export function Trend({ campaign, selection, questions, attributes }: TrendProps
         <Select label="Split by" value={by} options={splits} onChange={(split) => update({ split })} />
       </div>
       <Loaded query={trend}>
-        {({ groups }) => <Plot {...{ groups, interval, span, by, metric }} asTable={view === "table"} />}
+        {(summary) => <Plot {...{ summary, questions, interval, span, by, metric }} asTable={view === "table"} />}
       </Loaded>
+      {span.from > active.from && (
+        <p className="muted small">
+          Responses up to {formatPeriod(dayOf(span.from - 1), "day")} may have been deleted.
+        </p>
+      )}
     </Card>
   );
 }
 
 interface PlotProps {
-  groups: Group[];
+  summary: Summary;
+  questions: ResultQuestion[];
   interval: Interval;
   span: Span;
   by: string;
@@ -80,19 +96,23 @@ interface PlotProps {
   asTable: boolean;
 }
 
-function Plot({ groups, interval, span, by, metric, asTable }: PlotProps): ReactNode {
+function Plot({ summary: { groups, omitted }, questions, interval, span, by, metric, asTable }: PlotProps): ReactNode {
   if (groups.length === 0) return <p className="empty">No responses to show.</p>;
   const values = valuesBySize(groups);
   // Sorting by name keeps the colours when the sizes change.
-  const shown = values.slice(0, SERIES_MAX).sort();
-  const series = by ? shown.map((value) => valueLabel(value, by)) : [metric.label];
+  const shown = values
+    .slice(0, SERIES_MAX)
+    .sort(
+      (a, b) => Number(a == null) - Number(b == null) || String(a).localeCompare(String(b), "en", { numeric: true }),
+    );
+  const series = by ? shown.map((value) => valueLabel(value, by, questions)) : [metric.label];
   const rows = trendRows(groups, shown, interval, span);
   const current = rows.find(({ period }) => period === periodOf(Date.now(), interval));
   const notes = [
     metric.basis && `Shares of each ${interval}'s ${metric.basis}.`,
     current && `${current.label} is not over yet.`,
-    values.length > shown.length &&
-      `The trend shows the ${shown.length} largest of ${values.length} groups. The comparison lists all of them.`,
+    (omitted || values.length > shown.length) &&
+      `The trend shows the ${shown.length} largest groups. The comparison lists more.`,
   ].filter(Boolean);
   const label = `${metric.label} by ${interval}`;
   const axis = INTERVALS[interval];
@@ -109,7 +129,7 @@ function Plot({ groups, interval, span, by, metric, asTable }: PlotProps): React
           label={label}
           rows={rows}
           rowKey={(row) => row.label}
-          columns={[{ header: axis, cell: (row) => row.label }, ...columns]}
+          columns={[{ header: axis, cell: (row) => <span className="nowrap">{row.label}</span> }, ...columns]}
         />
       ) : (
         <LineChart {...{ label, axis, series, points }} format={metric.format} domain={metric.domain} height={210} />
@@ -120,7 +140,7 @@ function Plot({ groups, interval, span, by, metric, asTable }: PlotProps): React
 }
 
 function Value({ metric, group }: { metric: Metric; group: Group | undefined }): ReactNode {
-  const answers = metric.question ? countsOf(group, metric.question).count : 0;
+  const answers = countAnswers(metric, group);
   return (
     <>
       {formatMetric(metric, group)} {answers > 0 && <span className="muted small">(n = {formatNumber(answers)})</span>}

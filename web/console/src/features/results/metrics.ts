@@ -6,12 +6,16 @@ import { formatNumber, NONE } from "@/lib/format";
 import { formatPeriod, type Interval, periodOf, periodsBetween } from "./filters/dates";
 import type { Selection } from "./filters/filter";
 import { LANGUAGE, type ResultQuestion, VARIANT } from "./questions/model";
-import { mainRating } from "./questions/score";
-import { countsOf, type Group, type Measure } from "./questions/view";
+import { headlineOf, mainRating } from "./questions/score";
+import { countsOf, type Group, type Measure, sum } from "./questions/view";
 import { viewOf } from "./questions/viewOf";
 
 export interface Metric extends Omit<Measure, "read"> {
   question?: ResultQuestion;
+  /** The rows of a grid, if the metric is their average. */
+  rows?: ResultQuestion[];
+  /** The title of the question or grid. */
+  subject?: string;
   read: (group: Group | undefined) => number | null;
 }
 
@@ -27,15 +31,32 @@ export function metricsOf(question: ResultQuestion): Metric[] {
     ...measure,
     id: `${question.key}.${measure.id}`,
     question,
+    subject: question.title,
     read: (group) => measure.read(countsOf(group, question)),
   }));
 }
 
+export function allMetrics(questions: ResultQuestion[]): Metric[] {
+  const headline = headlineOf(questions);
+  const grid = headline && headline.ratings.length > 1 ? [{ ...headline, id: "grid", rows: headline.ratings }] : [];
+  return [RESPONSES, ...grid, ...questions.flatMap(metricsOf)];
+}
+
+/** Counts the answers from which a metric is computed. */
+export function countAnswers(
+  { question, rows = question ? [question] : [] }: Metric,
+  group: Group | undefined,
+): number {
+  return sum(rows.map((row) => countsOf(group, row).count));
+}
+
 /** Returns the metric with this ID. The default is the main score, or else the number of responses. */
 export function findMetric(id: string | null, questions: ResultQuestion[]): Metric {
-  const all = [RESPONSES, ...questions.flatMap(metricsOf)];
+  const all = allMetrics(questions);
   const rating = mainRating(questions);
-  return all.find((metric) => metric.id === id) ?? all.find(({ question }) => question === rating) ?? RESPONSES;
+  return (
+    all.find((metric) => metric.id === id) ?? all.find(({ question, rows }) => rows || question === rating) ?? RESPONSES
+  );
 }
 
 export function formatMetric({ read, format }: Metric, group: Group | undefined): string {
@@ -43,10 +64,19 @@ export function formatMetric({ read, format }: Metric, group: Group | undefined)
   return value === null ? NONE : format(value);
 }
 
-export const splitLabel = (by: string): string => (by === LANGUAGE ? "Language" : by === VARIANT ? "Variant" : by);
+export const splitName = ({ key }: ResultQuestion): string => `answer.${key}`;
 
-export function valueLabel(value: Group["value"], by: string): string {
-  if (value == null) return "(not set)";
+export const splitQuestion = (by: string, questions: ResultQuestion[]): ResultQuestion | undefined =>
+  questions.find((question) => splitName(question) === by);
+
+export function splitLabel(by: string, questions: ResultQuestion[] = []): string {
+  return by === LANGUAGE ? "Language" : by === VARIANT ? "Variant" : (splitQuestion(by, questions)?.title ?? by);
+}
+
+export function valueLabel(value: Group["value"], by: string, questions: ResultQuestion[] = []): string {
+  const question = splitQuestion(by, questions);
+  if (value == null) return question ? "(no answer)" : "(not set)";
+  if (question && "choices" in question) return question.choices.find(({ key }) => key === value)?.text ?? value;
   return (by === LANGUAGE ? languageName(value) : value) || "(empty)";
 }
 

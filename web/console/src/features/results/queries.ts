@@ -3,7 +3,7 @@
 import { keepPreviousData, type UseQueryResult, useQuery } from "@tanstack/react-query";
 import { revisionsQuery } from "@/api/campaigns";
 import { api, bodyOf } from "@/api/client";
-import { hasStatus } from "@/api/errors";
+import { ApiError, hasStatus } from "@/api/errors";
 import type { Campaign, Schemas } from "@/api/types";
 import type { Interval } from "./filters/dates";
 import type { Selection } from "./filters/filter";
@@ -53,12 +53,20 @@ function useScan<T>(
 
 export function useSummary(
   campaign: Campaign,
-  query: (Selection & { interval?: Interval; by?: string }) | null,
+  query: (Selection & { interval?: Interval; by?: string; top?: number }) | null,
 ): UseQueryResult<Summary> {
-  const params = { path: { id: campaign.id }, query: query ?? {} };
-  return useScan(campaign, query && ["summary", query], (signal) =>
-    bodyOf(api.GET("/v1/campaigns/{id}/summary", { params, signal })),
-  );
+  async function load(signal: AbortSignal, sent = query ?? {}): Promise<Summary> {
+    const params = { path: { id: campaign.id }, query: sent };
+    try {
+      return await bodyOf(api.GET("/v1/campaigns/{id}/summary", { params, signal }));
+    } catch (error) {
+      // A node of the previous release rejects `top`.
+      if (sent.top && error instanceof ApiError && error.problem.field === "top")
+        return load(signal, { ...sent, top: undefined });
+      throw error;
+    }
+  }
+  return useScan(campaign, query && ["summary", query], load);
 }
 
 export function useResponses(
@@ -75,8 +83,11 @@ export function useResponses(
   return useScan(campaign, selection && ["responses", params.query], load, { keepsPrevious: after !== undefined });
 }
 
+const variantsOf = (variants: Campaign["variants"] | null): History[number]["variants"] =>
+  variants?.filter(({ payload }) => payload).map(({ id, payload }) => ({ id, questions: questionsOf(payload) }));
+
 /** Returns the questions of the current revision and, once they are loaded, of the earlier ones. */
-export function useHistory({ id, revision, created_at, engagement }: Campaign): {
+export function useHistory({ id, revision, created_at, engagement, variants }: Campaign): {
   history: History;
   error: Error | null;
 } {
@@ -89,10 +100,11 @@ export function useHistory({ id, revision, created_at, engagement }: Campaign): 
   });
   const stored = data.map((entry) => ({
     revision: entry.revision,
-    isDraft: Boolean(entry.definition.draft),
     questions: questionsOf(entry.definition.engagement.payload),
+    variants: variantsOf(entry.definition.variants),
   }));
-  return { history: stored.length > 0 ? stored : [{ revision, questions: questionsOf(engagement?.payload) }], error };
+  const current = { revision, questions: questionsOf(engagement?.payload), variants: variantsOf(variants) };
+  return { history: stored.length > 0 ? stored : [current], error };
 }
 
 /** Requests the selected responses as CSV. Without a selection, it requests one row per user with the last step. */

@@ -2,7 +2,7 @@ import type { ReactNode } from "react";
 import { formatNumber, plural } from "@/lib/format";
 import { Card } from "@/ui/Page";
 import type { ResponseLine, Summary } from "../queries";
-import { fieldsOf, own, type ResultQuestion } from "./model";
+import { fieldsOf, numberedTitle, own, type ResultQuestion } from "./model";
 import { countsOf } from "./view";
 import { viewOf } from "./viewOf";
 
@@ -16,11 +16,10 @@ interface QuestionCardProps {
 export function QuestionCard({ question, summary, latest, shown }: QuestionCardProps): ReactNode {
   const counts = countsOf(summary.groups[0], question);
   const skipped = own(summary.progress, question.key)?.skipped;
-  const isNumbered = question.type !== "buttons" && !question.isRemoved;
   const answers = latest.map(({ data }) => fieldsOf(data));
   return (
     <Card
-      title={isNumbered ? `${question.position + 1}. ${question.title}` : question.title}
+      title={numberedTitle(question)}
       description={
         plural(counts.count, question.type === "buttons" ? "click" : "answer") +
         (skipped ? ` · ${formatNumber(skipped)} skipped` : "")

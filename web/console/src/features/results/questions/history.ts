@@ -1,17 +1,55 @@
-// Names the questions and choices that edits have removed.
+// Names the questions and choices that edits have removed, or that only a variant has.
 
 import type { Schemas } from "@/api/types";
 import { type Choice, own, type ResultQuestion } from "./model";
 
 /** The questions of each stored revision, newest first. */
-export type History = { revision: number; isDraft?: boolean; questions: ResultQuestion[] }[];
+export type History = { revision: number; questions: ResultQuestion[]; variants?: Variant[] }[];
+type Variant = { id: string; questions: ResultQuestion[] };
 type Counts = Schemas["QuestionSummary"];
 
 /** Splits a key of the form `id` or `id@revision` into the ID and the questions that it may refer to. */
 function lookUp(key: string, history: History): { id: string; revision?: string; questions: ResultQuestion[] } {
   const [, id = key, revision] = /^(.+)@(\d+)$/.exec(key) ?? [];
   const entries = history.filter((entry) => !revision || entry.revision === Number(revision));
-  return { id, revision, questions: entries.flatMap((entry) => entry.questions) };
+  const contents = entries.flatMap((entry) => [entry, ...(entry.variants ?? [])]);
+  return { id, revision, questions: contents.flatMap(({ questions }) => questions) };
+}
+
+/** Questions with the same ID and shape are counted together. */
+const shapeOf = (question: ResultQuestion): string =>
+  question.type === "rating" ? question.scale.join() : question.type.replace("some", "one");
+
+/** Returns the questions that have another shape in a current variant, under the keys that the node gives them. */
+function variantQuestions(
+  current: ResultQuestion[],
+  counted: Record<string, Counts>,
+  history: History,
+): ResultQuestion[] {
+  return current.flatMap((main) => {
+    const keys = Object.keys(counted).filter((key) => key.startsWith(`${main.id}@`) && !counted[key]?.removed);
+    const forms = (history[0]?.variants ?? []).flatMap(({ id: variant, questions }) =>
+      questions
+        .filter((question) => question.id === main.id && shapeOf(question) !== shapeOf(main))
+        .map((question) => ({ variant, question })),
+    );
+    const [key] = keys;
+    const [form] = forms;
+    // The summary does not report which of several shapes a key counts.
+    if (!key || !form || keys.length > 1)
+      return keys.map(
+        (key): ResultQuestion => ({
+          ...main,
+          key,
+          isRemoved: true,
+          title: `${main.title} (${key})`,
+          type: "one",
+          choices: [],
+        }),
+      );
+    const names = forms.map(({ variant }) => variant).join(", ");
+    return [{ ...form.question, key, isRemoved: true, title: `${form.question.title} (variant ${names})` }];
+  });
 }
 
 function removedQuestion(key: string, history: History): ResultQuestion {
@@ -39,7 +77,7 @@ function withCountedChoices(question: ResultQuestion, counts: Counts | undefined
   return { ...question, choices: [...question.choices, ...added] };
 }
 
-/** Adds the removed questions and choices that have answers to the current questions. */
+/** Adds the variants' questions, and the removed questions and choices that have answers, to the current questions. */
 export function withRemoved(
   current: ResultQuestion[],
   counted: Record<string, Counts>,
@@ -48,14 +86,16 @@ export function withRemoved(
   const removed = Object.keys(counted).filter(
     (key) => counted[key]?.removed && !current.some((other) => other.key === key),
   );
-  const all = [...current, ...removed.map((key) => removedQuestion(key, history))];
+  const all = [
+    ...current,
+    ...variantQuestions(current, counted, history),
+    ...removed.map((key) => removedQuestion(key, history)),
+  ];
   return all.map((question) => withCountedChoices(question, own(counted, question.key), history));
 }
 
 /** Returns the one of `questions` that counts the answers to `asked`, a question of any revision. */
 export function counterpartOf(asked: ResultQuestion, questions: ResultQuestion[]): ResultQuestion | undefined {
-  const shapeOf = (question: ResultQuestion): string =>
-    question.type === "rating" ? question.scale.join() : question.type.replace("some", "one");
   const candidates = questions.filter((question) => question.id === asked.id && shapeOf(question) === shapeOf(asked));
   return candidates.find(({ title }) => title.startsWith(asked.title)) ?? candidates[0];
 }

@@ -18,6 +18,7 @@ interface Base {
   key: string;
   title: string;
   position: number;
+  /** The current main content does not have the question in this form. */
   isRemoved?: boolean;
 }
 
@@ -30,10 +31,20 @@ export interface Choice {
   dismisses?: boolean;
 }
 
-export type Rating = Base & { type: "rating"; score?: Score; scale: [number, number]; ends: [string, string] };
+/** Adjacent ratings with the same scale and look on one page. `start` is the position of the first. */
+type Grid = { start: number; heading: string };
+
+export type Rating = Base & {
+  type: "rating";
+  score?: Score;
+  scale: [number, number];
+  ends: [string, string];
+  grid?: Grid;
+};
 export type Choices = Base & { type: "one" | "some" | "buttons"; choices: Choice[] };
 export type FreeText = Base & { type: "text"; isNumber: boolean };
-export type Info = Base & { type: "info" };
+/** `isHeading` means that the question is only the heading of a grid. */
+export type Info = Base & { type: "info"; isHeading?: boolean };
 export type Item = Base & { type: "item" };
 export type ResultQuestion = Rating | Choices | FreeText | Info | Item;
 
@@ -50,12 +61,29 @@ export function own<T>(record: Record<string, T> | undefined, key: string): T | 
 /** A response's data can be any JSON value. Only an object has fields. */
 export const fieldsOf = (data: unknown): Record<string, unknown> => (isObject(data) ? data : {});
 
-function fromSurvey(question: Question, position: number, text: (texts?: Texts) => string): ResultQuestion {
+export const numberedTitle = ({ type, isRemoved, position, title }: ResultQuestion): string =>
+  isRemoved || type === "buttons" ? title : `${position + 1}. ${title}`;
+
+/** Returns the grid that has this question. An info question directly above it is its heading. */
+function gridAt(questions: Question[], position: number, text: (texts?: Texts) => string): Grid | undefined {
+  const scales = questions.map((item) => item.type === "rating" && `${scaleOf(item)} ${item.look ?? "numbers"}`);
+  const joinsPrevious = (index: number): boolean =>
+    Boolean(questions[index]?.same_page && scales[index] && scales[index] === scales[index - 1]);
+  let start = position;
+  while (joinsPrevious(start)) start -= 1;
+  if (!joinsPrevious(start + 1)) return undefined;
+  const above = questions[start - 1];
+  return { start, heading: above?.type === "info" && questions[start]?.same_page ? text(above.title) : "" };
+}
+
+function fromSurvey(question: Question, questions: Question[], text: (texts?: Texts) => string): ResultQuestion {
+  const position = questions.indexOf(question);
   const base = { id: question.id, key: question.id, title: text(question.title), position };
   switch (question.type) {
     case "rating": {
       const { score, low, high } = question;
-      return { ...base, type: "rating", score, scale: scaleOf(question), ends: [text(low), text(high)] };
+      const grid = gridAt(questions, position, text);
+      return { ...base, type: "rating", score, scale: scaleOf(question), ends: [text(low), text(high)], grid };
     }
     case "one":
     case "some": {
@@ -67,7 +95,11 @@ function fromSurvey(question: Question, position: number, text: (texts?: Texts) 
       return { ...base, type: "text", isNumber: question.input === "number" };
     default:
       question.type satisfies "info";
-      return { ...base, type: "info" };
+      return {
+        ...base,
+        type: "info",
+        isHeading: !question.href && Boolean(gridAt(questions, position + 1, text)?.heading),
+      };
   }
 }
 
@@ -76,7 +108,7 @@ export function questionsOf(payload: unknown): ResultQuestion[] {
   const view = asBuiltIn(payload);
   if (!view || view.kind === "tour") return [];
   const text = (texts?: Texts): string => formatValue(textOf(texts ?? "", view.lang));
-  if (view.kind === "survey") return view.questions.map((item, index) => fromSurvey(item, index, text));
+  if (view.kind === "survey") return view.questions.map((item) => fromSurvey(item, view.questions, text));
   if (view.kind === CHECKLIST)
     return view.items.map(({ id, text: title }, position) => ({
       id,

@@ -56,7 +56,6 @@ export function RatingBadge({ question, rating }: { question: Rating; rating: nu
 
 function RatingChart({ question, counts }: { question: Rating; counts: Counts }): ReactNode {
   const { label, hint, format } = scoreFormat(question);
-  const highest = Math.max(1, ...Object.values(counts.counts));
   const name = `answer.${question.key}`;
   const bars = bandsOf(question).map(
     ({ range, ...band }): Bar => ({
@@ -70,6 +69,18 @@ function RatingChart({ question, counts }: { question: Rating; counts: Counts })
       <p>
         <strong>{`${label} ${format(counts.score ?? 0)}`}</strong> <span className="muted">· {hint}</span>
       </p>
+      <Histogram question={question} counts={counts} heightPx={100} />
+      {bars.length > 0 && <Bars bars={bars} total={counts.count} />}
+    </>
+  );
+}
+
+export function Histogram(props: { question: Rating; counts: Counts; heightPx: number }): ReactNode {
+  const { question, counts, heightPx } = props;
+  const highest = Math.max(1, ...Object.values(counts.counts));
+  const name = `answer.${question.key}`;
+  return (
+    <>
       <dl className="result-histogram" aria-label="Answers by rating">
         {ratingsIn(question.scale).map((rating) => (
           <div key={rating} className={`tone-${toneOf(question, rating)}`}>
@@ -82,7 +93,7 @@ function RatingChart({ question, counts }: { question: Rating; counts: Counts })
             </dt>
             <dd className="muted small">
               {formatNumber(countOf(counts, [rating]))}
-              <div style={{ height: (100 * countOf(counts, [rating])) / highest }} />
+              <div style={{ height: (heightPx * countOf(counts, [rating])) / highest }} />
             </dd>
           </div>
         ))}
@@ -92,7 +103,6 @@ function RatingChart({ question, counts }: { question: Rating; counts: Counts })
           <span>{question.ends[0]}</span> <span>{question.ends[1]}</span>
         </p>
       )}
-      {bars.length > 0 && <Bars bars={bars} total={counts.count} />}
     </>
   );
 }

@@ -1,0 +1,120 @@
+// The figures of the Results tab after edits and retention, and for variants, grids and splits by an answer.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { openBrowser } from "./lib/browser.mjs";
+import { checkPage, expectText, field, link, openConsole, putCampaign, region } from "./lib/console.mjs";
+import { People } from "./lib/console-people.mjs";
+import { newNode, startNode } from "./lib/node.mjs";
+import { clockAt } from "./lib/nps-quarter.mjs";
+import { READ_KEY } from "./lib/tokens.mjs";
+import { until } from "./lib/wait.mjs";
+
+const DAY_MS = 86_400_000;
+const NPS = { id: "nps", type: "rating", score: "nps", title: "Recommend?" };
+const text = (id) => ({ id, type: "text", title: id, optional: true });
+const rating = (title, fields) => ({ id: title.toLowerCase(), type: "rating", title, ...fields });
+const survey = (...questions) => ({ kind: "survey", questions });
+
+let browser;
+let node;
+let people;
+before(async () => {
+  [browser, node] = await Promise.all([openBrowser(), startNode()]);
+  people = new People(node);
+});
+after(() => {
+  people.close();
+  return Promise.all([browser.close(), node.remove()]);
+});
+
+const open = (t, path) => openConsole(t, browser, node, { path: `/campaigns/${path}` });
+const stat = (page, name) => page.getByRole("figure", { name, exact: true });
+
+test("the funnel keeps a replaced question apart, and counts a rating without a step", async (t) => {
+  await putCampaign(node.api, "replaced", survey(NPS, text("why")));
+  await people.answer("ann", "replaced", 2, { nps: 9, why: "Fast" });
+  await people.answer("bob", "replaced", 2, { nps: 9, why: null });
+  await putCampaign(node.api, "replaced", survey(NPS, text("role")));
+  await people.answer("cy", "replaced", 2, { nps: 9, role: "Analyst" });
+  await people.answer("dee", "replaced", 0, { nps: 3 });
+  await people.dismiss("dee", "replaced");
+  await expectText(
+    region(await open(t, "replaced"), "Funnel"),
+    "4 stored responses. 1. Recommend? 4 100% 2. role 1 25% 2 asked · 1 left here why (removed) 2 50% 2 asked · 1 skipped Completed 3 75%",
+  );
+});
+
+test("a variant's question with another scale has its own row and card", async (t) => {
+  const payload = survey(rating("ease", { to: 10 }));
+  await putCampaign(node.api, "scales", survey(rating("ease")), { variants: ["a", "b"].map((id) => ({ id, weight: 1, payload })) });
+  await people.answer("ann", "scales", 1, { ease: 8 });
+  const page = await open(t, "scales");
+  await expectText(region(page, "Funnel"), "1. ease 0 0% ease (variant a, b) 1 100%");
+  await expectText(region(page, "ease (variant a, b)"), "Average 8 · Out of 10");
+});
+
+test("a grid has one card, and the headline covers it or names its question", async (t) => {
+  const heading = { id: "intro", type: "info", title: "Rate us" };
+  const rows = ["Speed", "Design"].map((id) => rating(id, { same_page: true, optional: true }));
+  const stars = rating("Support", { same_page: true, look: "stars" });
+  await putCampaign(node.api, "grid", survey(heading, ...rows, stars));
+  await people.answer("ann", "grid", 4, { intro: null, speed: 1, design: 5, support: 4 });
+  await people.answer("bob", "grid", 4, { intro: null, speed: 2, design: null, support: 4 });
+  const page = await open(t, "grid?split=answer.support");
+  await expectText(stat(page, "Average"), "2.67 Rate us 3 ratings");
+  await expectText(region(page, "Comparison"), "Average Speed Design Responses 4 2.67 1.5 5 2");
+  await expectText(region(page, "2–3. Rate us"), /Speed Average 1.5 2 answers .* Design Average 5 1 answer · 1 skipped/);
+  await expectText(page.getByRole("heading", { level: 2 }), "Comparison 2–3. Rate us 4. Support");
+  await checkPage(page, "results-grid");
+  await link(page, "Campaigns").click();
+  const row = page.getByRole("row").filter({ has: link(page, "grid") });
+  await expectText(row, "Average 2.67 Rate us");
+  await checkPage(page, "campaigns-grid");
+  await putCampaign(node.api, "grid", survey(heading, rating("Speed"), rating("Design"), stars));
+  await page.reload();
+  await expectText(row, "Average 1.5 Speed");
+});
+
+test("a split by an answer names its choices, and links to their responses", async (t) => {
+  const choices = ["web", "app"].map((id) => ({ id, text: `In the ${id}` }));
+  await putCampaign(node.api, "split", survey(NPS, { id: "via", type: "some", title: "Where?", choices, optional: true }));
+  await people.answer("ann", "split", 2, { nps: 10, via: ["web", "app"] });
+  await people.answer("bob", "split", 2, { nps: 0, via: ["web"] });
+  await people.answer("cy", "split", 2, { nps: 0, via: null });
+  const page = await open(t, "split");
+  await field(page, "Split by").selectOption("Where?");
+  await expectText(region(page, "Comparison"), /In the web 0 .* \(no answer\) −100 .* In the app \+100 /);
+  await expectText(region(page, "Trend"), "In the app In the web (no answer)");
+  await link(region(page, "Comparison"), "In the app").click();
+  await expectText(region(page, "Responses"), /1–1 of 1.* ann /);
+});
+
+test("a period that retention has partly deleted is not compared", async (t) => {
+  const aged = await newNode();
+  t.after(() => aged.remove());
+  for (const days of [50, 35, 10, 0]) {
+    if (aged.isRunning) await aged.stop();
+    aged.variables = clockAt(Date.now() - days * DAY_MS);
+    await aged.start();
+    if (days === 50) await putCampaign(aged.api, "nps", survey(NPS));
+    const users = new People(aged);
+    await users.answer(`user-${days}`, "nps", 1, { nps: 9 }).finally(() => users.close());
+  }
+  const keep = async (period) => assert.equal((await aged.api.call("PUT", "/v1/settings", { body: { keep_responses: period } })).status, 200);
+  await keep("40d");
+  await until("a response expires", async () => (await aged.api.call("GET", "/v1/campaigns/nps")).body.responses === 3, 120_000);
+  async function check(key) {
+    const page = await openConsole(t, browser, aged, { path: "/campaigns/nps?range=30d", key });
+    for (const name of ["NPS", "Responses"]) await expectText(stat(page, name), "No comparison");
+    await field(page, "Date range").selectOption("All time");
+    await expectText(region(page, "Trend"), "may have been deleted");
+    await link(page, "Compare the last 7 days").click();
+    await expectText(stat(page, "Responses"), "Unchanged from 1");
+  }
+  await check();
+  // This role cannot read the settings.
+  await check(READ_KEY);
+  await keep(null);
+  await check();
+});
