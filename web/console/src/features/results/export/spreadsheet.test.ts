@@ -29,3 +29,12 @@ test("the page stays the last column", async () => {
   const file = await toSpreadsheet(response, { questions: [], stops: [], locale: "en" }, () => {});
   expect(await file.text()).toContain("user,at,time (UTC),$page\r\nann,0,1970-01-01 00:00:00,/cart\r\n");
 });
+
+test("decimal commas find the columns of removed questions and of equal titles", async () => {
+  const [size] = questions;
+  const all = [{ ...size, isNumber: false }, size, { ...size, title: "Size (revision 1)" }];
+  const text = "User,Size (question 1),Size (question 2),Size (removed),Size (attribute)\r\n0.5,1.5,2.5,3.5,4.5\r\n";
+  const response = new Response(text, { headers: { "content-type": "text/csv" } });
+  const file = await toSpreadsheet(response, { questions: all, stops: [], isInWords: true, locale: "de" }, () => {});
+  expect(await file.text()).toContain('0.5;1.5;"2,5";"3,5";4.5');
+});

@@ -18,6 +18,10 @@ export interface SheetOptions {
 const BYTE_ORDER_MARK = "\ufeff";
 const NEWLINE = "\r\n";
 const DECIMAL = /^-?\d*\.\d+(?:e[+-]?\d+)?$/i;
+/** The node and the console append these to the titles of removed questions, and to repeated titles. */
+const TITLE_SUFFIX = /(?: \((?:removed|(?:question|revision|variant) [^()]+)\))+$/;
+/** The node replaces a placeholder in a title with its fallback. */
+const PLACEHOLDER = /\{\{[^|{}]*\|?([^{}]*)\}\}/g;
 const JSON_COLUMNS = ["data", "attributes"];
 
 /** Returns the length of the complete records at the start of `text`. */
@@ -85,11 +89,17 @@ function extendRow(
   return cells;
 }
 
-/** Gives decimal commas to the answers of number questions, whose columns are named by their titles. */
-function withDecimalCommas(row: string[], header: string[], { questions }: SheetOptions): string[] {
-  const titles = questions.flatMap((question) => (question.type === "text" && question.isNumber ? question.title : []));
-  const isNumber = (index: number): boolean => index > 0 && titles.some((title) => escapeText(title) === header[index]);
-  return row.map((cell, index) => (DECIMAL.test(cell) && isNumber(index) ? cell.replace(".", ",") : cell));
+const stemOf = (title: string): string =>
+  title.replace(TITLE_SUFFIX, "").replace(PLACEHOLDER, "$1").replaceAll(" ", "");
+
+/** Returns whether each column in words holds a number question. Questions with equal titles are paired in order. */
+function findNumberColumns(header: string[], { questions }: SheetOptions): boolean[] {
+  const titles = header.map((name, index) => (index === 0 ? null : stemOf(name)));
+  return titles.map((title, index) => {
+    const candidates = questions.filter((question) => stemOf(escapeText(question.title)) === title);
+    const question = candidates[titles.slice(0, index).filter((other) => other === title).length] ?? candidates.at(-1);
+    return question?.type === "text" && question.isNumber;
+  });
 }
 
 /** Converts an export while it downloads. Fails if the stream is aborted, so that no partial file is saved. */
@@ -103,12 +113,15 @@ export async function toSpreadsheet(
   const format = { delimiter: hasDecimalComma ? ";" : ",", quotes: (cell: string) => /[,;]/.test(cell) };
   const parts: BlobPart[] = [BYTE_ORDER_MARK];
   let header: string[] | undefined;
+  let isNumber: boolean[] | undefined;
   function convert(row: string[]): string[] {
     header ??= row;
     if (options.isInWords) {
-      return hasDecimalComma
-        ? withDecimalCommas(row, header, options).map((cell) => escapeAfterCommas(cell, false))
-        : row;
+      if (!hasDecimalComma) return row;
+      isNumber ??= findNumberColumns(header, options);
+      return row.map((cell, index) =>
+        isNumber?.[index] && DECIMAL.test(cell) ? cell.replace(".", ",") : escapeAfterCommas(cell, false),
+      );
     }
     const cells = row === header ? extendHeader(row, options) : extendRow(row, header, options, hasDecimalComma);
     const escaped = hasDecimalComma
