@@ -36,7 +36,9 @@ export function DeleteResponsesDialog({ id, lines, onClose }: Props): ReactNode 
     }
     void refreshCampaigns();
     void refreshUsers();
-    void queryClient.invalidateQueries({ queryKey: ["results", id] });
+    // The dialog stays open until the list no longer shows the deleted responses.
+    const reload = queryClient.invalidateQueries({ queryKey: ["results", id] });
+    if (!failure) await reload;
     return failure;
   }
   const deletion = useMutation({
@@ -62,6 +64,7 @@ export function DeleteResponsesDialog({ id, lines, onClose }: Props): ReactNode 
       </p>
       <p>
         The users, their other responses, the campaign's totals and copies in other systems stay. Nobody is asked again.
+        Deleted responses still count towards a quota.
       </p>
       {deletion.isPending && <Notice>{progress}</Notice>}
       {deletion.data && (

@@ -34,6 +34,10 @@ function ResponseList({ campaign, filters, summary, questions, history }: Respon
   const page = useResponses(campaign, filters.selection, cursors.at(-1));
   const top = useRef<HTMLDivElement>(null);
   const { lines = [], next } = page.data ?? {};
+  // Deletions have emptied the last page. An empty page from the cache may be outdated, so its reload decides.
+  const isPastEnd = cursors.length > 0 && page.data?.lines.length === 0;
+  if (isPastEnd && !page.isPlaceholderData && !page.isFetching) setCursors(cursors.slice(0, -1));
+  const noResponses = filters.isActive ? "No responses match the filters." : "No responses yet.";
   const offset = cursors.length * PAGE_SIZE;
   const range = `${formatNumber(offset + 1)}–${formatNumber(offset + lines.length)} of ${formatNumber(total)}`;
   const canDelete = useCaller().canEdit && !campaign.deleted_at;
@@ -98,7 +102,7 @@ function ResponseList({ campaign, filters, summary, questions, history }: Respon
               columns={responseColumns(lines, questions, history, canDelete ? renderControls : undefined)}
               rows={lines}
               rowKey={keyOf}
-              empty={filters.isActive ? "No responses match the filters." : "No responses yet."}
+              empty={isPastEnd ? "Loading…" : noResponses}
             />
           )}
         </Loaded>
