@@ -100,12 +100,11 @@ test("an added question counts only those who were asked, and the page is the la
   await people.answer("eve", "nps", 1, { nps: 5 });
   await people.dismiss("eve", "nps");
   const page = await open("/nps");
-  const rows =
-    "1. Recommend us? 5 100% 2. Your role? 1 50% Added later · 1 of 2 asked · 1 left here 3. Why? 3 60% 1 left here Completed 3 60%";
+  const rows = "1. Recommend us? 5 100% 2. Your role? 1 20% 2 asked · 1 left here 3. Why? 3 60% 4 asked · 1 left here";
   await expectText(region(page, "Funnel"), rows);
   await checkPage(page, "results-added");
   await field(page, "Date range").selectOption("Last 7 days");
-  await expectText(region(page, "Funnel"), `Responded 5 100% ${rows}`);
+  await expectText(region(page, "Funnel"), `5 matching responses ${rows}`);
 
   await link(page, "Responses").click();
   await expectText(rowOf(page, "dee"), /Admin Fast \/billing$/);
@@ -116,7 +115,10 @@ test("an added question counts only those who were asked, and the page is the la
   await node.api.call("DELETE", "/v1/campaigns/nps/responses/ann");
   await page.goto(`${node.url}/console#/campaigns/nps`);
   await expectText(stat(page, "Responses"), "Responses 4");
-  await expectText(region(page, "Funnel"), `Shown 5 100% ${rows}`);
+  await expectText(
+    region(page, "Funnel"),
+    /Shown 5 100% .* 4 stored responses\. 1\. Recommend us\? 4 100% .* Completed 3 60%/,
+  );
 });
 
 test("a partial answer without a finished step is a response", async (t) => {
@@ -128,7 +130,7 @@ test("a partial answer without a finished step is a response", async (t) => {
   await people.answer("bob", "short", 0, { nps: 3 });
   const page = await open("/short");
   await expectText(stat(page, "Response rate"), "100% 2 of 2 shown");
-  await expectText(region(page, "Funnel"), /Recommend us\? 2 100% .* 0 of 1 asked · 1 still open Completed 1 50%/);
+  await expectText(region(page, "Funnel"), /Recommend us\? 2 100% .* 0 0% 1 asked · 1 still open Completed 1 50%/);
   await link(page, "Responses").click();
   await expectText(rowOf(page, "bob"), /In progress 3/);
   await link(page, "bob").click();
@@ -163,7 +165,7 @@ test("an editor deletes one response or several, and retries those that failed",
   const page = await open("/nps/responses");
   const dialog = page.getByRole("dialog");
   await button(rowOf(page, "spam"), "Delete response").click();
-  await expectText(dialog, /From spam .* permanent.* totals .* stay/);
+  await expectText(dialog, /From spam .* permanent.* totals .* stay.* still count towards a quota/);
   await button(dialog, "Delete").click();
   await expectText(region(page, "Responses"), /1–4 of 4.* Deleted 1 response\./);
 
@@ -184,6 +186,50 @@ test("an editor deletes one response or several, and retries those that failed",
   await link(page, "Results").click();
   await expectText(page.getByRole("status"), "At least 4 responses were removed");
   await expectText(stat(page, "Response rate"), "5 of 5 shown");
+});
+
+test("emptying the last page shows the page before it", async (t) => {
+  const { people, open } = await setUp(t);
+  await Promise.all(Array.from({ length: 51 }, (_, index) => people.answer(`u${index}`, "nps", 2, ANSWERS)));
+  const page = await open("/nps/responses");
+  await button(page, "Older").click();
+  await expectText(region(page, "Responses"), "51–51 of 51");
+  await button(page, "Delete response").click();
+  await button(page.getByRole("dialog"), "Delete").click();
+  await expectText(region(page, "Responses"), /1–50 of 50.* Deleted 1 response/);
+  await button(page, "Older").waitFor({ state: "detached" });
+});
+
+test("a filter selects the responses of a page", async (t) => {
+  const { node, people, open } = await setUp(t);
+  await putCampaign(node.api, "nps", { ...survey(NPS, WHY), record_page: true });
+  await people.answer("ann", "nps", 2, { ...ANSWERS, $page: "/billing" });
+  await people.answer("bob", "nps", 2, { ...ANSWERS, $page: "/reports" });
+  const page = await open("/nps/responses");
+  await button(page, "Add filter").click();
+  await field(page, "Filter by").selectOption("Page");
+  await page.locator('datalist option[value="/billing"]').waitFor({ state: "attached" });
+  await field(page, "Value").fill("/billing");
+  await button(page, "Apply").click();
+  await expectText(region(page, "Responses"), /1–1 of 1.* ann /);
+  await button(page, "Remove filter: Page is /billing").waitFor();
+});
+
+test("downloads keep words and decimal commas after an edit", async (t) => {
+  const { node, people, open } = await setUp(t);
+  const choices = ["Alerts", "Search", "Reports"].map((text, index) => ({ id: `item_${index}`, text }));
+  const uses = { id: "uses", type: "some", title: "Uses", choices };
+  const hours = { id: "item_h", type: "text", input: "number", title: "Hours for {{team|you}}" };
+  await putCampaign(node.api, "edited", survey(uses, hours), { personalize: ["team"] });
+  await people.answer("ann", "edited", 2, { uses: ["item_0"], item_h: "3.5" });
+  await putCampaign(node.api, "edited", survey({ ...uses, choices: choices.slice(1) }, WHY));
+  const page = await open("/edited/responses", { locale: "de-DE" });
+  await expectText(region(page, "Responses"), /Hours .* \(removed\).* Alerts/);
+  const raw = await download(page, () => chooseDownload(page, "Export CSV"));
+  assert.match(raw.text, /;"3,5";.*;Alerts \(removed\)\r\n/);
+  const { text } = await download(page, () => chooseDownload(page, "Download spreadsheet"));
+  assert.match(text, /;Alerts.*;"3,5";/);
+  assert.doesNotMatch(text, /item_/);
 });
 
 test("a goal with conversions gets no warning after a restart", async (t) => {

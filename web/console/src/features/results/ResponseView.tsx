@@ -1,15 +1,17 @@
 // The parts that the Results and Responses tabs share.
 
 import "./results.css";
-import type { UseQueryResult } from "@tanstack/react-query";
+import { type UseQueryResult, useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { useSearchParams } from "react-router";
 import type { Campaign } from "@/api/types";
 import { safeName } from "@/lib/files";
 import { ErrorNotice, Notice } from "@/ui/Notice";
+import { commentFieldsOf } from "./comments/fields";
+import { topicsQuery } from "./comments/topics";
 import { assignmentsOf, type CsvFile, Downloads } from "./Downloads";
 import { FilterBar } from "./filters/FilterBar";
-import { type Filters, readFilters } from "./filters/filter";
+import { type Filters, readFilters, TOPIC } from "./filters/filter";
 import { subjectsOf } from "./filters/subjects";
 import { requestCsv, type Summary, useHistory, useSummary } from "./queries";
 import { type History, withRemoved } from "./questions/history";
@@ -46,6 +48,11 @@ export function ResponseView(props: { campaign: Campaign; children: (data: Respo
   const questions = withRemoved(questionsOf(payload), summary.data?.groups[0]?.questions ?? {}, history);
   const variant = campaign.variants?.length ? [VARIANT] : [];
   const attributes = [...new Set([...variant, ...campaign.record, ...(summary.data?.attributes ?? [])])].sort();
+  const hasComments = commentFieldsOf(questions, payload).length > 0;
+  const topics = useQuery({ ...topicsQuery, enabled: hasComments }).data?.topics.map((topic) => topic.name);
+  const unknownTopic =
+    topics && filters.conditions.find(([name, , value]) => name === TOPIC && value && !topics.includes(value))?.[2];
+  const subjects = subjectsOf(questions, attributes, (hasComments && topics) || []);
   const name = selectionName(campaign.id, filters);
   const files: CsvFile[] = [
     {
@@ -65,10 +72,13 @@ export function ResponseView(props: { campaign: Campaign; children: (data: Respo
   return (
     <>
       <div className="heading">
-        <FilterBar campaign={campaign} filters={filters} subjects={subjectsOf(questions, attributes)} />
+        <FilterBar campaign={campaign} filters={filters} subjects={subjects} />
         {!error && <Downloads files={files} />}
       </div>
       {error && <Notice tone="danger">{error}</Notice>}
+      {unknownTopic && (
+        <Notice tone="warning">The topic “{unknownTopic}” was renamed or removed. Remove its filter.</Notice>
+      )}
       <ErrorNotice error={summary.error ?? historyError} />
       {!error && !summary.isLoadingError && children({ campaign, filters, summary, questions, history, attributes })}
     </>

@@ -19,6 +19,12 @@ import {
 } from "./questions/model";
 import { RatingBadge } from "./questions/rating";
 
+/** Returns the questions of the revision and variant that the user answered. */
+export function askedIn({ revision, variant }: ResponseLine, history: History): ResultQuestion[] {
+  const answered = revision ? history.find((entry) => entry.revision === revision) : history.at(-1);
+  return (answered?.variants?.find(({ id }) => id === variant) ?? answered)?.questions ?? [];
+}
+
 /** Returns the columns of the responses table. Each response is read against the revision that its user answered. */
 export function responseColumns(
   lines: ResponseLine[],
@@ -26,11 +32,9 @@ export function responseColumns(
   history: History,
   renderControls?: (line: ResponseLine) => ReactNode,
 ): (Column<ResponseLine> | false)[] {
-  const askedIn = ({ revision }: ResponseLine): ResultQuestion[] =>
-    (revision ? history.find((entry) => entry.revision === revision) : history.at(-1))?.questions ?? [];
   function otherData(line: ResponseLine): unknown {
     if (!isObject(line.data)) return line.data;
-    const shown = askedIn(line).filter((asked) => counterpartOf(asked, questions));
+    const shown = askedIn(line, history).filter((asked) => counterpartOf(asked, questions));
     const fields = extraFields(shown, line.data);
     return fields.length > 0 ? Object.fromEntries(fields) : null;
   }
@@ -48,7 +52,7 @@ export function responseColumns(
     ...questions.map((question) => ({
       header: question.title,
       cell: (line: ResponseLine) => {
-        const asked = askedIn(line).find((candidate) => counterpartOf(candidate, questions) === question);
+        const asked = askedIn(line, history).find((candidate) => counterpartOf(candidate, questions) === question);
         return <Answer question={asked} data={fieldsOf(line.data)} />;
       },
     })),

@@ -4,10 +4,11 @@ import type { Campaign } from "@/api/types";
 import { languageName } from "@/features/content/payload";
 import { Dialog } from "@/ui/Dialog";
 import { Select, TextField } from "@/ui/Field";
-import { ErrorNotice } from "@/ui/Notice";
-import { useSummary } from "../queries";
-import type { Condition, Filter } from "./filter";
-import { LANGUAGE_SUBJECT, type Subject } from "./subjects";
+import { ErrorNotice, Notice } from "@/ui/Notice";
+import { useResponses, useSummary } from "../queries";
+import { fieldsOf, formatValue, PAGE } from "../questions/model";
+import { type Condition, type Filter, narrow } from "./filter";
+import { LANGUAGE_SUBJECT, PAGE_SUBJECT, type Subject } from "./subjects";
 
 interface FilterDialogProps {
   campaign: Campaign;
@@ -23,7 +24,10 @@ export function FilterDialog({ campaign, subjects, onAdd, onClose }: FilterDialo
   const [form, setForm] = useState({ name: subjects[0]?.name, conditionId: "", value: "" });
   const subject = subjects.find(({ name }) => name === form.name) ?? LANGUAGE_SUBJECT;
   const split = useSummary(campaign, subject.by ? { by: subject.by } : null);
-  const values = split.data?.groups.flatMap(({ value }) => value ?? []) ?? [];
+  // A summary cannot group by page, so the suggestions come from the newest responses.
+  const newest = useResponses(campaign, subject === PAGE_SUBJECT ? narrow({}, [subject.name, "set", ""]) : null);
+  const pages = newest.data?.lines.map(({ data }) => formatValue(fieldsOf(data)[PAGE])).sort();
+  const values = pages ?? split.data?.groups.flatMap(({ value }) => value ?? []) ?? [];
   const isLanguage = subject === LANGUAGE_SUBJECT;
   const conditions = [...(isLanguage ? values.map(languageCondition) : []), ...subject.conditions];
   const condition = conditions.find((candidate) => idOf(candidate) === form.conditionId) ?? conditions[0];
@@ -58,6 +62,9 @@ export function FilterDialog({ campaign, subjects, onAdd, onClose }: FilterDialo
           value={form.value}
           onChange={(value) => setForm({ ...form, value })}
         />
+      )}
+      {pages?.length === 0 && (
+        <Notice>No response has a page. A survey stores it only while “Record the page” is selected.</Notice>
       )}
       <ErrorNotice error={hasTooMany ? null : split.error} />
     </Dialog>

@@ -2,6 +2,8 @@
 
 import { DAY_MS, type Days, dayOf, PRESETS } from "./dates";
 
+export const TOPIC = "$topic";
+
 const toNumber = (text = ""): number => (text.trim() === "" ? Number.NaN : Number(text));
 
 /** Each operator's condition in the node's format. */
@@ -43,6 +45,21 @@ export interface Filters {
   selection: Selection;
 }
 
+/** Returns the name of a filter that matches if one of these answers does. */
+export const anyOf = (names: string[]): string => names.join(",");
+export const namesIn = (name: string): string[] => name.split(/,(?=answer\.)/);
+
+function toCondition([name, operator, value]: Filter): unknown {
+  const $or = namesIn(name).map((one) => ({ [one]: OPERATORS[operator](value) }));
+  return $or.length > 1 ? { $or } : $or[0];
+}
+
+/** Adds a filter to a selection from `readFilters`. */
+export function narrow(selection: Selection, filter: Filter): Selection {
+  const { $and = [] }: { $and?: unknown[] } = JSON.parse(selection.match ?? "{}");
+  return { ...selection, match: JSON.stringify({ $and: [...$and, toCondition(filter)] }) };
+}
+
 function parseFilter(text: string): Filter | null {
   try {
     const parts: unknown = JSON.parse(text);
@@ -69,7 +86,7 @@ export function readFilters(params: URLSearchParams, now: number): Filters {
   const parsed = [...new Set(params.getAll("filter"))].map(parseFilter);
   const conditions = parsed.filter((filter) => filter !== null);
   const isBroken = parsed.includes(null) || (!preset && range !== "custom");
-  const $and = conditions.map(([name, operator, value]) => ({ [name]: OPERATORS[operator](value) }));
+  const $and = conditions.map(toCondition);
   return {
     range,
     days,

@@ -1,11 +1,11 @@
 import { languageName } from "@/features/content/payload";
 import { splitLabel } from "../metrics";
-import { LANGUAGE, OTHER, type ResultQuestion } from "../questions/model";
+import { LANGUAGE, OTHER, PAGE, type ResultQuestion } from "../questions/model";
 import { TEXT_CONDITIONS } from "../questions/text";
 import { viewOf } from "../questions/viewOf";
-import type { Condition, Filter } from "./filter";
+import { type Condition, type Filter, namesIn, TOPIC } from "./filter";
 
-/** A question, an attribute or the language, with the conditions that a filter can test. */
+/** A question, an attribute, the language, the page or the topic, with the conditions that a filter can test. */
 export interface Subject {
   name: string;
   label: string;
@@ -31,6 +31,22 @@ export const LANGUAGE_SUBJECT: Subject = {
   by: LANGUAGE,
 };
 
+export const PAGE_SUBJECT: Subject = {
+  name: `answer.${PAGE}`,
+  label: "Page",
+  conditions: ATTRIBUTE_CONDITIONS.filter(({ operator }) => operator !== "min" && operator !== "max"),
+};
+
+const topicSubject = (topics: string[]): Subject => ({
+  name: TOPIC,
+  label: "Topic",
+  conditions: [
+    ...topics.map((value): Condition => ({ label: value, operator: "is", value })),
+    { label: "Any topic", operator: "set", value: "" },
+    { label: "No topic", operator: "unset", value: "" },
+  ],
+});
+
 const attributeSubject = (name: string): Subject => ({
   name,
   label: splitLabel(name),
@@ -46,13 +62,28 @@ function questionSubjects(question: ResultQuestion): Subject[] {
   return hasWriteIn ? [answer, writeIn] : [answer];
 }
 
-export function subjectsOf(questions: ResultQuestion[], attributes: string[]): Subject[] {
-  return [...questions.flatMap(questionSubjects), LANGUAGE_SUBJECT, ...attributes.map(attributeSubject)];
+export function subjectsOf(questions: ResultQuestion[], attributes: string[], topics: string[]): Subject[] {
+  const isSurvey = questions.some(({ type }) => type !== "buttons" && type !== "item");
+  return [
+    ...questions.flatMap(questionSubjects),
+    ...(topics.length > 0 ? [topicSubject(topics)] : []),
+    LANGUAGE_SUBJECT,
+    ...(isSurvey ? [PAGE_SUBJECT] : []),
+    ...attributes.map(attributeSubject),
+  ];
+}
+
+/** Returns the subject of a link's filter that the dialog does not offer. */
+function unlistedSubject(name: string): Subject {
+  if (name === TOPIC) return topicSubject([]);
+  return namesIn(name).length > 1
+    ? { name, label: "Any text answer", conditions: TEXT_CONDITIONS }
+    : attributeSubject(name);
 }
 
 /** Returns the subject and the condition of a filter as text, such as `plan` and `is pro`. */
 export function describeFilter([name, operator, value]: Filter, subjects: Subject[]): [string, string] {
-  const { label, conditions, by } = subjects.find((subject) => subject.name === name) ?? attributeSubject(name);
+  const { label, conditions, by } = subjects.find((subject) => subject.name === name) ?? unlistedSubject(name);
   const fixed = conditions.find((condition) => condition.operator === operator && condition.value === value);
   const verb = ATTRIBUTE_CONDITIONS.find((condition) => condition.operator === operator)?.label ?? operator;
   return [label, fixed?.label ?? `${verb.toLowerCase()} ${by === LANGUAGE ? languageName(value) : value}`];

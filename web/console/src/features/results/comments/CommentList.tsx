@@ -1,0 +1,105 @@
+import { type ReactNode, useState } from "react";
+import { UserLink } from "@/features/users/UserLink";
+import { formatDate, plural } from "@/lib/format";
+import { Button } from "@/ui/Button";
+import { Loaded } from "@/ui/Page";
+import { type Filter, narrow } from "../filters/filter";
+import { ResponsesLink } from "../filters/ResponsesLink";
+import { type ResponseLine, useResponses, useSummary } from "../queries";
+import { counterpartOf } from "../questions/history";
+import { fieldsOf, own } from "../questions/model";
+import { RatingBadge } from "../questions/rating";
+import { headlineOf } from "../questions/score";
+import type { ResponseData } from "../ResponseView";
+import { askedIn } from "../responseColumns";
+import { type CommentField, commentOf, filterNameOf } from "./fields";
+
+const COLLAPSED_COUNT = 5;
+
+interface CommentListProps {
+  data: ResponseData;
+  fields: CommentField[];
+  search: string;
+}
+
+/** Lists the newest comments that contain `search`. */
+export function CommentList({ data, fields, search }: CommentListProps): ReactNode {
+  const { campaign, filters, questions } = data;
+  const filter: Filter = [filterNameOf(fields), search ? "contains" : "set", search];
+  const selection = narrow(filters.selection, filter);
+  const page = useResponses(campaign, selection);
+  const found = useSummary(campaign, search ? selection : null).data?.groups[0];
+  const [isExpanded, setIsExpanded] = useState(false);
+  const lines = page.data?.lines.filter(({ duplicate }) => !duplicate) ?? [];
+  const headline = headlineOf(questions);
+  const score = headline?.read(found);
+  return (
+    <>
+      <p className="user-text" aria-live="polite">
+        <strong>
+          {found ? `${plural(found.responses, "comment contains", "comments contain")} “${search}”` : "Newest comments"}
+        </strong>
+        {headline && score != null && ` · ${headline.label} ${headline.format(score)}`}
+      </p>
+      <Loaded query={page}>
+        {() =>
+          lines.length > 0 && (
+            <>
+              <ol className="stack comment-list" aria-label="Newest comments">
+                {lines.slice(0, isExpanded ? undefined : COLLAPSED_COUNT).map((line) => (
+                  <Comment key={`${line.window} ${line.user}`} {...{ line, data, fields, search }} />
+                ))}
+              </ol>
+              <div className="heading">
+                {lines.length > COLLAPSED_COUNT && (
+                  <Button onClick={() => setIsExpanded(!isExpanded)}>{isExpanded ? "Show fewer" : "Show more"}</Button>
+                )}
+                <ResponsesLink filter={filter}>Read all {search ? "matches" : "comments"}</ResponsesLink>
+              </div>
+            </>
+          )
+        }
+      </Loaded>
+    </>
+  );
+}
+
+function Comment({
+  line,
+  data: { questions, history },
+  fields,
+  search,
+}: CommentListProps & { line: ResponseLine }): ReactNode {
+  const asked = askedIn(line, history).flatMap((question) => counterpartOf(question, questions) ?? []);
+  const headline = headlineOf(questions);
+  // A bare number would not show which of several ratings it is.
+  const rating = headline?.subject ? undefined : headline?.ratings[0];
+  const value = rating && asked.includes(rating) && own(fieldsOf(line.data), rating.id);
+  // If an edit has reused an ID, the answer belongs to the question that this user was asked.
+  const isOfOther = ({ id, name }: CommentField): boolean =>
+    asked.some((question) => question.id === id && `answer.${question.key}` !== name);
+  return (
+    <li className="result-quote">
+      {fields
+        .filter((field) => commentOf(line, field) && !isOfOther(field))
+        .map((field) => (
+          <div key={field.name}>
+            {fields.length > 1 && <p className="muted small">{field.title}</p>}
+            <p className="user-text">{highlight(commentOf(line, field), search)}</p>
+          </div>
+        ))}
+      <div className="row muted small">
+        {rating && typeof value === "number" && <RatingBadge question={rating} rating={value} />}
+        <UserLink user={line.user} />
+        {formatDate(line.at)}
+      </div>
+    </li>
+  );
+}
+
+function highlight(text: string, search: string): ReactNode {
+  if (!search) return text;
+  const parts = text.split(new RegExp(`(${search.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")})`, "iu"));
+  // biome-ignore lint/suspicious/noArrayIndexKey: matches repeat, and have no state
+  return parts.map((part, index) => (index % 2 === 1 ? <mark key={index}>{part}</mark> : part));
+}

@@ -1,0 +1,56 @@
+import { keepPreviousData, useQuery } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { api } from "@/api/client";
+import type { Campaign } from "@/api/types";
+import { Button } from "@/ui/Button";
+import { narrow, type Selection, TOPIC } from "../filters/filter";
+import type { ResponseLine } from "../queries";
+import { type CommentField, commentOf } from "./fields";
+import { frequentWords } from "./words";
+
+const SAMPLE_SIZE = 500;
+const MAX_AGE_MS = 60_000;
+
+interface FrequentWordsProps {
+  campaign: Campaign;
+  fields: CommentField[];
+  /** Selects the responses with a comment, of which there are `total`. */
+  commented: Selection;
+  total: number;
+  hasTopics: boolean;
+  onPick: (word: string) => void;
+}
+
+/** Suggests words from the newest comments that have no topic. */
+export function FrequentWords({
+  campaign,
+  fields,
+  commented,
+  total,
+  hasTopics,
+  onPick,
+}: FrequentWordsProps): ReactNode {
+  const selection = hasTopics ? narrow(commented, [TOPIC, "unset", ""]) : commented;
+  const params = { path: { id: campaign.id }, query: { ...selection, limit: Math.min(total, SAMPLE_SIZE) } };
+  const { data: words = [] } = useQuery({
+    queryKey: ["results", campaign.id, campaign.created_at, ["words", params.query]],
+    queryFn: async ({ signal }) => {
+      const { data = "" } = await api.GET("/v1/campaigns/{id}/responses", { params, parseAs: "text", signal });
+      const lines = data.split("\n").flatMap((line): ResponseLine[] => (line ? [JSON.parse(line)] : []));
+      return frequentWords(lines.map((line) => fields.map((field) => commentOf(line, field)).join("\n")));
+    },
+    staleTime: MAX_AGE_MS,
+    placeholderData: keepPreviousData,
+  });
+  if (words.length === 0) return null;
+  return (
+    <fieldset className="row comment-words">
+      <legend className="muted small">Frequent words{hasTopics && " in comments without a topic"}</legend>
+      {words.map((word) => (
+        <Button key={word} className="user-text" onClick={() => onPick(word)}>
+          {word}
+        </Button>
+      ))}
+    </fieldset>
+  );
+}

@@ -1,0 +1,104 @@
+import { useMutation } from "@tanstack/react-query";
+import { Plus, Trash2 } from "lucide-react";
+import { type ReactNode, useRef, useState } from "react";
+import { hasStatus } from "@/api/errors";
+import { queryClient } from "@/api/queryClient";
+import { humanize } from "@/lib/format";
+import { Button, IconButton } from "@/ui/Button";
+import { Dialog } from "@/ui/Dialog";
+import { ProblemsContext, TextArea, TextField } from "@/ui/Field";
+import { Notice } from "@/ui/Notice";
+import { checkRows, isFilled, mergeRows, rowOf, TOPICS_MAX, type TopicRow, topicOf } from "./topicForm";
+import { type StoredTopics, saveTopics, topicsQuery } from "./topics";
+
+interface TopicsDialogProps {
+  stored: StoredTopics;
+  /** Starts a new topic, unless it is empty. */
+  keyword: string;
+  onClose: () => void;
+}
+
+const newRow = (keyword: string): TopicRow => rowOf({ name: humanize(keyword), keywords: [keyword] });
+
+export function TopicsDialog({ stored, keyword, onClose }: TopicsDialogProps): ReactNode {
+  const [base, setBase] = useState(stored);
+  const [rows, setRows] = useState(() => {
+    const existing = stored.topics.map((topic) => rowOf(topic, topic));
+    return keyword || existing.length === 0 ? [...existing, newRow(keyword)] : existing;
+  });
+  const [showsProblems, setShowsProblems] = useState(false);
+  const addButton = useRef<HTMLButtonElement>(null);
+  const filled = rows.filter(isFilled);
+  const problems = checkRows(filled);
+  const saving = useMutation({
+    mutationFn: () => saveTopics({ topics: filled.map(topicOf), etag: base.etag }),
+    onSuccess: onClose,
+    onError: async (error) => {
+      const latest = hasStatus(error, 412) && (await queryClient.fetchQuery(topicsQuery).catch(() => null));
+      if (!latest) return;
+      setRows((current) => mergeRows(current, base.topics, latest.topics));
+      setBase(latest);
+    },
+  });
+  const hasConflict = hasStatus(saving.error, 412);
+  function save(): void {
+    setShowsProblems(problems.length > 0);
+    if (problems[0]) document.querySelector<HTMLElement>(`[data-path="${problems[0].path}"]`)?.focus();
+    else saving.mutate();
+  }
+  function edit(row: TopicRow, change: Partial<TopicRow>): void {
+    setRows(rows.map((other) => (other === row ? { ...row, ...change } : other)));
+  }
+  function remove(row: TopicRow): void {
+    setRows(rows.filter((other) => other !== row));
+    addButton.current?.focus();
+  }
+  return (
+    <Dialog
+      title="Topics"
+      isWide
+      onClose={onClose}
+      mutation={{ isPending: saving.isPending, error: hasConflict ? null : saving.error }}
+      action={{ label: "Save topics", run: save, isDisabled: filled.length > TOPICS_MAX }}
+    >
+      <p className="muted">
+        Topics apply to all of your team's surveys, including past responses. Separate keywords with commas. A keyword
+        also matches inside a word, so “pric” finds “price” and “Pricing”. Accents must match.
+      </p>
+      <ProblemsContext value={showsProblems ? problems : []}>
+        {rows.map((row, index) => (
+          <fieldset key={row.key} className="topic-fields" aria-label={`Topic ${index + 1}`}>
+            <TextField
+              label="Name"
+              path={`${row.key}.name`}
+              autoFocus={!row.stored}
+              value={row.name}
+              onChange={(name) => edit(row, { name })}
+            />
+            <TextArea
+              label="Keywords"
+              path={`${row.key}.keywords`}
+              dir="auto"
+              value={row.keywords}
+              onChange={(keywords) => edit(row, { keywords })}
+            />
+            <IconButton icon={Trash2} label="Remove topic" onClick={() => remove(row)} />
+          </fieldset>
+        ))}
+      </ProblemsContext>
+      <div className="row">
+        <Button ref={addButton} disabled={rows.length >= TOPICS_MAX} onClick={() => setRows([...rows, newRow("")])}>
+          <Plus /> Add topic
+        </Button>
+        {rows.length >= TOPICS_MAX && (
+          <span className="text-warning">A team can have at most {TOPICS_MAX} topics.</span>
+        )}
+      </div>
+      {hasConflict && (
+        <Notice tone="warning">
+          Not saved, because a colleague has changed the topics. Check the combined list above, and save again.
+        </Notice>
+      )}
+    </Dialog>
+  );
+}

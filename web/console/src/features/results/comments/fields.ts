@@ -1,0 +1,33 @@
+// Finds the answers that are comments.
+
+import { asBuiltIn } from "@/features/content/payload";
+import { anyOf } from "../filters/filter";
+import type { ResponseLine } from "../queries";
+import { fieldsOf, formatValue, OTHER, own, type ResultQuestion } from "../questions/model";
+
+export interface CommentField {
+  /** The key in a response's data. */
+  id: string;
+  /** The name in filters. */
+  name: string;
+  title: string;
+}
+
+/** Returns the text questions and the texts of "Other" choices. Numbers and contact details are not comments. */
+export function commentFieldsOf(questions: ResultQuestion[], payload: unknown): CommentField[] {
+  const view = asBuiltIn(payload);
+  const current = view?.kind === "survey" ? view.questions : [];
+  const formatted = current.filter((question) => question.type === "text" && (question.input ?? "text") !== "text");
+  return questions.flatMap((question) => {
+    const { id, key, title } = question;
+    const name = `answer.${key}`;
+    if (question.type === "text")
+      return question.isNumber || formatted.some((other) => other.id === key) ? [] : { id, name, title };
+    const hasWriteIn = "choices" in question && key === id && question.choices.some((choice) => choice.key === OTHER);
+    return hasWriteIn ? { id: `${id}.${OTHER}`, name: `${name}.${OTHER}`, title: `${title} (Other)` } : [];
+  });
+}
+
+export const filterNameOf = (fields: CommentField[]): string => anyOf(fields.map(({ name }) => name));
+
+export const commentOf = ({ data }: ResponseLine, { id }: CommentField): string => formatValue(own(fieldsOf(data), id));
