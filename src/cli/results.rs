@@ -70,9 +70,12 @@ pub(super) struct Summarize {
     /// Group by period, in UTC
     #[arg(long, value_parser = ["day", "week", "month", "quarter"])]
     interval: Option<String>,
-    /// Group by this attribute, such as plan, by '$variant', by the survey's language with '$lang', or by a question such as answer.nps
+    /// Group by this attribute, such as plan, by '$variant', by '$topic', by the survey's language with '$lang', or by a question such as answer.nps
     #[arg(long, value_name = "ATTRIBUTE", value_parser = value_parsers::text)]
     by: Option<String>,
+    /// Keep only this many values of --by, those with the most responses
+    #[arg(long, value_name = "COUNT", requires = "by", value_parser = input::whole::<u16>(1..=500))]
+    top: Option<u16>,
     /// Print the response as JSON
     #[arg(long)]
     json: bool,
@@ -125,7 +128,7 @@ impl Summarize {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let query = SummaryQuery { range: self.filter.range.range()?, interval: self.interval.clone(), by: self.by.clone() };
         let condition = self.filter.condition.clone().map(Value::Object);
-        let summary = self.target.api(Permission::Read)?.filtered_summary(&self.id, &query, condition.as_ref()).await?;
+        let summary = self.target.api(Permission::Read)?.summary_of_largest(&self.id, &query, condition.as_ref(), self.top).await?;
         output::warnings(&summary.warnings);
         if self.json {
             return output::data(escape::line(&serde_json::to_string(&summary)?));
@@ -141,6 +144,7 @@ impl Summarize {
 /// Formats the scores, the progress and the attribute names as paragraphs.
 fn report(summary: &Summary, query: &SummaryQuery) -> String {
     let mut paragraphs = vec![table(&score_rows(summary, query))];
+    paragraphs.extend(summary.omitted.map(|count| format!("responses with other values: {count}")));
     if !summary.progress.is_empty() {
         let mut rows = vec![cells(["QUESTION", "SKIPPED", "LEFT", "OPEN"])];
         for (id, progress) in &summary.progress {

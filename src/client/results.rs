@@ -56,7 +56,7 @@ pub struct SummaryQuery {
     pub range: TimeRange,
     /// `day`, `week`, `month` or `quarter`, in UTC.
     pub interval: Option<String>,
-    /// The attribute to group by, `$variant` or `$lang`.
+    /// The attribute to group by, `$variant`, `$topic` or `$lang`.
     pub by: Option<String>,
 }
 
@@ -70,6 +70,9 @@ pub struct Summary {
     pub attributes: Vec<String>,
     /// By question ID, for the whole range.
     pub progress: BTreeMap<String, QuestionProgress>,
+    /// The sum of the counts of the values that `top` leaves out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) omitted: Option<u64>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
 }
@@ -187,8 +190,25 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn filtered_summary(&self, id: &str, query: &SummaryQuery, condition: Option<&Value>) -> Result<Summary, ApiError> {
+        self.summary_of_largest(id, query, condition, None).await
+    }
+
+    /// Like [`Api::filtered_summary`]. With `top`, it keeps only that many values of `by`.
+    pub(crate) async fn summary_of_largest(
+        &self,
+        id: &str,
+        query: &SummaryQuery,
+        condition: Option<&Value>,
+        top: Option<u16>,
+    ) -> Result<Summary, ApiError> {
         let condition = condition.map(Value::to_string);
-        let parameters = [("match", condition.as_deref()), ("interval", query.interval.as_deref()), ("by", query.by.as_deref())];
+        let top = top.map(|top| top.to_string());
+        let parameters = [
+            ("match", condition.as_deref()),
+            ("interval", query.interval.as_deref()),
+            ("by", query.by.as_deref()),
+            ("top", top.as_deref()),
+        ];
         let path = query.range.query(&format!("{}/summary", path(id)), &parameters);
         self.json_with_warnings(self.request(Method::GET, &path), |summary: &mut Summary| &mut summary.warnings).await
     }

@@ -15,7 +15,7 @@ use crate::protocol::code::Code;
 use super::admin::{backup, cluster, formats, metrics, replicas, shed};
 use super::api::{
     audiences, audit as audit_log, batch, bulk, campaigns, connections, events, key, merge, outcomes, picker, publish, readers,
-    sample_token, settings, targeting, user_export, user_search, users, webhooks,
+    sample_token, settings, targeting, topics, user_export, user_search, users, webhooks,
 };
 use super::middleware::audit::{self, Action, AuditRule, Target};
 use super::middleware::auth::Grant;
@@ -62,9 +62,10 @@ const WRITE_KEY_ROUTE: &str = "/v1/batch";
 const LINKS_ROUTE: &str = "/v1/campaigns/{id}/links";
 
 /// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
-const AUDITED_ROUTES: [(Method, &str, Action, Target); 26] = [
+const AUDITED_ROUTES: [(Method, &str, Action, Target); 27] = [
     (Method::POST, "/v1/sso/sign-out", Action::Always("sso.sign_out"), Target::SetByHandler),
     (Method::PUT, "/v1/settings", Action::Always("settings.update"), Target::SetByHandler),
+    (Method::PUT, "/v1/topics", Action::Always("topics.update"), Target::SetByHandler),
     (Method::DELETE, "/v1/users/{user}", Action::Always("user.erase"), Target::User),
     (Method::GET, "/v1/users/{user}/export", Action::Always("user.export"), Target::User),
     (Method::POST, "/v1/users/{user}/picker", Action::Always("picker.start"), Target::User),
@@ -188,6 +189,8 @@ pub static ROUTES: &[ApiRoute] = &[
         handler: || web::post().to(audiences::estimate),
     },
     ApiRoute { path: WRITE_KEY_ROUTE, method: Method::POST, access: PUBLISHERS, handler: || web::post().to(batch::send) },
+    ApiRoute { path: "/v1/topics", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(topics::get) },
+    ApiRoute { path: "/v1/topics", method: Method::PUT, access: PUBLISHERS_AND_EDITORS, handler: || web::put().to(topics::put) },
     ApiRoute { path: "/v1/campaigns", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(campaigns::list) },
     ApiRoute { path: "/v1/campaigns/{id}", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(campaigns::get) },
     ApiRoute {

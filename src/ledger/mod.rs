@@ -34,7 +34,7 @@
 //! - [`user`]: the state of one user and the delivery rules.
 //! - [`campaign`]: engagements that go to many users.
 //! - [`targeting`]: attributes, conditions, triggers and tests of campaigns.
-//! - [`personalize`]: substituting a user's values into a payload. Commands do not call it.
+//! - [`personalize`]: substituting a user's values into a payload.
 //! - [`audit`]: the log of administrative requests.
 //! - [`capacity`]: which data a nearly full ledger still accepts.
 //! - [`merge`]: merging two user IDs.

@@ -3,6 +3,7 @@
 pub(crate) mod audiences;
 pub mod campaigns;
 pub mod merges;
+pub(crate) mod notes;
 pub mod outcome_feed;
 pub mod tracking;
 pub mod webhooks;

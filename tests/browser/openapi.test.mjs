@@ -47,6 +47,8 @@ const GOOD = {
   "GET /v1/events": {},
   "POST /v1/audiences/users": { body: { audience: "everyone" } },
   "POST /v1/audiences/lookup": { body: { by: "id", values: ["ann"] } },
+  "GET /v1/topics": {},
+  "PUT /v1/topics": { body: { topics: [{ name: "Price", keywords: ["price"] }] } },
   "GET /v1/settings": {},
   "PUT /v1/settings": { body: {} },
   "GET /v1/settings/expiring": { query: "?keep_responses=30d" },
@@ -478,11 +480,26 @@ test("the team's routes match their descriptions", async () => {
   await ask("PUT /v1/settings", { body: { cap: { max: 0 } } }, 400);
   await ask("PUT /v1/settings", { body: {}, headers: { "if-match": '"0-0"' } }, 412);
   await ask("POST /v1/sso/sign-out", { body: { name: " " } }, 400);
-  for (const route of ["PUT /v1/settings", "POST /v1/sso/sign-out", "POST /v1/audiences/users"]) {
+  for (const route of ["PUT /v1/settings", "PUT /v1/topics", "POST /v1/sso/sign-out", "POST /v1/audiences/users"]) {
     await ask(route, { body: { name: "x".repeat(300_000) } }, 413);
     await ask(route, { body: {}, headers: { "content-type": "text/csv" } }, 415);
   }
   for (let index = 0; index <= 256; index++) await ask("POST /v1/sso/sign-out", { body: { name: `sso:${index}` } }, index < 256 ? 200 : 409);
+});
+
+test("topics match their description, and share the limit on webhooks", async (t) => {
+  const own = await startNode({ settings: { "cluster.shards": "1" } });
+  t.after(() => own.remove());
+  const put = "PUT /v1/topics";
+  await askOf(own, put, GOOD[put], 200);
+  await askOf(own, "GET /v1/topics", {}, 200);
+  await askOf(own, put, { body: {} }, 400);
+  await askOf(own, put, { ...GOOD[put], headers: { "if-match": '"0-0"' } }, 412);
+  await askOf(own, put, { body: { topics: [] } }, 200);
+  for (let index = 0; index < 64; index++) {
+    await askOf(own, "PUT /v1/webhooks/{name}", { name: `hook-${index}`, body: { url } }, 200);
+  }
+  await askOf(own, put, GOOD[put], 409);
 });
 
 test("links, visitors and the survey page match their descriptions", async (t) => {

@@ -67,6 +67,8 @@ const ROUTE_ROLES: &[(&str, &str, &[&str])] = &[
     ("post", "/v1/audiences/users", &["read"]),
     ("post", "/v1/audiences/lookup", &["read"]),
     ("get", "/v1/events", &["read"]),
+    ("get", "/v1/topics", &["publish", "read"]),
+    ("put", "/v1/topics", &["publish", "editor"]),
     ("get", "/v1/settings", &["editor"]),
     ("put", "/v1/settings", &["editor"]),
     ("get", "/v1/settings/expiring", &[]),

@@ -39,13 +39,14 @@ const ALLOWED: &[(&str, &str)] = &[
     ("services/campaigns", "ledger interfaces telemetry util/clock util/rng"),
     ("services/audiences", "ledger interfaces util/blocking"),
     ("services/merges", "ledger interfaces"),
+    ("services/notes", "ledger interfaces"),
     ("services/tracking", "ledger interfaces telemetry util/clock util/rng"),
     ("backup", "shard ledger interfaces config telemetry util/clock util/rng"),
     (
         "http",
         "services/campaigns services/merges services/tracking services/outcome_feed services/webhooks edge owner protocol \
          services/audiences interfaces ledger config telemetry telemetry/traces util/blocking util/bundles util/clock util/export util/rng \
-         util/overload",
+         services/notes util/overload",
     ),
     (
         "node",

@@ -24,6 +24,9 @@ pub(super) struct ExperimentOptions {
     /// Time after a user's assignment in which the goal event counts [default: 3d]
     #[arg(long, value_name = "DURATION", requires = "goal", value_parser = input::span())]
     goal_within: Option<Span>,
+    /// Number of users for which the experiment's interval is tightest [default: 5000]
+    #[arg(long, value_name = "USERS", requires = "goal")]
+    goal_tuning: Option<u32>,
 }
 
 #[derive(Debug, Args)]
@@ -63,7 +66,11 @@ impl ExperimentOptions {
     pub(super) fn body(&self) -> ExperimentBody {
         let variants = |percent: u8| json!([{"id": "a", "weight": 100 - percent}, {"id": "control", "weight": percent, "control": true}]);
         let within = self.goal_within.map(|span| span.to_string());
-        let goal = self.goal.as_ref().map(|event| json!({"event": event, "match": self.goal_match, "within": within}));
+        let mut goal = self.goal.as_ref().map(|event| json!({"event": event, "match": self.goal_match, "within": within}));
+        // An older server rejects the field even if it is null.
+        if let Some((goal, tuning)) = goal.as_mut().zip(self.goal_tuning) {
+            goal["tuning"] = tuning.into();
+        }
         ExperimentBody { variants: self.control.map(variants), goal }
     }
 }

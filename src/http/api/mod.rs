@@ -23,6 +23,7 @@ pub(super) mod webhooks;
 pub(super) mod batch;
 pub(super) mod audit;
 pub(super) mod settings;
+pub(super) mod topics;
 pub(super) mod events;
 pub(super) mod connections;
 pub(super) mod key;

@@ -94,12 +94,7 @@ pub async fn put(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
-    let expected = match precondition(&request)? {
-        Precondition::None | Precondition::Exists => None,
-        // The settings always exist.
-        Precondition::Missing => Some(Vec::new()),
-        Precondition::Unchanged(tags) => Some(tags.into_iter().filter(|(number, _)| *number == TAG_NUMBER).map(|(_, own)| own).collect()),
-    };
+    let expected = expected_revisions(&request)?;
     let limits = body::BodyLimits { max_bytes: api.limits.bounds.body_max_bytes, timeout: api.limits.bounds.body_timeout };
     let mut settings = settings::read(&body::read_json(&request, payload, limits).await?)?;
     let stored = campaigns.team_settings().await?.retention.map_or(Millis(0), |retention| retention.period);
@@ -139,6 +134,20 @@ pub async fn expiring(api: web::Data<Api>, campaigns: web::Data<Campaigns>, requ
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(ExpiringResponses { responses }))
 }
 
+/// Returns the revisions that the request's precondition allows, or `None` if it allows all.
+pub(super) fn expected_revisions(request: &HttpRequest) -> Result<Option<Vec<u64>>, Problem> {
+    Ok(match precondition(request)? {
+        Precondition::None | Precondition::Exists => None,
+        // The settings and the topics always exist.
+        Precondition::Missing => Some(Vec::new()),
+        Precondition::Unchanged(tags) => Some(tags.into_iter().filter(|(number, _)| *number == TAG_NUMBER).map(|(_, own)| own).collect()),
+    })
+}
+
+pub(super) fn entity_tag(revision: u64) -> String {
+    format!("\"{TAG_NUMBER}-{revision}\"")
+}
+
 fn respond(TeamSettings { revision, theme, cap, retention }: &TeamSettings) -> HttpResponse {
     let cap = cap.map(|cap| CapBody { max: cap.max, per: duration::format(cap.per) });
     let body = SettingsBody {
@@ -146,5 +155,5 @@ fn respond(TeamSettings { revision, theme, cap, retention }: &TeamSettings) -> H
         cap,
         keep_responses: retention.map(|retention| duration::format(retention.period)),
     };
-    HttpResponse::Ok().insert_header((ETAG, format!("\"{TAG_NUMBER}-{revision}\""))).insert_header((CACHE_CONTROL, "no-store")).json(body)
+    HttpResponse::Ok().insert_header((ETAG, entity_tag(*revision))).insert_header((CACHE_CONTROL, "no-store")).json(body)
 }

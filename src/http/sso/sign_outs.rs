@@ -15,12 +15,12 @@ use crate::http::problem::Problem;
 use crate::http::request::body;
 use crate::http::state::{Api, CallError};
 use crate::interfaces::{Read, ReadError};
-use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::ids::{NoteName, ShardId};
+use crate::ledger::Command;
+use crate::ledger::model::ids::ShardId;
 use crate::ledger::storage::notes::NoteReply;
-use crate::ledger::{Command, Reply};
 use crate::protocol::api::fields::{BodyError, Fields};
 use crate::protocol::code::Code;
+use crate::services::notes;
 use crate::util::clock;
 
 const SHARD: ShardId = ShardId(0);
@@ -63,16 +63,9 @@ impl SignOuts {
     }
 
     async fn refresh(&self, read: &dyn Read) -> Result<(), ReadError> {
-        self.0.store(Some(Arc::new(stored(read).await?.1)));
+        self.0.store(Some(Arc::new(notes::read(read, NOTE).await?.1)));
         Ok(())
     }
-}
-
-/// Returns the note's revision and content.
-async fn stored(read: &dyn Read) -> Result<(u64, Times), ReadError> {
-    let notes = read.feed_state(SHARD).await?.notes;
-    let Some((_, note)) = notes.into_iter().find(|(name, _)| name.as_str() == NOTE) else { return Ok(Default::default()) };
-    Ok((note.revision, serde_json::from_slice(&note.text.0).map_err(|_| ReadError)?))
 }
 
 /// The person whose sessions end.
@@ -92,7 +85,7 @@ pub struct SsoSignOut {
     request_body(content = SsoSignOut, example = json!({"name": "maria@example.com"})),
     responses(
         (status = 200, description = "The sessions have ended.", body = SsoSignOut),
-        (status = 409, description = "`too_many`: 256 people were signed out in the last 30 days, or there are 64 webhooks."),
+        (status = 409, description = "`too_many`: 256 people were signed out in the last 30 days, or the limit on webhooks is reached."),
     ),
 )]
 pub async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
@@ -120,19 +113,17 @@ pub async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::P
 async fn record(api: &Api, name: &str) -> Result<(), Problem> {
     let full = || Problem::new(Code::TooMany, "no more sign-outs can be stored; hint: replace the client secret to end all sessions");
     for _ in 0..ATTEMPTS_MAX {
-        let (seen, mut times) = stored(api.read.as_ref()).await?;
+        let (seen, mut times) = notes::read::<Times>(api.read.as_ref(), NOTE).await?;
         let now_ms = clock::cluster_ms();
         times.retain(|_, at| *at + RETENTION_MS > now_ms);
         times.insert(name.to_lowercase(), now_ms);
         if times.len() > PEOPLE_MAX {
             return Err(full());
         }
-        let text = Some(Payload(serde_json::json!(times).to_string().into()));
-        let command = Command::Note { name: NoteName::parse(NOTE).expect("the name is valid"), seen, text };
-        match api.users.call_shard(SHARD, command).await.map_err(|error| api.unavailable(error))?.reply {
-            Reply::Note(NoteReply::Written(_)) => return Ok(()),
-            Reply::Note(NoteReply::Full) => return Err(full()),
-            _ => {}
+        match notes::write(api.users.as_ref(), NOTE, seen, Some(serde_json::json!(times))).await.map_err(|error| api.unavailable(error))? {
+            NoteReply::Written(_) => return Ok(()),
+            NoteReply::Full => return Err(full()),
+            NoteReply::Another(_) => {}
         }
     }
     Err(api.unavailable(CallError::Overloaded))

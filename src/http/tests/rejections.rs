@@ -67,6 +67,7 @@ async fn role_permissions_match_documentation() {
         "POST /v1/engagements",
     ];
     let campaigns = ["GET /v1/campaigns", "GET /v1/campaigns/{id}"];
+    let topics = ["GET /v1/topics", "PUT /v1/topics"];
     let of_editors = [
         "PUT /v1/campaigns/{id}",
         "PATCH /v1/campaigns/{id}",
@@ -89,7 +90,7 @@ async fn role_permissions_match_documentation() {
         "GET /v1/settings",
         "PUT /v1/settings",
     ];
-    assert_eq!(may(Role::Editor), [&of_editors[..], &only_editors].concat());
+    assert_eq!(may(Role::Editor), [&topics[1..], &of_editors, &only_editors].concat());
     let targeting = [
         "GET /v1/users/{user}/attributes",
         "PATCH /v1/users/{user}/attributes",
@@ -107,6 +108,7 @@ async fn role_permissions_match_documentation() {
         [
             &of_one[..],
             &targeting,
+            &topics,
             &campaigns,
             &of_editors[..3],
             &history,
@@ -141,6 +143,7 @@ async fn role_permissions_match_documentation() {
         may(Role::Read),
         [
             &of_readers[..],
+            &topics[..1],
             &campaigns,
             &history,
             &results,

@@ -1,7 +1,7 @@
 //! A checklist's ticks only grow: through stale acks, a dismissal, a request and a merge (G15).
 //!
 //! The ticks are the item IDs that are `true` in the delivery's data. The ledger ticks an item with `request` itself
-//! once the user has completed that campaign.
+//! once the user has completed that campaign, and an item with `done` once its placeholder yields true.
 
 use std::collections::BTreeMap;
 
@@ -13,6 +13,7 @@ use super::registry::Campaigns;
 use crate::ledger::model::engagement::{CHECKLIST_KIND, Payload};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::reply::State;
+use crate::ledger::personalize;
 use crate::ledger::responses::Cause;
 use crate::ledger::user::context::Context;
 use crate::ledger::user::delivery::Delivery;
@@ -28,6 +29,8 @@ pub(super) struct Item {
     id: String,
     /// The campaign whose completion ticks the item.
     pub request: Option<EngagementId>,
+    /// The placeholder that ticks the item when it yields true.
+    done: Option<String>,
 }
 
 impl Item {
@@ -53,7 +56,7 @@ fn items_of(payload: &Payload) -> Vec<Item> {
     let items = payload["items"].as_array().filter(|_| payload["kind"] == CHECKLIST_KIND).into_iter().flatten();
     let item = |item: &serde_json::Value| {
         let request = item["request"].as_str().and_then(|id| EngagementId::parse(id).ok());
-        Some(Item { id: item["id"].as_str()?.to_owned(), request })
+        Some(Item { id: item["id"].as_str()?.to_owned(), request, done: item["done"].as_str().map(str::to_owned) })
     };
     items.filter_map(item).collect()
 }
@@ -91,8 +94,16 @@ impl User {
         let (mut fields, stored) = (fields_of(data)?, fields_of(delivery.data()).unwrap_or_default());
         let kept = self.unfinished(context, campaign).ticks;
         let is_completed = |id: &EngagementId| context.campaigns.get(id).is_some_and(|other| self.has_completed(other));
-        let is_earned =
-            |item: &&Item| item.is_ticked_in(&stored) || kept.contains(&item.id) || item.request.as_ref().is_some_and(is_completed);
+        // Released views take such a tick as proof of a showing. Until the showing, they read `done` from the payload.
+        let ticks_done = context.settings.version.ticks_done_items() && delivery.is_seen();
+        let values = ticks_done.then(|| self.personal_values(context.campaigns, delivery)).flatten();
+        let is_done = |done: &str| values.as_ref().is_some_and(|values| personalize::yields_true(done, values));
+        let is_earned = |item: &&Item| {
+            item.is_ticked_in(&stored)
+                || kept.contains(&item.id)
+                || item.request.as_ref().is_some_and(is_completed)
+                || item.done.as_deref().is_some_and(is_done)
+        };
         let items = context.campaigns.items(campaign.id(), delivery.arm);
         let missing: Vec<&Item> = items.iter().filter(|item| !item.is_ticked_in(&fields)).filter(is_earned).collect();
         if missing.is_empty() {

@@ -22,6 +22,8 @@ use crate::ledger::targeting::trigger::Trigger;
 pub const VARIANTS_MAX: usize = 8;
 /// The longest `within` of a goal, which limits the number of maturity buckets.
 pub const WITHIN_MAX: Millis = Millis(365 * DAY_MS);
+/// The sample size for which an experiment's interval is tightest, unless its goal has a `tuning`.
+pub(crate) const TUNING_DEFAULT: u32 = 5_000;
 const DAY_MS: u64 = 86_400_000;
 /// How long a goal takes late events after its campaign's last user has matured.
 const LATE_EVENTS: Millis = Millis(30 * DAY_MS);

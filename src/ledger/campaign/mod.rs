@@ -401,7 +401,7 @@ impl Fixed {
     fn of(before: &CampaignSpec, after: &CampaignSpec) -> Option<Fixed> {
         let becomes_draft = after.options.is_draft && !before.options.is_draft;
         let has_new_arms = before.options.variants.iter().map(Variant::design).ne(after.options.variants.iter().map(Variant::design));
-        let has_new_goal = before.options.goal != after.options.goal;
+        let has_new_goal = before.options.goal != after.options.goal || before.options.goal_tuning != after.options.goal_tuning;
         let (before, after) = (&before.engagement, &after.engagement);
         if becomes_draft {
             Some(Fixed::Draft)

@@ -60,11 +60,15 @@ pub struct CampaignOptions {
     /// Whether visitors get the campaign too.
     #[serde(default)]
     pub is_for_visitors: bool,
+    /// The goal's `tuning`, unless it has the default.
+    #[serde(default)]
+    pub goal_tuning: Option<u32>,
 }
 impl_extensible!(
     CampaignOptions, released: 0, first: u64, as_released: |_| false,
     until 5: |options| options.version() <= Version::TARGETING,
-    until 9: |options| options.version() <= Version::EXPERIMENTS
+    until 9: |options| options.version() <= Version::EXPERIMENTS,
+    until 13: |options| options.version() < Version::GOAL_TUNING
 );
 
 impl CampaignOptions {
@@ -84,8 +88,11 @@ impl CampaignOptions {
             on_request,
             is_manual,
             is_for_visitors,
+            goal_tuning,
         } = self;
-        if on_request.is_some() || *is_manual || *is_for_visitors {
+        if goal_tuning.is_some() {
+            Version::GOAL_TUNING
+        } else if on_request.is_some() || *is_manual || *is_for_visitors {
             Version::REQUESTS
         } else if *ignores_cap {
             Version::CAP
@@ -148,6 +155,7 @@ impl CampaignSpec {
             on_request: _,
             is_manual: _,
             is_for_visitors: _,
+            goal_tuning: _,
         } = &self.options;
         let names = name.iter().chain(record).chain(remember).chain(personalize).map(String::len);
         names.chain(variants.iter().map(|variant| variant.id.as_bytes().len())).sum::<usize>()

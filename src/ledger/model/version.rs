@@ -717,6 +717,15 @@ impl Version {
 impl Version {
     /// Results with their source, the moves of responses, and the queries that follow them.
     pub(crate) const EXACT_DELETIONS: Version = Version::ELEVENTH;
+    /// The query that counts responses by topic.
+    pub(crate) const TOPICS: Version = Version::ELEVENTH;
+    /// The `tuning` of a goal.
+    pub(crate) const GOAL_TUNING: Version = Version::ELEVENTH;
+
+    /// The ledger ticks a checklist's item whose `done` yields true.
+    pub(crate) fn ticks_done_items(self) -> bool {
+        self >= Version::ELEVENTH
+    }
 
     /// A deletion finds the answers of exactly one response, and retention covers removed campaigns.
     pub(crate) fn deletes_exactly(self) -> bool {

@@ -105,6 +105,12 @@ pub fn fill(payload: &Payload, values: &PersonalValues) -> Payload {
     Payload(filled.into())
 }
 
+/// Returns whether the `done` of a checklist's item is true for one user.
+pub(crate) fn yields_true(done: &str, values: &PersonalValues) -> bool {
+    let mut bytes_left = VALUES_MAX_BYTES;
+    fill_text(done, Usage::Text, values, &mut bytes_left) == "true"
+}
+
 fn fill_text(text: &str, usage: Usage, values: &PersonalValues, bytes_left: &mut usize) -> String {
     let entry = |name: &str| values.0.iter().find(|(listed, _)| listed == name);
     let (mut filled, mut copied) = (String::with_capacity(text.len()), 0);

@@ -7,6 +7,7 @@ use serde_json::value::RawValue;
 
 use super::question_map::QuestionMap;
 use super::summary::BY_VARIANT;
+use super::topics::BY_TOPIC;
 use super::{ResponseRecord, json};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::targeting::attributes::{Scalar, Value};
@@ -65,9 +66,12 @@ impl<'a> Matcher<'a> {
         let attributes = attributes.map(|attributes| json::fields(&attributes.0)).unwrap_or_default();
         let variant = record.variant.as_ref().filter(|_| self.names.contains(&BY_VARIANT));
         let variant = variant.and_then(|variant| serde_json::value::to_raw_value(variant).ok());
+        let topics = self.names.contains(&BY_TOPIC).then(|| self.map.topics_of(record)).filter(|topics| !topics.is_empty());
+        let topics = topics.and_then(|topics| serde_json::value::to_raw_value(&topics).ok());
         let field = |name: &str| match name.strip_prefix(ANSWER_PREFIX) {
             Some(question) => json::field(&answers, question),
             None if name == BY_VARIANT => variant.as_deref(),
+            None if name == BY_TOPIC => topics.as_deref(),
             None => json::field(&attributes, name),
         };
 

@@ -10,7 +10,7 @@
 //! - [`query`] defines the reads of a shard's store.
 //! - [`questions`] reads a payload's questions, and [`layouts`] keeps them across edits.
 //! - [`pairing`] and [`question_map`] relate the answers of all revisions, [`filter`] selects responses, and [`summary`]
-//!   counts them. `rule_checks` compares conditions with the possible answers.
+//!   counts them. `rule_checks` compares conditions with the possible answers, and `topics` sorts comments.
 
 pub(super) mod record;
 pub mod deletion;
@@ -25,6 +25,7 @@ pub mod question_map;
 pub mod filter;
 mod rule_checks;
 pub mod summary;
+pub(crate) mod topics;
 mod json;
 
 use serde::{Deserialize, Serialize};

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::question_map::QuestionMap;
 use super::questions::Question;
 use super::summary::{BY_LANGUAGE, Interval, SummarySpec, Tally};
+use super::topics::Topics;
 use super::{PendingDuplicate, Response, ResponseKey};
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::LedgerTime;
@@ -32,6 +33,8 @@ pub enum ResponseQuery {
     UnarchivedUsage,
     /// Returns [`ResponseReply::PendingDuplicates`].
     PendingDuplicates,
+    /// A `Tally` that groups or filters by topic.
+    TopicTally { spec: SummarySpec, changed_since: Option<LedgerTime>, topics: Topics, after: Option<ResponseKey> },
 }
 
 /// A [`SummarySpec`] with one layout, and without a filter or cursor.
@@ -71,6 +74,7 @@ impl ResponseQuery {
                 let spec = PlainSummarySpec { campaign, questions, range, interval, by, newest };
                 is_plain.then(|| ResponseQuery::PlainSummary { spec, after: after.clone() })
             }
+            ResponseQuery::TopicTally { .. } if version < Version::TOPICS => None,
             ResponseQuery::UnarchivedUsage if version < Version::ARCHIVES => Some(ResponseQuery::Usage),
             ResponseQuery::PendingDuplicates if version < Version::ONCE_PER_PERSON => None,
             ResponseQuery::Tally { .. } if version < Version::RESPONSE_SYNC => None,
@@ -83,6 +87,7 @@ impl ResponseQuery {
             | ResponseQuery::PlainSummary { .. }
             | ResponseQuery::Summary { .. }
             | ResponseQuery::Tally { .. }
+            | ResponseQuery::TopicTally { .. }
             | ResponseQuery::Changed { .. }
             | ResponseQuery::UnarchivedUsage
             | ResponseQuery::PendingDuplicates => Some(self.clone()),

@@ -3,6 +3,7 @@
 //! Summaries, exports, filters, follow-ups and chat messages all read answers through the [`QuestionMap`].
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -13,6 +14,7 @@ use super::ResponseRecord;
 use super::json::{self, Text};
 use super::layouts::{Layout, Span};
 use super::questions::{Answer, Question, QuestionKind};
+use super::topics::Topics;
 use crate::ledger::model::ids::VariantId;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::storage::extensible::impl_extensible;
@@ -25,6 +27,9 @@ pub struct QuestionMap {
     layouts: Vec<Arc<Layout>>,
     /// Oldest first.
     spans: Vec<MappedSpan>,
+    /// Set only for a read that names `$topic`. Earlier releases lack the field, so the query carries it.
+    #[serde(skip)]
+    pub(crate) topics: Option<Topics>,
 }
 
 /// A question across all revisions whose answers can be counted together.
@@ -95,6 +100,13 @@ pub(super) struct Answered<'a> {
     pub answer: Option<Answer>,
 }
 
+/// The keys under which the answers to one question of one layout are counted.
+pub(crate) struct Keys<'a> {
+    pub question: &'a MappedQuestion,
+    /// The key of each of [`Question::labels`].
+    pub labels: BTreeMap<String, &'a str>,
+}
+
 type Fields<'a> = [(Text<'a>, &'a RawValue)];
 
 impl Origin {
@@ -154,7 +166,7 @@ impl QuestionMap {
                 });
             }
         }
-        QuestionMap { questions, layouts, spans }
+        QuestionMap { questions, layouts, spans, topics: None }
     }
 
     /// Returns the map of a campaign that has only ever had these questions.
@@ -171,7 +183,12 @@ impl QuestionMap {
         let main = MappedLayout { layout: 0, targets, has_current_keys: true };
         let span = MappedSpan { first_revision: 1, saved_at: LedgerTime(0), main, variants: Vec::new() };
         let mapped = questions.iter().map(mapped).collect();
-        QuestionMap { questions: mapped, layouts: vec![Arc::new(Layout { questions, buttons: Vec::new() })], spans: vec![span] }
+        QuestionMap {
+            questions: mapped,
+            layouts: vec![Arc::new(Layout { questions, buttons: Vec::new() })],
+            spans: vec![span],
+            topics: None,
+        }
     }
 
     /// Returns whether the campaign has had more than one layout.
@@ -188,6 +205,7 @@ impl QuestionMap {
         let targets = mapped.flat_map(|own| &own.targets).map(|target| size_of::<Target>() + size_of_val(&*target.labels));
         QUESTION_BYTES * (self.questions.len() + self.layouts.iter().map(|layout| layout.questions.len()).sum::<usize>())
             + targets.sum::<usize>()
+            + self.topics.as_ref().map_or(0, Topics::bytes)
     }
 
     /// Returns the layouts that a user may have answered, with that of the answer's revision first. A revision from before
@@ -201,6 +219,26 @@ impl QuestionMap {
     /// Returns the questions that a user saw.
     pub(crate) fn questions_seen(&self, origin: &Origin) -> &[Question] {
         self.seen(origin).next().map_or(&[][..], |own| self.layouts[own.layout].questions.as_slice())
+    }
+
+    /// Returns the keys of the question that a user saw with this ID.
+    pub(crate) fn keys_of(&self, origin: &Origin, id: &str) -> Option<Keys<'_>> {
+        let seen = self.answers(origin, &[]).into_iter().find(|seen| seen.question.id == id)?;
+        let question = &self.questions[seen.target.question];
+        let keys = seen.target.labels.iter().map(|label| question.labels[*label].key.as_str());
+        Some(Keys { question, labels: seen.question.labels().into_iter().zip(keys).collect() })
+    }
+
+    /// Returns the names of a response's topics. A custom view has no questions, so each of its strings is a comment.
+    pub(super) fn topics_of(&self, record: &ResponseRecord) -> Vec<&str> {
+        let (Some(topics), Some(data)) = (&self.topics, &record.data) else { return Vec::new() };
+        let origin = Origin::from(record);
+        let is_comment = |name: &str| match self.questions_seen(&origin) {
+            [] => !name.starts_with('$'),
+            _ => self.seen(&origin).flat_map(|own| &self.layouts[own.layout].questions).any(|question| question.has_comment_in(name)),
+        };
+        let answers = json::fields(&data.0).into_iter().filter(|(Text(name), _)| is_comment(name));
+        topics.find_in(&answers.filter_map(|(_, answer)| serde_json::from_str(answer.get()).ok()).collect::<Vec<_>>())
     }
 
     /// Returns the text that a user saw on the button with this position, which starts at 1.

@@ -126,6 +126,15 @@ impl Question {
         matches!(self.kind, QuestionKind::Number { .. } | QuestionKind::One(_))
     }
 
+    /// Returns whether the answer with this name holds text that the user typed for this question.
+    pub(super) fn has_comment_in(&self, name: &str) -> bool {
+        match self.kind {
+            QuestionKind::Text { .. } => name == self.id,
+            QuestionKind::One(_) | QuestionKind::Some(_) => name.strip_suffix(".other") == Some(&self.id),
+            QuestionKind::Number { .. } | QuestionKind::Info => false,
+        }
+    }
+
     /// Returns the names under which answers are counted: ratings or choice IDs.
     #[must_use]
     pub fn labels(&self) -> Vec<String> {
@@ -175,6 +184,13 @@ impl Question {
             QuestionKind::Info => Some(0),
         };
         selected.map_or(Answer::Invalid, Answer::Valid)
+    }
+
+    /// Returns the branch target of each possible answer. `None` stands for the next question.
+    pub(crate) fn possible_targets(&self, can_be_skipped: bool) -> impl Iterator<Item = Option<&str>> {
+        // Several choices lead where one of them would lead alone.
+        let answers = (0..self.labels().len().max(1)).map(|index| Answer::Valid(1 << index));
+        answers.chain(can_be_skipped.then_some(Answer::Skipped)).map(|answer| self.branch_for(answer))
     }
 
     /// Returns the target of the first branch that matches the answer.

@@ -15,6 +15,7 @@ use super::json::{self, Text};
 use super::query::TimeRange;
 use super::question_map::{Answered, Origin, QuestionMap};
 use super::questions::{Answer, QuestionKind, first_unanswered, is_language};
+use super::topics::BY_TOPIC;
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 
@@ -35,7 +36,8 @@ pub struct SummarySpec {
     pub range: TimeRange,
     pub filter: Option<ResponseFilter>,
     pub interval: Option<Interval>,
-    /// The attribute to group by, a question's key after [`ANSWER_PREFIX`], [`BY_LANGUAGE`] or [`BY_VARIANT`].
+    /// The attribute to group by, a question's key after [`ANSWER_PREFIX`], [`BY_LANGUAGE`], [`BY_VARIANT`] or
+    /// `$topic`.
     pub by: Option<String>,
     /// If above 0, this many of the newest responses are returned and nothing is counted.
     pub newest: usize,
@@ -239,10 +241,8 @@ impl Tally {
         let period = spec.interval.map(|interval| interval.start_of(record.at));
         let values = match spec.by.as_deref() {
             Some(BY_VARIANT) => vec![record.variant.as_ref().map(ToString::to_string)],
-            _ if spec.is_by_client_data() => match spec.valid_values(&data, &answers) {
-                values if values.is_empty() => vec![None],
-                values => values.into_iter().map(Some).collect(),
-            },
+            Some(BY_TOPIC) => or_missing(spec.map.topics_of(record)),
+            _ if spec.is_by_client_data() => or_missing(spec.valid_values(&data, &answers)),
             by => group_values(by.and_then(|name| json::field(if is_by_language { &data } else { &attributes }, name))),
         };
         for value in values {
@@ -291,6 +291,22 @@ impl Tally {
             *own = Progress { skipped: own.skipped + other.skipped, left: own.left + other.left, open: own.open + other.open };
         }
         other.newest.iter().for_each(|response| self.keep_if_newest(spec, response));
+    }
+
+    /// Returns the values of `by` with their numbers of responses, largest first and then by value.
+    pub(crate) fn ranked_values(&self) -> Vec<(&str, u64)> {
+        let mut sizes: BTreeMap<&str, u64> = BTreeMap::new();
+        for (value, group) in self.groups.iter().filter_map(|(key, group)| Some((key.value.as_deref()?, group))) {
+            *sizes.entry(value).or_default() += group.responses;
+        }
+        let mut ranked = Vec::from_iter(sizes);
+        ranked.sort_by_key(|(_, responses)| Reverse(*responses));
+        ranked
+    }
+
+    /// Removes the groups of all other values of `by`. The group for a missing value stays.
+    pub(crate) fn retain_values(&mut self, values: &BTreeSet<String>) {
+        self.groups.retain(|key, _| key.value.as_ref().is_none_or(|value| values.contains(value)));
     }
 
     /// Keeps the most frequent values of `by` that fit in these limits, and counts the others as missing.
@@ -357,6 +373,11 @@ impl GroupTally {
             other.counts.iter().enumerate().for_each(|(label, count)| *slot(&mut own.counts, label) += count);
         }
     }
+}
+
+/// Returns a group for each value, or the group for a missing value if there are none.
+fn or_missing(values: Vec<impl Into<String>>) -> Vec<Option<String>> {
+    if values.is_empty() { vec![None] } else { values.into_iter().map(|value| Some(value.into())).collect() }
 }
 
 /// Returns the groups in which an attribute value counts. A list counts once in each of its distinct values.

@@ -149,6 +149,7 @@ fn options(fields: &Fields<'_>) -> Result<CampaignOptions, BodyError> {
         on_request: fields.word("on_request", &[("once", OnRequest::Once), ("repeat", OnRequest::Repeat)])?,
         is_manual: fields.value("automatic").is_some() && !fields.flag("automatic")?,
         is_for_visitors: fields.flag("visitors")?,
+        goal_tuning: experiment::tuning(fields).map_err(|error| error.under("goal"))?,
     })
 }
 
@@ -162,6 +163,13 @@ pub(crate) fn inherit_steps(body: &[u8], spec: &mut CampaignSpec, launched: &Cam
     if let Some(payload) = survey(spec).filter(|_| !has_steps && survey(launched).is_some()) {
         spec.engagement.steps = spec.engagement.steps.min(launched.engagement.steps);
         spec.engagement.fingerprint = fingerprint(&spec.engagement, &payload);
+    }
+}
+
+/// Keeps the `tuning` of a goal if an edit omits it, as an older client does.
+pub(crate) fn inherit_tuning(body: &[u8], spec: &mut CampaignSpec, stored: &CampaignSpec) {
+    if Fields::read(body, FIELDS).is_ok_and(|fields| experiment::omits_tuning(&fields)) {
+        spec.options.goal_tuning = stored.options.goal_tuning;
     }
 }
 
@@ -190,7 +198,9 @@ pub(crate) fn complete_launch(body: &[u8], spec: &CampaignSpec, draft: &Campaign
         on_request,
         is_manual,
         is_for_visitors,
+        goal_tuning,
     } = &mut spec.options;
+    keep(&fields, "goal", goal_tuning, &draft.options.goal_tuning);
     let kept = [
         keep(&fields, "variants", variants, &draft.options.variants),
         keep(&fields, "goal", goal, &draft.options.goal),

@@ -9,7 +9,7 @@ use serde_json::value::RawValue;
 use super::fields::{BodyError, Fields, text_of};
 use super::{publish, targeting};
 use crate::ledger::campaign::CampaignSpec;
-use crate::ledger::campaign::experiment::{Goal, VARIANTS_MAX, Variant, WITHIN_MAX};
+use crate::ledger::campaign::experiment::{Goal, TUNING_DEFAULT, VARIANTS_MAX, Variant, WITHIN_MAX};
 use crate::ledger::campaign::follow_up::REMEMBER_MAX;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{EventName, VariantId};
@@ -20,6 +20,8 @@ use crate::protocol::duration::DAY;
 use crate::protocol::kinds::{self, Fault};
 use crate::protocol::personalize;
 
+const GOAL_FIELDS: &[&str] = &["event", "match", "within", "tuning"];
+const TUNING: RangeInclusive<i64> = 1..=1_000_000_000;
 const WEIGHT: RangeInclusive<i64> = 1..=10_000;
 const WITHIN: RangeInclusive<Millis> = Millis(1_000)..=WITHIN_MAX;
 const WITHIN_DEFAULT: Millis = Millis(3 * DAY);
@@ -53,12 +55,26 @@ fn variant(variant: &RawValue, earlier: &[Variant]) -> Result<Variant, BodyError
 }
 
 pub(super) fn goal(goal: &RawValue) -> Result<Goal, BodyError> {
-    let fields = Fields::read(goal.get().as_bytes(), &["event", "match", "within"])?;
+    let fields = Fields::read(goal.get().as_bytes(), GOAL_FIELDS)?;
     Ok(Goal {
         event: fields.id("event", EventName::parse)?,
         condition: fields.value("match").map(targeting::condition).transpose()?,
         within: fields.duration("within", WITHIN)?.unwrap_or(WITHIN_DEFAULT),
     })
+}
+
+/// Parses the `tuning` of a campaign's goal. The default is `None`, so that older nodes can read it.
+pub(super) fn tuning(campaign: &Fields<'_>) -> Result<Option<u32>, BodyError> {
+    let Some(goal) = campaign.value("goal") else { return Ok(None) };
+    let tuning = Fields::read(goal.get().as_bytes(), GOAL_FIELDS)?.integer("tuning", TUNING)?;
+    Ok(tuning.map(|tuning| tuning as u32).filter(|tuning| *tuning != TUNING_DEFAULT))
+}
+
+/// Returns whether a campaign has a goal that leaves out `tuning`.
+pub(super) fn omits_tuning(campaign: &Fields<'_>) -> bool {
+    campaign
+        .value("goal")
+        .is_some_and(|goal| Fields::read(goal.get().as_bytes(), GOAL_FIELDS).is_ok_and(|goal| goal.raw("tuning").is_none()))
 }
 
 pub(super) fn remembered(fields: &Fields<'_>) -> Result<Vec<String>, BodyError> {

@@ -11,6 +11,7 @@ pub mod bulk;
 pub mod campaign;
 pub mod targeting;
 pub(crate) mod settings;
+pub(crate) mod topics;
 mod experiment;
 pub(crate) mod estimate;
 pub mod cursor;

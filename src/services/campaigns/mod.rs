@@ -41,7 +41,7 @@ pub use summary::{GROUPS_MAX, Page, Selection, VALUES_MAX};
 pub(crate) use visitors::is_survey;
 
 use self::history::Mode;
-use self::summary::TallyCache;
+use self::summary::{RANKED_VALUES_MAX, TallyCache};
 use self::visitors::VisitorCache;
 use crate::interfaces::calls::{CallError, Users};
 use crate::interfaces::owners::Owners;
@@ -83,7 +83,9 @@ pub enum CampaignError {
     Late,
     #[error("the limit of {KNOWN_MAX} stored campaigns is reached; hint: export the responses of an ended campaign and delete it")]
     TooManyStored,
-    #[error("`by` has more than {VALUES_MAX} distinct values; hint: choose another attribute, or export the responses")]
+    #[error(
+        "`by` has more than {VALUES_MAX} distinct values; hint: `top` selects the largest of up to {RANKED_VALUES_MAX} values; otherwise choose another attribute, or export the responses"
+    )]
     TooManyValues,
     #[error("`interval` gives more than {GROUPS_MAX} groups; hint: use a longer interval or a shorter range")]
     TooManyGroups,

@@ -7,10 +7,10 @@ use std::f64::consts::PI;
 
 use serde::Serialize;
 
+use crate::ledger::campaign::experiment::TUNING_DEFAULT;
+
 /// The accepted probability that an experiment without an effect ever gets a verdict.
 const ALPHA: f64 = 0.05;
-/// The sample size for which the interval is tightest.
-const TUNING: f64 = 5_000.0;
 /// An arm needs this many users who converted, and as many who did not. With fewer, its variance is unreliable.
 const OUTCOMES_MIN: u64 = 10;
 const MISMATCH_P: f64 = 0.001;
@@ -59,11 +59,16 @@ impl Arm {
 /// Compares a variant with the baseline, as one of `comparison_count` comparisons that share the error probability.
 #[must_use]
 pub fn compare(baseline: Arm, variant: Arm, comparison_count: usize) -> Comparison {
+    compare_tuned(baseline, variant, comparison_count, TUNING_DEFAULT)
+}
+
+/// Like [`compare`], with an interval that is tightest when both arms together have `tuning` users.
+pub(crate) fn compare_tuned(baseline: Arm, variant: Arm, comparison_count: usize, tuning: u32) -> Comparison {
     let difference = (baseline.users > 0 && variant.users > 0).then(|| variant.rate() - baseline.rate());
     let interval = difference.filter(|_| baseline.has_enough_outcomes() && variant.has_enough_outcomes()).map(|difference| {
         let log_alpha = -2.0 * (ALPHA / comparison_count as f64).ln();
         // The paper's n times rho squared.
-        let size = (baseline.users + variant.users) as f64 * (log_alpha + log_alpha.ln_1p()) / TUNING;
+        let size = (baseline.users + variant.users) as f64 * (log_alpha + log_alpha.ln_1p()) / f64::from(tuning);
         let variance = baseline.variance_of_rate() + variant.variance_of_rate();
         let radius = (variance * (1.0 + 1.0 / size) * (size.ln_1p() + log_alpha)).sqrt();
         [difference - radius, difference + radius]
@@ -132,6 +137,12 @@ mod tests {
     }
 
     #[test]
+    fn lower_tuning_decides_a_small_experiment() {
+        let verdicts = [TUNING_DEFAULT, 500].map(|tuning| compare_tuned(arm(13, 79), arm(59, 130), 1, tuning).verdict);
+        assert_eq!(verdicts, [Verdict::Undecided, Verdict::Better]);
+    }
+
+    #[test]
     fn small_samples_have_no_result() {
         let has_interval = |converted| compare(arm(converted, 100), arm(50, 100), 1).interval.is_some();
         assert_eq!([9, 10, 90, 91].map(has_interval), [false, true, true, false]);
@@ -141,7 +152,7 @@ mod tests {
 
     /// Simulates 20,000 users who all convert at `rate`, and inspects the result after every 100. The first of
     /// `percents` is the baseline.
-    fn ever_has_verdict(rng: &mut StdRng, percents: &[u64], rate: f64) -> bool {
+    fn ever_has_verdict(rng: &mut StdRng, percents: &[u64], rate: f64, tuning: u32) -> bool {
         // Drawing the number of users until the next conversion is much faster than drawing each user.
         let mut gap = || ((1.0 - rng.random::<f64>()).ln() / (1.0 - rate).ln()) as u64 + 1;
         let mut arms: Vec<(Arm, u64)> = percents.iter().map(|_| (Arm::default(), gap())).collect();
@@ -153,7 +164,7 @@ mod tests {
                     *next_conversion += gap();
                 }
             }
-            arms[1..].iter().any(|(variant, _)| compare(arms[0].0, *variant, arms.len() - 1).verdict != Verdict::Undecided)
+            arms[1..].iter().any(|(variant, _)| compare_tuned(arms[0].0, *variant, arms.len() - 1, tuning).verdict != Verdict::Undecided)
         })
     }
 
@@ -161,8 +172,10 @@ mod tests {
     fn at_most_5_percent_of_experiments_without_an_effect_ever_get_a_verdict() {
         let mut rng = StdRng::seed_from_u64(1);
         for (percents, rate) in [(&[10, 90][..], 0.02), (&[10, 45, 45], 0.02), (&[50, 50], 0.1)] {
-            let count = (0..2_000).filter(|_| ever_has_verdict(&mut rng, percents, rate)).count();
-            assert!((1..=100).contains(&count), "{count} of 2,000 for {percents:?} at a rate of {rate}");
+            for tuning in [TUNING_DEFAULT, 500] {
+                let count = (0..2_000).filter(|_| ever_has_verdict(&mut rng, percents, rate, tuning)).count();
+                assert!((1..=100).contains(&count), "{count} of 2,000 for {percents:?} at a rate of {rate}, tuned for {tuning}");
+            }
         }
     }
 }

@@ -18,6 +18,9 @@ use crate::ledger::responses::summary::{Interval, PageCursor, SummarySpec, Tally
 
 /// Maximum number of distinct values of the attribute that a summary groups by.
 pub const VALUES_MAX: usize = 500;
+/// Limits on the distinct values among which a summary with `top` finds the largest.
+pub(super) const RANKED_VALUES_MAX: usize = 100_000;
+const RANKING_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Maximum number of groups in a summary.
 pub const GROUPS_MAX: usize = 10_000;
 /// The number of shards that one summary scans concurrently.
@@ -59,7 +62,37 @@ impl Campaigns {
     /// # Errors
     /// [`CampaignError`].
     pub async fn summary(&self, selection: &Selection, interval: Option<Interval>, by: Option<String>) -> Result<Tally, CampaignError> {
-        self.tally(&SummarySpec { interval, by, ..selection.spec() }).await
+        let spec = SummarySpec { interval, by, ..selection.spec() };
+        // Made-up values must not take the result away from everyone.
+        self.tally(&spec, if spec.is_by_client_data() { &Keep::Frequent } else { &Keep::All }).await
+    }
+
+    /// Like [`Campaigns::summary`], for the `top` values of `by` that have the most responses. Also returns the sum of
+    /// the other values' counts.
+    pub(crate) async fn summary_of_largest(
+        &self,
+        selection: &Selection,
+        interval: Option<Interval>,
+        by: Option<String>,
+        top: usize,
+    ) -> Result<(Tally, u64), CampaignError> {
+        let largest = |tally: &Tally| -> (BTreeSet<String>, u64) {
+            let mut ranked = tally.ranked_values().into_iter();
+            (ranked.by_ref().take(top).map(|(value, _)| value.to_owned()).collect(), ranked.map(|(_, responses)| responses).sum())
+        };
+        let spec = SummarySpec { interval, by, ..selection.spec() };
+        match self.tally(&spec, &Keep::All).await {
+            Ok(mut tally) => {
+                let (values, omitted) = largest(&tally);
+                tally.retain_values(&values);
+                Ok((tally, omitted))
+            }
+            Err(CampaignError::TooManyValues | CampaignError::TooManyGroups) => {
+                let (values, omitted) = largest(&self.tally(&SummarySpec { interval: None, ..spec.clone() }, &Keep::Sizes).await?);
+                Ok((self.tally(&spec, &Keep::Only(Arc::new(values))).await?, omitted))
+            }
+            Err(error) => Err(error),
+        }
     }
 
     /// Returns the `limit` newest responses that are older than `after`.
@@ -67,27 +100,28 @@ impl Campaigns {
     /// # Errors
     /// [`CampaignError`].
     pub async fn page(&self, selection: &Selection, after: Option<PageCursor>, limit: usize) -> Result<Page, CampaignError> {
-        let mut responses = self.tally(&SummarySpec { newest: limit + 1, after, ..selection.spec() }).await?.newest;
+        let mut responses = self.tally(&SummarySpec { newest: limit + 1, after, ..selection.spec() }, &Keep::All).await?.newest;
         let has_more = responses.len() > limit;
         responses.truncate(limit);
         Ok(Page { next: responses.last().filter(|_| has_more).map(PageCursor::from), responses })
     }
 
-    async fn tally(&self, spec: &SummarySpec) -> Result<Tally, CampaignError> {
+    async fn tally(&self, spec: &SummarySpec, keep: &Keep) -> Result<Tally, CampaignError> {
         let digest =
             |usage: StoreUsage| usage.campaigns.iter().find(|usage| usage.campaign == spec.campaign).map_or(0, |usage| usage.digest);
         let digests: Vec<u64> = self.upgraded_usage().await?.into_iter().map(digest).collect();
         let shards = (0..).map(ShardId).zip(digests);
-        let mut tallies = stream::iter(shards).map(|(shard, digest)| self.shard_tally(spec, shard, digest)).buffer_unordered(SCANS_MAX);
+        let mut tallies =
+            stream::iter(shards).map(|(shard, digest)| self.shard_tally(spec, keep, shard, digest)).buffer_unordered(SCANS_MAX);
         let mut total = Tally::default();
         while let Some(tally) = tallies.try_next().await? {
-            add_within_limits(&mut total, spec, &tally)?;
+            keep.add_within_limits(&mut total, spec, &tally)?;
         }
         Ok(total)
     }
 
-    async fn shard_tally(&self, spec: &SummarySpec, shard: ShardId, digest: u64) -> Result<Arc<Tally>, CampaignError> {
-        if let Some(cached) = self.tallies.get(spec, shard, digest) {
+    async fn shard_tally(&self, spec: &SummarySpec, keep: &Keep, shard: ShardId, digest: u64) -> Result<Arc<Tally>, CampaignError> {
+        if let Some(cached) = self.tallies.get(spec, keep, shard, digest) {
             return Ok(cached);
         }
         let (mut total, mut after, mut is_cacheable) = (Tally::default(), None, true);
@@ -96,19 +130,24 @@ impl Campaigns {
             let page_start = total.newest.last().filter(|_| total.newest.len() == spec.newest).map(|oldest| oldest.record.at);
             let range = TimeRange { from: spec.range.from.max(page_start), ..spec.range };
             let part = || SummarySpec { range, ..spec.clone() };
-            let query = ResponseQuery::Tally { spec: part(), changed_since: spec.changed_since, after: after.clone() };
+            let changed_since = spec.changed_since;
+            let query = match spec.map.topics.clone() {
+                Some(topics) => ResponseQuery::TopicTally { spec: part(), changed_since, topics, after: after.clone() },
+                None => ResponseQuery::Tally { spec: part(), changed_since, after: after.clone() },
+            };
             let mut reply = self.parts.read.responses(shard, &query).await?;
-            if reply == ResponseReply::NoStore && spec.changed_since.is_none() {
+            if reply == ResponseReply::NoStore && changed_since.is_none() && spec.map.topics.is_none() {
                 // This owner counts by older rules. Its upgrade will change the counts, but not the digest.
                 is_cacheable = false;
                 reply = self.parts.read.responses(shard, &ResponseQuery::Summary { spec: part(), after }).await?;
             }
-            let (tally, now, next) = match reply {
+            let (mut tally, now, next) = match reply {
                 ResponseReply::Tally { tally, digest, next } => (tally, digest, next),
                 ResponseReply::NoStore => return Err(CallError::TooNew.into()),
                 _ => return Err(ReadError.into()),
             };
-            add_within_limits(&mut total, spec, &tally)?;
+            keep.trim(&mut tally);
+            keep.add_within_limits(&mut total, spec, &tally)?;
             is_cacheable &= now == digest;
             if next.is_none() {
                 break;
@@ -119,11 +158,13 @@ impl Campaigns {
         if is_cacheable {
             self.tallies.insert(CachedTally {
                 spec: spec.clone(),
+                keep: keep.clone(),
                 shard,
                 digest,
                 bytes: ENTRY_BYTES
                     + spec.map.bytes()
                     + spec.filter.as_ref().map_or(0, |filter| filter.condition().text().len())
+                    + keep.bytes()
                     + tally.bytes(),
                 tally: Arc::clone(&tally),
             });
@@ -132,16 +173,46 @@ impl Campaigns {
     }
 }
 
-fn add_within_limits(total: &mut Tally, spec: &SummarySpec, tally: &Tally) -> Result<(), CampaignError> {
-    total.add(spec, tally);
-    // Made-up values must not take the result away from everyone.
-    if spec.is_by_client_data() && total.groups.len() > VALUES_MAX {
-        total.keep_frequent_values(VALUES_MAX, GROUPS_MAX);
+/// What a scan keeps of the groups that the shards return.
+#[derive(Clone, PartialEq, Eq)]
+enum Keep {
+    All,
+    /// The most frequent values that fit. The others count as missing.
+    Frequent,
+    /// Only each value's number of responses, so that many more values fit.
+    Sizes,
+    Only(Arc<BTreeSet<String>>),
+}
+
+impl Keep {
+    /// Removes what is not needed from one reply.
+    fn trim(&self, tally: &mut Tally) {
+        match self {
+            Keep::All | Keep::Frequent => {}
+            Keep::Sizes => tally.groups.values_mut().for_each(|group| group.questions.clear()),
+            Keep::Only(values) => tally.retain_values(values),
+        }
     }
-    if total.groups.keys().filter_map(|key| key.value.as_deref()).collect::<BTreeSet<_>>().len() > VALUES_MAX {
-        return Err(CampaignError::TooManyValues);
+
+    fn add_within_limits(&self, total: &mut Tally, spec: &SummarySpec, tally: &Tally) -> Result<(), CampaignError> {
+        total.add(spec, tally);
+        if *self == Keep::Frequent && total.groups.len() > VALUES_MAX {
+            total.keep_frequent_values(VALUES_MAX, GROUPS_MAX);
+        }
+        let values = total.groups.keys().filter_map(|key| key.value.as_deref());
+        if *self == Keep::Sizes {
+            let fits = values.count() <= RANKED_VALUES_MAX && total.bytes() <= RANKING_BYTES_MAX;
+            return if fits { Ok(()) } else { Err(CampaignError::TooManyValues) };
+        }
+        if values.collect::<BTreeSet<_>>().len() > VALUES_MAX {
+            return Err(CampaignError::TooManyValues);
+        }
+        if total.groups.len() > GROUPS_MAX { Err(CampaignError::TooManyGroups) } else { Ok(()) }
     }
-    if total.groups.len() > GROUPS_MAX { Err(CampaignError::TooManyGroups) } else { Ok(()) }
+
+    fn bytes(&self) -> usize {
+        if let Keep::Only(values) = self { values.iter().map(String::len).sum() } else { 0 }
+    }
 }
 
 /// The latest counts for each spec and shard, oldest first.
@@ -150,6 +221,7 @@ pub(super) struct TallyCache(Mutex<VecDeque<CachedTally>>);
 
 struct CachedTally {
     spec: SummarySpec,
+    keep: Keep,
     shard: ShardId,
     /// The digest of the responses that were counted.
     digest: u64,
@@ -158,17 +230,17 @@ struct CachedTally {
 }
 
 impl TallyCache {
-    fn get(&self, spec: &SummarySpec, shard: ShardId, digest: u64) -> Option<Arc<Tally>> {
+    fn get(&self, spec: &SummarySpec, keep: &Keep, shard: ShardId, digest: u64) -> Option<Arc<Tally>> {
         let entries = self.entries();
         entries
             .iter()
-            .find(|entry| (entry.shard, entry.digest) == (shard, digest) && entry.spec == *spec)
+            .find(|entry| (entry.shard, entry.digest) == (shard, digest) && entry.spec == *spec && entry.keep == *keep)
             .map(|entry| Arc::clone(&entry.tally))
     }
 
     fn insert(&self, new: CachedTally) {
         let mut entries = self.entries();
-        entries.retain(|entry| entry.shard != new.shard || entry.spec != new.spec);
+        entries.retain(|entry| entry.shard != new.shard || entry.spec != new.spec || entry.keep != new.keep);
         entries.push_back(new);
         let mut bytes: usize = entries.iter().map(|entry| entry.bytes).sum();
         while bytes > CACHE_BYTES_MAX

@@ -39,6 +39,11 @@ impl ResponseStore {
             ResponseQuery::Tally { spec, changed_since, after } => {
                 self.tally(&SummarySpec { changed_since: *changed_since, ..spec.clone() }, after.as_ref())
             }
+            ResponseQuery::TopicTally { spec, changed_since, topics, after } => {
+                let mut spec = SummarySpec { changed_since: *changed_since, ..spec.clone() };
+                spec.map.topics = Some(topics.clone());
+                self.tally(&spec, after.as_ref())
+            }
         }
     }
 

@@ -1,4 +1,5 @@
 //! Short links, added questions and response deletions, which 0.5.0 introduced, work at every stage of an upgrade.
+//! So does `top`, while topics and `goal.tuning` wait for the last node.
 
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -33,11 +34,26 @@ async fn survey_features_of_5274d2f_work_throughout_an_upgrade() {
             let deletion = send(&api, Method::DELETE, &format!("{SURVEY}/responses/{user}"), &Value::Null).await;
             assert!(deletion.status < 300, "{user}: {}", deletion.text);
         }
+        check_newer_features(&cluster.member(0).admin(), stage + 1 == NODES).await;
     }
 
     complete(&cluster, 0, &released_link).await;
     let responses = send(&cluster.member(0).admin(), Method::GET, &format!("{SURVEY}/responses"), &Value::Null).await.lines();
     assert_eq!(responses.iter().map(|response| &response["user"]).collect::<Vec<_>>(), ["ann"]);
+    let summary = send(&cluster.member(1).admin(), Method::GET, &format!("{SURVEY}/summary?by=$topic"), &Value::Null).await.ok(200);
+    assert_eq!(summary["groups"][0]["value"], "Speed");
+}
+
+async fn check_newer_features(api: &Api, is_upgrade_complete: bool) {
+    send(api, Method::PUT, "/v1/topics", &json!({"topics": [{"name": "Speed", "keywords": ["speed"]}]})).await.ok(200);
+    assert_eq!(send(api, Method::GET, &format!("{SURVEY}/summary?by=plan&top=1"), &Value::Null).await.ok(200)["omitted"], 0);
+    let tuned = json!({"engagement": {"payload": 1}, "audience": "listed", "goal": {"event": "paid", "tuning": 500}});
+    if is_upgrade_complete {
+        assert_eq!(send(api, Method::PUT, "/v1/campaigns/tuned", &tuned).await.json()["goal"]["tuning"], 500);
+    } else {
+        api.send(api.request(Method::PUT, "/v1/campaigns/tuned").json(&tuned)).await.problem(503, "unavailable");
+        api.get(&format!("{SURVEY}/summary?by=$topic")).await.problem(503, "unavailable");
+    }
 }
 
 async fn add_question(api: &Api, questions: &mut Vec<Value>) {

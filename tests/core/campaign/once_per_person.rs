@@ -17,7 +17,7 @@ use serde_json::json;
 use super::archives::{named, save};
 use super::campaigns::{nps, put};
 use super::responses::{change, store_of, text};
-use crate::audience::targeting::{DAY, explain, restart};
+use crate::audience::targeting::{DAY, explain, patch, restart};
 use crate::delivery::merges::{merge, step, user};
 use crate::harness::*;
 
@@ -251,6 +251,21 @@ fn completed_campaign_ticks_its_item_and_stays_completed_until_archived() {
     assert_eq!(harness.request("phone", "tour").0, Completed);
     change(&mut harness, "tour", Change::Archive { if_unchanged: None });
     assert_eq!(harness.request("phone", "tour").0, Unavailable);
+}
+
+#[test]
+fn attribute_ticks_its_item_from_rule_version_11() {
+    for (version, expected) in [(Version::TENTH, &[][..]), (Version::NEWEST, &[r#"{"a":true}"#])] {
+        let mut spec = nps();
+        let items = json!([{"id": "a", "done": "{{has_team}}"}, {"id": "b", "done": "{{unlisted}}"}]);
+        spec.engagement.payload = Payload(json!({"kind": "engage.checklist", "items": items}).to_string().into());
+        spec.options.personalize = vec!["has_team".to_owned()];
+        let mut harness = connected(version, spec);
+        harness.ack("phone", "nps", 0);
+        restart(&mut harness);
+        patch(&mut harness, &json!({"has_team": true, "unlisted": true}));
+        assert_eq!(counted(&harness), expected);
+    }
 }
 
 #[test]

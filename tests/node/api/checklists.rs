@@ -3,6 +3,9 @@
 use serde_json::{Value, json};
 
 use super::responses::start_survey;
+use super::targeting::{Campaign, set_attributes};
+use crate::nodes::common;
+use crate::support::device::Device;
 use crate::support::fresh;
 use crate::support::survey::Survey;
 
@@ -87,4 +90,20 @@ async fn withdrawing_a_requested_campaign_names_its_checklists() {
         }
     }
     assert!(plain.delete().await.ok(200)["warnings"].is_null());
+}
+
+#[tokio::test]
+async fn attribute_ticks_an_open_checklist() {
+    let items = json!(["early", "late", "never"].map(|id| json!({"id": id, "text": id, "done": format!("{{{{{id}}}}}")})));
+    let campaign = Campaign::start(json!({"engagement": {"payload": checklist(&items)}, "personalize": ["early", "late", "never"]})).await;
+    let user = campaign.user().await;
+    let mut device = Device::connect(common(), &user, "phone").await;
+    let offer = device.offers_until_caught_up().await.remove(0);
+    set_attributes(&campaign.api, &user, &json!({"early": true})).await.ok(200);
+    assert_eq!(campaign.get().await["responses"], 0, "an unseen checklist has no response");
+
+    device.ack(&offer, 0).await;
+    assert_eq!(device.expect("progress").await["data"], json!({"early": true}));
+    set_attributes(&campaign.api, &user, &json!({"early": false, "late": "true", "never": "no"})).await.ok(200);
+    assert_eq!(device.expect("progress").await["data"], json!({"early": true, "late": true}));
 }

@@ -185,3 +185,15 @@ async fn page_column_comes_last_once_a_revision_has_recorded_it() {
         assert_eq!(Vec::from_iter(table.lines().filter_map(|line| line.rsplit(',').next())), [name, "/pricing"], "{route}");
     }
 }
+
+#[tokio::test]
+async fn question_that_every_branch_skips_is_saved_with_a_warning() {
+    let survey = start_survey().await;
+    for (min, is_optional, is_reached) in [(3, false, false), (4, false, true), (3, true, true)] {
+        let next = json!([{"max": 2, "to": "last"}, {"min": min, "to": "end"}]);
+        let questions = json!([{"id": "first", "type": "rating", "title": "A", "optional": is_optional, "next": next},
+            {"id": "middle", "type": "text", "title": "B"}, {"id": "last", "type": "text", "title": "C"}]);
+        let warnings = survey.put_payload(&json!({"kind": "survey", "questions": questions})).await["warnings"].to_string();
+        assert_eq!([0, 1, 2].map(|index| !warnings.contains(&format!("questions[{index}]` is never asked"))), [true, is_reached, true]);
+    }
+}

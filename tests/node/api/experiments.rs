@@ -317,3 +317,15 @@ async fn follow_up_warns_if_its_source_often_stays_open() {
     source.patch(json!({"ended": true})).await;
     assert_eq!(warnings(dismissed()).await, "null");
 }
+
+#[tokio::test]
+async fn tuning_is_inherited_and_fixed_by_the_first_assignment() {
+    let campaign = Campaign::new(common());
+    let put = async |tuning: u32| campaign.put(json!({"goal": {"event": "paid", "tuning": tuning}})).await;
+    assert_eq!(put(0).await.problem(400, "bad_request")["field"], "goal.tuning");
+    assert_eq!(put(5_000).await.ok(201)["goal"], json!({"event": "paid", "within": "3d"}));
+    put(500).await.ok(200);
+    visit(&campaign).await;
+    assert_eq!(campaign.put(json!({"name": "Edited", "goal": {"event": "paid"}})).await.ok(200)["goal"]["tuning"], 500);
+    assert_eq!(put(5_000).await.problem(409, "different_engagement")["field"], "goal");
+}

@@ -29,6 +29,7 @@ mod settings;
 mod span_export;
 mod summary;
 mod targeting;
+mod topics;
 mod triggers;
 mod users;
 mod webhook_chat;

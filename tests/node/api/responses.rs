@@ -330,3 +330,26 @@ async fn spreadsheet_has_titles_labels_and_a_readable_time() {
     let (time, answers) = row.strip_prefix(&format!("{user},")).unwrap().split_once(',').unwrap();
     assert!(time.len() == "2027-01-15 08:00:00".len() && answers.starts_with("\"Price, Speed\",-5,"), "{row}");
 }
+
+#[tokio::test]
+async fn spreadsheet_keeps_earlier_words_and_distinguishes_equal_titles() {
+    let survey = start_survey().await;
+    let mut spec = survey.spec(1);
+    spec["personalize"] = json!(["team"]);
+    // The second revision removes choice `b` and question `why`, and the third reuses both IDs.
+    for (choice, text, question, title) in
+        [("b", "Search", "why", "Why, {{team|you}}?"), ("c", "Export", "role", "Role"), ("b", "Alerts", "why", "Survey")]
+    {
+        let choices = json!([{"id": "a", "text": "Reports"}, {"id": choice, "text": text}]);
+        spec["engagement"]["payload"]["questions"] =
+            json!([{"id": "use", "type": "one", "title": "Status", "choices": choices}, {"id": question, "type": "text", "title": title}]);
+        survey.put(&spec).await.ok(200);
+        survey.respond(&survey.user(&fresh("user")), 2, &json!({"use": choice, question: "text"})).await;
+    }
+    let csv = survey.csv("/responses?columns=words").await;
+    let rows: Vec<BTreeMap<String, String>> = csv::Reader::from_reader(csv.as_bytes()).deserialize().map(Result::unwrap).collect();
+    for (choice, column) in [("Search", "Why, you? (removed)"), ("Export", "Role (removed)"), ("Alerts", "Survey (question 2)")] {
+        let cells = [("Status (question 1)", choice), (column, "text"), ("Status", "completed"), ("survey (attribute)", &survey.id)];
+        assert!(rows.iter().any(|row| cells.iter().all(|(name, cell)| row.get(*name).is_some_and(|own| own == cell))), "{csv}");
+    }
+}

@@ -70,3 +70,27 @@ async fn attribute_with_too_many_values_is_rejected() {
     respond(500..501).await;
     assert_eq!(survey.get("/summary?by=k").await.problem(400, "bad_request")["field"], "by");
 }
+
+#[tokio::test]
+async fn top_keeps_the_largest_values_with_exact_counts() {
+    let survey = start_survey().await;
+    let respond = async |values: Value| survey.respond(&survey.user(&fresh("user")).with("k", values), 2, &json!({"nps": 9})).await;
+    let assert_largest = async |expected: Value, omitted: u32| {
+        let summary = survey.get("/summary?by=k&top=2").await.ok(200);
+        let groups = summary["groups"].as_array().unwrap();
+        assert_eq!((columns(groups, &["value", "responses"]), &summary["omitted"]), (expected, &json!(omitted)));
+        assert!(groups.iter().all(|group| group["questions"]["nps"]["count"] == group["responses"]), "{summary}");
+        assert_eq!(survey.get("/summary?by=k&top=2&interval=quarter").await.ok(200)["omitted"], omitted);
+    };
+    survey.respond(&survey.user(&fresh("user")), 2, &json!({"nps": 9})).await;
+    respond(json!(["z", "b", "aa"])).await;
+    respond(json!("z")).await;
+    assert_largest(json!([[null, 1], ["aa", 1], ["z", 2]]), 1).await;
+    for values in [0..200, 200..400, 399..599] {
+        respond(values.collect()).await;
+    }
+    assert_largest(json!([[null, 1], ["399", 2], ["z", 2]]), 600).await;
+    for (query, field) in [("by=k", "by"), ("top=2", "top"), ("by=k&top=501", "top")] {
+        assert_eq!(survey.get(&format!("/summary?{query}")).await.problem(400, "bad_request")["field"], field);
+    }
+}

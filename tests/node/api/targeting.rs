@@ -82,7 +82,7 @@ impl Campaign {
     }
 }
 
-async fn set_attributes(api: &Api, user: &str, patch: &Value) -> ApiResponse {
+pub async fn set_attributes(api: &Api, user: &str, patch: &Value) -> ApiResponse {
     api.send(api.request(Method::PATCH, &format!("/v1/users/{user}/attributes")).json(patch)).await
 }
 

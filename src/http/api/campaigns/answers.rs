@@ -71,7 +71,7 @@ pub async fn answers(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
         Format::Ndjson => None,
         Format::Csv if has_questions => {
             let columns = QuestionColumns::new(&campaign.spec().engagement.payload, campaigns.question_map(&campaign).await?);
-            Some(AnswerColumns::of(QuestionColumns { has_page: has_recorded_page(&campaigns, &campaign).await?, ..columns }))
+            Some(AnswerColumns::of(QuestionColumns { has_page: has_recorded_page(&campaigns.revisions(&campaign).await?), ..columns }))
         }
         Format::Csv => Some(AnswerColumns::Fields),
     };

@@ -293,6 +293,7 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         on_request,
         is_manual,
         is_for_visitors,
+        goal_tuning,
     } = &spec.options;
     CampaignBody {
         id: campaign.id().to_string(),
@@ -305,7 +306,7 @@ fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBod
         trigger: trigger.as_ref().map(TriggerBody::from),
         record: record.clone(),
         variants: variants.iter().map(VariantBody::from).collect(),
-        goal: goal.as_ref().map(GoalBody::from),
+        goal: goal.as_ref().map(|goal| GoalBody::new(goal, *goal_tuning)),
         winner: campaign.winner.as_ref().map(|winner| winner.variant.to_string()),
         remember: remember.clone(),
         personalize: personalize.clone(),

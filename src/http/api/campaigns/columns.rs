@@ -1,17 +1,18 @@
 //! The CSV columns of a campaign's answers and responses.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 
-use crate::interfaces::ReadError;
-use crate::ledger::campaign::Campaign;
 use crate::ledger::campaign::experiment::Variant;
+use crate::ledger::campaign::revisions::Revision;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::VariantId;
 use crate::ledger::responses::question_map::{Origin, QuestionMap};
 use crate::ledger::responses::{Response, ResponseRecord};
 use crate::protocol::kinds;
 use crate::protocol::server_message;
-use crate::services::campaigns::{Answer, Campaigns};
+use crate::services::campaigns::Answer;
 
 use super::answers::state;
 use crate::http::export::table::{self, Cell};
@@ -27,9 +28,9 @@ pub(crate) struct QuestionColumns {
     pub has_page: bool,
 }
 
-/// Returns whether any stored revision records the page of a response. `campaign` must include its payload.
-pub(super) async fn has_recorded_page(campaigns: &Campaigns, campaign: &Campaign) -> Result<bool, ReadError> {
-    Ok(campaigns.revisions(campaign).await?.iter().any(|revision| revision.spec.payloads().any(kinds::records_page)))
+/// Returns whether any of the revisions records the page of a response.
+pub(super) fn has_recorded_page(revisions: &[Arc<Revision>]) -> bool {
+    revisions.iter().any(|revision| revision.spec.payloads().any(kinds::records_page))
 }
 
 impl QuestionColumns {

@@ -114,6 +114,7 @@ impl From<&CampaignSpec> for Definition {
             on_request,
             is_manual,
             is_for_visitors,
+            goal_tuning,
         } = &spec.options;
         Definition {
             name: name.clone(),
@@ -127,7 +128,7 @@ impl From<&CampaignSpec> for Definition {
             again: None,
             record: record.clone(),
             variants: variants.iter().map(VariantBody::from).collect(),
-            goal: goal.as_ref().map(GoalBody::from),
+            goal: goal.as_ref().map(|goal| GoalBody::new(goal, *goal_tuning)),
             remember: remember.clone(),
             personalize: personalize.clone(),
             ignore_cap: ignores_cap.then_some(true),
@@ -183,11 +184,16 @@ pub struct GoalBody {
     /// How long after the user's assignment the event counts. 1s to 365d. Defaults to 3d.
     #[schema(value_type = Option<String>, pattern = r"^(0|[1-9][0-9]*)(ms|s|m|h|d)$", examples("3d"))]
     within: String,
+    /// The number of users in a variant and the baseline together for which their interval is tightest. Defaults to
+    /// 5000. An edit that omits it keeps it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 1, maximum = 1_000_000_000, examples(500))]
+    tuning: Option<u32>,
 }
 
-impl From<&Goal> for GoalBody {
-    fn from(Goal { event, condition, within }: &Goal) -> GoalBody {
-        GoalBody { event: event.to_string(), condition: condition.as_ref().map(condition_json), within: duration::format(*within) }
+impl GoalBody {
+    pub(super) fn new(Goal { event, condition, within }: &Goal, tuning: Option<u32>) -> GoalBody {
+        GoalBody { event: event.to_string(), condition: condition.as_ref().map(condition_json), within: duration::format(*within), tuning }
     }
 }
 
@@ -225,6 +231,7 @@ mod tests {
             json!({"record": ["plan"]}),
             json!({"variants": [{"id": "a", "weight": 1}, {"id": "b", "weight": 2, "control": true}]}),
             json!({"goal": {"event": "paid", "match": {"plan": "pro"}, "within": "2h"}}),
+            json!({"goal": {"event": "paid", "within": "2h", "tuning": 500}}),
             json!({"remember": ["score"]}),
             json!({"personalize": ["company"]}),
             json!({"ignore_cap": true}),

@@ -9,7 +9,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::ledger::campaign::Campaign;
-use crate::ledger::campaign::experiment::ArmCounts;
+use crate::ledger::campaign::experiment::{ArmCounts, TUNING_DEFAULT};
 use crate::ledger::campaign::options::CampaignOptions;
 use crate::protocol::code::Code;
 use crate::services::campaigns::Campaigns;
@@ -92,7 +92,8 @@ pub(super) async fn find(api: &Api, campaigns: &Campaigns, request: &HttpRequest
 
 impl ExperimentBody {
     fn new(campaign: &Campaign, arms: &[ArmCounts], crossed: i64) -> ExperimentBody {
-        let CampaignOptions { variants, goal, .. } = &campaign.spec().options;
+        let CampaignOptions { variants, goal, goal_tuning, .. } = &campaign.spec().options;
+        let tuning = goal_tuning.unwrap_or(TUNING_DEFAULT);
         // The shards are read at different times, so a sum can be negative during a merge.
         let count = |sum: i64| u64::try_from(sum).unwrap_or(0);
         let matured = |arm: &ArmCounts| Arm { converted: count(arm.matured_converted), users: count(arm.matured) };
@@ -100,7 +101,7 @@ impl ExperimentBody {
         let baseline = variants.iter().position(|variant| variant.is_control).unwrap_or(0);
         let result = |(index, arm): (usize, &ArmCounts)| {
             let Comparison { difference, interval, verdict } = match goal {
-                Some(_) if index != baseline => statistics::compare(matured(&arms[baseline]), matured(arm), arms.len() - 1),
+                Some(_) if index != baseline => statistics::compare_tuned(matured(&arms[baseline]), matured(arm), arms.len() - 1, tuning),
                 _ => Comparison::default(),
             };
             let [assigned, shown, converted, matured, matured_converted] =

@@ -12,6 +12,7 @@ pub(crate) mod links;
 mod bodies;
 mod columns;
 mod spreadsheet;
+mod wording;
 pub mod delete_response;
 mod edit_warnings;
 mod view_warnings;

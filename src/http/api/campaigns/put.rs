@@ -73,7 +73,11 @@ pub async fn put(
         Err(CampaignError::NotFound) => None,
         before => Some(before.map_err(|error| to_problem(&api, error))?),
     };
-    let draft = before.as_ref().map(|before| &before.campaign).filter(|before| before.spec().options.is_draft && !before.is_deleted());
+    let edited = before.as_ref().filter(|before| !before.campaign.is_deleted());
+    if let Some(before) = edited {
+        campaign::inherit_tuning(&body, &mut spec, before.campaign.spec());
+    }
+    let draft = edited.map(|before| &before.campaign).filter(|before| before.spec().options.is_draft);
     let is_launch = draft.is_some() && !spec.options.is_draft;
     if let Some(draft) = draft.filter(|_| is_launch && precondition == Precondition::None)
         && let Some((completed, kept)) = campaign::complete_launch(&body, &spec, draft.spec())
@@ -81,7 +85,7 @@ pub async fn put(
         spec = completed;
         warnings::warn_in_header(&request, kept_warning(&kept));
     }
-    if let Some(before) = before.as_ref().filter(|before| !before.campaign.is_deleted())
+    if let Some(before) = edited
         && campaigns.is_fixed(before, Fixed::Steps).await?
     {
         campaign::inherit_steps(&body, &mut spec, before.campaign.spec());

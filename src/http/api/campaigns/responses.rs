@@ -19,6 +19,7 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::responses::Response;
 use crate::ledger::responses::filter::{ANSWER_PREFIX, ResponseFilter};
 use crate::ledger::responses::summary::{ATTRIBUTES_MAX, PageCursor};
+use crate::ledger::responses::topics::BY_TOPIC;
 use crate::protocol::api::targeting;
 use crate::protocol::kinds::PAGE_ANSWER;
 use crate::services::campaigns::{Campaigns, Page, Selection};
@@ -29,6 +30,7 @@ use super::columns::{QuestionColumns, ResponseColumns, has_recorded_page};
 use super::spreadsheet::Spreadsheet;
 use super::to_problem;
 use crate::http::api::delivery_responses::raw_json;
+use crate::http::api::topics;
 use crate::http::export::{self, Format, json};
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
@@ -152,13 +154,14 @@ pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request:
     if after.is_some() && limit.is_none() {
         return Err(input::bad("after", "requires `limit`; hint: repeat the parameters of the previous page"));
     }
-    let (campaign, all) = select(&api, &campaigns, &request, &query).await?;
+    let (campaign, all) = select(&api, &campaigns, &request, &query, None).await?;
     let selection = Selection { changed_since, ..all.clone() };
-    let has_page = format == Format::Csv && has_recorded_page(&campaigns, &campaign).await?;
+    let revisions = if format == Format::Csv { campaigns.revisions(&campaign).await? } else { Vec::new() };
+    let has_page = has_recorded_page(&revisions);
     let columns_for = |attributes: Vec<String>| {
         let questions = QuestionColumns { has_page, ..QuestionColumns::new(&campaign.spec().engagement.payload, all.map.clone()) };
         if layout == Some("words") {
-            return Table::Words(Spreadsheet::new(questions, attributes, campaign.spec()));
+            return Table::Words(Spreadsheet::new(questions, attributes, campaign.spec(), &revisions));
         }
         let mut columns = ResponseColumns::new(questions, attributes, &campaign.spec().options.variants);
         columns.has_flags = layout == Some("flags");
@@ -200,12 +203,14 @@ pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request:
     Ok(export::streamed(response, stream::iter(header.map(Ok)).chain(rows), permit))
 }
 
-/// Returns the campaign in the path, and the responses that `from`, `to` and `match` select.
+/// Returns the campaign in the path, and the responses that `from`, `to` and `match` select. `by` is the
+/// name by which they will be grouped.
 pub(super) async fn select(
     api: &Api,
     campaigns: &Campaigns,
     request: &HttpRequest,
     query: &Query,
+    by: Option<&str>,
 ) -> Result<(Arc<Campaign>, Selection), Problem> {
     let (id, range) = (input::campaign(request)?, query.time_range()?);
     let condition = query.text("match").map(targeting::condition_parameter).transpose()?;
@@ -214,7 +219,14 @@ pub(super) async fn select(
     if let Some(merges) = request.app_data::<web::Data<Merges>>() {
         merges.mark_duplicates(|_| true).await;
     }
-    let map = campaigns.question_map(&campaign).await?;
+    let mut map = campaigns.question_map(&campaign).await?;
+    if by == Some(BY_TOPIC) || condition.as_ref().is_some_and(|condition| condition.names().contains(BY_TOPIC)) {
+        let (_, topics) = topics::load(api).await?;
+        if topics.is_empty() {
+            warnings::warn_in_header(request, "the team has no topics; hint: define them with PUT /v1/topics".to_owned());
+        }
+        map.topics = Some(topics.try_into().map_err(|_| ReadError)?);
+    }
     if let Some(condition) = condition.as_ref().filter(|_| !map.questions.is_empty()) {
         let known = QuestionColumns::new(&campaign.spec().engagement.payload, map.clone()).names;
         let mut questions = condition.names().into_iter().filter_map(|name| name.strip_prefix(ANSWER_PREFIX));

@@ -1,17 +1,21 @@
 //! The CSV of responses for people: question titles, answers in words, and readable times.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
 use serde_json::Value;
 
 use super::columns::QuestionColumns;
+use super::wording::{self, Wording};
 use crate::http::export::table::{self, Cell};
 use crate::ledger::campaign::CampaignSpec;
+use crate::ledger::campaign::revisions::Revision;
 use crate::ledger::model::ids::VariantId;
 use crate::ledger::responses::Response;
-use crate::protocol::kinds::words::{choice_label, items, plain, translate};
-use crate::protocol::kinds::{PAGE_ANSWER, checklist_items};
+use crate::protocol::kinds::PAGE_ANSWER;
+use crate::protocol::kinds::words::{items, plain};
 use crate::protocol::server_message;
 
 /// Makes Excel read the file as UTF-8.
@@ -21,26 +25,35 @@ const BYTE_ORDER_MARK: &[u8] = b"\xEF\xBB\xBF";
 pub(super) struct Spreadsheet {
     questions: QuestionColumns,
     attributes: Vec<String>,
-    payload: Value,
+    wordings: BTreeMap<String, Wording>,
     has_variants: bool,
 }
 
 impl Spreadsheet {
-    pub(super) fn new(questions: QuestionColumns, attributes: Vec<String>, spec: &CampaignSpec) -> Spreadsheet {
-        let payload = serde_json::from_slice(&spec.engagement.payload.0).unwrap_or_default();
-        Spreadsheet { questions, attributes, payload, has_variants: !spec.options.variants.is_empty() }
+    pub(super) fn new(
+        questions: QuestionColumns,
+        attributes: Vec<String>,
+        spec: &CampaignSpec,
+        revisions: &[Arc<Revision>],
+    ) -> Spreadsheet {
+        let wordings = wording::collect(&questions.map, revisions);
+        Spreadsheet { questions, attributes, wordings, has_variants: !spec.options.variants.is_empty() }
     }
 
     pub(super) fn header(&self) -> Bytes {
-        let mut names = vec!["User".to_owned(), "Time (UTC)".to_owned()];
-        names.extend(self.questions.names.iter().map(|name| self.title(name)));
-        names.extend(self.questions.names.is_empty().then(|| "Answer".to_owned()));
-        names.push("Status".to_owned());
-        names.extend(self.has_variants.then(|| "Variant".to_owned()));
-        names.extend(self.attributes.iter().cloned());
-        names.extend(self.questions.has_page.then(|| "Page".to_owned()));
-        let header = table::encode([names.iter().map(|name| Cell::text(name))]);
-        [BYTE_ORDER_MARK, &header].concat().into()
+        let mut headings = vec![Heading::fixed("User"), Heading::fixed("Time (UTC)")];
+        headings.extend(self.questions.names.iter().map(|name| self.heading(name)));
+        headings.extend(self.questions.names.is_empty().then(|| Heading::fixed("Answer")));
+        headings.push(Heading::fixed("Status"));
+        headings.extend(self.has_variants.then(|| Heading::fixed("Variant")));
+        headings.extend(self.attributes.iter().map(|name| Heading { title: name.clone(), qualifier: Some("attribute") }));
+        headings.extend(self.questions.has_page.then(|| Heading::fixed("Page")));
+        let is_shared = |title: &str| headings.iter().filter(|other| other.title.eq_ignore_ascii_case(title)).count() > 1;
+        let cells = headings.iter().map(|Heading { title, qualifier }| match qualifier {
+            Some(qualifier) if is_shared(title) => Cell::text(&format!("{title} ({qualifier})")),
+            _ => Cell::text(title),
+        });
+        [BYTE_ORDER_MARK, &table::encode([cells])].concat().into()
     }
 
     /// Encodes the responses that a summary counts.
@@ -62,26 +75,29 @@ impl Spreadsheet {
         row
     }
 
-    /// Returns null for a question that only a variant or an earlier revision has.
-    fn question(&self, id: &str) -> &Value {
-        items(&self.payload["questions"]).iter().find(|question| question["id"] == id).unwrap_or(&Value::Null)
-    }
-
-    fn title(&self, name: &str) -> String {
-        let title = |id: &str| translate(&self.payload, &self.question(id)["title"]);
-        let of_other = || name.strip_suffix(".other").and_then(title).map(|title| format!("{title} (other)"));
-        let item = checklist_items(&self.payload).iter().find(|item| item["id"] == name);
-        title(name).or_else(of_other).or_else(|| translate(&self.payload, &item?["text"])).unwrap_or_else(|| match name {
-            "button" => "Button".to_owned(),
-            "$lang" => "Language".to_owned(),
-            _ => name.to_owned(),
-        })
+    fn heading(&self, name: &str) -> Heading<'_> {
+        let (key, suffix) = name.strip_suffix(".other").map_or((name, ""), |key| (key, " (other)"));
+        match self.wordings.get(key) {
+            Some(Wording { title, position, .. }) => Heading { title: format!("{title}{suffix}"), qualifier: Some(position) },
+            None => Heading::fixed(if name == "$lang" { "Language" } else { name }),
+        }
     }
 
     fn answer(&self, name: &str, answer: &Value) -> Cell {
-        let position = answer.as_u64().filter(|_| name == "button").and_then(|position| usize::try_from(position.checked_sub(1)?).ok());
-        let button = position.and_then(|index| translate(&self.payload, &self.payload["buttons"][index]["text"]));
-        let labels = || items(answer).iter().map(|value| choice_label(&self.payload, self.question(name), value)).collect::<Vec<_>>();
-        Cell::text_or_number(button.unwrap_or_else(|| labels().join(", ")))
+        let label = |key: String| self.wordings.get(name).and_then(|wording| wording.labels.get(&key).cloned()).unwrap_or(key);
+        Cell::text_or_number(items(answer).iter().map(plain).map(label).collect::<Vec<_>>().join(", "))
+    }
+}
+
+/// The name of a column.
+struct Heading<'a> {
+    title: String,
+    /// Follows the title if another column has the same one.
+    qualifier: Option<&'a str>,
+}
+
+impl Heading<'_> {
+    fn fixed(title: &str) -> Heading<'static> {
+        Heading { title: title.to_owned(), qualifier: None }
     }
 }

@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::question_map::MappedQuestion;
 use crate::ledger::responses::summary::{GroupKey, GroupTally, Interval, Progress, QuestionTally, Tally};
-use crate::services::campaigns::Campaigns;
+use crate::services::campaigns::{Campaigns, VALUES_MAX};
 
 use super::responses::select;
 use super::to_problem;
@@ -35,6 +35,9 @@ pub struct SummaryBody {
     pub attributes: Vec<String>,
     /// Progress by question ID. Covers the whole range.
     pub progress: BTreeMap<String, QuestionProgress>,
+    /// The sum of `responses` over the values that `top` leaves out. Present only with `top`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub omitted: Option<u64>,
 }
 
 /// The responses of one period and attribute value.
@@ -89,8 +92,8 @@ pub struct QuestionProgress {
 ///
 /// Counts the responses of every round, optionally by period and by attribute. Each response is read against the
 /// revision that the user answered. A summary with more than 500 values of `by`, or more than 10,000 groups, is rejected
-/// with 400, unless `by` is a built-in view's answer or language: its rarest values then count as missing. Repeating
-/// a request is cheap while no response changes.
+/// with 400, unless `by` is a built-in view's answer or language: its rarest values then count as missing. With
+/// `top`, `by` may have 100,000 values. Repeating a request is cheap while no response changes.
 #[utoipa::path(
     get, path = "/v1/campaigns/{id}/summary", tag = "campaigns", operation_id = "campaignSummary",
     params(schemas::CampaignPath, schemas::TimeRangeQuery, schemas::SummaryQuery),
@@ -101,20 +104,29 @@ pub struct QuestionProgress {
 )]
 pub async fn summary(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let _permit = api.limits.feeds.enter()?;
-    let query = Query::read(&request, &["from", "to", "match", "interval", "by"])?;
+    let query = Query::read(&request, &["from", "to", "match", "interval", "by", "top"])?;
     let (interval, by) = read_grouping(&query)?;
-    let (_, selection) = select(&api, &campaigns, &request, &query).await?;
+    let top = query.number("top", 1..=VALUES_MAX as u64)?.map(|top| top as usize);
+    if top.is_some() && by.is_none() {
+        return Err(input::bad("top", "requires `by`; hint: for example, `by=company&top=20`"));
+    }
+    let (_, selection) = select(&api, &campaigns, &request, &query, by.as_deref()).await?;
     let (questions, key) = (&selection.map.questions, by.as_deref().and_then(|by| by.strip_prefix(ANSWER_PREFIX)));
     if let Some(key) = key.filter(|key| !questions.is_empty() && questions.iter().all(|question| question.key != *key)) {
         warnings::warn_in_header(&request, format!("`by` names `{ANSWER_PREFIX}{key}`, but the campaign has no such question"));
     }
     let is_grouped = interval.is_some() || by.is_some();
-    let mut tally =
-        export::scan(async { campaigns.summary(&selection, interval, by).await.map_err(|error| to_problem(&api, error)) }).await?;
+    let count = async {
+        match top {
+            Some(top) => campaigns.summary_of_largest(&selection, interval, by, top).await.map(|(tally, omitted)| (tally, Some(omitted))),
+            None => campaigns.summary(&selection, interval, by).await.map(|tally| (tally, None)),
+        }
+    };
+    let (mut tally, omitted) = export::scan(async { count.await.map_err(|error| to_problem(&api, error)) }).await?;
     if !is_grouped {
         tally.groups.entry(GroupKey::default()).or_default();
     }
-    let body = json::line(&SummaryBody::new(&selection.map.questions, tally, interval));
+    let body = json::line(&SummaryBody::new(&selection.map.questions, tally, interval, omitted));
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).content_type("application/json").body(body))
 }
 
@@ -135,7 +147,7 @@ fn read_grouping(query: &Query) -> Result<(Option<Interval>, Option<String>), Pr
 }
 
 impl SummaryBody {
-    fn new(questions: &[MappedQuestion], tally: Tally, interval: Option<Interval>) -> SummaryBody {
+    fn new(questions: &[MappedQuestion], tally: Tally, interval: Option<Interval>, omitted: Option<u64>) -> SummaryBody {
         // A tally's lists end after the last question that has a count.
         let progress_of = |index: usize| tally.progress.get(index).copied().unwrap_or_default();
         let is_used = |index: usize| {
@@ -163,6 +175,7 @@ impl SummaryBody {
             groups: tally.groups.iter().map(group).collect(),
             attributes: tally.attributes.iter().cloned().collect(),
             progress: progress.collect(),
+            omitted,
         }
     }
 }

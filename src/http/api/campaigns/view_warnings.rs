@@ -1,15 +1,21 @@
-//! Warns about buttons and checklist items that cannot open their campaign, and about options that harm a checklist.
+//! Warns about the parts of a built-in view that cannot work: questions that nobody reaches, buttons and checklist
+//! items that cannot open their campaign, and options that harm a checklist.
+
+use std::collections::BTreeSet;
 
 use serde_json::Value;
 
 use crate::interfaces::ReadError;
 use crate::ledger::campaign::CampaignSpec;
 use crate::ledger::campaign::catalog::CatalogScope;
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::responses::questions::Question;
 use crate::protocol::kinds::{self, Fault};
 use crate::services::campaigns::Campaigns;
 
 pub(super) async fn view_warnings(campaigns: &Campaigns, spec: &CampaignSpec) -> Result<Vec<Fault>, ReadError> {
     let mut faults = checklist_warnings(spec);
+    faults.extend(payloads_of(spec).flat_map(|(path, payload)| unreachable_warnings(&path, payload)));
     let requests = requests_of(spec);
     if requests.is_empty() {
         return Ok(faults);
@@ -29,12 +35,37 @@ pub(super) async fn view_warnings(campaigns: &Campaigns, spec: &CampaignSpec) ->
     Ok(faults)
 }
 
-/// Returns the path and the campaign ID of each `request` in the campaign's payloads.
-fn requests_of(spec: &CampaignSpec) -> Vec<(String, String)> {
+/// Returns each payload with the path of the engagement or variant that has it.
+fn payloads_of(spec: &CampaignSpec) -> impl Iterator<Item = (String, &Payload)> {
     let variants = spec.options.variants.iter().enumerate();
     let variants = variants.filter_map(|(index, variant)| Some((format!("variants[{index}]"), variant.payload.as_ref()?)));
+    std::iter::once(("engagement".to_owned(), &spec.engagement.payload)).chain(variants)
+}
+
+/// Returns a warning for each question of a survey that no answers lead to. Branches only lead forwards.
+fn unreachable_warnings(path: &str, payload: &Payload) -> Vec<Fault> {
+    let survey: Value = serde_json::from_slice(&payload.0).unwrap_or_default();
+    let questions = Question::all_of(payload);
+    let mut reached = BTreeSet::new();
+    let mut faults = Vec::new();
+    for (index, question) in questions.iter().enumerate() {
+        if index > 0 && !reached.contains(question.id.as_str()) {
+            let must = "is never asked, because every branch skips it; hint: change the `next` of an earlier question".to_owned();
+            faults.push(Fault { field: format!("{path}.payload.questions[{index}]"), must });
+            continue;
+        }
+        let fields = &survey["questions"][index];
+        let can_be_skipped = fields["optional"] == true || fields["min"] == 0 || fields["type"] == "info";
+        let next = questions.get(index + 1).map(|next| next.id.as_str());
+        reached.extend(question.possible_targets(can_be_skipped).filter_map(|target| target.or(next)));
+    }
+    faults
+}
+
+/// Returns the path and the campaign ID of each `request` in the campaign's payloads.
+fn requests_of(spec: &CampaignSpec) -> Vec<(String, String)> {
     let mut requests = Vec::new();
-    for (path, payload) in std::iter::once(("engagement".to_owned(), &spec.engagement.payload)).chain(variants) {
+    for (path, payload) in payloads_of(spec) {
         let payload: Value = serde_json::from_slice(&payload.0).unwrap_or_default();
         requests.extend(kinds::requests(&payload).into_iter().map(|(field, id)| (format!("{path}.{field}"), id.to_owned())));
     }

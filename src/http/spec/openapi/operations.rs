@@ -6,7 +6,7 @@ use super::extra_routes;
 use crate::http::admin::{backup, cluster, formats, metrics, replicas, shed};
 use crate::http::api::{
     audiences, audit, batch, bulk, campaigns, connections, events, key, merge, outcomes, picker, publish, readers, sample_token, settings,
-    targeting, user_export, user_search, users, webhooks,
+    targeting, topics, user_export, user_search, users, webhooks,
 };
 use crate::http::{sso, survey_page, visitors};
 
@@ -72,6 +72,8 @@ pub(super) static ALL: &[fn() -> utoipa::openapi::OpenApi] = documents![
     settings::get,
     settings::put,
     settings::expiring,
+    topics::get,
+    topics::put,
     campaigns::delete_response::delete,
     sso::routes::status,
     sso::routes::start,

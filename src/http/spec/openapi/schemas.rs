@@ -262,9 +262,9 @@ pub struct TimeRangeQuery {
     /// Include only responses whose `at` is before this time, in milliseconds since the Unix epoch.
     #[param(minimum = 0, maximum = 9_007_199_254_740_991_i64)]
     to: Option<i64>,
-    /// Include only responses that pass this JSON condition on `answer.<question>`, `$variant` and attributes, such as
-    /// `{"answer.nps":{"$lte":6},"plan":"pro"}`. Any text of the maximum length fits the limit of 64 KiB for an
-    /// encoded URL. The server accepts up to 16 KiB in a URL that fits.
+    /// Include only responses that pass this JSON condition on `answer.<question>`, `$variant`, `$topic` and
+    /// attributes, such as `{"answer.nps":{"$lte":6},"plan":"pro"}`. Any text of the maximum length fits the limit of
+    /// 64 KiB for an encoded URL. The server accepts up to 16 KiB in a URL that fits.
     #[param(rename = "match", max_length = 4096)]
     condition: Option<String>,
 }
@@ -276,10 +276,13 @@ pub struct SummaryQuery {
     /// Group by `day`, ISO `week`, `month` or `quarter`, in UTC.
     #[param(pattern = "^(day|week|month|quarter)$")]
     interval: Option<String>,
-    /// Group by the attribute with this name, by `$variant`, by the language of the survey with `$lang`, or by a
-    /// question with `answer.<id>`. In a built-in view, an invalid answer or language counts as missing.
+    /// Group by the attribute with this name, by `$variant`, by `$topic`, by the language of the survey with `$lang`,
+    /// or by a question with `answer.<id>`. In a built-in view, an invalid answer or language counts as missing.
     #[param(min_length = 1, max_length = 1024)]
     by: Option<String>,
+    /// Keep only this many values of `by`: those with the most responses in the whole range. Requires `by`.
+    #[param(minimum = 1, maximum = 500)]
+    top: Option<u16>,
 }
 
 /// Responses as CSV, with a header row. The columns are `user`, `window`, `state`, `step`, `revision`, `started_at` and

@@ -152,10 +152,12 @@ fn days_since_epoch(year: i64, month: i64) -> i64 {
 }
 
 /// Returns a form of the text that is the same in any letter case.
-pub(super) fn fold_case(text: &str) -> String {
+pub(crate) fn fold_case(text: &str) -> String {
     if text.is_ascii() {
         return text.to_ascii_lowercase();
     }
+    // Some keyboards send an accent as a separate character.
+    let text = icu_normalizer::ComposingNormalizerBorrowed::new_nfc().normalize(text);
     // The round trip unites the forms that share a capital, such as `ß` and `ss`, or `ς` and `σ`.
     let lowercase = text.chars().flat_map(char::to_lowercase).flat_map(char::to_uppercase).flat_map(char::to_lowercase);
     // The Turkish `İ` leaves a combining dot, and Greek in capitals is written without accents.

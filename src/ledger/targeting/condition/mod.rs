@@ -22,6 +22,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+pub(crate) use self::formats::fold_case;
 pub use self::inputs::{Comparison, Inputs};
 use self::inputs::{Input, Name, Typing};
 use self::meaning::{Meaning, Operand};

@@ -13,6 +13,7 @@ use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::version::Version;
 use crate::ledger::responses::filter::ANSWER_PREFIX;
 use crate::ledger::responses::summary::BY_VARIANT;
+use crate::ledger::responses::topics::BY_TOPIC;
 use crate::ledger::targeting::attributes::{NAME_MAX_BYTES, Scalar, Value, is_name};
 
 /// Maximum size of a condition's JSON text.
@@ -75,7 +76,7 @@ impl Condition {
         Condition::parse_for(text, Purpose::Audience)
     }
 
-    /// Parses a filter of responses, which may also test `$variant`.
+    /// Parses a filter of responses, which may also test `$variant` and `$topic`.
     ///
     /// # Errors
     /// See [`Condition::parse`].
@@ -130,6 +131,8 @@ impl Parser {
                 self.version = self.version.max(Version::EXPERIMENTS);
                 self.attribute(key, json, level)
             }
+            BY_TOPIC if matches!(self.purpose, Purpose::Filter | Purpose::Stored) => self.attribute(key, json, level),
+            BY_TOPIC => Err(invalid("is allowed only in a filter of a campaign's responses")),
             _ if key.starts_with('$') => Err(invalid("is not an operator that combines conditions; hint: use $and, $or or $not")),
             _ if !is_name(key) => Err(invalid(format!("must be a name of 1 to {NAME_MAX_BYTES} bytes without control characters"))),
             name => self.attribute(name, json, level),
@@ -230,6 +233,8 @@ fn operator(name: &str, key: &str, operand: &Json) -> Parsed<Node> {
     };
     match key {
         "$eq" if operand.is_null() => Ok(not(node(Test::Exists))),
+        // Topics are a list, which `$eq` would never match.
+        "$eq" if name == BY_TOPIC => scalar("must be the name of a topic").map(Operand::new).map(Test::Resembles).map(node),
         "$eq" => scalar("must be a string, a number, a boolean or null; hint: use `$in` for a list").map(Test::Equals).map(node),
         "$in" => match Value::from_json(operand) {
             Some(Value::List(items)) => Ok(node(one_of(items))),

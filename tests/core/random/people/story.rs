@@ -312,6 +312,7 @@ impl Plan {
             record: names(Trait::Extras, "plan"),
             variants: if has_variants { vec![variant("a", false), variant("b", self.has(Trait::Control))] } else { Vec::new() },
             goal: span(Trait::Goal, DAY).map(|within| Goal { event: EventName::parse("paid").unwrap(), condition: None, within }),
+            goal_tuning: None,
             remember: [names(Trait::Remember, "nps"), names(Trait::Remember, "elevens")].concat(),
             personalize: names(Trait::Extras, "plan"),
             ignores_cap: self.has(Trait::IgnoreCap),

@@ -1,0 +1,105 @@
+//! `GET` and `PUT /v1/topics`: the keywords by which results sort comments. They are a note in shard 0.
+
+use actix_web::http::header::{CACHE_CONTROL, ETAG};
+use actix_web::{HttpRequest, HttpResponse, web};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::settings::{entity_tag, expected_revisions};
+use crate::http::problem::Problem;
+use crate::http::request::body;
+use crate::http::state::{Api, CallError};
+use crate::interfaces::ReadError;
+use crate::ledger::responses::topics::Topic;
+use crate::ledger::storage::notes::NoteReply;
+use crate::protocol::api::topics;
+use crate::protocol::code::Code;
+use crate::services::notes;
+
+const NOTE: &str = "results/topics";
+/// How often a PUT reads and writes the note while other requests change it.
+const ATTEMPTS_MAX: usize = 8;
+const CONFLICT: &str = "the topics were changed since you read them; hint: get them again, and repeat your change on that";
+const FULL: &str = "the topics cannot be stored, because they share a limit with the webhooks; hint: delete a webhook";
+
+/// The team's topics, which all campaigns share.
+#[derive(Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Topics)]
+pub(crate) struct TopicsBody {
+    #[schema(max_items = 30)]
+    topics: Vec<TopicBody>,
+}
+
+/// A response has a topic if one of its text answers contains one of the keywords. Letter case is ignored, and accents
+/// must match.
+#[derive(Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Topic)]
+struct TopicBody {
+    /// 1 to 64 bytes, and unique in any letter case.
+    #[schema(min_length = 1, max_length = 64)]
+    name: String,
+    /// Each has 1 to 64 bytes.
+    #[schema(min_items = 1, max_items = 30)]
+    keywords: Vec<String>,
+}
+
+/// Get the team's topics
+#[utoipa::path(
+    get, path = "/v1/topics", tag = "campaigns", operation_id = "getTopics",
+    responses((status = 200, description = "The topics.", body = TopicsBody,
+        headers(("ETag" = String, description = "Identifies these topics.")))),
+)]
+pub(crate) async fn get(api: web::Data<Api>) -> Result<HttpResponse, Problem> {
+    let (revision, topics) = load(&api).await?;
+    Ok(respond(revision, topics))
+}
+
+/// Replace the team's topics
+///
+/// Topics are computed when results are read, so a change also applies to existing responses. Idempotent.
+#[utoipa::path(
+    put, path = "/v1/topics", tag = "campaigns", operation_id = "putTopics",
+    params(("If-Match" = Option<String>, Header, description = "The `ETag` of the topics that this change is based on.")),
+    request_body(content = TopicsBody, example = json!({"topics": [{"name": "Price", "keywords": ["price", "expensive"]}]})),
+    responses(
+        (status = 200, description = "The saved topics.", body = TopicsBody,
+            headers(("ETag" = String, description = "Identifies these topics."))),
+        (status = 409, description = "`too_many`: the topics count as one webhook, and the limit on webhooks is reached."),
+        (status = 412, description = "`precondition_failed`: the topics have changed since `If-Match`."),
+    ),
+)]
+pub(crate) async fn put(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+    let expected = expected_revisions(&request)?;
+    // With JSON escapes, valid topics can exceed the limit of an ordinary body.
+    let limits = body::BodyLimits { max_bytes: api.limits.bounds.batch_max_bytes, timeout: api.limits.bounds.body_timeout };
+    let topics = topics::read(&body::read_json(&request, payload, limits).await?)?;
+    for _ in 0..ATTEMPTS_MAX {
+        let (seen, stored) = load(&api).await?;
+        if expected.as_ref().is_some_and(|revisions| !revisions.contains(&seen)) {
+            return Err(Problem::new(Code::PreconditionFailed, CONFLICT));
+        }
+        if stored == topics {
+            return Ok(respond(seen, topics));
+        }
+        // An empty list frees the note.
+        let value = (!topics.is_empty()).then(|| serde_json::json!(topics));
+        match notes::write(api.users.as_ref(), NOTE, seen, value).await.map_err(|error| api.unavailable(error))? {
+            NoteReply::Written(revision) => return Ok(respond(if topics.is_empty() { 0 } else { revision }, topics)),
+            NoteReply::Full => return Err(Problem::new(Code::TooMany, FULL)),
+            NoteReply::Another(_) => {}
+        }
+    }
+    Err(api.unavailable(CallError::Overloaded))
+}
+
+/// Returns the revision of the topics, which is 0 while there are none, and the topics.
+pub(super) async fn load(api: &Api) -> Result<(u64, Vec<Topic>), ReadError> {
+    notes::read(api.read.as_ref(), NOTE).await
+}
+
+fn respond(revision: u64, topics: Vec<Topic>) -> HttpResponse {
+    let topics = topics.into_iter().map(|Topic { name, keywords }| TopicBody { name, keywords }).collect();
+    HttpResponse::Ok().insert_header((ETAG, entity_tag(revision))).insert_header((CACHE_CONTROL, "no-store")).json(TopicsBody { topics })
+}
