@@ -244,3 +244,44 @@ test("concurrent edits, launches and deletions let the user choose", async (t) =
   await page.goto(`${node.url}/console#/campaigns/shared/edit`);
   await expectPage(page, "cannot be edited");
 });
+
+test("the review warns about an added question that a rule skips", async (t) => {
+  const page = await openConsole(t, browser, node, { path: "/new?template=ces" });
+  const main = page.getByRole("main");
+  const question = (number) => page.getByRole("group", { name: `question ${number}`, exact: true });
+  const warning =
+    /Question 3 › Title: Some users will skip this question \(“Your role\?”\)\. Question 1 goes to the end if the rating is 5 or more/;
+  await field(page, "Name").fill("Skipped");
+  await button(page, "Add Text").click();
+  await field(question(3), "Title").fill("Your role?");
+  await checkPage(page, "skipped-content");
+  await link(page, "Review").click();
+  await expectText(main, warning);
+  await button(page, "Save draft").click();
+  await page.waitForURL(/campaigns\/skipped/);
+  await page.reload();
+  await expectText(main, warning);
+  await checkPage(page, "skipped-review");
+
+  await link(page, "Content").click();
+  await field(question(1), "Go to").selectOption("3. Your role?");
+  await link(page, "Review").click();
+  await region(page, "Summary").waitFor();
+  assert.doesNotMatch(await main.innerText(), /will skip/);
+});
+
+test("a new survey preselects the attributes that other surveys record", async (t) => {
+  const own = await startNode();
+  const survey = { kind: "survey", questions: [{ id: "why", type: "text", title: "Why?" }] };
+  await putCampaign(own.api, "one", survey, { record: ["seats", "role", "plan"] });
+  await putCampaign(own.api, "two", survey, { record: ["plan"] });
+  await putCampaign(own.api, "banner", { kind: "banner", title: "Hi" }, { record: ["country"] });
+  await putCampaign(own.api, "deleted", survey, { record: ["email"] });
+  await own.api.call("DELETE", "/v1/campaigns/deleted");
+  const page = await openConsole(t, browser, own, { path: "/new?template=poll&step=review" });
+  t.after(() => own.remove());
+  await field(region(page, "Attributes to record"), "role").uncheck();
+  await button(page, "Launch").click();
+  await button(page, "Pause").waitFor();
+  assert.deepEqual((await definitionOf(own.api, "poll")).record, ["plan", "seats"]);
+});

@@ -1,9 +1,10 @@
-import { allCampaignsQuery, revisionsQuery } from "@/api/campaigns";
+import { allCampaignsQuery, campaignsQuery, revisionsQuery } from "@/api/campaigns";
 import { queryClient } from "@/api/queryClient";
 import { fetchSettings } from "@/api/settings";
 import { asBuiltIn, isKind, type Theme } from "@/features/content/payload";
 import { TEMPLATES } from "@/features/content/templates";
 import { findCampaign, findEditable } from "@/features/history/stored";
+import { RECORD_MAX } from "@/features/targeting/form";
 import { findRecord } from "@/features/unsaved/choice";
 import { adoptTabWork, type OpenWork, restoreWork } from "./useWork";
 import { type Source, startWork, type Work, workKey } from "./work";
@@ -56,6 +57,18 @@ async function previousTheme(): Promise<Theme | undefined> {
   return newest && asBuiltIn((await findCampaign(newest.id))?.engagement?.payload)?.theme;
 }
 
+/** Returns the attributes that the team's surveys record, with the most common first. */
+async function recordedBySurveys(): Promise<string[]> {
+  const { campaigns } = await queryClient.fetchQuery({ ...campaignsQuery, staleTime: 0 });
+  const names = campaigns.flatMap(({ kind, deleted_at, record }) => (kind === "survey" && !deleted_at ? record : []));
+  const counts = new Map<string, number>();
+  for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1);
+  return [...counts]
+    .sort(([, a], [, b]) => b - a)
+    .slice(0, RECORD_MAX)
+    .map(([name]) => name);
+}
+
 async function openTemplate(key: string, id: string): Promise<Work> {
   const template = TEMPLATES.find((candidate) => candidate.id === id);
   if (!template) throw new Error(`The template ${id} does not exist.`);
@@ -63,5 +76,7 @@ async function openTemplate(key: string, id: string): Promise<Work> {
   const view = asBuiltIn(engagement.payload);
   const theme = view && ((await fetchSettings())?.settings.theme ?? (await previousTheme()));
   const payload = theme ? { ...view, theme } : engagement.payload;
-  return startWork(key, { name: template.label, ...template.definition, engagement: { ...engagement, payload } });
+  const definition = { name: template.label, ...template.definition, engagement: { ...engagement, payload } };
+  const record = view?.kind === "survey" ? await recordedBySurveys() : [];
+  return startWork(key, record.length > 0 ? { ...definition, record } : definition);
 }

@@ -7,6 +7,8 @@ import type { Definition } from "@/api/types";
 import { PAYLOAD_PATH } from "@/features/content/binding";
 import { useIsConfirmed } from "@/features/content/confirmed";
 import { findOutdated, OUTDATED, type Translated, trackSources, translationsOf } from "@/features/content/outdated";
+import { checkSkipped } from "@/features/content/questions/skipped";
+import { TEMPLATES } from "@/features/content/templates";
 import { useUnknownAttributes } from "@/features/content/unknownAttributes";
 import { useEventWarnings } from "@/features/targeting/events";
 import { useOverlapWarnings } from "@/features/targeting/overlaps";
@@ -17,6 +19,7 @@ import type { Work } from "./work";
 export function useWarnings(id: string, work: Work, definition: Definition, step: Step): Problem[] {
   const unknown = useUnknownAttributes(definition.personalize ?? []);
   return [
+    ...findSkipped(work, definition),
     ...useEventWarnings(definition, work.saved?.campaign),
     ...useOverlapWarnings(id, definition, step === "timing" || step === "review"),
     ...[...(unknown?.values() ?? [])].map((message) => ({ path: "personalize", message, isWarning: true })),
@@ -26,6 +29,21 @@ export function useWarnings(id: string, work: Work, definition: Definition, step
 
 const payloadOf = ({ variants, engagement }: Definition, variant?: string): unknown =>
   variants?.find(({ id }) => id === variant)?.payload ?? engagement.payload;
+
+function findSkipped({ base, saved }: Work, definition: Definition): Problem[] {
+  // A draft that is opened again may still have the rules of its template.
+  const templates = base.draft ? TEMPLATES.map((template) => template.definition) : [];
+  const earlier = [base, saved?.definition ?? base, ...templates];
+  function check(path: string, variant?: string): Problem[] {
+    const payloads = earlier.map((one) => payloadOf(one, variant));
+    return checkSkipped(payloadOf(definition, variant), payloads, path);
+  }
+  const main = check(PAYLOAD_PATH);
+  const variants = (definition.variants ?? []).flatMap(({ id, payload }, index) =>
+    payload ? check(`variants[${index}].payload`, id) : [],
+  );
+  return [...main, ...variants.filter(({ message }) => main.every((other) => other.message !== message))];
+}
 
 function useTranslationWarnings({ saved, form }: Work, definition: Definition): Problem[] {
   const main = definition.engagement.payload;

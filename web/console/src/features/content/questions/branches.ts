@@ -1,7 +1,8 @@
+import { formatList } from "@/lib/format";
 import type { Problem } from "@/ui/Field";
 import { at, type Binding, itemsOf, optionalList, patch } from "../binding";
 import { errorIf, warningIf } from "../checks";
-import { type Branch, type Question, scaleOf, textOf } from "../payload";
+import { type Branch, type Question, type Survey, scaleOf, textOf } from "../payload";
 
 export type Condition = "rating" | "choice" | "skipped" | "always";
 
@@ -31,6 +32,22 @@ export function choiceLabels(question: Question, lang?: string): Map<string, str
     question.choices.map(({ id, text }, index) => [id, textOf(text, lang) || `Choice ${index + 1}`]),
   );
   return question.other ? labels.set("other", "Other") : labels;
+}
+
+function describeWhen({ is, min, max, skipped }: Branch, labels: Map<string, string>): string {
+  if (skipped) return "if it is skipped";
+  const choices = is?.map((id) => `“${labels.get(id) ?? id}”`);
+  if (choices) return `if the answer is ${formatList(choices, "or", Infinity)}`;
+  if (min === undefined) return max === undefined ? "after any answer" : `if the rating is ${max} or less`;
+  if (max === undefined) return `if the rating is ${min} or more`;
+  return `if the rating is ${min === max ? min : `${min} to ${max}`}`;
+}
+
+/** `goes to the end if the rating is 5 or more` */
+export function describeBranch(branch: Branch, question: Question, { questions, lang }: Survey): string {
+  const title = questions.find(({ id }) => id === branch.to)?.title;
+  const target = branch.to === "end" ? "the end" : `“${textOf(title ?? branch.to, lang)}”`;
+  return `goes to ${target} ${describeWhen(branch, choiceLabels(question, lang))}`;
 }
 
 /** A branch leaves at the end of a page, and arrives at the start of one. */
