@@ -96,6 +96,10 @@ test("a search covers attributes, and reports an unknown ID", async (t) => {
   await until("all users on the floor are listed", async () => (await matches.getByRole("link").count()) === 25);
   await link(matches, "u-3").click();
   await expectText(region(page, "Attributes"), "Person3@example.com");
+  await expectText(page.getByRole("heading", { level: 1 }), /^Person3@example.com$/);
+  await node.api.call("PATCH", "/v1/users/u-3/attributes", { body: { name: "Pat Lee" } });
+  await expectText(page.getByRole("main"), /^Pat Lee Offline ID: u-3/);
+  await checkPage(page, "user-name");
 });
 
 test("an estimate links to a user, whose page has running campaigns first and plain reasons", async (t) => {

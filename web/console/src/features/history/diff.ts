@@ -1,11 +1,11 @@
 // Lists the differences between two definitions. A difference without a readable form is shown as JSON.
 
 import type { Definition } from "@/api/types";
-import { asBuiltIn, languageName } from "@/features/content/payload";
+import { asBuiltIn, languageName, type Payload } from "@/features/content/payload";
 import { describeSettings } from "@/features/targeting/describe";
-import { plural } from "@/lib/format";
 import { isObject, isSameJson } from "@/lib/json";
-import { fieldLabel, joinLabels, TEXT_FIELDS, valueLabel } from "./labels";
+import { fieldLabel, joinLabels, TEXT_FIELDS } from "./labels";
+import { describeBranches, describeItem, display, toJson } from "./words";
 
 /** An addition has no `before`, and a removal has no `after`. */
 export interface Change {
@@ -15,13 +15,12 @@ export interface Change {
 }
 
 type Fields = Record<string, unknown>;
-/** The default languages before and after the change. */
-type Languages = [string, string];
+/** The payloads before and after the change. */
+type Views = [Payload, Payload];
 
 export const LIST_FIELDS = new Set(["questions", "choices", "buttons", "stops", "items"]);
 
 export const isList = (value: unknown): value is Fields[] => Array.isArray(value) && value.every(isObject);
-const toJson = (value: unknown): string | undefined => JSON.stringify(value, null, 2);
 
 export function diffDefinitions(before: Definition, after: Definition): Change[] {
   const statusOf = ({ draft }: Definition): string => (draft ? "Draft" : "Launched");
@@ -55,18 +54,6 @@ function changedFields(before: object, after: object): [string, unknown, unknown
     .map((name) => [name, old.get(name), current.get(name)]);
 }
 
-function display(value: unknown, field = ""): string | undefined {
-  if (typeof value === "boolean") return value ? "Yes" : "No";
-  if (typeof value === "number" && field === "delay") return plural(value, "second");
-  if (typeof value === "string" && value !== "") return valueLabel(field, value);
-  if (Array.isArray(value) && value.length > 0) return value.map((item) => `(${display(item)})`).join(", ");
-  if (!isObject(value)) return toJson(value);
-  const labelOf = TEXT_FIELDS.has(field) ? languageName : fieldLabel;
-  return Object.entries(value)
-    .map(([name, item]) => `${labelOf(name)}: ${display(item, name)}`)
-    .join(" · ");
-}
-
 function diffValue(label: string, before: unknown, after: unknown, field?: string): Change[] {
   if (isSameJson(before, after)) return [];
   const format = display(before, field) === display(after, field) ? toJson : display;
@@ -97,28 +84,29 @@ function diffSettings(before: Definition, after: Definition): Change[] {
 
 function diffPayload(before: unknown, after: unknown): Change[] {
   const [old, current] = [asBuiltIn(before), asBuiltIn(after)];
-  if (old && current)
-    return diffFields("", old, current, [old.lang ?? current.lang ?? "en", current.lang ?? old.lang ?? "en"]);
+  if (old && current) return diffFields("", old, current, [old, current]);
   return isSameJson(before, after) ? [] : diffValue("Payload", toJson(before), toJson(after));
 }
 
-function diffFields(parent: string, before: object, after: object, languages: Languages): Change[] {
+function diffFields(parent: string, before: object, after: object, views: Views): Change[] {
   return changedFields(before, after).flatMap(([name, old, value]) => {
     const label = joinLabels(parent, fieldLabel(name));
     const [oldItems, items] = [old ?? [], value ?? []];
     let changes: Change[] = [];
-    if (LIST_FIELDS.has(name) && isList(oldItems) && isList(items))
-      changes = diffList(label, oldItems, items, languages);
-    if (["theme", "image"].includes(name)) changes = diffFields(label, old ?? {}, value ?? {}, languages);
-    if (TEXT_FIELDS.has(name) && (isObject(old) || isObject(value))) changes = diffTexts(label, old, value, languages);
+    if (LIST_FIELDS.has(name) && isList(oldItems) && isList(items)) changes = diffList(label, oldItems, items, views);
+    if (["theme", "image"].includes(name)) changes = diffFields(label, old ?? {}, value ?? {}, views);
+    if (TEXT_FIELDS.has(name) && (isObject(old) || isObject(value))) changes = diffTexts(label, old, value, views);
+    if (name === "next")
+      changes = diffValue(label, describeBranches(before, views[0]), describeBranches(after, views[1]));
     return changes.length > 0 ? changes : diffValue(label, old, value, name);
   });
 }
 
-function diffTexts(label: string, before: unknown, after: unknown, languages: Languages): Change[] {
-  const byLanguage = (texts: unknown, lang: string): Fields => (isObject(texts) ? texts : { [lang]: texts });
-  return changedFields(byLanguage(before, languages[0]), byLanguage(after, languages[1])).flatMap(([lang, old, text]) =>
-    diffValue(`${label} (${languageName(lang)})`, old, text),
+function diffTexts(label: string, before: unknown, after: unknown, views: Views): Change[] {
+  const [oldLang, newLang] = views.map(({ lang }) => lang);
+  const byLanguage = (texts: unknown, lang = "en"): Fields => (isObject(texts) ? texts : { [lang]: texts });
+  return changedFields(byLanguage(before, oldLang ?? newLang), byLanguage(after, newLang ?? oldLang)).flatMap(
+    ([lang, old, text]) => diffValue(`${label} (${languageName(lang)})`, old, text),
   );
 }
 
@@ -145,19 +133,19 @@ export function matchItems(before: Fields[], after: Fields[]): number[] {
   return origins;
 }
 
-function diffList(noun: string, before: Fields[], after: Fields[], languages: Languages): Change[] {
+function diffList(noun: string, before: Fields[], after: Fields[], views: Views): Change[] {
   const origins = matchItems(before, after);
   const removed = before.flatMap((old, index) =>
-    origins.includes(index) ? [] : diffValue(`${noun} ${index + 1}`, old, undefined),
+    origins.includes(index) ? [] : diffValue(`${noun} ${index + 1}`, describeItem(old, views[0]), undefined),
   );
   const kept = origins.filter((origin) => origin >= 0);
   const isReordered = kept.some((origin, index) => origin < (kept[index - 1] ?? 0));
   const changed = after.flatMap((item, index) => {
     const [label, origin] = [`${noun} ${index + 1}`, origins[index] ?? -1];
     const old = before[origin];
-    if (!old) return diffValue(label, undefined, item);
+    if (!old) return diffValue(label, undefined, describeItem(item, views[1]));
     const moved = isReordered ? diffValue(joinLabels(label, "Order"), origin + 1, index + 1) : [];
-    return [...moved, ...diffFields(label, old, item, languages)];
+    return [...moved, ...diffFields(label, old, item, views)];
   });
   return [...removed, ...changed];
 }

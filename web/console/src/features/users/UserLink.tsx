@@ -9,10 +9,13 @@ import { useOnScreen } from "@/lib/useOnScreen";
 const NAME_MAX_AGE_MS = 300_000;
 const limit = createLimiter(3);
 
+export function displayName({ name, email }: Record<string, unknown> = {}): string | null {
+  return [name, email].filter((value) => typeof value === "string").find((text) => text.trim()) ?? null;
+}
+
 async function fetchName(user: string, signal: AbortSignal): Promise<string | null> {
   const { attributes } = await bodyOf(api.GET("/v1/users/{user}/attributes", { params: { path: { user } }, signal }));
-  const texts = [attributes.name, attributes.email].filter((value) => typeof value === "string");
-  return texts.find((text) => text.trim()) ?? null;
+  return displayName(attributes);
 }
 
 /** Links to a user by the attribute `name` or `email`, which loads while the link is on screen, or else by ID. */

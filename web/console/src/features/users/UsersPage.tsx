@@ -16,9 +16,10 @@ import { Answers } from "./Answers";
 import { Deliveries } from "./Deliveries";
 import { MatchingUsers } from "./MatchingUsers";
 import { EraseDialog, ExportButton } from "./PrivacyActions";
-import { bodyOrNull, userResponsesQuery } from "./queries";
+import { bodyOrNull, userAttributesQuery, userResponsesQuery } from "./queries";
 import { Attributes, Explanations } from "./Targeting";
 import { UserDetails } from "./UserDetails";
+import { displayName } from "./UserLink";
 import { UserSearch } from "./UserSearch";
 
 export default function UsersPage(): ReactNode {
@@ -93,6 +94,17 @@ function UnknownUser({ user, actions }: Props): ReactNode {
 function KnownUser({ user, record, actions }: Props & { record: Schemas["UserAnswer"] | null }): ReactNode {
   const online = record?.devices.filter((device) => !device.lease_until).length;
   const status = online ? <Badge tone="good">Online on {plural(online, "device")}</Badge> : <Badge>Offline</Badge>;
+  const name = displayName(useQuery(userAttributesQuery(user)).data?.attributes);
+  const description = (
+    <div className="row">
+      {status}
+      {name && name !== user && (
+        <span className="user-text">
+          ID: <bdi>{user}</bdi>
+        </span>
+      )}
+    </div>
+  );
   const searchAndActions = (
     <>
       <UserSearch />
@@ -100,7 +112,7 @@ function KnownUser({ user, record, actions }: Props & { record: Schemas["UserAns
     </>
   );
   return (
-    <Page title={user} description={status} actions={searchAndActions}>
+    <Page title={name ?? user} description={description} actions={searchAndActions}>
       {record?.merged_into && (
         <Notice>
           This ID was merged into <Link to={userPath(record.merged_into)}>{record.merged_into}</Link>.
